@@ -15,9 +15,9 @@ use crate::catalogue::InvariantInfo;
 use crate::facts::Facts;
 use crate::facts::time_limits::{SECOND_NS, TimeLimits};
 use crate::invariant::Invariant;
+use crate::invariant::once::settling;
 use crate::invariants::{checkers, invariants};
 use crate::ledger::WriteLedger;
-use crate::liveness::once::settling;
 use crate::scene::Scene;
 use crate::turn::Turn;
 

@@ -1,11 +1,20 @@
-//! The interface of an invariant checker.
+//! The interface of an invariant checker, with the types that every checker needs.
+
+pub(crate) mod once;
+pub(crate) mod settled;
 
 use rcsim_observe::{Operation, Record};
 
-use crate::catalogue::InvariantInfo;
+pub(crate) use self::settled::SettledState;
+pub(crate) use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-use crate::scene::Scene;
-use crate::violation::Findings;
+pub(crate) use crate::scene::Scene;
+pub(crate) use crate::violation::{Findings, Violation};
+
+/// The description of a checker. The list of all invariants implements this.
+pub(crate) trait Described {
+    fn description(&self) -> &'static InvariantInfo;
+}
 
 /// Cloning for trait objects.
 pub(crate) trait ForkInvariant {
@@ -26,9 +35,7 @@ impl Clone for Box<dyn Invariant> {
 }
 
 /// A checker for one invariant, with the state that it needs.
-pub(crate) trait Invariant: ForkInvariant + Send {
-    fn description(&self) -> &'static InvariantInfo;
-
+pub(crate) trait Invariant: Described + ForkInvariant + Send {
     /// Reads the initial state of the world.
     fn begin(&mut self, _scene: Scene<'_>) {}
 

@@ -2,56 +2,69 @@
 
 use std::sync::LazyLock;
 
-use crate::catalogue::InvariantInfo;
-use crate::invariant::Invariant;
-use crate::liveness::settled::WhenSettled;
+use crate::invariant::settled::WhenSettled;
+use crate::invariant::{Described, Invariant, InvariantInfo};
 use crate::{ledger, liveness, recovery, safety};
 
-/// A new checker for each invariant, safety first, by number. S10 has none: the runner asks its [`ledger`] for the losses.
-pub(crate) fn checkers() -> Vec<Box<dyn Invariant>> {
-    vec![
-        Box::<safety::one_vote::OneVote>::default(),
-        Box::<safety::durable_vote::DurableVote>::default(),
-        Box::<safety::elected_epoch::ElectedEpoch>::default(),
-        Box::<safety::majority::Majority>::default(),
-        Box::<safety::epochs::Epochs>::default(),
-        Box::<safety::legal_vote::LegalVote>::default(),
-        Box::<safety::coherence::Coherence>::default(),
-        Box::<safety::downgrade::Downgrade>::default(),
-        Box::<safety::double_service::DoubleService>::default(),
-        Box::<safety::sane_successor::SaneSuccessor>::default(),
-        Box::<WhenSettled<safety::key_placement::KeyPlacement>>::default(),
-        Box::<safety::deletes::Deletes>::default(),
-        Box::<safety::equal_data::EqualData>::default(),
-        Box::<safety::restartability::Restartability>::default(),
-        Box::<safety::closure::Closure>::default(),
-        Box::<recovery::Recovery>::default(),
-        Box::<safety::cycles::Cycles>::default(),
-        Box::<safety::founded_fail::FoundedFail>::default(),
-        Box::<safety::manual_gate::ManualGate>::default(),
-        Box::<safety::no_crash::NoCrash>::default(),
-        Box::<safety::service_gate::ServiceGate>::default(),
-        Box::<safety::replica_migration::ReplicaMigration>::default(),
-        Box::<safety::election_order::ElectionOrder>::default(),
-        Box::new(safety::founded_pfail::FoundedPfail),
-        Box::<safety::saved_changes::SavedChanges>::default(),
-        Box::<safety::successor_epoch::SuccessorEpoch>::default(),
-        Box::new(safety::sound_stream::SoundStream),
-        Box::new(safety::wait_count::WaitCount),
-        Box::<WhenSettled<liveness::convergence::Convergence>>::default(),
-        Box::<WhenSettled<liveness::state_ok::StateOk>>::default(),
-        Box::<liveness::detection::Detection>::default(),
-        Box::<liveness::failover::FailoverInTime>::default(),
-        Box::<liveness::unfail::Unfail>::default(),
-        Box::<WhenSettled<liveness::roles::Roles>>::default(),
-        Box::<liveness::manual_failover::ManualFailoverEnds>::default(),
-        Box::<WhenSettled<liveness::adoption::Adoption>>::default(),
-        Box::<liveness::distinct_epochs::DistinctEpochs>::default(),
-        Box::<liveness::membership::Membership>::default(),
-        Box::<WhenSettled<liveness::orphan_slots::OrphanSlots>>::default(),
-        Box::<WhenSettled<liveness::client_routing::ClientRouting>>::default(),
-        Box::<liveness::catch_up::CatchUp>::default(),
-    ]
+/// Ties each description to its checker.
+macro_rules! checkers {
+    ($($description:path => $checker:ty,)+) => {
+        $(impl Described for $checker {
+            fn description(&self) -> &'static InvariantInfo {
+                &$description
+            }
+        })+
+
+        /// A new checker for each invariant.
+        pub(crate) fn checkers() -> Vec<Box<dyn Invariant>> {
+            vec![$(Box::<$checker>::default()),+]
+        }
+    };
+}
+
+// Safety first, by number. S10 has no checker: the runner asks its ledger for the losses.
+checkers! {
+    safety::one_vote::DESCRIPTION => safety::one_vote::OneVote,
+    safety::durable_vote::DESCRIPTION => safety::durable_vote::DurableVote,
+    safety::elected_epoch::DESCRIPTION => safety::elected_epoch::ElectedEpoch,
+    safety::majority::DESCRIPTION => safety::majority::Majority,
+    safety::epochs::DESCRIPTION => safety::epochs::Epochs,
+    safety::legal_vote::DESCRIPTION => safety::legal_vote::LegalVote,
+    safety::coherence::DESCRIPTION => safety::coherence::Coherence,
+    safety::downgrade::DESCRIPTION => safety::downgrade::Downgrade,
+    safety::double_service::DESCRIPTION => safety::double_service::DoubleService,
+    safety::sane_successor::DESCRIPTION => safety::sane_successor::SaneSuccessor,
+    safety::key_placement::DESCRIPTION => WhenSettled<safety::key_placement::KeyPlacement>,
+    safety::deletes::DESCRIPTION => safety::deletes::Deletes,
+    safety::equal_data::DESCRIPTION => safety::equal_data::EqualData,
+    safety::restartability::DESCRIPTION => safety::restartability::Restartability,
+    safety::closure::DESCRIPTION => safety::closure::Closure,
+    recovery::DESCRIPTION => recovery::Recovery,
+    safety::cycles::DESCRIPTION => safety::cycles::Cycles,
+    safety::founded_fail::DESCRIPTION => safety::founded_fail::FoundedFail,
+    safety::manual_gate::DESCRIPTION => safety::manual_gate::ManualGate,
+    safety::no_crash::DESCRIPTION => safety::no_crash::NoCrash,
+    safety::service_gate::DESCRIPTION => safety::service_gate::ServiceGate,
+    safety::replica_migration::DESCRIPTION => safety::replica_migration::ReplicaMigration,
+    safety::election_order::DESCRIPTION => safety::election_order::ElectionOrder,
+    safety::founded_pfail::DESCRIPTION => safety::founded_pfail::FoundedPfail,
+    safety::saved_changes::DESCRIPTION => safety::saved_changes::SavedChanges,
+    safety::successor_epoch::DESCRIPTION => safety::successor_epoch::SuccessorEpoch,
+    safety::sound_stream::DESCRIPTION => safety::sound_stream::SoundStream,
+    safety::wait_count::DESCRIPTION => safety::wait_count::WaitCount,
+    liveness::convergence::DESCRIPTION => WhenSettled<liveness::convergence::Convergence>,
+    liveness::state_ok::DESCRIPTION => WhenSettled<liveness::state_ok::StateOk>,
+    liveness::detection::DESCRIPTION => liveness::detection::Detection,
+    liveness::failover::DESCRIPTION => liveness::failover::FailoverInTime,
+    liveness::unfail::DESCRIPTION => liveness::unfail::Unfail,
+    liveness::roles::DESCRIPTION => WhenSettled<liveness::roles::Roles>,
+    liveness::manual_failover::DESCRIPTION => liveness::manual_failover::ManualFailoverEnds,
+    liveness::adoption::DESCRIPTION => WhenSettled<liveness::adoption::Adoption>,
+    liveness::distinct_epochs::DESCRIPTION => liveness::distinct_epochs::DistinctEpochs,
+    liveness::membership::DESCRIPTION => liveness::membership::Membership,
+    liveness::orphan_slots::DESCRIPTION => WhenSettled<liveness::orphan_slots::OrphanSlots>,
+    liveness::client_routing::DESCRIPTION => WhenSettled<liveness::client_routing::ClientRouting>,
+    liveness::catch_up::DESCRIPTION => liveness::catch_up::CatchUp,
 }
 
 /// All invariants, safety first, by number.

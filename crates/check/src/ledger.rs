@@ -54,6 +54,7 @@ use real_writes::RealWrites;
 pub(crate) use report::LostWrite;
 use trail::{Fate, Sighting, Trail};
 use unserved::Unserved;
+pub(crate) use unserved::why_not_served;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S10",
@@ -68,17 +69,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["LW-1", "LW-2", "LW-3", "LW-4", "LW-5", "LW-8", "LW-9", "MF-8", "MG-5", "DV-58"],
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
-    events: &[
-        EventKind::Promoted,
-        EventKind::Reconfigured,
-        EventKind::Started,
-        EventKind::DataLoaded,
-        EventKind::SlotsMoved,
-        EventKind::ConfigEpochChanged,
-        EventKind::KeysMigrated,
-        EventKind::KeysChanged,
-        EventKind::KeyEvicted,
-    ],
+    events: &[],
 };
 
 /// The keys that were evicted, with the time of the last eviction in ns.

@@ -6,6 +6,7 @@
 mod life;
 mod writes;
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -13,10 +14,6 @@ use rcsim_observe::reason::{DamageCause, DataSource};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Operation, Place, Record};
 use rcsim_protocol::Version;
 
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 pub(crate) use life::Deadline;
 use life::Life;
 
@@ -106,10 +103,6 @@ pub(crate) struct Recovery {
 }
 
 impl Invariant for Recovery {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         for (place, node) in scene.all_running() {
             self.lives.insert(place, Life::new(place, node, scene));

@@ -12,7 +12,7 @@ use rcsim_observe::{
 use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use crate::facts::claims::Claims;
-use crate::ledger::WriteLedger;
+use crate::ledger::{WriteLedger, why_not_served};
 
 /// The served slots of each place, and when each slot was last given up.
 #[derive(Clone, Debug)]
@@ -143,18 +143,6 @@ fn served_outside(world: &dyn WorldView) -> SlotSet {
     let seen = outside.flat_map(|node| views.iter().filter_map(move |view| view.peer(node)));
     let serves = |peer: &PeerView| peer.flags.any(NodeFlags::MASTER) && !peer.flags.any(NodeFlags::FAIL);
     seen.filter(serves).fold(SlotSet::empty(), |all, peer| all.union(&peer.slots))
-}
-
-/// Why the owner of a slot does not serve it.
-pub(crate) fn why_not_served(owner: Place, world: &dyn WorldView) -> NoService {
-    match world.process(owner) {
-        Process::Down | Process::Off => NoService::OwnerDown,
-        Process::Paused => NoService::OwnerPaused,
-        Process::Running if world.node(owner).is_some_and(|node| node.is_loading()) => {
-            NoService::OwnerLoading
-        }
-        Process::Running => NoService::ClusterDown,
-    }
 }
 
 /// The slots that the node at a place serves now.

@@ -14,7 +14,6 @@ use super::key_writes::{KeyWrites, contents_at};
 use super::trail::Fate;
 use super::{Server, WriteLedger, can_read_keys, explain, open_towards, owner, places};
 use crate::change::Contents;
-use crate::service::why_not_served;
 
 /// The writes that no client can read.
 #[derive(Clone, Debug, Default)]
@@ -132,6 +131,18 @@ impl Disks {
             unreadable.extend(disks.into_iter().filter(|place| !world.can_read_stored_data(*place)));
             unreadable.is_empty() && nodes.into_iter().all(|place| can_read_keys(place, world))
         })
+    }
+}
+
+/// Why the owner of a slot does not serve it.
+pub(crate) fn why_not_served(owner: Place, world: &dyn WorldView) -> NoService {
+    match world.process(owner) {
+        Process::Down | Process::Off => NoService::OwnerDown,
+        Process::Paused => NoService::OwnerPaused,
+        Process::Running if world.node(owner).is_some_and(|node| node.is_loading()) => {
+            NoService::OwnerLoading
+        }
+        Process::Running => NoService::ClusterDown,
     }
 }
 

@@ -12,15 +12,12 @@ use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, PeerView, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::master_of;
-use crate::liveness::once::{settling, state_ok_bound};
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::{settling, state_ok_bound};
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L8",
@@ -50,7 +47,6 @@ pub(crate) enum Misadoption {
     Repeated { moves: [(u64, NodeIx); 2] },
 }
 
-/// Orphaned masters, and replicas that migrated.
 #[derive(Clone, Default)]
 pub(crate) struct Adoption {
     /// Promoted masters that have had no replica since, with the time of the promotion and the nodes that knew
@@ -61,10 +57,6 @@ pub(crate) struct Adoption {
 }
 
 impl SettledState for Adoption {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         let Some(me) = scene.facts.identity(place) else { return };

@@ -6,14 +6,11 @@
 use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::Offset;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::Invariant;
-use crate::liveness::once::{Once, convergence_bound, settling};
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::{Once, convergence_bound, settling};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L13",
@@ -52,10 +49,6 @@ pub(crate) struct CatchUp {
 }
 
 impl Invariant for CatchUp {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, _: Scene<'_>, _: &mut dyn Findings) {
         self.lags
             .iter_mut()

@@ -8,15 +8,12 @@
 use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::disputed_slots;
-use crate::liveness::once::state_ok_bound;
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::state_ok_bound;
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 /// Redirections that a client follows.
 const REDIRECTIONS: usize = 5;
@@ -30,18 +27,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RD-11", "SO-2", "PK-16"],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
-    events: &[EventKind::SlotsMoved],
+    events: &[],
 };
 
-/// Redirection paths through the cluster.
 #[derive(Clone, Default)]
 pub(crate) struct ClientRouting;
 
 impl SettledState for ClientRouting {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn bound_ns(&self, facts: &Facts) -> u64 {
         state_ok_bound(facts)
     }

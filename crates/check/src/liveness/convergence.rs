@@ -8,14 +8,11 @@ use std::sync::Arc;
 use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place};
 use rcsim_protocol::NodeIx;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, SlotHistory, histories};
 use crate::facts::slot_maps::disputed_slots;
-use crate::liveness::once::settling;
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::settling;
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L1",
@@ -26,18 +23,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["PK-16", "PK-24", "SO-2"],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
-    events: &[EventKind::SlotsMoved],
+    events: &[],
 };
 
-/// Checks that the views become equal.
 #[derive(Clone, Default)]
 pub(crate) struct Convergence;
 
 impl SettledState for Convergence {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         let mut all_equal = true;
         for group in groups(scene) {

@@ -15,13 +15,10 @@ use rcsim_observe::reason::LinkDown;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::failure_flags::{SILENT, has_flag};
 use crate::facts::quorum::reaches_majority;
 use crate::facts::{Facts, SilentProcess};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L3",
@@ -34,16 +31,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["CR-6", "FD-1", "FD-6", "FD-11", "GS-5", "TL-1", "TL-2"],
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::Fail)],
-    events: &[
-        EventKind::Crashed,
-        EventKind::PoweredOff,
-        EventKind::Exited,
-        EventKind::Paused,
-        EventKind::LinkDown,
-        EventKind::NodeAdded,
-        EventKind::Pfail,
-        EventKind::ManualFailoverPaused,
-    ],
+    events: &[EventKind::LinkDown, EventKind::NodeAdded, EventKind::Pfail, EventKind::ManualFailoverPaused],
 };
 
 /// The flag that a dead node must get next; also the detail of a violation.
@@ -53,7 +41,6 @@ pub(crate) enum ExpectedFlag {
     Failure,
 }
 
-/// Silent processes that must be detected.
 #[derive(Clone, Default)]
 pub(crate) struct Detection {
     /// For each silent place: the start of the quiet period, and the next expected flag with the start of its time, in ns.
@@ -63,10 +50,6 @@ pub(crate) struct Detection {
 }
 
 impl Invariant for Detection {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         let home = |node: NodeIx| scene.facts.silent.iter().find(|(_, it)| it.node == node).map(|it| *it.0);

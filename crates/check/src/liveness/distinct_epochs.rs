@@ -4,14 +4,11 @@ use litemap::LiteMap;
 use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place};
 use rcsim_protocol::Epoch;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::is_master;
-use crate::invariant::Invariant;
-use crate::liveness::once::{Once, settling};
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::{Once, settling};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L9",
@@ -22,10 +19,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["EP-6", "EP-7"],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
-    events: &[EventKind::EpochCollision],
+    events: &[],
 };
 
-/// Checks that the epochs become distinct.
 #[derive(Clone, Default)]
 pub(crate) struct DistinctEpochs {
     once: Once,
@@ -35,10 +31,6 @@ pub(crate) struct DistinctEpochs {
 }
 
 impl Invariant for DistinctEpochs {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn due_ns(&self, facts: &Facts) -> Option<u64> {
         let start_ns = settling(facts);
         self.once.due_ns(facts, start_ns, facts.timing.heartbeats() * self.rounds(start_ns))

@@ -9,14 +9,11 @@ use rcsim_observe::reason::CannotFailover;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::quorum::reaches_enough_voters;
-use crate::invariant::Invariant;
-use crate::liveness::once::Once;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::Once;
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 mod link_ages;
 
@@ -95,7 +92,6 @@ struct FailedMaster {
     once: Once,
 }
 
-/// Shards without a master.
 #[derive(Clone, Default)]
 pub(crate) struct FailoverInTime {
     cases: LiteMap<NodeIx, FailedMaster>,
@@ -103,10 +99,6 @@ pub(crate) struct FailoverInTime {
 }
 
 impl Invariant for FailoverInTime {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         self.link_ages.begin(scene);
     }

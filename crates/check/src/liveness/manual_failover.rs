@@ -13,13 +13,10 @@ use rcsim_observe::reason::{Departure, ManualFailoverKind};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, Slot};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::own_role::master_of;
 use crate::facts::time_limits::TimeLimits;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L7",
@@ -81,7 +78,6 @@ struct Writable {
     due_ns: Option<u64>,
 }
 
-/// Manual failovers in progress.
 #[derive(Clone, Default)]
 pub(crate) struct ManualFailoverEnds {
     pending: LiteMap<Place, Pending>,
@@ -89,10 +85,6 @@ pub(crate) struct ManualFailoverEnds {
 }
 
 impl Invariant for ManualFailoverEnds {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         if let Event::FaultStarted { .. } | Event::ProgramAsked { .. } = record.event {
             return self.writable.iter_mut().for_each(|(_, it)| it.may_have_client_pause = true);

@@ -8,14 +8,11 @@ use rcsim_observe::reason::Arrival;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::failure_flags::SILENT;
 use crate::facts::time_limits::CRON_NS;
-use crate::invariant::Invariant;
-use crate::liveness::once::{Once, settling};
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::{Once, settling};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L10",
@@ -39,15 +36,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Crashed,
         EventKind::PoweredOff,
         EventKind::Exited,
-        EventKind::Paused,
-        EventKind::Resumed,
     ],
 };
 
 /// The detail of a violation in which the second node does not know the first.
 pub(crate) struct OneSided;
 
-/// Memberships that must become mutual.
 #[derive(Clone, Default)]
 pub(crate) struct Membership {
     once: Once,
@@ -56,10 +50,6 @@ pub(crate) struct Membership {
 }
 
 impl Invariant for Membership {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, _: Scene<'_>, _: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {

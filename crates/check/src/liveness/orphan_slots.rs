@@ -9,13 +9,10 @@ use rcsim_observe::reason::{BindCause, CloseCause, Departure, OpenCause, SlotMar
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, Slot, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::{Dispute, SlotHistory, histories, replacements};
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L11",
@@ -30,10 +27,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::SlotOpened),
         Observable::Event(EventKind::SlotClosed),
     ],
-    events: &[EventKind::SlotsMoved, EventKind::SlotOpened, EventKind::SlotClosed],
+    events: &[],
 };
 
-/// Slots that need an owner.
 #[derive(Clone, Default)]
 pub(crate) struct OrphanSlots;
 
@@ -51,10 +47,6 @@ pub(crate) struct LostMark {
 }
 
 impl SettledState for OrphanSlots {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
         report_unclaimed(scene, findings);
         report_held_by_the_dead(scene, findings);

@@ -10,13 +10,10 @@ use rcsim_observe::reason::{BindCause, Departure};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::groups;
-use crate::liveness::once::{convergence_bound, settling};
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::{convergence_bound, settling};
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
@@ -49,7 +46,6 @@ pub(crate) enum WrongRole {
     FollowsGone(NodeIx),
 }
 
-/// Roles that have to settle.
 #[derive(Clone, Default)]
 pub(crate) struct Roles {
     /// Nodes whose last loss of slots obliges them to follow the new owner, if they have none left.
@@ -57,10 +53,6 @@ pub(crate) struct Roles {
 }
 
 impl SettledState for Roles {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some((_, node)) = scene.node_of(record) else { return };
         let must_follow = match record.event {

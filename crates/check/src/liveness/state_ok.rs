@@ -7,17 +7,14 @@
 use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place};
 use rcsim_protocol::{Slot, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::failure_flags::wait_for_ping_ns;
 use crate::facts::group::{ClusterGroup, groups_by_membership};
 use crate::facts::slot_bitmap::SlotBitmap;
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::owners;
-use crate::liveness::once::{settling, state_ok_bound};
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::{settling, state_ok_bound};
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L2",
@@ -29,18 +26,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["ST-2", "ST-3", "ST-5", "ST-7"],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
-    events: &[EventKind::SlotsMoved],
+    events: &[],
 };
 
-/// Nodes that must report `ok`.
 #[derive(Clone, Default)]
 pub(crate) struct StateOk;
 
 impl SettledState for StateOk {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn bound_ns(&self, facts: &Facts) -> u64 {
         state_ok_bound(facts)
     }

@@ -7,13 +7,10 @@
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 use rcsim_protocol::NodeFlags;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::failure_flags::{has_flag, wrong_flags};
-use crate::invariant::Invariant;
-use crate::liveness::once::Once;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::Once;
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L5",
@@ -32,7 +29,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Fail, EventKind::FailReceived],
 };
 
-/// FAIL flags that must be cleared.
 #[derive(Clone, Default)]
 pub(crate) struct Unfail {
     without_slots: Once,
@@ -42,10 +38,6 @@ pub(crate) struct Unfail {
 }
 
 impl Invariant for Unfail {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         if let Event::Fail { subject, .. } | Event::FailReceived { subject, .. } = record.event
             && scene.find_running(subject).is_some()

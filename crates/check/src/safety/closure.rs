@@ -5,17 +5,13 @@
 //! alone. Valkey trusts the gossip in a MEET before the handshake is complete (HS-5), so there the MEET itself joins the
 //! two groups. Not observed: which node sent the gossip.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, Departure};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S16",
@@ -43,7 +39,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 /// How long a forgotten node is banned (GS-14), in ms by the clock of the node that forgot it.
 const BAN_MS: i64 = 60_000;
 
-/// The groups of nodes that met, and the bans.
 #[derive(Clone, Default)]
 pub(crate) struct Closure {
     /// For each node, the next one towards the root of its group (union-find).
@@ -87,10 +82,6 @@ fn noted_end_s(place: Place, node: NodeIx, scene: Scene<'_>) -> Option<i64> {
 }
 
 impl Invariant for Closure {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         scene.facts.places().for_each(|place| self.read_table(place, scene));
     }

@@ -3,13 +3,9 @@
 //! At an event, the nodes that it names are checked in the view of the place where it happened. At the end of a run
 //! every view is checked completely.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S7",
@@ -29,7 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     ],
 };
 
-/// Checks single views.
 #[derive(Clone, Default)]
 pub(crate) struct Coherence;
 
@@ -37,10 +32,6 @@ pub(crate) struct Coherence;
 pub(crate) struct OwnerIsNoMaster(pub(crate) NodeIx);
 
 impl Invariant for Coherence {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, view)) = scene.node_of(record) else { return };
         if let Event::Reconfigured { was_master: true, .. } = record.event {

@@ -8,11 +8,8 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, SharedSort};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S18",
@@ -46,10 +43,6 @@ pub(crate) struct Cycles {
 }
 
 impl Invariant for Cycles {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let changed = match record.event {

@@ -6,11 +6,8 @@
 use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S13",
@@ -24,15 +21,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::KeysDropped],
 };
 
-/// Checks deletions.
 #[derive(Clone, Default)]
 pub(crate) struct Deletes;
 
 impl Invariant for Deletes {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let (Some(place), Event::KeysDropped { keys }) = (record.place, &record.event) else { return };
         for event in scene.turn.earlier().rev().take_while(|it| it.kind() != EventKind::KeysDropped) {

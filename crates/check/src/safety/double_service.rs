@@ -10,12 +10,9 @@ use rcsim_observe::reason::LinkDown;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, Slot};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::quorum::reaches_own_majority;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
@@ -99,10 +96,6 @@ pub(crate) struct DoubleService {
 }
 
 impl Invariant for DoubleService {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         match (&record.event, record.place) {
             (Event::LinkDown { peer, why: LinkDown::Broken }, Some(place)) => {

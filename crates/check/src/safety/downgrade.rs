@@ -7,11 +7,8 @@ use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S8",
@@ -27,7 +24,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::SlotsMoved],
 };
 
-/// Checks every change of an owner by a message.
 #[derive(Clone, Default)]
 pub(crate) struct Downgrade;
 
@@ -35,10 +31,6 @@ pub(crate) struct Downgrade;
 pub(crate) struct LowEpoch(pub(crate) NodeIx);
 
 impl Invariant for Downgrade {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Event::SlotsMoved {
             from: Some(from),

@@ -1,11 +1,7 @@
 //! S2: a vote is sent only after it is durable on the voter's disk.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S2",
@@ -18,15 +14,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::VoteSent],
 };
 
-/// Compares the disk with the vote that is sent.
 #[derive(Clone, Default)]
 pub(crate) struct DurableVote;
 
 impl Invariant for DurableVote {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let (Event::VoteSent { epoch }, Some(place)) = (&record.event, record.place) else { return };
         let durable = scene.world.durable_last_vote_epoch(place);

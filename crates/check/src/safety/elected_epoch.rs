@@ -7,11 +7,8 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 use rcsim_protocol::Epoch;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::counted_votes::Win;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S3",
@@ -32,10 +29,6 @@ pub(crate) struct ElectedEpoch {
 }
 
 impl Invariant for ElectedEpoch {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Event::ElectionWon { epoch, .. } = record.event else { return };
         let Some(win) = Win::of(record, scene, &|_| true) else { return };

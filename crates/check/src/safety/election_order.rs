@@ -9,11 +9,8 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S24",
@@ -64,10 +61,6 @@ pub(crate) struct ElectionOrder {
 }
 
 impl Invariant for ElectionOrder {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         match record.event {

@@ -10,11 +10,8 @@ use rcsim_observe::reason::EpochCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::promises::Forgotten;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S5",
@@ -80,10 +77,6 @@ pub(crate) struct Epochs {
 }
 
 impl Invariant for Epochs {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         self.highest.extend(scene.all_running().map(|(_, node)| (node.me(), node.config_epoch())));
     }

@@ -12,11 +12,8 @@ use std::collections::{BTreeMap, VecDeque};
 use rcsim_observe::{DataDigest, DataPoint, Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Offset, ReplicationId, Slot, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S14",
@@ -53,7 +50,6 @@ struct StreamMark {
     at_ns: u64,
 }
 
-/// The known data digests by offset.
 #[derive(Clone, Default)]
 pub(crate) struct EqualData {
     marks: BTreeMap<Point, StreamMark>,
@@ -65,10 +61,6 @@ pub(crate) struct EqualData {
 }
 
 impl Invariant for EqualData {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         // A replica marks the end of a full sync before it says whose data it has copied, so that mark waits. A node
         // that is reset marks data which it deletes in the same turn.

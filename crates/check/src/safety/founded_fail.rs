@@ -11,12 +11,9 @@ use rcsim_observe::reason::Arrival;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Gather, NodeFlags, NodeIx};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::failure_flags::SILENT;
 use crate::facts::own_role::is_master;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S19",
@@ -68,7 +65,6 @@ struct Suspicions {
     reports: BTreeSet<(NodeIx, NodeIx)>,
 }
 
-/// Evidence for every FAIL.
 #[derive(Clone, Default)]
 pub(crate) struct FoundedFail {
     views: LiteMap<Place, Suspicions>,
@@ -79,10 +75,6 @@ pub(crate) struct FoundedFail {
 }
 
 impl Invariant for FoundedFail {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     /// A run that starts from recorded nodes.conf files has PFAIL flags that no event has set.
     fn begin(&mut self, scene: Scene<'_>) {
         for (place, node) in scene.all_running() {

@@ -3,12 +3,8 @@
 //! Any packet proves that its sender is alive, even while the PONGs are missing (FD-2). The silence is measured by the
 //! node's own clock.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S25",
@@ -24,15 +20,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MILLISECOND_NS: i64 = 1_000_000;
 
-/// Checks the silence before every PFAIL.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct FoundedPfail;
 
 impl Invariant for FoundedPfail {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let (Event::Pfail { subject }, Some((place, node))) = (&record.event, scene.node_of(record)) else {
             return;

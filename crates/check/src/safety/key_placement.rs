@@ -10,13 +10,10 @@ use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Offset, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::{SlotHistory, histories};
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S12",
@@ -30,7 +27,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Promoted, EventKind::SlotsMoved],
 };
 
-/// Masters and the slots of their keys.
 #[derive(Clone, Default)]
 pub(crate) struct KeyPlacement {
     handovers: Arc<Vec<Handover>>,
@@ -55,10 +51,6 @@ pub(crate) struct StrayKeys {
 }
 
 impl SettledState for KeyPlacement {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let inherited = match record.event {

@@ -8,11 +8,8 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, PeerView, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 mod races;
 
@@ -63,10 +60,6 @@ struct Vote<'a> {
 }
 
 impl Invariant for LegalVote {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         match record.event {

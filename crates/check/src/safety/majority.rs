@@ -5,11 +5,8 @@
 
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::counted_votes::Win;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S4",
@@ -32,10 +29,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 pub(crate) struct Majority;
 
 impl Invariant for Majority {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Event::ElectionWon { epoch, .. } = record.event else { return };
         let Some((place, node)) = scene.node_of(record) else { return };

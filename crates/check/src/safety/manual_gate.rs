@@ -11,11 +11,8 @@ use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::Offset;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::master_of;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S20",
@@ -77,10 +74,6 @@ pub(crate) struct ManualGate {
 }
 
 impl Invariant for ManualGate {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let violation = match record.event {

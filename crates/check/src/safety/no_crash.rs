@@ -4,13 +4,9 @@
 //! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model has no
 //! reports: where a real server is known to crash, it ends with an event.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Record};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S21",
@@ -24,15 +20,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Exited, EventKind::InvalidReply],
 };
 
-/// Reports each crash, and the first invalid reply of each node.
 #[derive(Clone, Default)]
 pub(crate) struct NoCrash;
 
 impl Invariant for NoCrash {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         if let Event::InvalidReply { client, excerpt } = &record.event {

@@ -3,14 +3,10 @@
 //! Votes are counted by node id: CLUSTER RESET HARD creates a new id, and the count starts again. The voter is the
 //! first place of a violation.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S1",
@@ -29,7 +25,6 @@ pub(crate) struct FirstVote {
     pub(crate) at_ns: u64,
 }
 
-/// Votes that were sent.
 #[derive(Clone, Default)]
 pub(crate) struct OneVote {
     /// For each place, the last vote that was granted: candidate and epoch.
@@ -39,10 +34,6 @@ pub(crate) struct OneVote {
 }
 
 impl Invariant for OneVote {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {

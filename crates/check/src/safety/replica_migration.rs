@@ -12,13 +12,10 @@ use rcsim_observe::reason::ReconfigureCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::own_role::master_of;
 use crate::facts::time_limits::CRON_NS;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S23",
@@ -58,17 +55,12 @@ struct TableHistory {
     orphaned_ns: BTreeMap<NodeIx, i64>,
 }
 
-/// The facts that a migration is judged by.
 #[derive(Clone, Default)]
 pub(crate) struct ReplicaMigration {
     tables: LiteMap<Place, TableHistory>,
 }
 
 impl Invariant for ReplicaMigration {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         // A server binary has run before time 0, and may have been waiting since.
         for (place, node) in scene.all_running() {

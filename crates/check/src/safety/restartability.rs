@@ -8,11 +8,8 @@ mod saved_views;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::promises::Forgotten;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use saved_views::SavedViews;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -53,10 +50,6 @@ pub(crate) struct Restartability {
 }
 
 impl Invariant for Restartability {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         let violation = |what: &str| {

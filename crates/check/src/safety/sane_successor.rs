@@ -10,13 +10,10 @@ use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, Settings};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::aborted_syncs::has_flushed_data;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
@@ -84,10 +81,6 @@ pub(crate) struct SaneSuccessor {
 }
 
 impl Invariant for SaneSuccessor {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         let (masters, replicas): (Vec<Place>, Vec<Place>) =
             scene.facts.places().partition(|place| scene.world.node(*place).is_some_and(is_master));

@@ -4,17 +4,13 @@
 //! process dies before another change is saved, so few runs would show it by its effects. The checker needs no deadline:
 //! it looks at an unsaved change when the node has its next event, and at the end of the run.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use litemap::LiteMap;
 use rcsim_observe::reason::{
     AddressSource, BindCause, CloseCause, Departure, EpochCause, OpenCause, PromotionCause, ReconfigureCause,
 };
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::NodeFlags;
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S26",
@@ -63,7 +59,6 @@ pub(crate) struct UnsavedChange {
     pub(crate) needs_fsync: bool,
 }
 
-/// The changes that each node has not saved yet.
 #[derive(Clone, Default)]
 pub(crate) struct SavedChanges {
     unsaved: LiteMap<(Place, Save), UnsavedChange>,
@@ -73,10 +68,6 @@ pub(crate) struct SavedChanges {
 }
 
 impl Invariant for SavedChanges {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {

@@ -13,12 +13,9 @@ use rcsim_observe::{
     Event, EventKind, Fact, FindingKind, NodeView, Observable, Operation, OperationOutcome, Place, Record,
 };
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::is_master;
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use stale_state::{StaleStates, lacks_majority};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -85,7 +82,6 @@ struct Gate {
     jumped_ns: (u64, i64),
 }
 
-/// The cluster states of all nodes.
 #[derive(Clone, Default)]
 pub(crate) struct ServiceGate {
     gates: LiteMap<Place, Gate>,
@@ -93,10 +89,6 @@ pub(crate) struct ServiceGate {
 }
 
 impl Invariant for ServiceGate {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         for (place, _) in scene.all_running().filter(|(_, node)| node.state_ok()) {
             self.gates.entry(place).or_default().booted_ns = Some(scene.local_ns(place) + BOOT_NS);

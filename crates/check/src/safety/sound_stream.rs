@@ -2,12 +2,8 @@
 //!
 //! A replica only logs such an error, and its offset still follows its master's, so nothing else may show the damage.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S28",
@@ -22,14 +18,10 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 /// Reports each error. Its record is the detail of the violation.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct SoundStream;
 
 impl Invariant for SoundStream {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let (Event::ReplicationError { master, command, slot, error }, Some(place)) =
             (&record.event, record.place)

@@ -3,15 +3,11 @@
 //! The winner of an election takes the epoch in which it was elected. A later epoch may be that of another election
 //! (EL-18). After a TAKEOVER the node must outrank the master that it replaces, or the others ignore its claim.
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use litemap::LiteMap;
 use rcsim_observe::reason::{EpochCause, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
-
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S27",
@@ -42,10 +38,6 @@ pub(crate) struct SuccessorEpoch {
 }
 
 impl Invariant for SuccessorEpoch {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         match record.event {

@@ -8,11 +8,8 @@ use rcsim_observe::{
 };
 use rcsim_protocol::key_slot;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::own_role::{is_master, master_of};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S29",
@@ -22,18 +19,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RP-14", "RP-24"],
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::Keys)],
-    // Operations are only passed on before a record, and these are the regular ones.
-    events: &[EventKind::StreamMark],
+    events: &[],
 };
 
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct WaitCount;
 
 impl Invariant for WaitCount {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe_operations(
         &mut self,
         operations: &[Operation],

@@ -6,13 +6,11 @@
 
 use rcsim_observe::{Event, Place, Record};
 
-use super::detector::{Detector, Mark, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use super::past_events::{newest, silence_of};
 use crate::facts::failure_flags::longest_hidden_ns;
 use crate::facts::time_limits::SECOND_NS;
 use crate::liveness::detection::ExpectedFlag;
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(

@@ -3,9 +3,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
 
-use super::detector::{Detector, Mark, weakness};
-use crate::scene::Scene;
-use crate::violation::Violation;
+use super::detector::{Detector, Mark, Scene, Violation, weakness};
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(

@@ -4,12 +4,10 @@ use rcsim_observe::reason::{DamageCause, PromotionCause};
 use rcsim_observe::{DiskTrouble, Event, EventKind, Place, Record};
 use rcsim_protocol::{Change, Slot, SlotSet};
 
-use super::detector::{Detector, Mark, exemption, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use crate::facts::disk_faults::DiskFault;
 use crate::facts::time_limits::SECOND_NS;
 use crate::recovery::{Missing, Problem, Unloadable};
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 /// No write takes fewer bytes in an append-only file.
 const SHORTEST_COMMAND: u64 = 20;

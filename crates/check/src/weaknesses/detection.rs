@@ -4,15 +4,13 @@ use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::{Change, Gather, NodeFlags, NodeIx};
 
 use super::clocks::lost_ns;
-use super::detector::{Detector, Mark, exemption, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use super::past_events::{fault_at, from_time, is_end, newest};
 use crate::facts::failure_flags::{SILENT, has_flag, overdue_ping_ns, putting_off_ping};
 use crate::facts::group::in_contact_with;
 use crate::facts::own_role::is_master;
 use crate::liveness::detection::ExpectedFlag;
 use crate::safety::founded_fail::Unfounded;
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(

@@ -1,10 +1,10 @@
-//! The form of an explanation: a detector, and the mark that it finds.
+//! The form of an explanation: a detector, its input, and the mark that it finds.
 
 use rcsim_observe::{Explanation, Place, Record};
 use rcsim_protocol::{Epoch, Slot, SlotSet};
 
-use crate::scene::Scene;
-use crate::violation::Violation;
+pub(super) use crate::scene::Scene;
+pub(super) use crate::violation::{Miss, Violation};
 
 /// One way in which a known weakness or an exemption explains violations.
 pub struct Detector {

@@ -12,9 +12,8 @@ use rcsim_protocol::{Slot, SlotSet};
 
 use self::failover::{Obstacle, blocked};
 use self::votes::{Flaw, flawed};
-use super::detector::{Detector, exemption, weakness};
+use super::detector::{Detector, Scene, exemption, weakness};
 use super::tears::Damage;
-use crate::scene::Scene;
 
 const WINS: &[&str] = &["S3", "S4"];
 const DAMAGED_WIN: &str =

@@ -4,10 +4,8 @@ use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, LossCause, Place, Record};
 use rcsim_protocol::Slot;
 
-use super::detector::{Detector, Mark, exemption, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use crate::ledger::LostWrite;
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 /// An exemption for each cause, from the event that the ledger has found.
 macro_rules! detectors {

@@ -9,12 +9,10 @@ use rcsim_observe::{Event, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
 
 use super::clocks::lost_ns;
-use super::detector::{Detector, Mark, exemption, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use super::past_events::{from_time, is_end, newest, silence_of};
 use crate::facts::group::have_contact;
 use crate::liveness::membership::OneSided;
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(

@@ -4,14 +4,12 @@ use rcsim_observe::reason::{EpochCause, PromotionCause};
 use rcsim_observe::{DiskTrouble, Event, EventKind, Record};
 use rcsim_protocol::Change;
 
-use super::detector::{Detector, Mark, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use super::tears::{self, Damage, Tear};
 use crate::facts::promises::Forgotten;
 use crate::safety::epochs::LoweredConfigEpoch;
 use crate::safety::one_vote::FirstVote;
 use crate::safety::saved_changes::UnsavedChange;
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 const SYNCED: Event = Event::ConfigSaved { fsync: true };
 const LOST_VOTE: &str = "the file that the voter read after a power loss lacked its first vote in this epoch";

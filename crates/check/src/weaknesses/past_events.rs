@@ -3,7 +3,7 @@
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::NodeIx;
 
-use crate::scene::Scene;
+use super::detector::Scene;
 
 /// The newest record of a place with such an event.
 pub(super) fn newest<'a>(

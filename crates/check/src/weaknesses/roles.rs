@@ -4,7 +4,7 @@ use rcsim_observe::reason::{BindCause, CannotFailover, Departure, ReconfigureCau
 use rcsim_observe::{Event, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
-use super::detector::{Detector, Mark, exemption, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use super::past_events::{from_time, newest, silence_of};
 use super::tears::{self, Tear};
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, has_flag};
@@ -12,8 +12,6 @@ use crate::facts::own_role::master_of;
 use crate::liveness::adoption::Misadoption;
 use crate::liveness::roles::WrongRole;
 use crate::safety::cycles::Replica;
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(

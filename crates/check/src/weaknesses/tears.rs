@@ -22,10 +22,9 @@
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
-use super::Mark;
+use super::detector::{Mark, Scene};
 pub(super) use crate::facts::power_losses::Damage;
 use crate::facts::power_losses::{PowerLoss, ReadFile, slots_of};
-use crate::scene::Scene;
 
 /// A power loss that has damaged a nodes.conf.
 pub(super) struct Tear {

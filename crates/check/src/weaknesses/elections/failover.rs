@@ -6,9 +6,7 @@ use rcsim_protocol::{Change, NodeFlags, Slot};
 
 use super::{jump_ns, last_move};
 use crate::liveness::failover::{Candidate, Vacancy};
-use crate::scene::Scene;
-use crate::violation::{Miss, Violation};
-use crate::weaknesses::detector::Mark;
+use crate::weaknesses::detector::{Mark, Miss, Scene, Violation};
 
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Obstacle {

@@ -6,9 +6,7 @@ use rcsim_protocol::Change;
 
 use super::jump_ns;
 use crate::safety::manual_gate::{Mismatch, Unsynced};
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::detector::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 pub(super) fn own_commands(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Mismatch { announced, reached, landmarks, .. } = violation.detail()?;

@@ -7,9 +7,7 @@ use rcsim_protocol::Slot;
 use super::jump_ns;
 use crate::facts::quorum::reaches_own_majority;
 use crate::safety::double_service::Standoff;
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::detector::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 /// A gossiped PONG time is accepted up to this far in the future, in ns (GS-9).
 const AHEAD_NS: u64 = 500_000_000;

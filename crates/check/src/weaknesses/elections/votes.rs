@@ -7,9 +7,7 @@ use rcsim_protocol::Epoch;
 use super::last_move;
 use crate::facts::counted_votes::{Uncounted, Vote, Win};
 use crate::safety::legal_vote::NewerOwner;
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::detector::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::tears::{self, Damage, Tear};
 
 /// A reason for one vote too many, or one master too few.

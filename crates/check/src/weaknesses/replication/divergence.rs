@@ -9,9 +9,7 @@ use rcsim_protocol::{Change, SlotSet};
 
 use crate::facts::aborted_syncs::has_flushed_data;
 use crate::safety::equal_data::Difference;
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 const UNREADABLE_PAYLOAD: &str = "DUMP payload version";
 /// Parts of the errors that a missing or a surplus key causes.

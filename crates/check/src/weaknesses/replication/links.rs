@@ -4,9 +4,7 @@ use rcsim_observe::reason::{AddressSource, ReplicaDropped, ReplicationDown};
 use rcsim_observe::{Event, NodeView, Record};
 
 use crate::liveness::catch_up::Lag;
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 /// Gossip changes the node table, but not the address that the replication link dials (GS-10, RP-31).
 pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -7,9 +7,7 @@ use rcsim_protocol::Offset;
 use crate::facts::aborted_syncs::has_flushed_data;
 use crate::facts::own_role::master_of;
 use crate::safety::sane_successor::{Succession, SuccessorData};
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 pub(super) fn forced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let mut records = scene.facts.journal.at(violation.detail::<Succession>()?.successor);

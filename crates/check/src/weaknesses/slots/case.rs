@@ -6,9 +6,7 @@ use rcsim_protocol::{Change, Epoch, NodeIx, Slot};
 
 use crate::facts::claims::Claim;
 use crate::facts::slot_history::{Dispute, Move, SlotHistory};
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 /// Turns a function of a [`Case`] into that of a detector.
 macro_rules! ask {

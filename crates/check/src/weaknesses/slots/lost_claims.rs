@@ -7,9 +7,7 @@ use rcsim_protocol::{Epoch, NodeIx};
 use super::case::{Case, Side, is_linked, shares_marks};
 
 use crate::facts::slot_history::{Move, replacements};
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::tears::{self, Tear};
 
 /// Whether a packet won only by the flag "owner stopped claiming" (SO-3).

@@ -7,9 +7,7 @@ use super::case::shares_marks;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::replacements;
 use crate::liveness::orphan_slots::{FoundKeys, LostMark};
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 pub(super) fn found_keys(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
     Some(Mark::of(&violation.detail::<FoundKeys>()?.0).for_slot(violation.slot?))

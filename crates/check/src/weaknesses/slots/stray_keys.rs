@@ -13,9 +13,7 @@ use super::case::{is_linked, shares_marks};
 use super::lost_claims::is_by_flag;
 use crate::facts::slot_history::Move;
 use crate::safety::key_placement::{Handover, StrayKeys};
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 pub(super) const FROM_ANOTHER_SHARD: &str = "a replica moved to another shard, and was promoted with these keys before it \
     had synchronised there; the shard has not owned the slot since";

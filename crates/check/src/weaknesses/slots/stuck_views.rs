@@ -10,7 +10,7 @@ use super::case::{Case, Side};
 use super::lost_claims::own_deletion;
 use crate::facts::group::have_contact;
 use crate::facts::own_role::master_of;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::Mark;
 
 pub(super) fn released(case: &Case<'_>) -> Option<Mark> {
     let mut unassigned = case.sides.iter().filter(|side| side.owner.is_none() && case.claimant.is_none());

@@ -6,9 +6,7 @@ use super::case::Case;
 use super::lost_claims::is_by_flag;
 use crate::safety::coherence::OwnerIsNoMaster;
 use crate::safety::downgrade::LowEpoch;
-use crate::scene::Scene;
-use crate::violation::Violation;
-use crate::weaknesses::Mark;
+use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::tears::{self, Tear};
 
 pub(super) fn replica_in_file(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {

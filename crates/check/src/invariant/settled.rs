@@ -3,21 +3,13 @@
 use rcsim_observe::Record;
 use rcsim_protocol::{Slot, SlotSet};
 
-use crate::catalogue::InvariantInfo;
+use super::once::{Once, convergence_bound, settling};
+use super::{Described, Findings, Invariant, InvariantInfo, Scene, Violation};
 use crate::facts::Facts;
-use crate::invariant::Invariant;
-use crate::liveness::once::{Once, convergence_bound, settling};
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 
 /// An invariant that is judged in each quiet period when the cluster has had time to settle, and again at the end of
 /// a long run.
 pub(crate) trait SettledState: Clone + Default + Send + 'static {
-    fn description(&self) -> &'static InvariantInfo;
-
-    /// Reads the initial state of the world.
-    fn begin(&mut self, _scene: Scene<'_>) {}
-
     /// Handles one of the events that it needs. The scene is the state after the event.
     fn observe(&mut self, _record: &Record, _scene: Scene<'_>, _findings: &mut dyn Findings) {}
 
@@ -68,15 +60,10 @@ impl Findings for Watched<'_> {
     }
 }
 
-impl<T: SettledState> Invariant for WhenSettled<T> {
-    fn description(&self) -> &'static InvariantInfo {
-        self.state.description()
-    }
-
-    fn begin(&mut self, scene: Scene<'_>) {
-        self.state.begin(scene);
-    }
-
+impl<T: SettledState> Invariant for WhenSettled<T>
+where
+    Self: Described,
+{
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         self.state.observe(record, scene, findings);
     }
