@@ -1,10 +1,11 @@
 //! What happened to a slot in all views, read from the journal when a checker has found something wrong with it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rcsim_observe::reason::{BindCause, PromotionCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, NodeView, Place, Record};
-use rcsim_protocol::{Change, Epoch, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Change, Epoch, NodeIx, SharedSort, Slot, SlotSet};
 
 use crate::scene::Scene;
 
@@ -51,18 +52,56 @@ impl Dispute {
 
 /// Splits slots into classes with one history each.
 pub(crate) fn histories(mut slots: SlotSet, scene: Scene<'_>) -> Vec<Arc<SlotHistory>> {
-    let mut histories = Vec::new();
+    let (records, mut histories) = (SlotRecords::about(&slots, scene), Vec::new());
     while let Some(slot) = { slots.iter().next() } {
-        let history = SlotHistory::read(slot, slots.clone(), scene);
+        let history = records.history(slot, &slots, scene);
         slots = slots.without(&history.slots);
         histories.push(Arc::new(history));
     }
     histories
 }
 
-impl SlotHistory {
-    /// The history of `slot`, and of those among `slots` that share it.
-    pub(crate) fn read(slot: Slot, mut slots: SlotSet, scene: Scene<'_>) -> SlotHistory {
+/// The records about some slots, numbered from the newest. Resharding makes many that concern one slot each, so these are
+/// kept apart.
+#[derive(Default)]
+struct SlotRecords<'a> {
+    of_one_slot: BTreeMap<Slot, Vec<(usize, &'a Record)>>,
+    others: Vec<(usize, &'a Record, &'a SlotSet)>,
+}
+
+impl<'a> SlotRecords<'a> {
+    fn about(wanted: &SlotSet, scene: Scene<'a>) -> SlotRecords<'a> {
+        let mut records = SlotRecords::default();
+        if wanted.is_empty() {
+            return records;
+        }
+        for (number, record) in scene.facts.journal.since(0).enumerate() {
+            let only = match &record.event {
+                Event::SlotsMoved { slots, .. }
+                | Event::SlotMigration { slots, .. }
+                | Event::SlotMigrationFailed { slots, .. } => {
+                    if slots.len() > 1 {
+                        records.others.push((number, record, slots));
+                        continue;
+                    }
+                    slots.iter().next()
+                }
+                Event::SlotOpened { slot, .. } | Event::SlotClosed { slot, .. } => Some(*slot),
+                _ => None,
+            };
+            if let Some(slot) = only.filter(|slot| wanted.contains(*slot)) {
+                records.of_one_slot.entry(slot).or_default().push((number, record));
+            }
+        }
+        records
+    }
+
+    /// The history of `slot`, and of those among `candidates` that share it.
+    fn history(&self, slot: Slot, candidates: &SlotSet, scene: Scene<'_>) -> SlotHistory {
+        let (mut records, mut slots) = match self.of_one_slot.get(&slot) {
+            Some(own) => (own.clone(), SlotSet::from(slot)),
+            None => (Vec::new(), candidates.without(&self.of_one_slot.keys().copied().collect())),
+        };
         let mut concerns = |these: &SlotSet| {
             let is_among = these.contains(slot);
             if slots.len() > 1 {
@@ -70,21 +109,14 @@ impl SlotHistory {
             }
             is_among
         };
+        let shared = self.others.iter().filter(|(_, _, these)| concerns(these));
+        records.extend(shared.map(|(number, record, _)| (*number, *record)));
+        records.shared_sort_by_key(|(number, _)| *number);
         let (mut moves, mut steps) = (Vec::new(), Vec::new());
-        for record in scene.facts.journal.since(0) {
-            match &record.event {
-                Event::SlotsMoved { slots, .. } if concerns(slots) => moves.extend(Move::of(record, scene)),
-                Event::SlotMigration { slots, .. } | Event::SlotMigrationFailed { slots, .. }
-                    if concerns(slots) =>
-                {
-                    steps.push(record.clone());
-                }
-                Event::SlotOpened { slot, .. } | Event::SlotClosed { slot, .. }
-                    if concerns(&SlotSet::from(*slot)) =>
-                {
-                    steps.push(record.clone());
-                }
-                _ => (),
+        for (_, record) in records {
+            match record.event {
+                Event::SlotsMoved { .. } => moves.extend(Move::of(record, scene)),
+                _ => steps.push(record.clone()),
             }
         }
         // The first owners have no records, and neither has the content of a damaged file.
@@ -96,6 +128,14 @@ impl SlotHistory {
             }
         }
         SlotHistory { slots, slot, moves, steps }
+    }
+}
+
+impl SlotHistory {
+    /// The history of one slot.
+    pub(crate) fn read(slot: Slot, scene: Scene<'_>) -> SlotHistory {
+        let slots = SlotSet::from(slot);
+        SlotRecords::about(&slots, scene).history(slot, &slots, scene)
     }
 
     /// The steps of migrations at a place, newest first.
