@@ -37,7 +37,9 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
         AofPolicy,
         Migration,
         AbandonedMove,
-        UnconfirmedMove
+        UnconfirmedMove,
+        LateWrite,
+        ExpiredEarly
     ],
     weakness(
         "AO-15",
