@@ -6,7 +6,8 @@
 //! needs costs one table lookup.
 
 use rcsim_observe::{
-    Attribution, BlindSpot, EventKind, Fact, Finding, Operation, Place, Record, Unjudged, WorldView,
+    Attribution, BlindSpot, EventKind, Fact, Finding, Operation, Place, Record, RecordedWrite, Unjudged,
+    WorldView,
 };
 
 use crate::attribution::Attributor;
@@ -71,6 +72,11 @@ impl Checks {
     pub fn note_late_messages(&mut self, until_ns: u64) {
         self.facts.disturbances.note_late_messages(until_ns);
         self.find_deadline();
+    }
+
+    /// Notes a write that may undo those of simulated clients, before the record of its command.
+    pub fn announce_edit(&mut self, write: &RecordedWrite) {
+        self.facts.edits.announce(write);
     }
 
     /// Handles the record at `index` among those of one step of the world. `world` is the state after that step.

@@ -5,6 +5,7 @@ pub(crate) mod claims;
 pub(crate) mod counted_votes;
 pub(crate) mod disk_faults;
 pub(crate) mod disturbances;
+pub(crate) mod edits;
 pub(crate) mod failure_flags;
 pub(crate) mod group;
 pub(crate) mod journal;
@@ -30,6 +31,7 @@ use self::claims::Claims;
 use self::counted_votes::CountedVotes;
 use self::disk_faults::DiskFaults;
 use self::disturbances::Disturbances;
+use self::edits::Edits;
 use self::journal::Journal;
 use self::power_losses::PowerLosses;
 use self::promises::Promises;
@@ -56,6 +58,7 @@ pub(crate) struct Facts {
     pub(crate) counted_votes: CountedVotes,
     pub(crate) power_losses: PowerLosses,
     pub(crate) disk_faults: DiskFaults,
+    pub(crate) edits: Edits,
     pub(crate) promises: Promises,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
@@ -86,6 +89,7 @@ impl Facts {
             counted_votes: CountedVotes::default(),
             power_losses: PowerLosses::default(),
             disk_faults: DiskFaults::default(),
+            edits: Edits::default(),
             promises: Promises::default(),
             servers: Servers::default(),
             setups: Setups::default(),
@@ -142,6 +146,7 @@ impl Facts {
         self.setups.observe(record, &mut self.timing, &mut self.disturbances, world);
         self.journal.observe(record);
         self.disk_faults.observe(record, world);
+        self.edits.observe(record, world);
         self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record);

@@ -19,7 +19,6 @@
 //! violates S10. The nodes of a violation are the one that acknowledged the write and the one that lacks it.
 
 mod disk;
-mod edits;
 mod follow;
 mod good_replicas;
 mod history;

@@ -65,8 +65,8 @@ pub(crate) struct Missing {
     pub(crate) started_ns: u64,
     /// The last event since the write by which something other than a simulated client may have changed its key.
     pub(crate) changed_by: Option<Record>,
-    /// Whether the write leaves an earlier TTL of its key in place.
-    pub(crate) keeps_ttl: bool,
+    /// The command of an operator whose TTL may have ended the key since the write.
+    pub(crate) expired_by: Option<Record>,
     /// How many writes are missing up to this one, apart from those whose keys were changed.
     pub(crate) rank: u64,
     /// Whether no write of the process was found.
@@ -162,7 +162,7 @@ impl Recovery {
         let comparison = writes::compare(&life, is_log, self.writes.iter().chain(&in_flight), node, scene);
         let mut rank = 0;
         for write in &comparison.missing {
-            rank += u64::from(write.changed_by.is_none());
+            rank += u64::from(write.changed_by.or(write.expired_by).is_none());
             let mut report = |problem, how: String| {
                 let text = format!("{name} has loaded its {} without {write}, {how}.", file_name(is_log));
                 let missing = Missing {
@@ -171,7 +171,7 @@ impl Recovery {
                     told_ns: write.told_ns,
                     started_ns: life.started_ns,
                     changed_by: write.changed_by.cloned(),
-                    keeps_ttl: write.keeps_ttl(),
+                    expired_by: write.expired_by.cloned(),
                     rank,
                     is_all_gone: comparison.newest.is_none(),
                     cut,

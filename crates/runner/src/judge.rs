@@ -4,7 +4,7 @@
 
 use rcsim_check::{BlindSpots, Checks, Setup, SlotService, WriteLedger};
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, Unjudged, WorldView,
+    Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, RecordedWrite, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Entry, Scenario};
@@ -167,6 +167,16 @@ impl Judge {
     }
 
     /// The acknowledged writes.
+    /// Handles a write of a real client, an operator or a program, before the record of its command.
+    pub(crate) fn note_write(&mut self, write: RecordedWrite, has_real_clients: bool, view: &dyn WorldView) {
+        if self.ledger.announce_edit(&write) {
+            self.checks.announce_edit(&write);
+        }
+        if has_real_clients {
+            self.ledger.note_write(write, view);
+        }
+    }
+
     pub(crate) fn ledger(&self) -> &WriteLedger {
         &self.ledger
     }

@@ -324,10 +324,10 @@ impl JudgedRun {
         let (records, edges) = (world.take_records(), world.take_entry_starts_and_ends());
         let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
         let mut writes = world.take_key_writes().into_iter().peekable();
-        let view = world.at(now_ns);
+        let (view, has_real_clients) = (world.at(now_ns), world.has_real_clients());
         for (index, record) in records.iter().enumerate() {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
-                self.judge.ledger_mut().note_write(write, &view);
+                self.judge.note_write(write, has_real_clients, &view);
             }
             self.judge.observe(&records, index, &world.scenario().timeline, &self.operations, &view);
             self.failovers.observe(record, &view);
@@ -336,7 +336,7 @@ impl JudgedRun {
             }
             observer.record(record, &view);
         }
-        writes.for_each(|(_, write)| self.judge.ledger_mut().note_write(write, &view));
+        writes.for_each(|(_, write)| self.judge.note_write(write, has_real_clients, &view));
         self.judge.collect_findings();
         match &mut self.expectations {
             Some(expectations) => {

@@ -61,3 +61,57 @@ fn an_allowed_loss_is_counted_and_names_its_event() {
     );
     assert!(!violates_s10(&summary));
 }
+
+/// Counters in one slot of n1, under `appendfsync always`, with these entries in the timeline.
+fn baskets(entries: &str) -> String {
+    format!(
+        r#"{{
+            "name": "baskets",
+            "cluster": {{ "replicas": 0, "settings": {{ "appendonly": "yes", "appendfsync": "always" }} }},
+            "clients": [{{ "name": "c1", "prefix": "basket", "group": 20, "keys": 20, "workload": "counters",
+                "rate": "100/s", "reads": "0/1" }}],
+            "timeline": [{entries}],
+            "until": "12s"
+        }}"#
+    )
+}
+
+fn command(at: &str, words: &str) -> String {
+    let argv: Vec<&str> = words.split(' ').collect();
+    format!(r#"{{ "at": "{at}", "command": {{ "node": "n1", "argv": {argv:?} }} }}"#)
+}
+
+#[test]
+fn an_operator_may_remove_the_key_of_a_simulated_client() {
+    for words in [
+        "DEL KEY",
+        "EXPIRE KEY 1",
+        "GETEX KEY EX 1",
+        "RENAME KEY KEY-old",
+        "EVAL redis.call('del',KEYS[1]) 1 KEY",
+    ] {
+        let summary = run(&baskets(&command("3s", &words.replace(" KEY", " {basket:0}:3"))), &[]);
+        assert_eq!(findings(&summary), [""; 0], "{words}");
+        assert!(summary.losses.first().is_some_and(|loss| loss.cause == LossCause::Deleted), "{words}");
+    }
+}
+
+#[test]
+fn no_harmless_event_explains_a_loss_under_appendfsync_always_ao_10() {
+    let off = r#"{ "at": "8s", "power-off": "n1", "for": "1s" }"#;
+    for harmless in [
+        r#"{ "at": "7900ms", "disk": { "node": "n1", "fsync": { "slow": "1ms" } }, "for": "200ms" }"#
+            .to_owned(),
+        command("1s", "SET {basket:0}:other 1 EX 86400"),
+        command("7999ms", "SET {basket:0}:other 1"),
+        format!(
+            "{}, {}",
+            command("1s", "CONFIG SET appendfsync everysec"),
+            command("2s", "CONFIG SET appendfsync always")
+        ),
+    ] {
+        let text = baskets(&format!("{harmless}, {off}"));
+        assert_eq!(findings(&run(&text, &[])), [""; 0], "{harmless}");
+        assert_eq!(findings(&run_without(&text, "always-is-synced")), ["S10", "S17"], "{harmless}");
+    }
+}

@@ -7,7 +7,7 @@ use super::time_limits::SECOND_NS;
 /// A save waits for at most this many fsyncs: two of its own, and those of the save before it.
 const FSYNCS_PER_SAVE: u64 = 4;
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct DiskFault {
     pub(crate) start: Record,
     pub(crate) place: Place,
@@ -16,7 +16,7 @@ pub(crate) struct DiskFault {
     pub(crate) until_ns: u64,
 }
 
-#[derive(Clone, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct DiskFaults {
     faults: Vec<DiskFault>,
     /// The power losses that interrupted an fsync.
@@ -24,7 +24,7 @@ pub(crate) struct DiskFaults {
 }
 
 impl DiskFaults {
-    pub(super) fn observe(&mut self, record: &Record, world: &dyn WorldView) {
+    pub(crate) fn observe(&mut self, record: &Record, world: &dyn WorldView) {
         match (&record.event, record.place) {
             (Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed, _) => {
                 (0..world.place_count()).for_each(|place| self.read(Place(place), record, world));

@@ -56,8 +56,12 @@ pub(super) enum Symptom {
 /// The cause of a loss.
 pub(super) fn fate(write: Missing<'_>, history: &History, world: &dyn WorldView) -> Fate {
     let Missing { trail, slot, symptom, .. } = write;
-    let edited_since =
-        |since_ns| Some(Fate::by(LossCause::Deleted, history.edits.since(write.key?, slot, since_ns)?));
+    let edited_since = |since_ns| {
+        let (key, edits, period) = (write.key?, &history.edits, (trail.invoked_ns, world.now_ns()));
+        let change = edits.changes(key, slot).filter(|it| it.at_ns >= since_ns).max_by_key(|it| it.at_ns);
+        let edit = change.or_else(|| edits.expiries(key, slot, period, history.clock_spread_ns()).next())?;
+        Some(Fate::by(LossCause::Deleted, edit))
+    };
     let steps = history.steps.about(slot);
     let follow = |trail: Trail| {
         edited_since(trail.seen.map_or(trail.invoked_ns, |seen| seen.last.1)).unwrap_or_else(|| {
@@ -186,15 +190,8 @@ impl<'a> Copies<'a> {
     /// A process has ended. Its disk had to keep the writes that it had before `kept_until_ns`.
     fn leave_to_disk(&mut self, place: Place, remains: Remains, kept_until_ns: u64, fate: Fate) {
         let Some(copy) = self.copies.get_mut(&place).filter(|copy| copy.must_have) else { return };
-        let is_faulty = remains.faulty_until_ns > 0 && remains.faulty_until_ns >= self.write.trail.invoked_ns;
-        // Its reply proves that the process had finished with a write, however late that reply came.
-        let is_own = self.write.trail.by == Some(place) && copy.since_ns == self.write.trail.told_ns;
-        let since_ns = if is_own && remains.is_synced_before_reply {
-            self.write.trail.invoked_ns
-        } else {
-            copy.since_ns
-        };
-        copy.must_have = since_ns < kept_until_ns && !is_faulty;
+        let times_ns = (copy.since_ns, kept_until_ns);
+        copy.must_have = remains.must_have(place, self.write.trail, times_ns, &self.history.disk_faults);
         copy.fate = if copy.must_have { Fate { cause: LossCause::Unknown, ..fate } } else { fate };
     }
 
@@ -380,14 +377,18 @@ impl<'a> Copies<'a> {
         Fate::by(cause, event)
     }
 
-    /// The cause if a node takes the slot that has moved away since it, or the master that it replaces, last had it.
+    /// The cause if a node takes the slot that has moved away from its shard since it, or the master that it replaces,
+    /// last had it.
     fn undone_move(&self, number: usize, taker: Place, replaced: Option<Place>) -> Option<LossCause> {
+        let shard = self.shard(number, [taker].into_iter().chain(replaced).collect());
         for (_, step) in self.steps.iter().rev().filter(|(earlier, _)| *earlier < number) {
             match step.kind {
-                StepKind::Handover { how: Handover::Command { .. }, .. } => {
+                StepKind::Handover { from, how: Handover::Command { .. }, .. } if shard.contains(&from) => {
                     return Some(LossCause::Migration);
                 }
-                StepKind::Handover { how: Handover::Whole { .. }, .. } => {
+                StepKind::Handover { from, how: Handover::Whole { source, .. }, .. }
+                    if shard.contains(&from) || source.is_some_and(|it| shard.contains(&it)) =>
+                {
                     return Some(LossCause::UnconfirmedMove);
                 }
                 // It had taken the slot, but at too low an epoch.
@@ -400,6 +401,22 @@ impl<'a> Copies<'a> {
             }
         }
         None
+    }
+
+    /// These nodes, and those that promotions and full syncs before a step connect with them.
+    fn shard(&self, number: usize, mut shard: Vec<Place>) -> Vec<Place> {
+        let earlier = self.steps.iter().filter(|(it, _)| *it < number);
+        let pairs = earlier.filter_map(|(_, step)| match step.kind {
+            StepKind::Promotion(Promotion { replaced: master, .. }) | StepKind::FullSync { master } => {
+                Some((step.place, master?))
+            }
+            _ => None,
+        });
+        while let Some((one, other)) = pairs.clone().find(|it| shard.contains(&it.0) != shard.contains(&it.1))
+        {
+            shard.push(if shard.contains(&one) { other } else { one });
+        }
+        shard
     }
 
     /// A master deletes the key, because it believes that `to` claims the slot at this epoch.

@@ -15,12 +15,13 @@ use rcsim_observe::{Event, Place, Record, WorldView};
 use rcsim_protocol::{Epoch, SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use super::disk::Remains;
-use super::edits::Edits;
 use super::good_replicas::lacks_good_replicas;
 use super::hosts::Hosts;
 use super::places;
 use super::steps::{Handover, Load, Promotion, PromotionKind, Scope, Step, StepKind, Steps};
 use crate::facts::claims::Claims;
+use crate::facts::disk_faults::DiskFaults;
+use crate::facts::edits::Edits;
 use crate::facts::own_role::master_of;
 
 /// What has happened to the copies of the data so far.
@@ -29,6 +30,7 @@ pub(super) struct History {
     pub(super) steps: Steps,
     pub(super) hosts: Hosts,
     pub(super) edits: Edits,
+    pub(super) disk_faults: DiskFaults,
     /// The present or last claim of each node.
     pub(super) claims: Claims,
     /// The slots of these claims, as far as events have reported them: the state of a node can be ahead of its events.
@@ -83,6 +85,8 @@ impl History {
             Event::ClockJumped { .. } => self.read_clocks(world),
             _ => {}
         }
+        self.disk_faults.observe(record, world);
+        self.edits.observe(record, world);
         self.look_at_imports(world);
         let Some(place) = record.place.filter(|place| place.index() < self.claimed.len()) else { return };
         let changes_claim = Claims::may_change(&record.event, world.node(place).map(|node| node.me()));
@@ -123,7 +127,7 @@ impl History {
     fn note_data(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
         match record.event {
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
-                let remains = self.hosts[place].disk.remains(place, record, world);
+                let remains = self.hosts[place].disk.remains(place, record, &self.disk_faults, world);
                 let Some((_, first)) = self.ends.get_mut(&place) else {
                     self.ends.insert(place, (Arc::new(record.clone()), remains));
                     return;
@@ -165,9 +169,6 @@ impl History {
                 self.push(record, place, Scope::All, StepKind::FullSync { master: None });
             }
             Event::KeysChanged { slot: None, .. } => self.push(record, place, Scope::All, StepKind::Flush),
-            Event::KeysChanged { slot: Some(slot), ends, .. } => {
-                self.edits.note(slot, ends, record, world.node(place).is_some_and(|node| node.is_binary()));
-            }
             _ => {}
         }
     }

@@ -62,7 +62,17 @@ struct Sighting {
 }
 
 impl WriteLedger {
-    /// Adds a write of a real client, an operator or a program.
+    /// Notes a write that may undo those of simulated clients, before the record of its command. Returns whether it may.
+    pub fn announce_edit(&mut self, recorded: &RecordedWrite) -> bool {
+        let RecordedWrite { write, connection, .. } = recorded;
+        let is_edit = write.database == 0 && (connection.is_none() || is_shared(&self.keys, &write.key));
+        if is_edit {
+            self.history.edits.announce(recorded);
+        }
+        is_edit
+    }
+
+    /// Adds a write of a real client, or of an operator or a program in a run with real clients.
     pub fn note_write(&mut self, recorded: RecordedWrite, world: &dyn WorldView) {
         if self.real.count >= MOST_WRITES {
             self.look_at_real_writes(world);
@@ -75,10 +85,6 @@ impl WriteLedger {
             };
         }
         self.real.count += 1;
-        let key = &recorded.write.key;
-        if recorded.write.database == 0 && (recorded.connection.is_none() || is_shared(&self.keys, key)) {
-            self.history.edits.announce(key);
-        }
         let (write, past) = (&recorded.write, &self.history);
         let seen = Sighting { state: write.before, clock_ms: write.clock_ms, place: recorded.place };
         let keys = self.real.databases.entry(write.database).or_default();

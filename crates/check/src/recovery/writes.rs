@@ -12,6 +12,7 @@ use rcsim_protocol::{Change, SharedSort, Slot, SlotSet, key_slot};
 
 use super::life::Life;
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
+use crate::facts::edits::Edits;
 use crate::scene::Scene;
 
 /// What an operation did to one key.
@@ -26,12 +27,7 @@ pub(super) struct Write<'a> {
     /// Whether another part of its transaction is there.
     pub(super) is_torn: bool,
     pub(super) changed_by: Option<&'a Record>,
-}
-
-impl Write<'_> {
-    pub(super) fn keeps_ttl(&self) -> bool {
-        !matches!(self.kind, OperationKind::Set(_)) && self.change.for_ms.is_none()
-    }
+    pub(super) expired_by: Option<&'a Record>,
 }
 
 impl fmt::Display for Write<'_> {
@@ -69,6 +65,7 @@ pub(super) fn compare<'a>(
     }
     let (changes, mut comparison) = (OtherChanges::of(life, scene), Comparison::default());
     let clock_ns = scene.now_ns.saturating_add(life.clock_skew_ns(scene));
+    let (edits, skew_ns) = (&scene.facts.edits, clock_spread_ns(scene));
     // Later versions delete the keys of foreign slots right after the load (BT-7).
     let is_shown =
         |slot| !node.version().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
@@ -85,10 +82,25 @@ pub(super) fn compare<'a>(
         for (key, kind, outcome) in parts(operation).filter(|part| is_open || part.2.is_ok()) {
             let slot = key_slot(key.as_bytes());
             let Some(change) = ValueChange::of(kind, outcome).filter(|_| is_shown(slot)) else { continue };
-            let last_change = changes.last(key, slot);
+            let last_change = changes.last(key, slot, life, edits);
             let changed_by = last_change.filter(|record| record.at_ns >= invoked_ns);
-            let write = Write { key, slot, kind, change, invoked_ns, told_ns, is_torn: false, changed_by };
-            match keys[&**key].has(&write, last_change.is_some(), clock_ns) {
+            let expiries = |from_ns| edits.expiries(key.as_bytes(), slot, (from_ns, scene.now_ns), skew_ns);
+            let keeps_ttl = !matches!(kind, OperationKind::Set(_)) && change.for_ms.is_none();
+            let expired_by =
+                expiries(invoked_ns).find(|it| keeps_ttl || it.at_ns >= invoked_ns).map(|it| &**it);
+            let was_changed = last_change.is_some() || expiries(life.started_ns).next().is_some();
+            let write = Write {
+                key,
+                slot,
+                kind,
+                change,
+                invoked_ns,
+                told_ns,
+                is_torn: false,
+                changed_by,
+                expired_by,
+            };
+            match keys[&**key].has(&write, was_changed, clock_ns) {
                 Some(false) => comparison.missing.push(write),
                 Some(true) => {
                     is_there = true;
@@ -103,6 +115,16 @@ pub(super) fn compare<'a>(
     }
     comparison.missing.shared_sort_by_key(|write| write.told_ns);
     comparison
+}
+
+/// By how much any two clocks can have disagreed so far, in ns.
+fn clock_spread_ns(scene: Scene<'_>) -> u64 {
+    let jumps_ns = scene.facts.journal.since(0).map(|record| match record.event {
+        Event::ClockJumped { by_ms } => by_ms.unsigned_abs().saturating_mul(1_000_000),
+        _ => 0,
+    });
+    let errors_ns = scene.facts.places().map(|place| scene.world.clock_error_ns(place).unsigned_abs());
+    jumps_ns.fold(errors_ns.max().unwrap_or(0).saturating_mul(2), u64::saturating_add)
 }
 
 /// The keys of an operation, each with what it does and the outcome.
@@ -209,8 +231,8 @@ fn expiry_ns(invoked_ns: u64, for_ms: u64) -> u64 {
     invoked_ns.saturating_add(for_ms.saturating_mul(1_000_000))
 }
 
-/// The last events by which something other than a simulated client changed keys of the process. Only an eviction names
-/// its key; the others name slots.
+/// The last events by which the process lost or got keys without a write of a client. Only an eviction names its key;
+/// the others name slots.
 #[derive(Default)]
 struct OtherChanges<'a> {
     keys: BTreeMap<&'a [u8], &'a Record>,
@@ -225,9 +247,9 @@ impl<'a> OtherChanges<'a> {
         for record in records.filter(|it| it.place == Some(life.place) && it.at_ns <= life.ended_ns) {
             match &record.event {
                 Event::KeyEvicted { key } => _ = changes.keys.insert(key, record),
-                Event::KeysChanged { slot: Some(slot), .. }
-                | Event::KeysMigrated { slot, left: 1.., .. }
-                | Event::KeyArrived { slot } => _ = changes.slots.insert(*slot, record),
+                Event::KeysMigrated { slot, left: 1.., .. } | Event::KeyArrived { slot } => {
+                    _ = changes.slots.insert(*slot, record)
+                }
                 Event::KeysChanged { slot: None, gone: 1.., .. } => {
                     changes.ranges.push((SlotSet::range(Slot::FIRST, Slot::LAST), record));
                 }
@@ -240,9 +262,12 @@ impl<'a> OtherChanges<'a> {
         changes
     }
 
-    fn last(&self, key: &str, slot: Slot) -> Option<&'a Record> {
+    /// The last change of a key, by one of these events or by a command.
+    fn last(&self, key: &str, slot: Slot, life: &Life, edits: &'a Edits) -> Option<&'a Record> {
         let range = self.ranges.iter().rfind(|(slots, _)| slots.contains(slot)).map(|(_, record)| record);
         let all = [self.keys.get(key.as_bytes()), self.slots.get(&slot), range];
-        all.into_iter().flatten().copied().max_by_key(|record| record.at_ns)
+        let is_in_life = |it: &&Record| it.place == Some(life.place) && it.at_ns >= life.started_ns;
+        let edit = edits.changes(key.as_bytes(), slot).map(|it| &**it).filter(is_in_life);
+        all.into_iter().flatten().copied().chain(edit).max_by_key(|record| record.at_ns)
     }
 }

@@ -20,7 +20,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "key-changed",
         &["S17"],
-        "after the write, the node evicted its key or lost its slot, or an operator or MIGRATE changed a key of that slot",
+        "after the write, the node evicted its key or lost its slot, an operator changed its key, or MIGRATE moved a key of that slot",
         |violation, _| Some(Mark::of(violation.detail::<Missing>()?.changed_by.as_ref()?)),
     ),
     exemption(
@@ -76,8 +76,10 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "operator-ttl",
         &["S17"],
-        "an operator had given a TTL to a key of this slot, and the write does not replace a TTL",
-        operator_ttl,
+        "an operator gave its key a TTL that has ended since the write, and that the write did not replace",
+        |violation, _| {
+            Some(Mark::of(violation.detail::<Missing>()?.expired_by.as_ref()?).for_slot(violation.slot?))
+        },
     ),
 ];
 
@@ -197,14 +199,6 @@ fn foreign_file(violation: &Violation, scene: Scene<'_>, is_log: bool) -> Option
     let written_ns = violation.detail::<Unloadable>().filter(|it| it.is_log == is_log)?.foreign_ns?;
     let start = records(scene, place, written_ns).find(|it| it.event.kind() == EventKind::Started)?;
     Some(Mark::of(start).at_fault(place, written_ns))
-}
-
-fn operator_ttl(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (slot, missing) = (violation.slot?, violation.detail::<Missing>().filter(|it| it.keeps_ttl)?);
-    let mut earlier = scene.facts.journal.since(0).filter(|it| it.at_ns <= missing.told_ns);
-    let set = earlier
-        .find(|it| matches!(it.event, Event::KeysChanged { slot: Some(at), ends: true, .. } if at == slot))?;
-    Some(Mark::of(set).for_slot(slot))
 }
 
 fn ends_early(violation: &Violation) -> bool {

@@ -76,6 +76,11 @@ impl World {
         take(&mut self.io.journal.key_writes)
     }
 
+    /// Whether real clients can connect to the cluster.
+    pub fn has_real_clients(&self) -> bool {
+        self.io.directory.host_of_real_clients().is_some()
+    }
+
     /// Takes the commands of timeline entries that have been answered or abandoned since the last call.
     pub fn take_command_results(&mut self) -> Vec<CommandResult> {
         let results = take(&mut self.io.journal.command_results);

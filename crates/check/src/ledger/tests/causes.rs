@@ -222,8 +222,7 @@ fn a_command_explains_only_the_keys_that_it_has_changed() {
             clock_ms: 0,
             earlier_replies: 0,
         };
-        desk.ledger
-            .note_write(RecordedWrite { write, place: Place(0), at_ns, connection: None }, &desk.world);
+        desk.ledger.announce_edit(&RecordedWrite { write, place: Place(0), at_ns, connection: None });
         desk.event(at_ns, 0, Event::KeysChanged { slot: Some(slot()), gone: 1, ends: false });
         desk
     });
@@ -232,6 +231,33 @@ fn a_command_explains_only_the_keys_that_it_has_changed() {
         desk.event(3 * SECOND, u32::from(is_bug), Event::KeysChanged { slot: None, gone: 1, ends: false });
         desk
     });
+}
+
+#[test]
+fn a_move_explains_only_a_takeover_by_the_shard_that_the_slot_came_from() {
+    both_sides(["migration", "unknown"], |is_bug| {
+        let (mut desk, taker) = (LedgerBench::new(), if is_bug { 2 } else { 0 });
+        desk.assign(SECOND, BindCause::Command);
+        desk.event(SECOND, 0, crate::testing::moved(0, 1, 9, false));
+        desk.set_at(2 * SECOND, 1, 1);
+        let view = &mut desk.world.places[taker as usize].node;
+        view.owners[0] = Some(node(taker));
+        view.peers.get_mut(&node(taker)).expect("itself").slots.insert(slot());
+        view.set_config_epoch(Epoch(10));
+        desk.event(3 * SECOND, taker, crate::testing::moved(1, taker, 10, false));
+        desk
+    });
+}
+
+#[test]
+fn a_late_write_is_counted() {
+    let mut desk = LedgerBench::new();
+    isolate(&mut desk, SECOND, 2);
+    desk.acknowledge(SECOND, 0, OperationKind::Set(1), OperationOutcome::Unknown);
+    desk.set(2 * SECOND, 2);
+    desk.holds(0, "1");
+    assert_eq!(desk.end(9 * SECOND), [(2, "late-write")]);
+    assert_eq!(desk.judge(), (vec![], 1));
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Each cause explains the writes that it reached, and no others.
 
-use rcsim_observe::{OperationKind, OperationOutcome};
+use rcsim_observe::{KeyState, KeyWrite, OperationKind, OperationOutcome, RecordedWrite};
 use rcsim_protocol::settings::AppendFsync::{Always, EverySec, No};
 use rcsim_protocol::{Version, key_slot};
 
@@ -26,10 +26,44 @@ fn causes(bench: &CheckBench) -> String {
     known.chain(bench.exempted("S17")).collect::<Vec<_>>().join(" ")
 }
 
+/// An operator's command, which leaves the key with a TTL in ms or deletes it.
+fn edit(bench: &mut CheckBench, command: &'static str, key: &str, ttl_ms: Option<i64>) {
+    let (key, after) = (key.as_bytes(), ttl_ms.map(|expires_ms| KeyState { digest: 0, expires_ms }));
+    let write = KeyWrite {
+        database: 0,
+        key: key.into(),
+        command,
+        before: None,
+        after,
+        clock_ms: 0,
+        earlier_replies: 0,
+    };
+    bench.checks.announce_edit(&RecordedWrite {
+        write,
+        place: Place(0),
+        at_ns: bench.world.now_ns,
+        connection: None,
+    });
+    bench.event(0, Event::KeysChanged { slot: Some(key_slot(key)), gone: 0, ends: after.is_some() });
+}
+
+#[test]
+fn a_command_explains_only_its_key_or_on_a_binary_its_slot() {
+    for (key, is_binary, expected) in
+        [("k", false, "key-changed"), ("{k}2", false, "-"), ("{k}2", true, "key-changed")]
+    {
+        let mut bench = CheckBench::logging(Always);
+        is_binary.then(|| _ = bench.run_binary(0));
+        bench.append([1]);
+        edit(&mut bench, "del", key, None);
+        bench.fails_with(Event::Crashed, "");
+        assert_eq!(causes(&bench), expected, "{key}");
+    }
+}
+
 #[test]
 fn a_change_by_others_explains_only_earlier_writes_to_its_key_or_slot() {
-    let changes: [fn(&str) -> Event; 5] = [
-        |key| Event::KeysChanged { slot: Some(key_slot(key.as_bytes())), gone: 1, ends: false },
+    let changes: [fn(&str) -> Event; 4] = [
         |key| Event::KeysMigrated { slot: key_slot(key.as_bytes()), left: 1, stay: 0 },
         |key| Event::KeyArrived { slot: key_slot(key.as_bytes()) },
         |key| Event::KeyEvicted { key: key.as_bytes().into() },
@@ -50,14 +84,18 @@ fn a_change_by_others_explains_only_earlier_writes_to_its_key_or_slot() {
 }
 
 #[test]
-fn an_operators_ttl_explains_no_set_and_no_other_slot() {
+fn an_operators_ttl_explains_only_the_writes_that_its_end_has_deleted() {
     use OperationKind::{Increment, Set};
-    for (key, kind, expected) in
-        [(b"k", Increment, "operator-ttl"), (b"b", Increment, "-"), (b"k", Set(1), "-")]
-    {
+    for (key, ttl_ms, kind, expected) in [
+        ("k", 5000, Increment, "operator-ttl"),
+        ("k", 60_000, Increment, "-"),
+        ("k", 1000, Increment, "-"),
+        ("{k}2", 5000, Increment, "-"),
+        ("k", 5000, Set(1), "-"),
+    ] {
         let mut bench = CheckBench::logging(Always);
-        bench.event(0, Event::KeysChanged { slot: Some(key_slot(key)), gone: 0, ends: true });
-        bench.answer(kind, OperationOutcome::Counted(1));
+        edit(&mut bench, "expire", key, Some(ttl_ms));
+        bench.at_second(3).answer(kind, OperationOutcome::Counted(1));
         bench.fails_with(Event::Crashed, "");
         assert_eq!(causes(&bench), expected);
     }

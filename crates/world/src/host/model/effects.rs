@@ -255,13 +255,13 @@ impl ModelProcess {
         }
     }
 
-    /// Adds a write to the journal if there are real clients, whose writes it may be or replace.
+    /// Adds a write of a real client, an operator or a program to the journal. Nodes report none of simulated clients.
     fn record_key_write(&self, client: ConnectionId, write: KeyWrite, cx: &mut HostContext<'_>) {
-        let Some(real_clients) = cx.io.directory.host_of_real_clients() else { return };
+        let real_clients = cx.io.directory.host_of_real_clients();
         let opener =
             self.sockets.clients.get(&client).and_then(|conn| cx.io.network.receiver(*conn, End::Opener));
         let connection = match opener.map(|(host, label)| (host, SocketUse::from_label(label))) {
-            Some((host, Some(SocketUse::ClientSide(number)))) if host == real_clients => Some(number),
+            Some((host, Some(SocketUse::ClientSide(number)))) if Some(host) == real_clients => Some(number),
             _ => None,
         };
         let recorded = RecordedWrite { write, place: cx.place(), at_ns: cx.now().0, connection };
