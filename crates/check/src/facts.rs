@@ -1,6 +1,5 @@
 //! State that several checkers need. It is updated with each record before the checkers see it.
 
-pub(crate) mod aborted_syncs;
 pub(crate) mod claims;
 pub(crate) mod counted_votes;
 pub(crate) mod disk_faults;
@@ -9,6 +8,7 @@ pub(crate) mod failure_flags;
 pub(crate) mod group;
 pub(crate) mod journal;
 pub(crate) mod own_role;
+pub(crate) mod past_events;
 pub(crate) mod power_losses;
 pub(crate) mod promises;
 pub(crate) mod quorum;
@@ -47,7 +47,7 @@ pub(crate) struct SilentProcess {
 }
 
 /// Facts about the run so far.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Facts {
     pub(crate) timing: TimeLimits,
     pub(crate) blind_spots: BlindSpots,
@@ -78,26 +78,7 @@ pub(crate) struct Facts {
 
 impl Facts {
     pub(crate) fn new(timing: TimeLimits) -> Facts {
-        Facts {
-            timing,
-            blind_spots: BlindSpots::default(),
-            disturbances: Disturbances::default(),
-            claims: Claims::default(),
-            counted_votes: CountedVotes::default(),
-            power_losses: PowerLosses::default(),
-            disk_faults: DiskFaults::default(),
-            promises: Promises::default(),
-            servers: Servers::default(),
-            setups: Setups::default(),
-            journal: Journal::default(),
-            before_turn: LiteMap::new(),
-            identities: Vec::new(),
-            awake_since: Vec::new(),
-            silent: LiteMap::new(),
-            vanished: BTreeSet::new(),
-            forgotten: BTreeSet::new(),
-            loaded_ns: LiteMap::new(),
-        }
+        Facts { timing, ..Facts::default() }
     }
 
     /// Reads the initial state; only the first call has an effect.
@@ -131,7 +112,7 @@ impl Facts {
     /// Reads the state that changes without events: settings, clocks, stalls, unfinished loads and blind spots.
     pub(crate) fn refresh(&mut self, world: &dyn WorldView) {
         self.blind_spots.read_all(world);
-        self.setups.read_all(&mut self.timing, &mut self.disturbances, world);
+        self.read_setups(world);
         self.disturbances.note_unfinished_loads(world);
     }
 
@@ -139,7 +120,7 @@ impl Facts {
     pub(crate) fn observe(&mut self, record: &Record, world: &dyn WorldView) {
         self.begin(world);
         self.disturbances.observe(record);
-        self.setups.observe(record, &mut self.timing, &mut self.disturbances, world);
+        self.observe_setups(record, world);
         self.journal.observe(record);
         self.disk_faults.observe(record, world);
         self.blind_spots.observe(record, world);
@@ -206,7 +187,7 @@ impl Facts {
 
     /// Whether no fault is active, and the last one ended long enough ago that all links are established again.
     pub(crate) fn is_calm(&self, at_ns: u64) -> bool {
-        self.disturbances.is_quiet() && self.is_settled(self.disturbances.mended_ns(), at_ns)
+        self.disturbances.is_quiet() && self.is_settled(self.disturbances.repaired_ns(), at_ns)
     }
 
     /// Whether a process had been running long enough at this time to have all its links.

@@ -84,8 +84,8 @@ pub struct WriteLedger {
     /// The keys of each slot, by their places in `keys`.
     by_slot: BTreeMap<Slot, Vec<usize>>,
     evicted: Evictions,
-    /// The keys of operations that were under way at the last count.
-    under_way: Vec<Arc<str>>,
+    /// The keys of operations that were in flight at the last count.
+    in_flight: Vec<Arc<str>>,
     /// The number of operations handled so far.
     taken: usize,
     history: History,
@@ -133,12 +133,12 @@ impl WriteLedger {
             self.evicted.insert(Arc::clone(key), record.at_ns);
         }
         if index + 1 == step.len() {
-            self.look_after(step, operations, world);
+            self.look_after_step(step, operations, world);
         }
     }
 
     /// Compares the slots that these records, or the steps made from them, concern.
-    fn look_after(&mut self, records: &[Record], operations: &[Operation], world: &dyn WorldView) {
+    fn look_after_step(&mut self, records: &[Record], operations: &[Operation], world: &dyn WorldView) {
         let mut slots = self.history.steps.slots_since(self.compared_steps);
         self.compared_steps = self.history.steps.len();
         let concerns_all = |record: &Record| {
@@ -206,27 +206,27 @@ impl WriteLedger {
 
     /// Updates [`WriteLedger::losses`] and [`WriteLedger::unreachable`].
     pub fn count(&mut self, operations: &[Operation], world: &dyn WorldView) {
-        self.note_under_way(world);
+        self.note_in_flight(world);
         self.look_at_all(operations, world);
         self.keys.values_mut().for_each(|held| held.forget_found(0));
         self.unserved = self.look_for_unserved(world);
         self.has_real_members = world.has_real_members();
     }
 
-    /// Notes the removals that are under way: what they may have taken is not missing.
-    fn note_under_way(&mut self, world: &dyn WorldView) {
-        let under_way = world.unfinished_operations();
+    /// Notes the removals that are in flight: what they may have taken is not missing.
+    fn note_in_flight(&mut self, world: &dyn WorldView) {
+        let in_flight = world.unfinished_operations();
         let mut removals: BTreeMap<&Arc<str>, Vec<&OperationKind>> = BTreeMap::new();
-        for operation in &under_way {
+        for operation in &in_flight {
             operation.stray_writes(&mut |key, kind| self.held(key).uses.note(kind));
             removals.entry(&operation.key).or_default().push(&operation.kind);
         }
-        for key in std::mem::take(&mut self.under_way) {
-            self.held(&key).set_under_way(std::iter::empty());
+        for key in std::mem::take(&mut self.in_flight) {
+            self.held(&key).set_in_flight(std::iter::empty());
         }
         for (key, kinds) in removals {
-            self.held(key).set_under_way(kinds.into_iter());
-            self.under_way.push(Arc::clone(key));
+            self.held(key).set_in_flight(kinds.into_iter());
+            self.in_flight.push(Arc::clone(key));
         }
     }
 
@@ -360,7 +360,7 @@ fn can_read_keys(place: Place, world: &dyn WorldView) -> bool {
 }
 
 fn has_missed_eviction(world: &dyn WorldView) -> bool {
-    let nodes = (0..world.place_count()).filter_map(|place| world.node(Place(place)));
+    let nodes = places(world).filter_map(|place| world.node(place));
     nodes.flat_map(NodeView::blind_spots).any(|spot| spot.hides(Observable::Event(EventKind::KeyEvicted)))
 }
 
@@ -389,7 +389,7 @@ impl Server<'_> {
             let node = world.node(place).filter(|_| world.process(place) == Process::Running)?;
             (!node.is_loading()).then(|| Server { place, node, me: node.me() })
         };
-        (0..world.place_count()).map(Place).filter_map(server).collect()
+        places(world).filter_map(server).collect()
     }
 }
 

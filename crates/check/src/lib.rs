@@ -7,20 +7,21 @@
 //! node and slot. Invariants with a time limit are evaluated at their deadline ([`Checks::next_deadline_ns`]).
 //!
 //! A checker reports the facts of a violation and knows no weaknesses. Detectors look for the event that caused it, and one
-//! step compares the two. Each row of the table uses only the rows below it.
+//! step compares the two. Each row of the table uses only the rows below it, and no checker uses another one.
+//! `tests/layers.rs` checks that.
 //!
 //! | Modules | Contents |
 //! |---|---|
 //! | [`checks`] | runs all checkers of a run |
 //! | `attribution` | turns violations into findings |
-//! | `weaknesses` | the detectors of known weaknesses and exemptions |
-//! | [`mod@bugs`] | the known bugs of Redis Cluster |
-//! | `invariants` | the list of all invariants |
-//! | [`history`], [`mod@stale_reads`], [`service`] | linearizability, reads that missed a write, and slots that are not served |
+//! | `weaknesses`, [`mod@bugs`] | the detectors of known weaknesses and exemptions; the known bugs of Redis Cluster |
+//! | `invariants`, [`history`] | the list of all invariants; linearizability |
+//! | [`mod@stale_reads`], [`service`] | reads that missed a write; slots that are not served |
 //! | `safety`, `liveness`, [`ledger`], `recovery` | the checkers; the last two follow acknowledged writes (S10, S17) |
-//! | `invariant`, `violation`, [`catalogue`] | the interface of a checker |
-//! | `facts`, `scene`, `turn` | what checkers and detectors see: the journal, claims, quiet periods, time limits |
-//! | `blind_spots`, `change` | what server binaries do not show; the changes that clients made to a key |
+//! | `invariant` | the interface of a checker |
+//! | `violation` | what a checker reports |
+//! | `facts` with `scene` and `turn` | what checkers and detectors see: the journal, claims, quiet periods, time limits |
+//! | [`catalogue`], `blind_spots`, `change` | descriptions of invariants; what server binaries hide; changes to keys |
 //!
 //! Checkers never access the internals of a node or of the world. If an invariant cannot observe something, its
 //! module says so.

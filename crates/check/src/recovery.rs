@@ -228,14 +228,12 @@ impl Recovery {
 /// A time at which a version ran whose snapshots the present one cannot read, and both versions. Each version since the
 /// last complete save counts: a process can end between the rename and the event that reports it.
 fn foreign_writer(place: Place, is_log: bool, scene: Scene<'_>) -> Option<(u64, Version, Version)> {
-    let (journal, servers) = (&scene.facts.journal, &scene.facts.servers);
     let save = if is_log { EventKind::AofRewritten } else { EventKind::RdbSaved };
-    let saved_ns = journal.at(place).find(|it| it.event.kind() == save).map_or(0, |it| it.at_ns);
-    let starts =
-        journal.since(saved_ns).filter(|it| it.place == Some(place) && it.event.kind() == EventKind::Started);
-    let reader = servers.version_at(place, scene.now_ns)?;
+    let saved_ns = scene.last_of(place, &[save]).map_or(0, |it| it.at_ns);
+    let starts = scene.records_since(place, saved_ns).filter(|it| it.event.kind() == EventKind::Started);
+    let reader = scene.version_at(place, scene.now_ns)?;
     starts.map(|it| it.at_ns).chain([saved_ns]).find_map(|at_ns| {
-        let writer = servers.version_at(place, at_ns)?;
+        let writer = scene.version_at(place, at_ns)?;
         (!reader.reads_snapshots(writer.snapshots())).then_some((at_ns, writer, reader))
     })
 }

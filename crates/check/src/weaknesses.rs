@@ -12,7 +12,6 @@ mod elections;
 mod losses;
 mod membership;
 mod node_files;
-mod past_events;
 mod replication;
 mod roles;
 mod slots;

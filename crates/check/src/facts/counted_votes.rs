@@ -77,7 +77,7 @@ impl Win {
         let is_start =
             |it: &&Record| matches!(it.event, Event::ElectionScheduled { .. } | Event::ElectionWon { .. });
         let (mut voters, mut late_votes) = (BTreeSet::new(), Vec::new());
-        for earlier in scene.facts.journal.at(place).skip(1).take_while(|it| !is_start(it)) {
+        for earlier in scene.records(place).skip(1).take_while(|it| !is_start(it)) {
             let Event::VoteReceived { from, epoch: counted_for, .. } = earlier.event else { continue };
             let mut given = scene.facts.counted_votes.of(*epoch).iter();
             if counted_for < *epoch {

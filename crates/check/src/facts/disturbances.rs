@@ -29,7 +29,7 @@ pub(crate) struct Disturbances {
     latest: Option<(u32, u64)>,
     disturbed_ns: u64,
     /// The end of the last fault that had a duration.
-    mended_ns: u64,
+    repaired_ns: u64,
     /// The start of the first fault whose effects on TCP had not ended when the next one began.
     troubled_since_ns: u64,
     /// The last arrival of a message that a fault has delayed.
@@ -59,11 +59,11 @@ impl Disturbances {
             }
             Event::FaultEnded { fault } => {
                 if self.open.remove(&fault) {
-                    self.mended_ns = at_ns;
+                    self.repaired_ns = at_ns;
                 }
             }
             Event::Healed => {
-                self.mended_ns = at_ns;
+                self.repaired_ns = at_ns;
                 self.open.clear();
             }
             Event::Crashed | Event::PoweredOff | Event::Paused => self.settle_latest(at_ns),
@@ -132,7 +132,7 @@ impl Disturbances {
     /// Notes a node that announces an address that does not lead to it, or that there is none.
     pub(crate) fn set_misaddressed(&mut self, place: Option<Place>, at_ns: u64) {
         if std::mem::replace(&mut self.misaddressed, place).is_some() && place.is_none() {
-            self.mended_ns = at_ns;
+            self.repaired_ns = at_ns;
             self.note_disturbance(at_ns);
         }
     }
@@ -154,20 +154,21 @@ impl Disturbances {
     }
 
     /// The end of the last fault that had a duration, in ns.
-    pub(crate) fn mended_ns(&self) -> u64 {
-        self.mended_ns.max(self.late_until_ns)
+    pub(crate) fn repaired_ns(&self) -> u64 {
+        self.repaired_ns.max(self.late_until_ns)
     }
 
     /// When TCP has sent again all that the last faults have held up, in ns. Its retransmission intervals double, so this
     /// takes no longer than twice the faults, plus the first interval of a new connection.
     pub(crate) fn retransmitted_ns(&self) -> u64 {
-        let mended_ns = self.mended_ns();
-        mended_ns + 2 * mended_ns.saturating_sub(self.troubled_since_ns) + SECOND_NS
+        let repaired_ns = self.repaired_ns();
+        repaired_ns + 2 * repaired_ns.saturating_sub(self.troubled_since_ns) + SECOND_NS
     }
 
     /// The start of the faults that can still hold up messages at `now_ns`; `now_ns` if there are none.
     pub(crate) fn troubled_since_ns(&self, now_ns: u64) -> u64 {
-        let is_troubled = !self.open.is_empty() || self.mended_ns() > 0 && now_ns <= self.retransmitted_ns();
+        let is_troubled =
+            !self.open.is_empty() || self.repaired_ns() > 0 && now_ns <= self.retransmitted_ns();
         if is_troubled { self.troubled_since_ns } else { now_ns }
     }
 
@@ -179,11 +180,11 @@ impl Disturbances {
     /// Since when the cluster only has to propagate its decisions: the last disturbance, or the last change of a
     /// role, an epoch or the membership. The waiting time is limited, in case the cluster never settles.
     pub(crate) fn settling_since(&self, timing: TimeLimits) -> u64 {
-        self.in_patience(self.changed_ns, timing)
+        self.limited_start(self.changed_ns, timing)
     }
 
     /// The later of the last disturbance and `at_ns`, limited so that a cluster that never settles is still judged.
-    pub(crate) fn in_patience(&self, at_ns: u64, timing: TimeLimits) -> u64 {
+    pub(crate) fn limited_start(&self, at_ns: u64, timing: TimeLimits) -> u64 {
         let patience_ns = timing.failover(1, 1) + 2 * timing.heartbeats();
         at_ns.max(self.disturbed_ns).min(self.disturbed_ns + patience_ns)
     }

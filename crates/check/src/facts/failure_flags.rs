@@ -3,9 +3,9 @@
 use rcsim_observe::{NodeView, PeerView, Place};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
-use super::Facts;
 use super::group::groups;
-use super::time_limits::SECOND_NS;
+use super::own_role::is_master_with_slots;
+use super::time_limits::{SECOND_NS, TimeLimits};
 use crate::scene::Scene;
 
 /// The flags of a node that is suspected or has failed.
@@ -22,10 +22,7 @@ pub(crate) fn has_flag(place: Place, node: NodeIx, flags: NodeFlags, scene: Scen
 
 /// The FAIL flags on running nodes, with or without slots in the view that has the flag: each viewer and marked node.
 pub(crate) fn wrong_flags(with_slots: bool, scene: Scene<'_>) -> Vec<(Place, Place)> {
-    let wrong = |seen: &PeerView| {
-        let serves = seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty();
-        seen.flags.any(NodeFlags::FAIL) && serves == with_slots
-    };
+    let wrong = |seen: &PeerView| seen.flags.any(NodeFlags::FAIL) && is_master_with_slots(seen) == with_slots;
     let mut flags = Vec::new();
     for group in groups(scene) {
         for (place, view) in &group.members {
@@ -68,9 +65,8 @@ pub(crate) fn wait_for_ping_ns(with_slots: bool, scene: Scene<'_>) -> Option<u64
     wrong_flags(with_slots, scene).into_iter().any(is_put_off).then(|| scene.facts.timing.heartbeats())
 }
 
-/// How long PONG times from gossip can delay a PING, in ns. Such a time is ahead by the difference of two clocks at
-/// most. A node adopts it only before its own PING is due (GS-9), so each node that passes it on adds one ping interval
-/// and [`AHEAD_NS`] at most.
-pub(crate) fn longest_hidden_ns(facts: &Facts) -> u64 {
-    facts.setups.clock_spread_ns().min(facts.timing.nodes * (facts.timing.ping_interval_ns + AHEAD_NS))
+/// How long PONG times from gossip can delay a PING, in ns. A node adopts such a time only before its own PING is due
+/// (GS-9), so each node that passes it on adds one ping interval and [`AHEAD_NS`] at most.
+pub(crate) fn longest_relay_ns(timing: TimeLimits) -> u64 {
+    timing.nodes * (timing.ping_interval_ns + AHEAD_NS)
 }

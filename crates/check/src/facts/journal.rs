@@ -40,7 +40,7 @@ impl Journal {
     /// The last records up to a time, of these places and without a place, oldest first.
     pub(crate) fn leading_to(&self, places: &[Place], at_ns: u64) -> Vec<Record> {
         let mut shown: Vec<Record> = Vec::new();
-        for record in self.since(0).filter(|it| it.at_ns <= at_ns && tells_a_story(it.event.kind())) {
+        for record in self.since(0).filter(|it| it.at_ns <= at_ns && is_worth_showing(it.event.kind())) {
             if record.place.is_none_or(|place| places.contains(&place))
                 && shown.iter().filter(|it| it.place == record.place).count() < SHOWN_PER_PLACE
             {
@@ -67,6 +67,6 @@ fn is_frequent(kind: EventKind) -> bool {
     )
 }
 
-fn tells_a_story(kind: EventKind) -> bool {
+fn is_worth_showing(kind: EventKind) -> bool {
     !matches!(kind, EventKind::LinkUp | EventKind::LinkDown | EventKind::ConfigSaved)
 }

@@ -1,6 +1,6 @@
-//! Reads the role that a node has in its own view.
+//! Reads roles from the view of a node, mainly its own.
 
-use rcsim_observe::NodeView;
+use rcsim_observe::{NodeView, PeerView};
 use rcsim_protocol::{NodeFlags, NodeIx};
 
 /// Whether a node has the master flag. A damaged nodes.conf can give a node a master too, or neither.
@@ -11,4 +11,14 @@ pub(crate) fn is_master(node: &dyn NodeView) -> bool {
 /// The master that a node follows.
 pub(crate) fn master_of(node: &dyn NodeView) -> Option<NodeIx> {
     node.peer(node.me())?.master
+}
+
+/// Whether a node has the replica flag.
+pub(crate) fn is_replica(node: &dyn NodeView) -> bool {
+    node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::SLAVE))
+}
+
+/// Whether an entry of a node table is a master with slots.
+pub(crate) fn is_master_with_slots(seen: &PeerView) -> bool {
+    seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty()
 }

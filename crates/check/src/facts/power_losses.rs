@@ -6,7 +6,7 @@ use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{Event, NodeView, Place, Record, WorldView};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
 
-use super::Facts;
+use super::{Facts, slot_maps};
 use crate::turn::OwnState;
 
 /// Why a file may lack what the node relied on.
@@ -159,7 +159,7 @@ impl PowerLoss {
             node.peer(peer)
                 .is_some_and(|it| it.flags.any(NodeFlags::MASTER) && !it.flags.any(NodeFlags::SLAVE))
         };
-        let owners = owners_of(node.table().into_iter().filter_map(|it| Some((it, node.peer(it)?.slots))));
+        let owners = owners_of(slot_maps::owners(node));
         let beyond = |earlier: &Owners| {
             let new = owners.iter().map(|(owner, slots)| slots.without(&slots_of(earlier, *owner)));
             new.fold(SlotSet::empty(), |all, slots| all.union(&slots))
@@ -180,7 +180,7 @@ impl PowerLoss {
 }
 
 /// Whether the disk has lied about an fsync that was reported at this time or later.
-pub(crate) fn has_lied_since(place: Place, since_ns: u64, facts: &Facts, world: &dyn WorldView) -> bool {
+fn has_lied_since(place: Place, since_ns: u64, facts: &Facts, world: &dyn WorldView) -> bool {
     // A node reports an fsync in the turn after it.
     let lied_ns = world.disk_lied_until_ns(place);
     lied_ns > 0 && lied_ns + facts.timing.round_trip_ns >= since_ns

@@ -22,6 +22,13 @@ pub(crate) fn reaches_enough_voters(replica: Place, master: NodeIx, scene: Scene
     })
 }
 
+/// Whether a majority of the true owners runs, and exchanges packets with a place.
+pub(crate) fn is_connected_to_majority(place: Place, scene: Scene<'_>) -> bool {
+    let owners = scene.facts.claims.true_owners();
+    let reached = owners.iter().filter(|it| scene.running(**it).is_some() && scene.connected(place, **it));
+    reached.count() > owners.len() / 2
+}
+
 /// Whether a node reaches a majority of the masters in its own table, which may be outdated. Only those that pass a test count.
 pub(crate) fn reaches_own_majority(
     place: Place,

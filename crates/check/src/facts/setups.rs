@@ -6,8 +6,7 @@
 use litemap::LiteMap;
 use rcsim_observe::{Event, NodeView, Place, Record, WorldView};
 
-use super::disturbances::Disturbances;
-use super::time_limits::TimeLimits;
+use super::Facts;
 
 /// The settings of one node that checkers read, and the speed of its clock.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -30,70 +29,53 @@ pub(crate) struct Setups {
 }
 
 impl Setups {
+    /// The greatest difference between two clock errors so far, in ns.
+    pub(crate) fn clock_spread_ns(&self) -> u64 {
+        self.clock_errors_ns.map_or(0, |(behind, ahead)| ahead.abs_diff(behind))
+    }
+}
+
+impl Facts {
     /// Reads the nodes that a record may concern.
-    pub(crate) fn observe(
-        &mut self,
-        record: &Record,
-        timing: &mut TimeLimits,
-        disturbances: &mut Disturbances,
-        world: &dyn WorldView,
-    ) {
+    pub(super) fn observe_setups(&mut self, record: &Record, world: &dyn WorldView) {
         match (&record.event, record.place) {
             (Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::ClockJumped { .. }, _) => {
-                self.read_all(timing, disturbances, world);
+                self.read_setups(world);
             }
-            (_, Some(place)) if place.0 < world.place_count() => {
-                self.read(place, timing, disturbances, world)
-            }
+            (_, Some(place)) if place.0 < world.place_count() => self.read_setup(place, world),
             _ => (),
         }
     }
 
     /// Reads all nodes, with their clock errors and stalls.
-    pub(crate) fn read_all(
-        &mut self,
-        timing: &mut TimeLimits,
-        disturbances: &mut Disturbances,
-        world: &dyn WorldView,
-    ) {
+    pub(super) fn read_setups(&mut self, world: &dyn WorldView) {
         for place in (0..world.place_count()).map(Place) {
-            self.read(place, timing, disturbances, world);
-            disturbances.note_disturbance(world.stalled_until_ns(place));
+            self.read_setup(place, world);
+            self.disturbances.note_disturbance(world.stalled_until_ns(place));
             let error_ns = world.clock_error_ns(place);
-            let (behind, ahead) = self.clock_errors_ns.unwrap_or((error_ns, error_ns));
-            self.clock_errors_ns = Some((behind.min(error_ns), ahead.max(error_ns)));
+            let (behind, ahead) = self.setups.clock_errors_ns.unwrap_or((error_ns, error_ns));
+            self.setups.clock_errors_ns = Some((behind.min(error_ns), ahead.max(error_ns)));
         }
     }
 
-    /// The greatest difference between two clock errors so far, in ns.
-    pub(crate) fn clock_spread_ns(&self) -> u64 {
-        self.clock_errors_ns.map_or(0, |(behind, ahead)| ahead.abs_diff(behind))
-    }
-
-    fn read(
-        &mut self,
-        place: Place,
-        timing: &mut TimeLimits,
-        disturbances: &mut Disturbances,
-        world: &dyn WorldView,
-    ) {
+    fn read_setup(&mut self, place: Place, world: &dyn WorldView) {
         let node = world.node(place);
         let setup = node.map(|node| NodeSetup::of(place, node, world));
-        if self.nodes.get(&place) == setup.as_ref() {
+        if self.setups.nodes.get(&place) == setup.as_ref() {
             return;
         }
         let before = match node.zip(setup) {
             Some((node, setup)) => {
-                timing.admit(node.settings(), node.version(), setup.drift_ppm);
-                self.nodes.insert(place, setup)
+                self.timing.admit(node.settings(), node.version(), setup.drift_ppm);
+                self.setups.nodes.insert(place, setup)
             }
-            None => self.nodes.remove(&place),
+            None => self.setups.nodes.remove(&place),
         };
         if before.is_some() && setup.is_some() {
-            disturbances.note_disturbance(world.now_ns());
+            self.disturbances.note_disturbance(world.now_ns());
         }
-        let misaddressed = self.nodes.iter().find(|(_, node)| node.is_misaddressed);
-        disturbances.set_misaddressed(misaddressed.map(|(place, _)| *place), world.now_ns());
+        let misaddressed = self.setups.nodes.iter().find(|(_, node)| node.is_misaddressed);
+        self.disturbances.set_misaddressed(misaddressed.map(|(place, _)| *place), world.now_ns());
     }
 }
 

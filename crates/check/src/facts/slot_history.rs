@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use rcsim_observe::reason::{BindCause, PromotionCause, SlotMark, SlotMigrationStage};
-use rcsim_observe::{Event, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::{Change, Epoch, NodeIx, Slot, SlotSet};
 
+use super::slot_maps::owners;
 use crate::scene::Scene;
 
 /// The records about some slots that have the same past and the same present owners, so that one stands for all.
@@ -90,10 +91,8 @@ impl SlotHistory {
         // The first owners have no records, and neither has the content of a damaged file.
         scene.facts.claims.owning().for_each(|(_, claim)| _ = concerns(&claim.slots));
         for (_, view) in scene.all_running() {
-            match view.owner(slot).and_then(|owner| view.peer(owner)) {
-                Some(owner) => _ = concerns(&owner.slots),
-                None => _ = concerns(&assigned_slots(view)),
-            }
+            let owner = view.owner(slot).and_then(|owner| view.peer(owner));
+            concerns(&owner.map_or_else(|| assigned_slots(view), |owner| owner.slots));
         }
         SlotHistory { slots, slot, moves, steps }
     }
@@ -126,8 +125,7 @@ impl SlotHistory {
         let step = self.steps_at(place).find(|step| {
             matches!(step.event, Event::SlotMigration { mark, .. } | Event::SlotMigrationFailed { mark, .. } if mark == end)
         })?;
-        let is_start = |it: &Record| it.place == Some(place) && matches!(it.event, Event::Started { .. });
-        (!scene.facts.journal.since(step.at_ns).any(is_start)).then_some(step)
+        scene.records_since(place, step.at_ns).all(|it| it.event.kind() != EventKind::Started).then_some(step)
     }
 
     /// Whether a Valkey source has granted the slot to `target`, whose claim it then accepts at any epoch (DV-58).
@@ -158,14 +156,18 @@ impl Move {
 
     /// Whether a cluster bus message caused it.
     pub(crate) fn is_by_packet(&self) -> bool {
-        matches!(self.cause, BindCause::Claim | BindCause::Update)
+        is_claim(self.cause)
     }
 }
 
+/// Whether a cluster bus message has moved slots.
+pub(crate) fn is_claim(cause: BindCause) -> bool {
+    matches!(cause, BindCause::Claim | BindCause::Update)
+}
+
 /// The slots that have an owner in a view.
-pub(crate) fn assigned_slots(view: &dyn NodeView) -> SlotSet {
-    let owners = view.table().into_iter().filter_map(|node| view.peer(node));
-    owners.filter(|it| !it.slots.is_empty()).fold(SlotSet::empty(), |all, it| all.union(&it.slots))
+fn assigned_slots(view: &dyn NodeView) -> SlotSet {
+    owners(view).iter().fold(SlotSet::empty(), |all, (_, slots)| all.union(slots))
 }
 
 /// The promotions by which replicas have replaced a master, newest first, unless it has been promoted itself since.

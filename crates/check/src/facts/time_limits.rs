@@ -13,7 +13,7 @@ const DIALS_PER_TIMEOUT: i64 = 20;
 /// Longer timeouts count as about two weeks, so that sums and multiples of them do not overflow.
 const LONGEST_NS: i128 = 1 << 50;
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct TimeLimits {
     pub(crate) node_timeout_ns: u64,
     /// How long a node may be silent before it is pinged, in ns.
@@ -35,14 +35,11 @@ pub(crate) struct TimeLimits {
 impl TimeLimits {
     pub(crate) fn new(round_trip_ns: u64) -> TimeLimits {
         TimeLimits {
-            node_timeout_ns: 0,
-            ping_interval_ns: 0,
             cron_ns: CRON_NS,
             second_ns: SECOND_NS,
-            manual_failover_ns: 0,
-            ban_ns: 0,
             round_trip_ns,
             nodes: 1,
+            ..TimeLimits::default()
         }
     }
 

@@ -78,7 +78,7 @@ impl History {
         match record.event {
             Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed => {
                 self.read_clocks(world);
-                self.hosts.look_around(world);
+                self.hosts.read_settings_and_contacts(world);
             }
             Event::ClockJumped { .. } => self.read_clocks(world),
             _ => {}

@@ -121,18 +121,18 @@ impl Hosts {
     }
 
     /// Reads what a timeline entry may have changed: the settings, and who hears whom.
-    pub(super) fn look_around(&mut self, world: &dyn WorldView) {
+    pub(super) fn read_settings_and_contacts(&mut self, world: &dyn WorldView) {
         let masters: Vec<Place> = places(world).filter(|it| world.node(*it).is_some_and(is_master)).collect();
         let hear_each_other = |one, other| world.reaches(one, other) && world.reaches(other, one);
         let runs = |place: Place| world.process(place) == Process::Running;
         for place in places(world) {
             let is_reached = |it: &&Place| **it == place || (hear_each_other(place, **it) && runs(**it));
-            let is_minor =
+            let is_in_minority =
                 masters.len() > 1 && 2 * masters.iter().filter(is_reached).count() <= masters.len();
             let master = world.node(place).and_then(master_of).and_then(|master| world.place_of(master));
             let is_out_of_touch = master.is_some_and(|it| !runs(place) || !hear_each_other(place, it));
             let host = &mut self[place];
-            open_or_close(&mut host.cut_off, is_minor && world.node(place).is_some(), world.now_ns());
+            open_or_close(&mut host.cut_off, is_in_minority && world.node(place).is_some(), world.now_ns());
             open_or_close(&mut host.out_of_touch, is_out_of_touch, world.now_ns());
             host.disk.read_settings(place, world);
         }

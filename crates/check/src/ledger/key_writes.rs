@@ -184,9 +184,9 @@ impl KeyWrites {
         }
     }
 
-    /// Replaces the removals that are under way.
-    pub(super) fn set_under_way<'a>(&mut self, kinds: impl Iterator<Item = &'a OperationKind>) {
-        self.removals.set_under_way(kinds);
+    /// Replaces the removals that are in flight.
+    pub(super) fn set_in_flight<'a>(&mut self, kinds: impl Iterator<Item = &'a OperationKind>) {
+        self.removals.set_in_flight(kinds);
     }
 
     /// Notes that the key may be gone from this time on.
@@ -216,7 +216,7 @@ impl KeyWrites {
         // A later write without a reply counts as well, because it came after the missing one.
         let strays = self.strays.iter().map(|(_, value)| *value);
         let newest = self.acks.iter().map(|ack| ack.change.value).chain(strays).max().unwrap_or(0);
-        let forgotten = self.told_again(owner);
+        let forgotten = self.find_repeated(owner);
         for index in 0..self.acks.len() {
             let ack = &self.acks[index];
             if self.removals.may_explain(&ack.change) {
@@ -298,7 +298,7 @@ impl KeyWrites {
 
     /// Which writes were lost because they took effect again: counts that were returned twice, and elements that were
     /// removed twice. Empty if there are none.
-    fn told_again(&self, owner: Owner) -> Vec<bool> {
+    fn find_repeated(&self, owner: Owner) -> Vec<bool> {
         let mut counts: LiteMap<Option<&str>, Vec<usize>> = LiteMap::new();
         for (index, ack) in
             self.acks.iter().enumerate().filter(|(_, ack)| ack.change.kind == ChangeKind::Count)
@@ -310,7 +310,7 @@ impl KeyWrites {
             return Vec::new();
         }
         let mut forgotten = vec![false; self.acks.len()];
-        counts.values().for_each(|counts| self.counted_again(counts, owner, &mut forgotten));
+        counts.values().for_each(|counts| self.find_repeated_counts(counts, owner, &mut forgotten));
         for (kind, value) in twice {
             let is_it = |ack: &AcknowledgedWrite| ack.change.kind == *kind && ack.change.value == *value;
             let same = || (0..self.acks.len()).filter(|index| is_it(&self.acks[*index]));
@@ -326,7 +326,7 @@ impl KeyWrites {
     /// was returned to a client that started after this one was returned. Replies to different clients may overtake each
     /// other, which proves nothing. Nor does a replaced master that still counts prove anything about the counts that
     /// the present owner has returned or inherited.
-    fn counted_again(&self, counts: &[usize], owner: Owner, forgotten: &mut [bool]) {
+    fn find_repeated_counts(&self, counts: &[usize], owner: Owner, forgotten: &mut [bool]) {
         let mut by_invocation: Vec<&AcknowledgedWrite> =
             counts.iter().map(|index| &self.acks[*index]).collect();
         by_invocation.shared_sort_by_key(|ack| std::cmp::Reverse(ack.trail.invoked_ns));
@@ -382,7 +382,7 @@ impl KeyWrites {
 
     /// Classifies the writes to a key that the owner of its slot does not serve: those that no client can read, and
     /// those without any copy. `read` is what clients can still read; `copies` are those of the other nodes.
-    pub(super) fn sort_out(
+    pub(super) fn find_unserved(
         &self,
         read: &[Contents],
         copies: &[(Place, Contents)],

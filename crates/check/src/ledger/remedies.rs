@@ -22,9 +22,8 @@ pub(super) fn remedies(cause: LossCause, settings: &Settings) -> Vec<&'static st
             remedies.extend(min_replicas.then_some("min-replicas-to-write"));
         }
         LossCause::ForeignSuccessor => {
-            remedies.extend(
-                settings.cluster_allow_replica_migration.then_some("cluster-allow-replica-migration"),
-            );
+            let may_migrate = settings.cluster_allow_replica_migration;
+            remedies.extend(may_migrate.then_some("cluster-allow-replica-migration"));
         }
         LossCause::EmptySuccessor | LossCause::FullResync => {
             remedies.extend((!settings.appendonly).then_some("appendonly"));

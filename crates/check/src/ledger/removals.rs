@@ -21,8 +21,8 @@ pub(super) struct Removals {
     twice: BTreeSet<(ChangeKind, u64)>,
     /// Without a reply.
     unknown: UnansweredRemovals,
-    /// Still under way.
-    under_way: UnansweredRemovals,
+    /// Still in flight.
+    in_flight: UnansweredRemovals,
     /// Elements that were sent without getting a reply, so they may be added twice, or late.
     late: BTreeSet<u64>,
 }
@@ -68,10 +68,10 @@ impl Removals {
         }
     }
 
-    /// Replaces the removals that are under way.
-    pub(super) fn set_under_way<'a>(&mut self, kinds: impl Iterator<Item = &'a OperationKind>) {
-        self.under_way = UnansweredRemovals::default();
-        kinds.for_each(|kind| self.under_way.note(kind));
+    /// Replaces the removals that are in flight.
+    pub(super) fn set_in_flight<'a>(&mut self, kinds: impl Iterator<Item = &'a OperationKind>) {
+        self.in_flight = UnansweredRemovals::default();
+        kinds.for_each(|kind| self.in_flight.note(kind));
     }
 
     /// The removals that were acknowledged twice.
@@ -81,7 +81,7 @@ impl Removals {
 
     /// How many elements may have been taken without a reply.
     pub(super) fn unknown_pops(&self) -> u32 {
-        self.unknown.pops + self.under_way.pops
+        self.unknown.pops + self.in_flight.pops
     }
 
     /// Whether a client did, or may have done, what makes this change look lost: it removed the element, or it added
@@ -92,7 +92,7 @@ impl Removals {
             ChangeKind::Added => {
                 self.acknowledged.contains(&(ChangeKind::Removed, change.value))
                     || self.unknown.elements.contains(&change.value)
-                    || self.under_way.elements.contains(&change.value)
+                    || self.in_flight.elements.contains(&change.value)
             }
             ChangeKind::Removed | ChangeKind::Processed => self.late.contains(&change.value),
         }

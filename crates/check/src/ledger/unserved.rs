@@ -26,7 +26,7 @@ pub(super) struct Unserved {
 }
 
 /// Writes that exist and are unreachable for the same reason.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct UnreachableGroup {
     writes: u64,
     slots: SlotSet,
@@ -82,10 +82,9 @@ impl WriteLedger {
                     continue;
                 }
                 let copies = places(world).filter_map(|place| Some((place, disks.copy(place, key, world)?)));
-                let unread = held.sort_out(&read, &copies.collect::<Vec<_>>(), world.now_ns());
+                let unread = held.find_unserved(&read, &copies.collect::<Vec<_>>(), world.now_ns());
                 if unread.writes > 0 {
-                    let group =
-                        unserved.groups.entry((why, last_owner)).or_insert_with(UnreachableGroup::new);
+                    let group = unserved.groups.entry((why, last_owner)).or_default();
                     group.writes += unread.writes;
                     group.slots.insert(*slot);
                     group.copies.extend(unread.keepers);
@@ -104,12 +103,6 @@ impl WriteLedger {
             }
         }
         unserved
-    }
-}
-
-impl UnreachableGroup {
-    fn new() -> UnreachableGroup {
-        UnreachableGroup { writes: 0, slots: SlotSet::empty(), copies: BTreeSet::new() }
     }
 }
 

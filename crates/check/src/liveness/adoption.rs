@@ -15,7 +15,7 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::Facts;
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::group::{ClusterGroup, groups};
-use crate::facts::own_role::master_of;
+use crate::facts::own_role::{is_master_with_slots, master_of};
 use crate::invariant::once::{settling, state_ok_bound};
 use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
@@ -37,7 +37,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 /// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips none (RM-5).
-const PASSED_OVER: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
+const SKIPPED: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
 
 /// The detail of a violation. Its first place is the replica that decides.
 pub(crate) enum Misadoption {
@@ -150,11 +150,9 @@ impl Adoption {
 
 /// The masters of a group that have slots but no running replica, according to the nodes themselves.
 fn orphans(group: &ClusterGroup<'_>) -> Vec<(Place, NodeIx)> {
-    let itself = |node: &dyn NodeView| node.peer(node.me());
-    let followed: Vec<NodeIx> = group.members.iter().filter_map(|(_, node)| itself(*node)?.master).collect();
+    let followed: Vec<NodeIx> = group.members.iter().filter_map(|(_, node)| master_of(*node)).collect();
     let is_orphan = |(_, node): &&(Place, &dyn NodeView)| {
-        let owns = itself(*node).is_some_and(|me| me.flags.any(NodeFlags::MASTER) && !me.slots.is_empty());
-        owns && !followed.contains(&node.me())
+        node.peer(node.me()).is_some_and(|me| is_master_with_slots(&me)) && !followed.contains(&node.me())
     };
     group.members.iter().filter(is_orphan).map(|(place, node)| (*place, node.me())).collect()
 }
@@ -165,7 +163,7 @@ struct MigrationView {
     /// All replicas of the masters with the most replicas, including dead ones and those of failed masters.
     candidates: Vec<NodeIx>,
     /// Whether its own master is one of these, with at least two.
-    is_rich: bool,
+    has_most_replicas: bool,
     /// How many replicas of its master appear to be alive, including itself.
     working: i64,
 }
@@ -186,23 +184,24 @@ impl MigrationView {
             .filter(|(_, peer)| peer.flags.any(NodeFlags::MASTER))
             .map(|(master, peer)| (*master, peer, alive(*master)))
             .collect();
-        let counted = || masters.iter().filter(|(_, peer, _)| !peer.flags.any(PASSED_OVER));
+        let counted = || masters.iter().filter(|(_, peer, _)| !peer.flags.any(SKIPPED));
         let most = counted().map(|(_, _, alive)| *alive).max().unwrap_or(0);
-        let is_deserted = |(master, peer, alive): &&(NodeIx, &PeerView, usize)| {
+        let is_orphaned = |(master, peer, alive): &&(NodeIx, &PeerView, usize)| {
             *alive == 0 && !peer.flags.any(NodeFlags::FAIL) && !peer.slots.is_empty() && is_target(*master)
         };
-        let richest = masters.iter().filter(|(_, _, alive)| *alive == most);
-        let candidates = richest.flat_map(|(master, ..)| replicas(*master)).map(|(replica, _)| *replica);
+        let fullest = masters.iter().filter(|(_, _, alive)| *alive == most);
+        let candidates = fullest.flat_map(|(master, ..)| replicas(*master)).map(|(replica, _)| *replica);
         Some(MigrationView {
-            target: masters.iter().find(is_deserted).map(|(master, ..)| *master),
+            target: masters.iter().find(is_orphaned).map(|(master, ..)| *master),
             candidates: candidates.collect(),
-            is_rich: most >= 2 && counted().any(|(master, _, alive)| (*master, *alive) == (my_master, most)),
+            has_most_replicas: most >= 2
+                && counted().any(|(master, _, alive)| (*master, *alive) == (my_master, most)),
             working: replicas(my_master).filter(|(_, peer)| !peer.flags.any(SILENT)).count() as i64,
         })
     }
 
     fn may_leave(&self, node: &dyn NodeView) -> bool {
-        self.is_rich && self.working > i64::from(node.settings().cluster_migration_barrier)
+        self.has_most_replicas && self.working > i64::from(node.settings().cluster_migration_barrier)
     }
 }
 

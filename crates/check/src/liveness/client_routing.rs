@@ -5,7 +5,7 @@
 //! enough for a slot on which all views agree, so only the others are tried. Left out: slots whose owner is dead (L4) or
 //! that have none (L11), and whether the owner reports `ok` (L2).
 
-use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
+use rcsim_observe::{Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot};
 
 use crate::facts::Facts;
@@ -47,7 +47,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings)
     for history in histories(disputed_slots(group), scene) {
         let slot = history.slot;
         for (place, node) in &group.members {
-            let Some(way) = lost_way(*node, slot, group, scene) else { continue };
+            let Some(way) = endless_path(*node, slot, group, scene) else { continue };
             let names: Vec<String> = way.iter().map(|node| scene.name(*node)).collect();
             let text = format!(
                 "A client that asks {} for slot {slot} is redirected again and again: {}.",
@@ -63,7 +63,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings)
 }
 
 /// The nodes to which a client is redirected, starting at this node, if the path does not lead to the owner.
-fn lost_way(
+fn endless_path(
     start: &dyn NodeView,
     slot: Slot,
     group: &ClusterGroup<'_>,

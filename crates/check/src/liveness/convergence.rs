@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place};
+use rcsim_observe::{Fact, FindingKind, Observable, Place};
 use rcsim_protocol::NodeIx;
 
 use crate::facts::group::{ClusterGroup, groups};

@@ -57,11 +57,11 @@ impl Invariant for Detection {
             Event::LinkDown { peer, why: LinkDown::Broken } | Event::NodeAdded { node: peer, .. }
                 if home(peer).is_some() =>
             {
-                self.put_off((place, peer), record.at_ns);
+                self.postpone((place, peer), record.at_ns);
             }
             // Meanwhile the master pings the replica without checking whether it responds (MF-2, CR-6).
             Event::ManualFailoverPaused { replica } => {
-                self.put_off((place, replica), record.at_ns + scene.facts.timing.manual_failover_ns);
+                self.postpone((place, replica), record.at_ns + scene.facts.timing.manual_failover_ns);
             }
             // The time for FAIL starts with the last suspicion, even if that was late.
             Event::Pfail { subject } => {
@@ -105,7 +105,7 @@ impl Invariant for Detection {
 
 impl Detection {
     /// Postpones the deadline of an observer.
-    fn put_off(&mut self, who: (Place, NodeIx), until_ns: u64) {
+    fn postpone(&mut self, who: (Place, NodeIx), until_ns: u64) {
         let known = self.heard.entry(who).or_default();
         *known = until_ns.max(*known);
     }

@@ -1,7 +1,7 @@
 //! L9: masters that know each other get distinct config epochs.
 
 use litemap::LiteMap;
-use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place};
+use rcsim_observe::{Fact, FindingKind, Observable, Place};
 use rcsim_protocol::Epoch;
 
 use crate::facts::Facts;

@@ -205,7 +205,7 @@ impl Pending {
         };
         let due_ns = scene.now_ns;
         let persists = move |scene: Scene<'_>| {
-            let mut later = scene.facts.journal.since(due_ns).filter(|it| it.place == Some(place));
+            let mut later = scene.records_since(place, due_ns);
             scene.has_run_freely(place, 0)
                 && scene.facts.awake_since(place) < due_ns
                 && !later.any(|it| {

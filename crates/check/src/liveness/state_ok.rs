@@ -4,12 +4,13 @@
 //! for as long as L5 allows, which makes the state fail too (FD-14, ST-3), so the later of the two counts. The only
 //! place of a violation is the node that reports `fail`.
 
-use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place};
+use rcsim_observe::{Fact, FindingKind, NodeView, Observable, Place};
 use rcsim_protocol::{Slot, SlotSet};
 
 use crate::facts::Facts;
 use crate::facts::failure_flags::wait_for_ping_ns;
 use crate::facts::group::{ClusterGroup, groups_by_membership};
+use crate::facts::quorum::is_connected_to_majority;
 use crate::facts::slot_bitmap::SlotBitmap;
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::owners;
@@ -42,13 +43,9 @@ impl SettledState for StateOk {
     }
 
     fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let owners = scene.facts.claims.true_owners();
         for group in groups_by_membership(scene).iter().filter(|group| covers_all_slots(group, scene)) {
             for (place, node) in group.members.iter().filter(|(_, node)| !node.state_ok()) {
-                let reached = owners
-                    .iter()
-                    .filter(|owner| scene.running(**owner).is_some() && scene.connected(*place, **owner));
-                if reached.count() > owners.len() / 2 {
+                if is_connected_to_majority(*place, scene) {
                     report(*place, *node, scene, findings);
                 }
             }

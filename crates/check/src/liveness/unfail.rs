@@ -65,10 +65,8 @@ impl Invariant for Unfail {
                 let (name, marked_name) = (scene.place_name(place), scene.place_name(marked));
                 let text = format!("{name} still marks {marked_name} as FAIL although that node responds.");
                 let persists = move |scene: Scene<'_>| {
-                    scene
-                        .facts
-                        .identity(marked)
-                        .is_some_and(|node| has_flag(place, node, NodeFlags::FAIL, scene))
+                    let node = scene.facts.identity(marked);
+                    node.is_some_and(|node| has_flag(place, node, NodeFlags::FAIL, scene))
                 };
                 let violation = Violation::new(&DESCRIPTION, vec![place, marked], text);
                 findings.report(scene, violation.overdue(start_ns, persists));
@@ -84,7 +82,7 @@ impl Invariant for Unfail {
 
 impl Unfail {
     fn start(&self, facts: &Facts) -> u64 {
-        facts.disturbances.in_patience(self.marked_ns, facts.timing)
+        facts.disturbances.limited_start(self.marked_ns, facts.timing)
     }
 }
 

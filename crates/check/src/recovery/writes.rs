@@ -221,8 +221,9 @@ struct OtherChanges<'a> {
 impl<'a> OtherChanges<'a> {
     fn of(life: &Life, scene: Scene<'a>) -> OtherChanges<'a> {
         let (mut changes, me) = (OtherChanges::default(), Some(life.node));
-        let records = scene.facts.journal.since(life.started_ns).rev();
-        for record in records.filter(|it| it.place == Some(life.place) && it.at_ns <= life.ended_ns) {
+        for record in
+            scene.records_since(life.place, life.started_ns).rev().filter(|it| it.at_ns <= life.ended_ns)
+        {
             match &record.event {
                 Event::KeyEvicted { key } => _ = changes.keys.insert(key, record),
                 Event::KeysChanged { slot: Some(slot), .. }

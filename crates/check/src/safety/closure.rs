@@ -42,7 +42,7 @@ const BAN_MS: i64 = 60_000;
 #[derive(Clone, Default)]
 pub(crate) struct Closure {
     /// For each node, the next one towards the root of its group (union-find).
-    company: LiteMap<NodeIx, NodeIx>,
+    parents: LiteMap<NodeIx, NodeIx>,
     /// For a place and a forgotten node, the end of the ban.
     bans: BTreeMap<(Place, NodeIx), BanEnd>,
     /// The nodes that got CLUSTER MEET, with their places.
@@ -88,14 +88,13 @@ impl Invariant for Closure {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
+        let has = |change| scene.world.node(place).is_some_and(|view| view.version().has(change));
         match record.event {
             Event::NodeRemoved { node, why: Departure::Forget } => {
                 self.bans.insert((place, node), BanEnd::of_new_ban(place, node, scene));
             }
             // The next ping may bring the same ban again, but its gossip is read first (DV-46, DV-3).
-            Event::NodeRemoved { why: Departure::Reset, .. }
-                if scene.world.node(place).is_some_and(|view| view.version().has(Change::ResetLiftsBans)) =>
-            {
+            Event::NodeRemoved { why: Departure::Reset, .. } if has(Change::ResetLiftsBans) => {
                 self.bans.retain(|(at, _), _| *at != place);
             }
             Event::NodeAdded { node, how: Arrival::Gossip } => {
@@ -104,17 +103,12 @@ impl Invariant for Closure {
             Event::NodeAdded { how: Arrival::Meet, .. } => {
                 self.meeting.extend(scene.facts.identity(place).map(|me| (place, me)));
             }
-            Event::NodeAdded { node, how: Arrival::MetBy }
-                if scene
-                    .world
-                    .node(place)
-                    .is_some_and(|view| view.version().has(Change::StrangerIsBound)) =>
-            {
+            Event::NodeAdded { node, how: Arrival::MetBy } if has(Change::StrangerIsBound) => {
                 self.join_sender(place, node, scene);
             }
             Event::HandshakeCompleted { node, .. } => {
                 if let Some(me) = scene.facts.identity(place) {
-                    self.bring_together(me, node);
+                    self.join(me, node);
                 }
             }
             Event::Started { .. } => {
@@ -133,20 +127,20 @@ impl Invariant for Closure {
 impl Closure {
     fn read_table(&mut self, place: Place, scene: Scene<'_>) {
         let Some(node) = scene.world.node(place) else { return };
-        node.table().into_iter().for_each(|known| self.bring_together(node.me(), known));
+        node.table().into_iter().for_each(|known| self.join(node.me(), known));
     }
 
     fn root(&self, node: NodeIx) -> NodeIx {
         let mut root = node;
-        while let Some(next) = self.company.get(&root).filter(|next| **next != root) {
+        while let Some(next) = self.parents.get(&root).filter(|next| **next != root) {
             root = *next;
         }
         root
     }
 
-    fn bring_together(&mut self, one: NodeIx, other: NodeIx) {
+    fn join(&mut self, one: NodeIx, other: NodeIx) {
         let (one, other) = (self.root(one), self.root(other));
-        self.company.insert(one.max(other), one.min(other));
+        self.parents.insert(one.max(other), one.min(other));
     }
 
     /// Joins the group of the node whose MEET has begun a handshake. If its address no longer tells which node that was,
@@ -158,7 +152,7 @@ impl Closure {
         let meeting = self.meeting.iter().filter(|(at, _)| home.is_none_or(|home| home == *at));
         let senders: Vec<NodeIx> = meeting.map(|(_, node)| *node).collect();
         for sender in senders.into_iter().chain(home.and_then(|home| scene.facts.identity(home))) {
-            self.bring_together(view.me(), sender);
+            self.join(view.me(), sender);
         }
     }
 
@@ -166,19 +160,14 @@ impl Closure {
         let name = scene.name(node);
         let banned = self.bans.get(&(place, node)).is_some_and(|end| end.is_ahead(place, node, scene));
         let stranger = scene.facts.identity(place).is_some_and(|me| self.root(me) != self.root(node));
-        let text = if banned {
-            format!(
-                "{place} added {name}, although CLUSTER FORGET still bans that node.",
-                place = scene.place_name(place)
-            )
-        } else if stranger {
-            format!(
-                "{place} heard of {name} and added it, although no member of its cluster ever met it.",
-                place = scene.place_name(place)
-            )
-        } else {
-            return;
+        let objection = match (banned, stranger) {
+            (true, _) => format!("added {name}, although CLUSTER FORGET still bans that node"),
+            (_, true) => {
+                format!("heard of {name} and added it, although no member of its cluster ever met it")
+            }
+            _ => return,
         };
+        let text = format!("{} {objection}.", scene.place_name(place));
         let places = scene.places_of([node]).into_iter().chain([place]).collect();
         findings.report(scene, Violation::new(&DESCRIPTION, places, text));
     }
@@ -193,12 +182,8 @@ fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
     let Some(me) = scene.facts.identity(place) else { return };
     let twin = scene.all_running().find(|(other, node)| *other != place && node.me() == me);
     if let Some((other, _)) = twin {
-        let text = format!(
-            "{place} and {other} both run under the id {}.",
-            scene.world.id(me).short(),
-            other = scene.place_name(other),
-            place = scene.place_name(place)
-        );
+        let (name, twin) = (scene.place_name(place), scene.place_name(other));
+        let text = format!("{name} and {twin} both run under the id {}.", scene.world.id(me).short());
         findings.report(scene, Violation::new(&DESCRIPTION, vec![place, other], text));
     }
 }

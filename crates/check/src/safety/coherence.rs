@@ -3,6 +3,7 @@
 //! At an event, the nodes that it names are checked in the view of the place where it happened. At the end of a run
 //! every view is checked completely.
 
+use crate::facts::own_role::is_replica;
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
@@ -72,8 +73,7 @@ impl Invariant for Coherence {
 
 /// A master closes its open slots when it becomes a replica, unless they belong to the shard (DV-12).
 fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut dyn Findings) {
-    let is_replica = node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::SLAVE));
-    if !is_replica || node.version().has(Change::OpenSlotsFollowShards) {
+    if !is_replica(node) || node.version().has(Change::OpenSlotsFollowShards) {
         return;
     }
     if let Some((slot, _)) = node.migrating().into_iter().chain(node.importing()).next() {

@@ -28,7 +28,7 @@ pub(crate) struct Replica(pub(crate) NodeIx);
 
 /// A cycle in one view.
 #[derive(Clone, Copy)]
-struct Circle {
+struct Cycle {
     since_ns: u64,
     member: NodeIx,
     /// Since when it cannot be judged because a member is unreachable, in ns. It waits for the next disturbance.
@@ -39,7 +39,7 @@ struct Circle {
 #[derive(Clone, Default)]
 pub(crate) struct Cycles {
     /// By the place of the view.
-    seen: LiteMap<Place, Circle>,
+    seen: LiteMap<Place, Cycle>,
 }
 
 impl Invariant for Cycles {
@@ -51,9 +51,9 @@ impl Invariant for Cycles {
         };
         match (cycle_from(node, changed), self.seen.get(&place)) {
             (Some(_), None) => {
-                self.seen.insert(place, Circle { since_ns: record.at_ns, member: changed, parked_ns: None });
+                self.seen.insert(place, Cycle { since_ns: record.at_ns, member: changed, parked_ns: None });
             }
-            (None, Some(circle)) if cycle_from(node, circle.member).is_none() => {
+            (None, Some(seen)) if cycle_from(node, seen.member).is_none() => {
                 self.seen.remove(&place);
             }
             _ => (),
@@ -64,26 +64,20 @@ impl Invariant for Cycles {
         if !facts.disturbances.is_quiet() {
             return None;
         }
-        self.seen.values().filter_map(|circle| circle.due_ns(facts)).min()
+        self.seen.values().filter_map(|seen| seen.due_ns(facts)).min()
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
-        let over = |circle: &Circle| circle.due_ns(scene.facts).is_some_and(|due| due <= scene.now_ns);
-        let due: Vec<(Place, Circle)> = self
-            .seen
-            .iter()
-            .filter(|(_, circle)| over(circle))
-            .map(|(place, circle)| (*place, *circle))
-            .collect();
-        for (place, circle) in due {
+        let over = |seen: &Cycle| seen.due_ns(scene.facts).is_some_and(|due| due <= scene.now_ns);
+        for (place, seen) in self.seen.clone().into_iter().filter(|(_, seen)| over(seen)) {
             self.seen.remove(&place);
-            let Some(cycle) = scene.running(place).and_then(|node| cycle_from(node, circle.member)) else {
+            let Some(cycle) = scene.running(place).and_then(|node| cycle_from(node, seen.member)) else {
                 continue;
             };
             if cycle.iter().all(|node| heard(place, *node, scene)) {
                 report(place, &cycle, scene, findings);
             } else {
-                self.seen.insert(place, Circle { parked_ns: Some(scene.now_ns), ..circle });
+                self.seen.insert(place, Cycle { parked_ns: Some(scene.now_ns), ..seen });
             }
         }
     }
@@ -93,7 +87,7 @@ impl Invariant for Cycles {
     }
 }
 
-impl Circle {
+impl Cycle {
     /// The deadline, in ns.
     fn due_ns(self, facts: &Facts) -> Option<u64> {
         let start_ns = facts.disturbances.disturbed_ns().max(self.since_ns);

@@ -99,7 +99,7 @@ fn long_claimed(owner: NodeIx, scene: Scene<'_>) -> SlotSet {
     let claim = scene.facts.claims.owning().find(|(_, claim)| claim.node == owner);
     let since_ns = scene.now_ns.checked_sub(scene.facts.timing.heartbeats());
     let Some(((home, claim), since_ns)) = claim.zip(since_ns) else { return SlotSet::empty() };
-    let recent = scene.facts.journal.since(since_ns).filter(|record| record.place == Some(home));
+    let recent = scene.records_since(home, since_ns);
     recent.fold(claim.slots.clone(), |held, record| match &record.event {
         Event::SlotsMoved { slots, .. } => held.without(slots),
         Event::Started { .. } => SlotSet::empty(),

@@ -10,6 +10,7 @@ use rcsim_observe::reason::EpochCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
+use crate::facts::past_events::is_end;
 use crate::facts::promises::Forgotten;
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
@@ -55,7 +56,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 const CONFIG_EPOCH: &str = "its own configEpoch";
 
 #[derive(Clone, Copy)]
-struct Look {
+struct OwnEpochs {
     node: NodeIx,
     current: Epoch,
     vote: Epoch,
@@ -71,7 +72,7 @@ pub(crate) struct LoweredConfigEpoch;
 #[derive(Clone, Default)]
 pub(crate) struct Epochs {
     /// The epochs of each process after its last turn.
-    last: LiteMap<Place, Look>,
+    last: LiteMap<Place, OwnEpochs>,
     /// The highest config epoch that each node has had.
     highest: LiteMap<NodeIx, Epoch>,
 }
@@ -83,12 +84,10 @@ impl Invariant for Epochs {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
-        if let Event::Started { .. } | Event::Crashed | Event::PoweredOff | Event::Exited { .. } =
-            record.event
-        {
+        if is_end(&record.event) || record.event.kind() == EventKind::Started {
             self.last.remove(&place);
         }
-        let Some((node, look)) = scene.world.node(place).and_then(|node| Some((node, Look::at(node)?)))
+        let Some((node, look)) = scene.world.node(place).and_then(|node| Some((node, OwnEpochs::at(node)?)))
         else {
             return;
         };
@@ -121,7 +120,7 @@ impl Epochs {
         &self,
         place: Place,
         node: &dyn NodeView,
-        look: Look,
+        look: OwnEpochs,
         scene: Scene<'_>,
         violation: &dyn Fn(String) -> Violation,
     ) -> Vec<Violation> {
@@ -152,7 +151,7 @@ impl Epochs {
         &mut self,
         place: Place,
         node: &dyn NodeView,
-        mut look: Look,
+        mut look: OwnEpochs,
         record: &Record,
         scene: Scene<'_>,
         violation: &dyn Fn(String) -> Violation,
@@ -188,10 +187,10 @@ impl Epochs {
     }
 }
 
-impl Look {
-    fn at(node: &dyn NodeView) -> Option<Look> {
+impl OwnEpochs {
+    fn at(node: &dyn NodeView) -> Option<OwnEpochs> {
         let is_master = node.peer(node.me())?.flags.any(NodeFlags::MASTER);
-        Some(Look {
+        Some(OwnEpochs {
             node: node.me(),
             current: node.current_epoch(),
             vote: node.last_vote_epoch(),

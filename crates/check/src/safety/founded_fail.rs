@@ -12,7 +12,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Gather, NodeFlags, NodeIx};
 
 use crate::facts::failure_flags::SILENT;
-use crate::facts::own_role::is_master;
+use crate::facts::own_role::{is_master, is_master_with_slots};
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -60,7 +60,7 @@ pub(crate) enum Unfounded {
 struct Suspicions {
     own: BTreeSet<NodeIx>,
     /// Nodes that were added by gossip together with their failure flags (GS-12).
-    hearsay: BTreeSet<NodeIx>,
+    copied: BTreeSet<NodeIx>,
     /// Pairs of a subject and a node that reported it.
     reports: BTreeSet<(NodeIx, NodeIx)>,
 }
@@ -95,7 +95,7 @@ impl Invariant for FoundedFail {
             }
             Event::NodeAdded { node: added, how: Arrival::Gossip } => {
                 let seen = node.and_then(|node| node.peer(added));
-                view.hearsay.extend(seen.filter(|seen| seen.flags.any(SILENT)).map(|_| added));
+                view.copied.extend(seen.filter(|seen| seen.flags.any(SILENT)).map(|_| added));
             }
             Event::NodeRemoved { node: removed, .. } => {
                 view.clear(removed);
@@ -143,7 +143,7 @@ impl Suspicions {
 
     /// Ends a PFAIL, and returns whether it was the node's own, and whether it was copied.
     fn clear(&mut self, subject: NodeIx) -> (bool, bool) {
-        (self.own.remove(&subject), self.hearsay.remove(&subject))
+        (self.own.remove(&subject), self.copied.remove(&subject))
     }
 
     fn judge_suspicion(&mut self, subject: NodeIx) -> Option<(String, Unfounded)> {
@@ -167,8 +167,7 @@ impl Suspicions {
             false => turn.is_master(view, node),
         };
         let votes_now = |node: NodeIx| leads(node) && !turn.slots(view, node).is_empty();
-        let votes_later =
-            |node| view.peer(node).is_some_and(|it| it.flags.any(NodeFlags::MASTER) && !it.slots.is_empty());
+        let votes_later = |node| view.peer(node).is_some_and(|it| is_master_with_slots(&it));
         // The events of a binary's turn are not in their true order, so either state may have counted.
         let is_unordered = view.is_binary();
         let is_voter = |node: &NodeIx| votes_now(*node) || is_unordered && votes_later(*node);

@@ -10,8 +10,8 @@ use rcsim_observe::reason::{ManualFailoverKind, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{NodeIx, Settings};
 
-use crate::facts::aborted_syncs::has_flushed_data;
 use crate::facts::own_role::{is_master, master_of};
+use crate::facts::past_events::has_flushed_data;
 use crate::facts::time_limits::SECOND_NS;
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
@@ -231,7 +231,7 @@ fn is_unplanned(cause: PromotionCause, place: Place, scene: Scene<'_>) -> bool {
     match cause {
         PromotionCause::Election | PromotionCause::Takeover => true,
         PromotionCause::ManualFailover => {
-            scene.facts.journal.at(place).find_map(kind) == Some(ManualFailoverKind::Force)
+            scene.records(place).find_map(kind) == Some(ManualFailoverKind::Force)
         }
         PromotionCause::Reset | PromotionCause::Update | PromotionCause::LeftMaster => false,
     }

@@ -4,13 +4,13 @@
 //! process dies before another change is saved, so few runs would show it by its effects. The checker needs no deadline:
 //! it looks at an unsaved change when the node has its next event, and at the end of the run.
 
+use crate::facts::own_role::is_replica;
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use litemap::LiteMap;
 use rcsim_observe::reason::{
     AddressSource, BindCause, CloseCause, Departure, EpochCause, OpenCause, PromotionCause, ReconfigureCause,
 };
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
-use rcsim_protocol::NodeFlags;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S26",
@@ -140,9 +140,7 @@ impl SavedChanges {
 
 /// A replica that gets open slots with the snapshot of its master does not save them (DV-12).
 fn is_replicated_mark(record: &Record, scene: Scene<'_>) -> bool {
-    let myself = scene.node_of(record).and_then(|(_, node)| node.peer(node.me()));
-    matches!(record.event, Event::SlotOpened { .. })
-        && myself.is_some_and(|it| it.flags.any(NodeFlags::SLAVE))
+    record.event.kind() == EventKind::SlotOpened && scene.node_of(record).is_some_and(|it| is_replica(it.1))
 }
 
 /// The save that every server version makes after this event, and the change in words (BS-6).

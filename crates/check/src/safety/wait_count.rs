@@ -4,11 +4,12 @@
 //! a replica that has acknowledged it must have the same value. A node whose data may have been replaced since counts too.
 
 use rcsim_observe::{
-    Event, EventKind, Fact, FindingKind, Observable, Operation, OperationKind, OperationOutcome, Place,
+    Event, Fact, FindingKind, Observable, Operation, OperationKind, OperationOutcome, Place,
 };
 use rcsim_protocol::key_slot;
 
 use crate::facts::own_role::{is_master, master_of};
+use crate::facts::past_events::is_end;
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -75,23 +76,13 @@ fn may_have_lost_data(place: Place, since_ns: u64, scene: Scene<'_>) -> bool {
         }
         None => !scene.facts.silent.contains_key(&place),
     };
-    is_changing
-        || scene.facts.journal.since(since_ns).filter(|record| record.place == Some(place)).any(|record| {
-            use Event::{
-                Crashed, Exited, KeyEvicted, PoweredOff, Promoted, Reconfigured, ReplicationUp, SyncAborted,
-            };
-            matches!(
-                record.event,
-                Crashed
-                    | PoweredOff
-                    | Exited { .. }
-                    | Promoted { .. }
-                    | Reconfigured { .. }
-                    | ReplicationUp { full: true, .. }
-                    | SyncAborted { .. }
-                    | KeyEvicted { .. }
-            )
-        })
+    let replaces_data = |event: &Event| match event {
+        Event::ReplicationUp { full, .. } => *full,
+        Event::Promoted { .. } | Event::Reconfigured { .. } => true,
+        Event::SyncAborted { .. } | Event::KeyEvicted { .. } => true,
+        _ => is_end(event),
+    };
+    is_changing || scene.records_since(place, since_ns).any(|record| replaces_data(&record.event))
 }
 
 #[cfg(test)]

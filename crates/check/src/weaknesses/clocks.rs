@@ -4,11 +4,10 @@
 //! shows its highest reading again. A jump ahead ends that wait, or ends timeouts early. A clock that is ahead also
 //! delays other nodes, which adopt its PONG times from gossip (GS-9). Drift needs no detector: time limits include it.
 
-use rcsim_observe::{Event, Place, Record};
+use rcsim_observe::{Event, EventKind, Place, Record};
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
-use super::past_events::{newest, silence_of};
-use crate::facts::failure_flags::longest_hidden_ns;
+use crate::facts::failure_flags::longest_relay_ns;
 use crate::facts::time_limits::SECOND_NS;
 use crate::liveness::detection::ExpectedFlag;
 
@@ -76,7 +75,7 @@ fn gained_time(scene: Scene<'_>, place: Place, since_ns: u64) -> Option<Mark> {
 fn jumps(scene: Scene<'_>, place: Place, since_ns: u64) -> impl Iterator<Item = (&Record, i64)> {
     let is_start =
         |record: &Record| record.at_ns <= since_ns && matches!(record.event, Event::Started { .. });
-    let records = scene.facts.journal.at(place).take_while(|record| !is_start(record));
+    let records = scene.records(place).take_while(|record| !is_start(record));
     let jumps = records.filter_map(|record| match record.event {
         Event::ClockJumped { by_ms } => Some((record, by_ms.saturating_mul(1_000_000))),
         _ => None,
@@ -98,10 +97,10 @@ fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> Option<Mark>
     let others = scene.facts.places().filter(|other| ![place, dead].contains(other));
     let (lead_ns, ahead) = others.map(|other| (lead_ns(other), other)).max().filter(|it| it.0 > 0)?;
     // Clocks can differ from the start, without an event.
-    let jump = |at: Place| newest(scene, at, |event| matches!(event, Event::ClockJumped { .. }));
+    let jump = |at: Place| scene.last_of(at, &[EventKind::ClockJumped]);
     let cause =
-        jump(ahead).or_else(|| jump(place)).or_else(|| silence_of(scene, scene.facts.identity(dead)?))?;
-    let size_ns = lead_ns.min(longest_hidden_ns(scene.facts));
+        jump(ahead).or_else(|| jump(place)).or_else(|| scene.silence_of(scene.facts.identity(dead)?))?;
+    let size_ns = lead_ns.min(scene.facts.setups.clock_spread_ns()).min(longest_relay_ns(scene.facts.timing));
     Some(Mark::of(cause).touching(place).at_fault(place, scene.now_ns).sized(size_ns))
 }
 

@@ -34,7 +34,7 @@ pub(super) const DETECTORS: &[Detector] = &[
 
 /// The present event, if it is an exit for this reason.
 fn exit(why: ExitCause, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let record = scene.facts.journal.at(violation.places[0]).next()?;
+    let record = scene.records(violation.places[0]).next()?;
     (record.event == Event::Exited { why }).then(|| Mark::of(record))
 }
 

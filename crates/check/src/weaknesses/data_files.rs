@@ -95,7 +95,7 @@ fn lying_disk(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         let Some(missing) = missing else { return true };
         let is_save = |it: &Record| matches!(it.event, Event::AofRewritten { .. } | Event::RdbSaved { .. });
         // A new base file has all earlier writes.
-        covers(lie, missing, scene) || records(scene, place, lie.start.at_ns).any(is_save)
+        covers(lie, missing, scene) || scene.records_since(place, lie.start.at_ns).any(is_save)
     };
     power_losses(scene, place, last_load(scene, place).map_or(0, |it| it.at_ns)).find_map(|off| {
         let period = (off.at_ns.saturating_sub(WRITE_BACK_NS), off.at_ns);
@@ -135,9 +135,8 @@ fn torn_behind(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     // A failed start truncates the file without an fsync, so a later power loss can bring the torn end back.
     let was_found = |off: &Record| {
         let is_load = |it: &&Record| matches!(it.event, Event::DataLoaded { .. } | Event::DataDamaged { .. });
-        records(scene, place, off.at_ns)
-            .rfind(is_load)
-            .is_some_and(|it| it.event.kind() == EventKind::DataDamaged)
+        let load = scene.records_since(place, off.at_ns).rfind(is_load);
+        load.is_some_and(|it| it.event.kind() == EventKind::DataDamaged)
     };
     let has_failed =
         |off: &Record| faults.during(place, DiskTrouble::FsyncFails, (since_ns, off.at_ns)).count() > 0;
@@ -164,27 +163,19 @@ fn swallowed(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, missing) = (violation.places[0], violation.detail::<Missing>()?);
     // The first rewrite that ends after the deletion may have begun before it.
-    let mut rewrites =
-        records(scene, place, missing.started_ns).filter(|it| it.event.kind() == EventKind::AofRewritten);
+    let mut rewrites = scene
+        .records_since(place, missing.started_ns)
+        .filter(|it| it.event.kind() == EventKind::AofRewritten);
     let since_ns = rewrites.nth(1).map_or(missing.started_ns, |it| it.at_ns);
-    records(scene, place, since_ns).filter(|it| it.at_ns <= missing.told_ns).find_map(|record| {
+    scene.records_since(place, since_ns).filter(|it| it.at_ns <= missing.told_ns).find_map(|record| {
         let slots = match record.event {
             Event::Promoted { cause: PromotionCause::Reset | PromotionCause::LeftMaster, .. } => {
                 SlotSet::range(Slot::FIRST, Slot::LAST)
             }
-            Event::KeysDropped { .. } => {
-                scene
-                    .facts
-                    .servers
-                    .version_at(place, record.at_ns)
-                    .filter(|it| !it.has(Change::LostKeysArePropagated))?;
-                let turn = records(scene, place, record.at_ns).filter(|it| it.at_ns == record.at_ns);
-                turn.fold(SlotSet::empty(), |lost, it| match &it.event {
-                    Event::SlotsMoved { from, slots, .. } if *from == scene.facts.identity(place) => {
-                        lost.union(slots)
-                    }
-                    _ => lost,
-                })
+            Event::KeysDropped { .. }
+                if !scene.version_at(place, record.at_ns)?.has(Change::LostKeysArePropagated) =>
+            {
+                scene.slots_taken(place, record.at_ns, |from| from == scene.facts.identity(place))
             }
             _ => return None,
         };
@@ -195,7 +186,7 @@ fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn foreign_file(violation: &Violation, scene: Scene<'_>, is_log: bool) -> Option<Mark> {
     let place = violation.places[0];
     let written_ns = violation.detail::<Unloadable>().filter(|it| it.is_log == is_log)?.foreign_ns?;
-    let start = records(scene, place, written_ns).find(|it| it.event.kind() == EventKind::Started)?;
+    let start = scene.records_since(place, written_ns).find(|it| it.event.kind() == EventKind::Started)?;
     Some(Mark::of(start).at_fault(place, written_ns))
 }
 
@@ -215,22 +206,17 @@ fn mark_of(fault: &DiskFault) -> Mark {
     Mark::of(&fault.start).touching(fault.place)
 }
 
-/// The records of a place from a time on, newest first.
-fn records(scene: Scene<'_>, place: Place, since_ns: u64) -> impl DoubleEndedIterator<Item = &Record> {
-    scene.facts.journal.since(since_ns).filter(move |record| record.place == Some(place))
-}
-
 fn power_losses(scene: Scene<'_>, place: Place, since_ns: u64) -> impl Iterator<Item = &Record> {
-    records(scene, place, since_ns).filter(|record| record.event == Event::PoweredOff)
+    scene.records_since(place, since_ns).filter(|record| record.event == Event::PoweredOff)
 }
 
 /// The last successful load before the present one.
 fn last_load(scene: Scene<'_>, place: Place) -> Option<&Record> {
-    records(scene, place, 0).find(|it| it.event.kind() == EventKind::DataLoaded && it.at_ns < scene.now_ns)
+    scene.records(place).find(|it| it.event.kind() == EventKind::DataLoaded && it.at_ns < scene.now_ns)
 }
 
 fn last_ns(scene: Scene<'_>, place: Place, kind: EventKind) -> u64 {
-    records(scene, place, 0).find(|it| it.event.kind() == kind).map_or(0, |it| it.at_ns)
+    scene.last_of(place, &[kind]).map_or(0, |it| it.at_ns)
 }
 
 #[cfg(test)]

@@ -1,14 +1,14 @@
 //! Why a FAIL flag is set without a proper quorum (S19), is not set (L3), or stays (L5, L2).
 
-use rcsim_observe::{Event, Place, Record};
+use rcsim_observe::{Event, EventKind, Place, Record};
 use rcsim_protocol::{Change, Gather, NodeFlags, NodeIx};
 
 use super::clocks::lost_ns;
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
-use super::past_events::{fault_at, from_time, is_end, newest};
 use crate::facts::failure_flags::{SILENT, has_flag, overdue_ping_ns, putting_off_ping};
 use crate::facts::group::in_contact_with;
 use crate::facts::own_role::is_master;
+use crate::facts::past_events::is_end;
 use crate::liveness::detection::ExpectedFlag;
 use crate::safety::founded_fail::Unfounded;
 
@@ -86,8 +86,8 @@ const LOST_PING: &str = "the PING to the flagged node is unanswered, and since i
 
 fn copied_flag(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Unfounded::Suspicion { subject, was_copied: true } = violation.detail()? else { return None };
-    newest(scene, violation.places[0], |it| matches!(it, Event::NodeAdded { node, .. } if node == subject))
-        .map(Mark::of)
+    let is_addition = |it: &Event| matches!(it, Event::NodeAdded { node, .. } if node == subject);
+    scene.newest(violation.places[0], is_addition).map(Mark::of)
 }
 
 fn demoted_reporters(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -108,18 +108,17 @@ fn slotless_reporters(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, reporter) = (violation.places[0], *slotless.first()?);
     let demoted = replicas.iter().filter_map(|it| end_as_reporter(place, *subject, *it, scene)).count();
     // The node's own report is the FAIL itself.
-    let cause =
-        report_of(place, *subject, reporter, scene).or_else(|| scene.facts.journal.at(place).next())?;
+    let cause = report_of(place, *subject, reporter, scene).or_else(|| scene.records(place).next())?;
     (slotless.len() + demoted >= *missing).then(|| Mark::of(cause))
 }
 
 fn report_of(place: Place, subject: NodeIx, reporter: NodeIx, scene: Scene<'_>) -> Option<&Record> {
-    newest(scene, place, |event| *event == Event::FailureReport { subject, reporter })
+    scene.newest(place, |event| *event == Event::FailureReport { subject, reporter })
 }
 
 /// The event since which a node cannot refresh its report, unless that report must have expired (FD-4).
 fn end_as_reporter(place: Place, subject: NodeIx, reporter: NodeIx, scene: Scene<'_>) -> Option<&Record> {
-    let end = newest(scene, place, |event| match *event {
+    let end = scene.newest(place, |event| match *event {
         Event::RoleSeen { node, was_master, .. } => node == reporter && was_master,
         Event::SlotsMoved { from, .. } => from == Some(reporter),
         _ => false,
@@ -134,9 +133,9 @@ fn end_as_reporter(place: Place, subject: NodeIx, reporter: NodeIx, scene: Scene
 fn size_of_the_start(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Unfounded::Quorum { needed: 1, .. } = violation.detail()? else { return None };
     let (place, timing) = (violation.places[0], scene.facts.timing);
-    let start = newest(scene, place, |event| matches!(event, Event::Started { .. } | Event::StateOk))?;
-    let is_boot = |it: &&Record| matches!(it.event, Event::DataLoaded { .. } | Event::StateHeld { .. });
-    let began_ns = from_time(scene, place, start.at_ns).filter(is_boot).last().unwrap_or(start).at_ns;
+    let start = scene.last_of(place, &[EventKind::Started, EventKind::StateOk])?;
+    let boot = scene.last_of(place, &[EventKind::DataLoaded, EventKind::StateHeld]);
+    let began_ns = boot.map_or(0, |it| it.at_ns).max(start.at_ns);
     let ended_ns = (began_ns + 2 * timing.second_ns).saturating_add(lost_ns(scene, place, began_ns));
     let cron_ns = ended_ns.max(scene.without_cron_until_ns(place)).max(scene.facts.awake_since(place));
     let until_ns = cron_ns.saturating_add(2 * timing.cron_ns + timing.round_trip_ns);
@@ -146,7 +145,7 @@ fn size_of_the_start(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn size_of_the_last_turn(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Unfounded::Quorum { needed, size } = violation.detail()? else { return None };
     let gains = || {
-        from_time(scene, violation.places[0], scene.now_ns).filter_map(|record| match record.event {
+        scene.records_since(violation.places[0], scene.now_ns).rev().filter_map(|record| match record.event {
             Event::SlotsMoved { to, .. } => Some((record, to?)),
             // A replica that kept its slots counts again as a master.
             Event::RoleSeen { node, is_master: true, .. } => Some((record, node)),
@@ -167,11 +166,10 @@ fn single_reporter(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let is_master = |other: &Place| scene.running(*other).is_some_and(is_master);
     let masters: Vec<Place> = in_contact_with(place, scene).into_iter().filter(is_master).collect();
     let (&[only], subject) = (masters.as_slice(), scene.facts.identity(dead)?) else { return None };
-    let suspicion = newest(scene, only, |event| *event == Event::Pfail { subject })?;
+    let suspicion = scene.newest(only, |event| *event == Event::Pfail { subject })?;
     let is_change = |it: &Record| matches!(it.event, Event::Promoted { .. } | Event::SlotsMoved { .. });
-    let has_not_checked =
-        !scene.facts.servers.version_at(only, suspicion.at_ns)?.has(Change::OnlyVoterFailsAlone)
-            || from_time(scene, only, suspicion.at_ns).any(is_change);
+    let has_not_checked = !scene.version_at(only, suspicion.at_ns)?.has(Change::OnlyVoterFailsAlone)
+        || scene.records_since(only, suspicion.at_ns).any(is_change);
     (has_not_checked && has_flag(only, subject, NodeFlags::PFAIL, scene))
         .then(|| Mark::of(suspicion).touching(place))
 }
@@ -220,9 +218,8 @@ fn interruption<'a>(fail: &'a Record, place: Place, subject: NodeIx, scene: Scen
         Event::Started { .. } => true,
         _ => false,
     };
-    let before = facts
-        .journal
-        .at(sender)
+    let before = scene
+        .records(sender)
         .filter(is_link_change)
         .find(|it| it.at_ns < sent_ns && it.event != Event::Paused);
     let arrived_ns = (sent_ns + facts.timing.suspicion()).max(facts.disturbances.retransmitted_ns());
@@ -234,10 +231,10 @@ fn interruption<'a>(fail: &'a Record, place: Place, subject: NodeIx, scene: Scen
     before
         .filter(|it| !matches!(it.event, Event::LinkUp { .. }))
         .or_else(|| {
-            from_time(scene, sender, sent_ns).take_while(|it| it.at_ns <= arrived_ns).find(is_link_change)
+            scene.records_since(sender, sent_ns).rfind(is_link_change).filter(|it| it.at_ns <= arrived_ns)
         })
-        .or_else(|| from_time(scene, place, sent_ns).find(is_loss))
-        .or_else(|| is_held_up.then(|| fault_at(scene, sent_ns)).flatten())
+        .or_else(|| scene.records_since(place, sent_ns).rfind(is_loss))
+        .or_else(|| is_held_up.then(|| scene.fault_at(sent_ns)).flatten())
         .or(are_strangers.then_some(fail))
 }
 
@@ -246,17 +243,17 @@ fn lost_ping(place: Place, peer: Place, scene: Scene<'_>) -> Option<Mark> {
     let (world, node) = (scene.world, scene.facts.identity(peer)?);
     // A new link starts with a new PING.
     let opened_ns =
-        newest(scene, place, |event| *event == Event::LinkUp { peer: node }).map_or(0, |it| it.at_ns);
+        scene.newest(place, |event| *event == Event::LinkUp { peer: node }).map_or(0, |it| it.at_ns);
     let sent_ns =
         overdue_ping_ns(place, peer, scene)?.saturating_sub(lost_ns(scene, place, 0)).max(opened_ns);
     let dropped_ns = world.last_drop_ns(place, peer).max(world.last_drop_ns(peer, place));
     let mark = if let Some(dropped_ns) = dropped_ns.filter(|at_ns| *at_ns >= sent_ns) {
-        Mark::of(fault_at(scene, dropped_ns)?)
-    } else if let Some(loss) = from_time(scene, peer, sent_ns).find(|it| it.event == Event::PoweredOff) {
+        Mark::of(scene.fault_at(dropped_ns)?)
+    } else if let Some(loss) = scene.records_since(peer, sent_ns).rfind(|it| it.event == Event::PoweredOff) {
         Mark::of(loss)
     } else if world.stalled_until_ns(place).max(scene.facts.awake_since(place)) > sent_ns {
         // The node has not replaced the link in time, so the PING waits for the next retransmission.
-        Mark::of(fault_at(scene, sent_ns)?).until(scene.facts.disturbances.retransmitted_ns())
+        Mark::of(scene.fault_at(sent_ns)?).until(scene.facts.disturbances.retransmitted_ns())
     } else {
         return None;
     };
@@ -268,7 +265,7 @@ fn lost_addresses(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let start = owners_keeping_down(place, scene).into_iter().find_map(|owner| {
         let known = scene.running(place)?.peer(scene.running(owner)?.me())?;
         let is_lost = !cluster.contains(&owner) && !scene.world.has_address(owner, known.address);
-        newest(scene, owner, |event| matches!(event, Event::Started { .. })).filter(|_| is_lost)
+        scene.last_of(owner, &[EventKind::Started]).filter(|_| is_lost)
     })?;
     Some(Mark::of(start).touching(place))
 }
@@ -294,7 +291,7 @@ fn ping_put_off(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let node = scene.facts.identity(marked)?;
     let is_cleared = |event: &Event| matches!(*event, Event::FailCleared { subject, .. } if subject == node);
     let cause =
-        putting_off_ping(place, marked, scene).into_iter().find_map(|it| newest(scene, it, is_cleared))?;
+        putting_off_ping(place, marked, scene).into_iter().find_map(|it| scene.newest(it, is_cleared))?;
     Some(Mark::of(cause).touching(place).sized(scene.facts.timing.heartbeats()))
 }
 

@@ -227,7 +227,7 @@ pub(super) const DETECTORS: &[Detector] = &[
 /// The last change of a slot's owner in the table of a place, and the slots for which it is the last one.
 fn last_move(place: Place, slot: Slot, scene: Scene<'_>) -> Option<(&Record, SlotSet)> {
     let mut later = SlotSet::empty();
-    for record in scene.facts.journal.at(place) {
+    for record in scene.records(place) {
         match &record.event {
             Event::SlotsMoved { slots, .. } if slots.contains(slot) => {
                 return Some((record, slots.without(&later)));
@@ -237,9 +237,4 @@ fn last_move(place: Place, slot: Slot, scene: Scene<'_>) -> Option<(&Record, Slo
         }
     }
     None
-}
-
-/// How far a record has set a clock forward, in ns; negative if back.
-fn jump_ns(record: &Record) -> i64 {
-    if let Event::ClockJumped { by_ms } = record.event { by_ms.saturating_mul(1_000_000) } else { 0 }
 }

@@ -5,6 +5,7 @@ use rcsim_observe::{Event, LossCause, Place, Record};
 use rcsim_protocol::Slot;
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
+use crate::facts::slot_history::is_claim;
 use crate::ledger::LostWrite;
 
 /// An exemption for each cause, from the event that the ledger has found.
@@ -73,7 +74,7 @@ fn allowed(violation: &Violation, cause: LossCause) -> Option<Mark> {
 fn swallowed_by_transaction(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let LostWrite { loss, fate, .. } = violation.detail()?;
     let start = fate.event.as_ref().filter(|it| matches!(it.event, Event::Started { .. }))?;
-    let records = || scene.facts.journal.at(start.place.unwrap_or(loss.owner));
+    let records = || scene.records(start.place.unwrap_or(loss.owner));
     let is_load = |it: &&Record| matches!(it.event, Event::DataLoaded { .. });
     let has_cut = |it: &&Record| matches!(it.event, Event::DataLoaded { cut: 1.., .. });
     records().filter(is_load).rfind(|it| it.at_ns >= start.at_ns).filter(has_cut)?;
@@ -100,11 +101,9 @@ fn refused_key(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let LostWrite { loss, first_write, .. } = violation.detail()?;
     let ((source, written_ns), servers) = ((*first_write)?, &scene.facts.servers);
     let since_ns = last_full_sync_ns(loss.owner, scene).max(written_ns);
-    let promotion = scene.facts.journal.at(loss.owner).filter(|it| it.at_ns <= scene.now_ns).find_map(|it| {
-        match it.event {
-            Event::Promoted { old_master, .. } => Some((scene.world.place_of(old_master?)?, it.at_ns)),
-            _ => None,
-        }
+    let promotion = scene.records_until(loss.owner, scene.now_ns).find_map(|it| match it.event {
+        Event::Promoted { old_master, .. } => Some((scene.world.place_of(old_master?)?, it.at_ns)),
+        _ => None,
     });
     let (master, promoted_ns) = promotion.filter(|(master, _)| *master != source)?;
     let arrival = scene.facts.journal.since(since_ns).find(|it| {
@@ -123,10 +122,9 @@ fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         return Some(Mark::of(theft).for_slot(slot));
     }
     // As a replica it still lacks the keys, so the commands of its master have other effects there.
-    let mut since_sync = scene.facts.journal.since(last_full_sync_ns(loss.owner, scene));
+    let mut since_sync = scene.records_since(loss.owner, last_full_sync_ns(loss.owner, scene));
     let is_promoted = fate.event.as_ref().is_some_and(|it| matches!(it.event, Event::Promoted { .. }));
-    let theft = since_sync
-        .find(|it| it.place == Some(loss.owner) && it.at_ns <= scene.now_ns && is_theft(it, slot, scene));
+    let theft = since_sync.find(|it| it.at_ns <= scene.now_ns && is_theft(it, slot, scene));
     theft.filter(|_| is_promoted).map(|theft| Mark::of(theft).for_slot(slot))
 }
 
@@ -138,7 +136,7 @@ fn is_theft(record: &Record, slot: Slot, scene: Scene<'_>) -> bool {
     else {
         return false;
     };
-    matches!(cause, BindCause::Claim | BindCause::Update)
+    is_claim(cause)
         && to_epoch <= from_epoch
         && slots.contains(slot)
         && scene.world.place_of(from) == record.place
@@ -146,10 +144,8 @@ fn is_theft(record: &Record, slot: Slot, scene: Scene<'_>) -> bool {
 
 /// When a node last copied all data of a master before the loss was noticed, in ns; 0 if it never did.
 fn last_full_sync_ns(place: Place, scene: Scene<'_>) -> u64 {
-    let is_sync = |it: &&Record| {
-        it.at_ns <= scene.now_ns && matches!(it.event, Event::ReplicationUp { full: true, .. })
-    };
-    scene.facts.journal.at(place).find(is_sync).map_or(0, |sync| sync.at_ns)
+    let is_sync = |it: &&Record| matches!(it.event, Event::ReplicationUp { full: true, .. });
+    scene.records_until(place, scene.now_ns).find(is_sync).map_or(0, |sync| sync.at_ns)
 }
 
 #[cfg(test)]

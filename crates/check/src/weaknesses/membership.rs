@@ -5,13 +5,13 @@
 //! that broke the chain of introductions between the two sides.
 
 use rcsim_observe::reason::{Arrival, Departure, LinkDown};
-use rcsim_observe::{Event, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
 
 use super::clocks::lost_ns;
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
-use super::past_events::{from_time, is_end, newest, silence_of};
 use crate::facts::group::have_contact;
+use crate::facts::past_events::is_end;
 use crate::liveness::membership::OneSided;
 
 pub(super) const DETECTORS: &[Detector] = &[
@@ -105,11 +105,8 @@ impl<'a> Sides<'a> {
 
     fn ban(self) -> Option<Mark> {
         let ((place, _), node, scene) = (self.outsider, self.lister.1.me(), self.scene);
-        let cause = newest(
-            scene,
-            place,
-            |event| matches!(*event, Event::NodeRemoved { node: it, .. } if it == node),
-        )?;
+        let is_removal = |event: &Event| matches!(*event, Event::NodeRemoved { node: it, .. } if it == node);
+        let cause = scene.newest(place, is_removal)?;
         let length_ns = scene.facts.timing.ban_ns.saturating_add(lost_ns(scene, place, cause.at_ns));
         let ended_ns = cause.at_ns.saturating_add(length_ns);
         let mark = Mark::of(cause).until(ended_ns.saturating_add(scene.facts.timing.heartbeats()));
@@ -121,9 +118,9 @@ impl<'a> Sides<'a> {
         // The outsider's own removal of the lister decides, if there is one.
         let is_direct =
             |event: &Event| matches!(*event, Event::NodeRemoved { node, .. } if node == self.lister.1.me());
-        let cause = newest(self.scene, self.outsider.0, is_direct).or_else(|| {
+        let cause = self.scene.newest(self.outsider.0, is_direct).or_else(|| {
             self.near().find_map(|(place, near)| {
-                newest(self.scene, place, |event| {
+                self.scene.newest(place, |event| {
                     matches!(*event, Event::NodeRemoved { node, why } if why == departure && self.is_beyond(node, near))
                 })
             })
@@ -150,8 +147,7 @@ impl<'a> Sides<'a> {
             let told_ns = record.at_ns.max(facts.disturbances.retransmitted_ns()) + facts.timing.heartbeats();
             let known = [self.lister.1, self.outsider.1].into_iter().flat_map(NodeView::table);
             let ends = known.filter(|it| *it == node || scene.world.place_of(*it) == record.place);
-            ends.filter_map(|it| silence_of(scene, it))
-                .find(|it| (record.at_ns..=told_ns).contains(&it.at_ns))
+            ends.filter_map(|it| scene.silence_of(it)).find(|it| (record.at_ns..=told_ns).contains(&it.at_ns))
         })?;
         Some(self.mark(death).at_fault(self.lister.0, scene.now_ns))
     }
@@ -166,7 +162,7 @@ impl<'a> Sides<'a> {
         });
         let is_unreachable = !has_address(self.lister) && !informants.any(has_address);
         let moved = self.introducers().next().or(is_unreachable.then_some(place))?;
-        newest(scene, moved, |event| matches!(event, Event::Started { .. })).map(|start| self.mark(start))
+        scene.last_of(moved, &[EventKind::Started]).map(|start| self.mark(start))
     }
 
     /// Keepalive probes may first have to find out that the inbound link is dead (DV-9, LK-8).
@@ -193,17 +189,17 @@ fn interruption(
     scene: Scene<'_>,
 ) -> Option<&Record> {
     let begun =
-        newest(scene, place, |event| matches!(*event, Event::NodeAdded { node, .. } if node == temporary))?;
+        scene.newest(place, |event| matches!(*event, Event::NodeAdded { node, .. } if node == temporary))?;
     let is_meet = |record: &&Record| matches!(record.event, Event::NodeAdded { how: Arrival::Meet, .. });
     // The MEET is sent only on the first link (HS-3).
     let is_broken = |event: &Event| matches!(*event, Event::LinkDown { peer, why } if peer == temporary && why != LinkDown::ConnectFailed);
-    if let Some(broken) = newest(scene, place, is_broken).filter(|_| is_meet(&begun)) {
+    if let Some(broken) = scene.newest(place, is_broken).filter(|_| is_meet(&begun)) {
         return Some(broken);
     }
-    let mut meets = scene.facts.journal.at(other).filter(|it| it.at_ns <= begun.at_ns).filter(is_meet);
+    let mut meets = scene.records_until(other, begun.at_ns).filter(is_meet);
     let meet = if is_meet(&begun) { begun } else { meets.next()? };
     let (mut is_listed, mut is_saved, mut is_synced) = (false, false, false);
-    from_time(scene, other, meet.at_ns).find(|record| {
+    scene.records_since(other, meet.at_ns).rfind(|record| {
         match record.event {
             Event::HandshakeCompleted { node, .. } => is_listed |= node == me,
             Event::ConfigSaved { fsync } if is_listed => (is_saved, is_synced) = (true, is_synced || fsync),

@@ -6,6 +6,7 @@ use rcsim_protocol::Change;
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use super::tears::{self, Damage, Tear};
+use crate::facts::past_events::is_end;
 use crate::facts::promises::Forgotten;
 use crate::safety::epochs::LoweredConfigEpoch;
 use crate::safety::one_vote::FirstVote;
@@ -65,12 +66,12 @@ fn unsaved_vote(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let epoch = violation.epoch?;
     // Of two votes in one epoch, the first one was forgotten.
     let first_ns = violation.detail::<FirstVote>().map(|first| first.at_ns);
-    let records = || scene.facts.journal.at(violation.places[0]);
+    let records = || scene.records(violation.places[0]);
     let unsaved = records()
         .find(|it| it.event == Event::VoteUnsaved { epoch } && it.at_ns <= first_ns.unwrap_or(u64::MAX))?;
     let mut later = records().rev().skip_while(|it| !std::ptr::eq(*it, unsaved));
-    let fits = match later.find(|it| is_death(it) || it.event == SYNCED) {
-        Some(next) => violation.invariant.id != "S2" && is_death(next) && first_ns <= Some(next.at_ns),
+    let fits = match later.find(|it| is_end(&it.event) || it.event == SYNCED) {
+        Some(next) => violation.invariant.id != "S2" && is_end(&next.event) && first_ns <= Some(next.at_ns),
         None => violation.invariant.id == "S2",
     };
     fits.then(|| Mark::of(unsaved).for_epoch(epoch))
@@ -79,17 +80,12 @@ fn unsaved_vote(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn false_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (voter, epoch, facts) = (violation.places[0], violation.epoch?, scene.facts);
     let synced_ns = facts.journal.at(voter).find(|it| it.event == SYNCED)?.at_ns;
-    let granted = facts
-        .journal
-        .at(voter)
-        .find(|it| matches!(it.event, Event::VoteGranted { epoch: at, .. } if at == epoch))?;
+    let granted =
+        scene.newest(voter, |it| matches!(*it, Event::VoteGranted { epoch: at, .. } if at == epoch))?;
     // A server binary shows a vote only after the save that has it.
     let period = (granted.at_ns.saturating_sub(facts.timing.round_trip_ns), synced_ns);
-    let lie = facts
-        .disk_faults
-        .during(voter, DiskTrouble::Lies, period)
-        .next()
-        .filter(|_| period.0 <= synced_ns)?;
+    let mut lies = facts.disk_faults.during(voter, DiskTrouble::Lies, period);
+    let lie = lies.next().filter(|_| period.0 <= synced_ns)?;
     Some(Mark::of(&lie.start).at_fault(voter, synced_ns).touching(voter).for_epoch(epoch))
 }
 
@@ -109,13 +105,12 @@ fn damaged_file(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
 /// Valkey takes the cluster secret in a heartbeat of Redis 8 for an address (DV-2, DV-83).
 fn saved_secret(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, journal) = (violation.places[0], &scene.facts.journal);
-    let runs =
-        |place, at_ns, change| scene.facts.servers.version_at(place, at_ns).is_some_and(|it| it.has(change));
     let is_start = |record: &&Record| record.event.kind() == EventKind::Started;
     // Redis 7.0 proves nothing by its start: it keeps the field as a part of the host name (DV-63).
-    let start = journal.at(place).filter(is_start).find(|it| runs(place, it.at_ns, Change::ShardIds));
+    let start =
+        journal.at(place).filter(is_start).find(|it| scene.had_change(place, it.at_ns, Change::ShardIds));
     let start_ns = start.map_or(0, |it| it.at_ns);
-    let death = journal.at(place).rfind(|it| it.at_ns >= start_ns && is_death(it))?;
+    let death = journal.at(place).rfind(|it| it.at_ns >= start_ns && is_end(&it.event))?;
     let is_save = |it: &&Record| {
         it.event.kind() == EventKind::ConfigSaved && (start_ns..=death.at_ns).contains(&it.at_ns)
     };
@@ -123,14 +118,14 @@ fn saved_secret(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let save = journal.at(place).find(is_save).or(start.is_none().then_some(death))?;
     let starts = journal.since(start_ns).filter(is_start).map(|it| it.at_ns).filter(|ns| *ns <= save.at_ns);
     let has_secret =
-        |at_ns| scene.facts.places().any(|other| runs(other, at_ns, Change::ClustersShareSecret));
+        |at_ns| scene.facts.places().any(|other| scene.had_change(other, at_ns, Change::ClustersShareSecret));
     (is_unreadable(violation) && starts.chain([start_ns]).any(has_secret)).then(|| Mark::of(save))
 }
 
 fn late_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     violation.detail::<LoweredConfigEpoch>()?;
     let place = violation.places[0];
-    let mut turn = scene.facts.journal.since(scene.now_ns).filter(|it| it.place == Some(place));
+    let mut turn = scene.records_since(place, scene.now_ns);
     let message = turn.find(|it| match it.event {
         Event::RoleSeen { master, was_master, .. } => was_master && master == scene.facts.identity(place),
         Event::ConfigEpochChanged { cause, .. } => cause == EpochCause::LateMessage,
@@ -141,8 +136,7 @@ fn late_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 fn unsynced_promotion(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let change = violation.detail::<UnsavedChange>().filter(|change| change.needs_fsync)?;
-    let mut records =
-        scene.facts.journal.since(change.at_ns).rev().filter(|it| it.place == Some(violation.places[0]));
+    let mut records = scene.records_since(violation.places[0], change.at_ns).rev();
     let promotion = records.find(|it| {
         matches!(
             it.event,
@@ -155,10 +149,6 @@ fn unsynced_promotion(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 fn is_unreadable(violation: &Violation) -> bool {
     violation.detail() == Some(&Forgotten::Everything)
-}
-
-fn is_death(record: &Record) -> bool {
-    matches!(record.event, Event::Crashed | Event::PoweredOff | Event::Exited { .. })
 }
 
 #[cfg(test)]

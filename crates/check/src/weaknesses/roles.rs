@@ -1,14 +1,15 @@
 //! Why replicas form a cycle (S18), follow the wrong node (L6), or migrate wrongly (L8).
 
 use rcsim_observe::reason::{BindCause, CannotFailover, Departure, ReconfigureCause};
-use rcsim_observe::{Event, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
-use super::past_events::{from_time, newest, silence_of};
 use super::tears::{self, Tear};
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, has_flag};
 use crate::facts::own_role::master_of;
+use crate::facts::quorum::is_connected_to_majority;
+use crate::facts::slot_history::is_claim;
 use crate::liveness::adoption::Misadoption;
 use crate::liveness::roles::WrongRole;
 use crate::safety::cycles::Replica;
@@ -99,14 +100,6 @@ pub(super) const DETECTORS: &[Detector] = &[
 const LOST_PROMOTION: &str = "the master, or a member of the cycle, came back from a power loss as a replica, and has \
     not claimed its slots since";
 
-fn is_claim(cause: BindCause) -> bool {
-    matches!(cause, BindCause::Claim | BindCause::Update)
-}
-
-fn last_move(scene: Scene<'_>, place: Place) -> Option<&Record> {
-    newest(scene, place, |event| matches!(event, Event::Reconfigured { .. }))
-}
-
 /// The replica of a violation, and its master if that is dead.
 fn dead_master<'a>(violation: &Violation, scene: Scene<'a>) -> Option<(Place, &'a dyn NodeView, NodeIx)> {
     let (WrongRole::FollowsReplaced(master) | WrongRole::FollowsGone(master)) = *violation.detail()? else {
@@ -135,12 +128,16 @@ fn real_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Vec<Place>> {
 /// The command refuses a replica as the target, but only if the node knows that (CM-21).
 fn commanded_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let command = real_cycle(violation, scene)?.into_iter().find_map(|place| {
-        let record = newest(scene, place, |event| {
+        let record = scene.newest(place, |event| {
             matches!(event, Event::Reconfigured { cause, .. } if *cause != ReconfigureCause::SubReplica)
         })?;
-        let Event::Reconfigured { master, cause: ReconfigureCause::Command, .. } = record.event else { return None };
-        let is_demotion = |event: &Event| matches!(event, Event::Reconfigured { was_master: true, .. } | Event::Promoted { .. });
-        let demotion = newest(scene, scene.world.place_of(master)?, is_demotion);
+        let Event::Reconfigured { master, cause: ReconfigureCause::Command, .. } = record.event else {
+            return None;
+        };
+        let is_demotion = |event: &Event| {
+            matches!(event, Event::Reconfigured { was_master: true, .. } | Event::Promoted { .. })
+        };
+        let demotion = scene.newest(scene.world.place_of(master)?, is_demotion);
         demotion.is_none_or(|it| it.at_ns <= record.at_ns).then_some(record)
     })?;
     Some(Mark::of(command).touching(violation.places[0]))
@@ -167,7 +164,7 @@ fn sub_replica(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let view = scene.running(place)?;
     let seen = view.peer(master).filter(|seen| seen.flags.any(NodeFlags::SLAVE))?;
     let can_move_up = seen.master.is_some_and(|leader| leader != view.me());
-    let cause = newest(scene, place, |event| match *event {
+    let cause = scene.newest(place, |event| match *event {
         Event::RoleSeen { node, .. } => node == master,
         Event::Reconfigured { .. } => true,
         Event::SlotsMoved { cause, .. } => can_move_up && is_claim(cause),
@@ -181,7 +178,7 @@ fn unclaimed_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, view, master) = dead_master(violation, scene)?;
     let claim = scene.facts.claims.of(scene.world.place_of(master)?)?;
     let unclaimed = view.peer(master)?.slots.without(&claim.slots);
-    let command = newest(scene, place, |event| match event {
+    let command = scene.newest(place, |event| match event {
         Event::SlotsMoved { to, slots, cause: BindCause::Command, .. } => {
             *to == Some(master) && !slots.intersection(&unclaimed).is_empty()
         }
@@ -192,7 +189,8 @@ fn unclaimed_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 fn back_to_the_dead(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, _, master) = dead_master(violation, scene)?;
-    let moved = last_move(scene, place)
+    let moved = scene
+        .last_of(place, &[EventKind::Reconfigured])
         .filter(|it| matches!(it.event, Event::Reconfigured { cause: ReconfigureCause::SubReplica, .. }))?;
     successions(master, scene).any(|it| it.at_ns <= moved.at_ns).then(|| Mark::of(moved))
 }
@@ -213,29 +211,27 @@ fn foreign_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     } else {
         dead_master(violation, scene)?.2
     };
-    let loss = newest(
-        scene,
-        place,
-        |event| matches!(event, Event::SlotsMoved { from, .. } if *from == Some(owner)),
-    )?;
+    let loss = scene
+        .newest(place, |event| matches!(event, Event::SlotsMoved { from, .. } if *from == Some(owner)))?;
     let Event::SlotsMoved { to: Some(heir), ref slots, cause, .. } = loss.event else { return None };
     if view.settings().cluster_allow_replica_migration || !is_claim(cause) {
         return None;
     }
     let home = scene.world.place_of(heir)?;
-    let is_foreign = if scene.facts.servers.version_at(place, loss.at_ns)?.has(Change::ShardsStayTogether) {
+    let is_foreign = if scene.version_at(place, loss.at_ns)?.has(Change::ShardsStayTogether) {
         has_other_shard_id((home, heir), owner, loss, scene)
     } else {
         let has_changed = |it: &Record| matches!(it.event, Event::SlotsMoved { from, .. } if from == Some(heir) && it.at_ns > loss.at_ns);
-        scene.facts.claims.of(home)?.slots != slots.0 || from_time(scene, place, loss.at_ns).any(has_changed)
+        scene.facts.claims.of(home)?.slots != slots.0
+            || scene.records_since(place, loss.at_ns).any(has_changed)
     };
     is_foreign.then(|| Mark::of(loss))
 }
 
 /// Whether the node of `loss` had another shard ID for the heir than its own.
 fn has_other_shard_id((home, heir): (Place, NodeIx), owner: NodeIx, loss: &Record, scene: Scene<'_>) -> bool {
-    let (journal, place) = (&scene.facts.journal, loss.place.unwrap_or(home));
-    let earlier = |at: Place| journal.at(at).filter(|it| it.at_ns <= loss.at_ns);
+    let place = loss.place.unwrap_or(home);
+    let earlier = |at: Place| scene.records_until(at, loss.at_ns);
     if !successions(owner, scene).any(|it| it.place == Some(home)) {
         return true;
     }
@@ -253,7 +249,7 @@ fn has_other_shard_id((home, heir): (Place, NodeIx), owner: NodeIx, loss: &Recor
     let synced_ns =
         earlier(home).find(|it| matches!(it.event, Event::ReplicationUp { .. })).map_or(0, |it| it.at_ns);
     let lacked_ids = |at: Place| {
-        let versions = [synced_ns, loss.at_ns].map(|at_ns| scene.facts.servers.version_at(at, at_ns));
+        let versions = [synced_ns, loss.at_ns].map(|at_ns| scene.version_at(at, at_ns));
         versions.into_iter().flatten().any(|version| !version.has(Change::ShardIds))
     };
     joined.is_some_and(|it| !has_seen(it))
@@ -263,19 +259,11 @@ fn has_other_shard_id((home, heir): (Place, NodeIx), owner: NodeIx, loss: &Recor
 fn forgotten_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, view, master) = dead_master(violation, scene)?;
     let slots = view.peer(master)?.slots;
-    let is_successor = |node: NodeIx| {
-        scene
-            .facts
-            .claims
-            .owning()
-            .any(|(_, it)| it.node == node && !it.slots.intersection(&slots).is_empty())
-    };
-    let removal = newest(
-        scene,
-        place,
-        |event| matches!(*event, Event::NodeRemoved { node, why: Departure::Forget } if view.peer(node).is_none() && is_successor(node)),
-    );
-    removal.map(Mark::of)
+    let heirs = || scene.facts.claims.owning().filter(|(_, it)| !it.slots.intersection(&slots).is_empty());
+    let is_successor = |node: NodeIx| view.peer(node).is_none() && heirs().any(|(_, it)| it.node == node);
+    let is_removal =
+        |it: &Event| matches!(*it, Event::NodeRemoved { node, why: Departure::Forget } if is_successor(node));
+    scene.newest(place, is_removal).map(Mark::of)
 }
 
 /// A slot that no node claims at all is a violation of L11.
@@ -283,7 +271,7 @@ fn silent_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, view, master) = dead_master(violation, scene)?;
     let slots = view.peer(master)?.slots;
     let death = slots.runs().into_iter().flat_map(|(first, last)| [first, last]).find_map(|slot| {
-        silence_of(scene, scene.facts.claims.owner_of(slot).map_or(master, |(_, claim)| claim.node))
+        scene.silence_of(scene.facts.claims.owner_of(slot).map_or(master, |(_, claim)| claim.node))
     })?;
     Some(Mark::of(death).touching(place))
 }
@@ -291,55 +279,50 @@ fn silent_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 /// Only a claim that takes the master's last slot makes a replica follow (SO-14).
 fn slotless_master(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, view, master) = dead_master(violation, scene)?;
-    let last = newest(scene, place, |event| match event {
+    let last = scene.newest(place, |event| match event {
         Event::SlotsMoved { from, .. } => *from == Some(master),
         _ => matches!(event, Event::Reconfigured { .. } | Event::PoweredOff),
     });
     let is_claimed =
         last.is_some_and(|it| matches!(it.event, Event::SlotsMoved { cause, .. } if is_claim(cause)));
-    let mark = Mark::of(silence_of(scene, master).or(last)?).touching(place).at_fault(place, scene.now_ns);
+    let mark = Mark::of(scene.silence_of(master).or(last)?).touching(place).at_fault(place, scene.now_ns);
     (!is_claimed && view.peer(master).is_none_or(|seen| seen.slots.is_empty())).then_some(mark)
 }
 
 /// Whether a replica can replace its dead master without slots. Valkey can, by an ordinary election (DV-20).
 fn can_be_elected(place: Place, scene: Scene<'_>) -> bool {
     let Some(view) = scene.running(place) else { return false };
-    let refusal =
-        newest(scene, place, |it| matches!(it, Event::CannotFailover { .. } | Event::Reconfigured { .. }));
-    let may_not_stand = refusal.is_some_and(|it| {
+    let refusal = scene.last_of(place, &[EventKind::CannotFailover, EventKind::Reconfigured]);
+    let refuses_election = refusal.is_some_and(|it| {
         matches!(
             it.event,
             Event::CannotFailover { why: CannotFailover::DataAge { .. } | CannotFailover::NoFailover }
         )
     });
-    let owners = scene.facts.claims.true_owners();
-    let voters = owners.iter().filter(|it| scene.running(**it).is_some() && scene.connected(place, **it));
     view.version().has(Change::SlotlessMasterReplaced)
-        && !may_not_stand
+        && !refuses_election
         && master_of(view).is_some_and(|master| has_flag(place, master, NodeFlags::FAIL, scene))
-        && voters.count() > owners.len() / 2
+        && is_connected_to_majority(place, scene)
 }
 
 fn pending_election(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let candidates = scene.all_running().filter(|(place, _)| can_be_elected(*place, scene)).count() as u64;
-    Some(
-        slotless_master(violation, scene)?
-            .sized(scene.facts.timing.failover(candidates, candidates.checked_sub(1)?)),
-    )
+    let size_ns = scene.facts.timing.failover(candidates, candidates.checked_sub(1)?);
+    Some(slotless_master(violation, scene)?.sized(size_ns))
 }
 
 fn dead_candidate(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, Misadoption::Missing { candidate }) = (violation.places[0], violation.detail()?) else {
         return None;
     };
-    let cause = silence_of(scene, *candidate).or_else(|| {
+    let cause = scene.silence_of(*candidate).or_else(|| {
         let master = scene.running(place)?.peer(*candidate)?.master?;
-        let failure = newest(scene, place, |event| match *event {
+        let failure = scene.newest(place, |event| match *event {
             Event::Fail { subject, .. } | Event::FailReceived { subject, .. } => subject == master,
             _ => false,
         });
         failure
-            .or_else(|| silence_of(scene, master))
+            .or_else(|| scene.silence_of(master))
             .filter(|_| has_flag(place, master, NodeFlags::FAIL, scene))
     })?;
     Some(Mark::of(cause).touching(place).at_fault(place, scene.now_ns))
@@ -370,12 +353,13 @@ fn spare_again(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     };
     let (view, timing) = (scene.world.node(place)?, scene.facts.timing);
     let is_rival = |sibling: NodeIx| {
-        scene.world.place_of(sibling).and_then(|home| last_move(scene, home)).is_some_and(|it| {
+        let home = scene.world.place_of(sibling);
+        home.and_then(|home| scene.last_of(home, &[EventKind::Reconfigured])).is_some_and(|it| {
             matches!(it.event, Event::Reconfigured { cause: ReconfigureCause::Migration, .. })
                 && it.at_ns.abs_diff(moved_ns) <= 2 * timing.cron_ns + timing.round_trip_ns
         })
     };
-    let cause = from_time(scene, place, moved_ns).find(|record| match record.event {
+    let cause = scene.records_since(place, moved_ns).rfind(|record| match record.event {
         Event::FailCleared { subject, .. } => {
             view.peer(subject).is_some_and(|seen| seen.master == Some(first))
         }

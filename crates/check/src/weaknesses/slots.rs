@@ -13,6 +13,7 @@ mod tables;
 mod tests;
 
 use self::case::ask;
+use self::stray_keys::{FROM_ANOTHER_SHARD, from_another_shard, trace};
 use super::detector::{Detector, exemption, weakness};
 use super::tears;
 
@@ -184,8 +185,8 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the node lost the mark when it became a replica, and its shard has no successor that could inherit it",
         lost_marks::dissolved_shard,
     ),
-    weakness("EL-03", &["S12"], stray_keys::FROM_ANOTHER_SHARD, stray_keys::from_another_shard),
-    weakness("X-25", &["S12"], stray_keys::FROM_ANOTHER_SHARD, stray_keys::from_another_shard),
+    weakness("EL-03", &["S12"], FROM_ANOTHER_SHARD, |it, scene| trace(it, scene, from_another_shard)),
+    weakness("X-25", &["S12"], FROM_ANOTHER_SHARD, |it, scene| trace(it, scene, from_another_shard)),
     weakness(
         "MI-06",
         &["S12"],
@@ -196,38 +197,38 @@ pub(super) const DETECTORS: &[Detector] = &[
         "MI-01",
         &["S12"],
         "a replica was promoted without knowing of its master's import, and the shard has not owned the slot since",
-        stray_keys::lost_import,
+        |it, scene| trace(it, scene, stray_keys::lost_import),
     ),
     weakness(
         "DW-01",
         &["S12"],
         "a replica was promoted before it had received the end of its master's migration, and the shard has not owned the \
          slot since",
-        stray_keys::missed_deletions,
+        |it, scene| trace(it, scene, stray_keys::missed_deletions),
     ),
     weakness(
         "SL-03",
         &["S12"],
         "a replica was promoted while its view had unassigned the slot, and the shard has not owned it since",
-        stray_keys::released,
+        |it, scene| trace(it, scene, stray_keys::released),
     ),
     weakness(
         "SL-01",
         &["S12"],
         "a replica was promoted after a stale flag had moved the slot in its view, and the shard has not owned it since",
-        stray_keys::stolen,
+        |it, scene| trace(it, scene, stray_keys::stolen),
     ),
     weakness(
         "X-12",
         &["S12"],
         "a master lost the slot and deleted its keys without propagating that, and the shard has not owned it since",
-        stray_keys::dropped,
+        |it, scene| trace(it, scene, stray_keys::dropped),
     ),
     exemption(
         "reassigned-slot",
         &["S12"],
         "a command gave the slot to another shard, and a replica was promoted before its master's deletion reached it",
-        stray_keys::reassigned,
+        |it, scene| trace(it, scene, stray_keys::reassigned),
     ),
     exemption(
         "paused-cleanup",

@@ -4,17 +4,7 @@
 //! compared with every state since the last fsync, and the node has not corrected it since. The mark is the power loss,
 //! limited to the slots or the epoch that it harmed. It touches the host that lost power.
 //!
-//! Write one function that returns the tear, and declare it once for each kind of damage that can have the effect:
-//!
-//! ```text
-//! fn forgotten_slot(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
-//!     violation.places.iter().find_map(|place| tears::forgot_slot(scene, *place, violation.slot?))
-//! }
-//!
-//! tears::detector!(Torn, &["L11"], FORGOTTEN, forgotten_slot),              // X-6
-//! tears::detector!(Lie, &["L11"], FORGOTTEN, forgotten_slot),               // X-27
-//! tears::detector!(UnsyncedPromotion, &["L11"], FORGOTTEN, forgotten_slot), // X-38
-//! ```
+//! A function that returns a tear is declared with `detector!` once for each kind of damage that can have its effect.
 //!
 //! In a test, send `Event::PoweredOff`, change the node's view, and restart it. Earlier changes of slot owners need
 //! their `SlotsMoved` events, and a `ConfigSaved` with an fsync.
@@ -156,8 +146,8 @@ fn moves_after<'a>(
     place: Place,
     read: &ReadFile,
 ) -> impl Iterator<Item = (Option<NodeIx>, &'a SlotSet)> + use<'a> {
-    scene.facts.journal.since(read.at_ns + 1).filter_map(move |record| match &record.event {
-        Event::SlotsMoved { to, slots, .. } if record.place == Some(place) => Some((*to, &slots.0)),
+    scene.records_since(place, read.at_ns + 1).filter_map(|record| match &record.event {
+        Event::SlotsMoved { to, slots, .. } => Some((*to, &slots.0)),
         _ => None,
     })
 }

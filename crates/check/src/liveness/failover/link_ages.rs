@@ -72,6 +72,6 @@ impl LinkAges {
 }
 
 fn has_just_jumped(place: Place, scene: Scene<'_>) -> bool {
-    let mut recent = scene.facts.journal.since(scene.now_ns.saturating_sub(2 * scene.facts.timing.cron_ns));
-    recent.any(|it| it.place == Some(place) && matches!(it.event, Event::ClockJumped { .. }))
+    let since_ns = scene.now_ns.saturating_sub(2 * scene.facts.timing.cron_ns);
+    scene.records_since(place, since_ns).any(|it| matches!(it.event, Event::ClockJumped { .. }))
 }

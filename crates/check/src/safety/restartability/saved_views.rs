@@ -5,9 +5,9 @@
 
 use litemap::LiteMap;
 use rcsim_observe::{Event, NodeView, Place};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
-use crate::facts::own_role::is_master;
+use crate::facts::own_role::{is_master, is_master_with_slots};
 use crate::scene::Scene;
 
 /// The parts of a view that every change saves.
@@ -80,8 +80,7 @@ impl SavedViews {
 impl SavedView {
     fn of(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> SavedView {
         let owner = |peer| {
-            let seen =
-                node.peer(peer).filter(|seen| seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty())?;
+            let seen = node.peer(peer).filter(is_master_with_slots)?;
             Some((peer, seen.config_epoch, seen.slots))
         };
         SavedView {

@@ -7,6 +7,8 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::NodeFlags;
 
+use crate::facts::failure_flags::SILENT;
+use crate::facts::own_role::is_master_with_slots;
 use crate::scene::Scene;
 
 const NO_MAJORITY: &str = "it reached no majority of the masters with slots";
@@ -50,9 +52,9 @@ pub(super) fn lacks_majority(node: &dyn NodeView) -> bool {
 fn reason_to_be_down(node: &dyn NodeView) -> Option<&'static str> {
     let (mut owners, mut reachable, mut has_failed_owner) = (0, 0, false);
     for seen in node.table().into_iter().filter_map(|peer| node.peer(peer)) {
-        if seen.flags.any(NodeFlags::MASTER) && !seen.slots.is_empty() {
+        if is_master_with_slots(&seen) {
             owners += 1;
-            reachable += u32::from(!seen.flags.any(NodeFlags::PFAIL | NodeFlags::FAIL));
+            reachable += u32::from(!seen.flags.any(SILENT));
             has_failed_owner |= seen.flags.any(NodeFlags::FAIL);
         }
     }

@@ -4,7 +4,8 @@ use rcsim_observe::reason::{BindCause, VoteDenied};
 use rcsim_observe::{Event, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, Slot};
 
-use super::{jump_ns, last_move};
+use super::last_move;
+use crate::facts::past_events::jump_ns;
 use crate::liveness::failover::{Candidate, Vacancy};
 use crate::weaknesses::detector::{Mark, Miss, Scene, Violation};
 
@@ -175,7 +176,7 @@ impl<'a> Case<'a> {
     /// The jumps back of the candidate's clock or a voter's that it had not caught up with at a time, if they add up to a length.
     fn set_back(&self, since_ns: u64, least_ns: u64) -> Option<(Mark, u64)> {
         let felt = self.voters().chain([self.candidate.place]).filter_map(|place| {
-            let jumps = || self.scene.facts.journal.at(place).filter(|it| jump_ns(it) < 0);
+            let jumps = || self.scene.records(place).filter(|it| jump_ns(it) < 0);
             let (last, size_ns) =
                 (jumps().next()?, jumps().map(|it| jump_ns(it).unsigned_abs()).sum::<u64>());
             (last.at_ns + size_ns >= since_ns && size_ns >= least_ns).then(|| (Mark::of(last), size_ns))
@@ -193,7 +194,7 @@ impl<'a> Case<'a> {
     }
 
     fn own(&self) -> impl Iterator<Item = &'a Record> {
-        self.scene.facts.journal.at(self.candidate.place)
+        self.scene.records(self.candidate.place)
     }
 
     fn since_failure(&self) -> impl DoubleEndedIterator<Item = &'a Record> {

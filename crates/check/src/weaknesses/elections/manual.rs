@@ -1,10 +1,10 @@
 //! Why a manual failover passed its gate at another offset (S20), or did not end in time (L7).
 
 use rcsim_observe::reason::{Departure, PromotionCause};
-use rcsim_observe::{Event, Record};
+use rcsim_observe::{Event, EventKind, Record};
 use rcsim_protocol::Change;
 
-use super::jump_ns;
+use crate::facts::past_events::jump_ns;
 use crate::safety::manual_gate::{Mismatch, Unsynced};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
@@ -16,28 +16,27 @@ pub(super) fn own_commands(violation: &Violation, scene: Scene<'_>) -> Option<Ma
             Event::SlotMigration { .. } | Event::SlotMigrationFailed { .. } => Change::TargetsFetchSlots,
             _ => return false,
         };
-        let version = record.place.and_then(|place| scene.facts.servers.version_at(place, record.at_ns));
-        announced < reached && reached <= offset && version.is_some_and(|it| it.has(change))
+        let has_change = record.place.is_some_and(|place| scene.had_change(place, record.at_ns, change));
+        announced < reached && reached <= offset && has_change
     })?;
     Some(Mark::of(cause))
 }
 
 pub(super) fn master_gave_up(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (pause, journal) = (pause(violation)?, &scene.facts.journal);
+    let pause = pause(violation)?;
     let Mismatch { announced, reached, .. } = violation.detail()?;
     // A replica falls behind the offset only by a full sync after it has reached it.
-    let mut own = journal.since(pause.at_ns).filter(|it| it.place == violation.places.last().copied());
+    let mut own = scene.records_since(*violation.places.last()?, pause.at_ns);
     if reached < announced && !own.any(|it| it.event == Event::ManualFailoverCaughtUp { offset: *announced })
     {
         return None;
     }
-    let later = journal.since(pause.at_ns + 1).rev();
-    let mut ends = later.filter(|record| match record.event {
+    let end = scene.records_since(pause.place?, pause.at_ns + 1).rfind(|record| match record.event {
         Event::Reconfigured { was_master, .. } => was_master,
         Event::NodeRemoved { why, .. } => why == Departure::Reset,
         _ => matches!(record.event, Event::ManualFailoverTimedOut | Event::Started { .. }),
     });
-    ends.find(|it| it.place == pause.place).map(Mark::of)
+    end.map(Mark::of)
 }
 
 /// The PONG that announces such a promotion still has the PAUSED bit (EL-18).
@@ -58,8 +57,8 @@ pub(super) fn offset_zero(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
 pub(super) fn stale_cached_time(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (pause, timing) = (pause(violation)?, scene.facts.timing);
     let master = pause.place?;
-    scene.facts.servers.version_at(master, pause.at_ns).filter(|it| !it.has(Change::TimeIsCachedEachTurn))?;
-    let jump = scene.facts.journal.at(master).find(|it| it.at_ns <= pause.at_ns && jump_ns(it) < 0)?;
+    scene.version_at(master, pause.at_ns).filter(|it| !it.has(Change::TimeIsCachedEachTurn))?;
+    let jump = scene.records_until(master, pause.at_ns).find(|it| jump_ns(it) < 0)?;
     let cached_ns = jump.at_ns.max(scene.facts.awake_since(master)).max(scene.without_cron_until_ns(master));
     let is_stale = pause.at_ns <= cached_ns + 2 * timing.cron_ns;
     (is_stale && jump_ns(jump).unsigned_abs() + 2 * timing.cron_ns >= 2 * timing.manual_failover_ns)
@@ -68,16 +67,12 @@ pub(super) fn stale_cached_time(violation: &Violation, scene: Scene<'_>) -> Opti
 
 pub(super) fn second_request(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (master, since_ns) = (*violation.places.first()?, violation.miss?.since_ns);
-    let last =
-        scene.facts.journal.at(master).find(|it| matches!(it.event, Event::ManualFailoverPaused { .. }))?;
+    let last = scene.last_of(master, &[EventKind::ManualFailoverPaused])?;
     (last.at_ns > since_ns).then(|| Mark::of(last).sized(last.at_ns - since_ns))
 }
 
 /// The pause whose offset the replica got.
 fn pause(violation: &Violation) -> Option<&Record> {
-    violation
-        .detail::<Mismatch>()?
-        .source
-        .as_ref()
-        .filter(|it| matches!(it.event, Event::ManualFailoverPaused { .. }))
+    let source = violation.detail::<Mismatch>()?.source.as_ref();
+    source.filter(|it| matches!(it.event, Event::ManualFailoverPaused { .. }))
 }

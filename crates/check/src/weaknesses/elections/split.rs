@@ -1,16 +1,14 @@
 //! Why two masters serve one slot (S9), or keep one epoch (L9).
 
 use rcsim_observe::reason::{BindCause, EpochCause, PromotionCause};
-use rcsim_observe::{Event, NodeView, Place, Record};
+use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::Slot;
 
-use super::jump_ns;
+use crate::facts::failure_flags::longest_relay_ns;
+use crate::facts::past_events::jump_ns;
 use crate::facts::quorum::reaches_own_majority;
 use crate::safety::double_service::Standoff;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
-
-/// A gossiped PONG time is accepted up to this far in the future, in ns (GS-9).
-const AHEAD_NS: u64 = 500_000_000;
 
 /// The two nodes of a violation of S9.
 #[derive(Clone, Copy)]
@@ -52,9 +50,7 @@ pub(super) fn missed_takeover(violation: &Violation, scene: Scene<'_>) -> Option
             .of(*place)
             .is_some_and(|it| it.slots.iter().next().and_then(|slot| view.owner(slot)) != Some(it.node))
     });
-    let mut promotions = missed.filter_map(|place| {
-        scene.facts.journal.at(place).find(|it| matches!(it.event, Event::Promoted { .. }))
-    });
+    let mut promotions = missed.filter_map(|place| scene.last_of(place, &[EventKind::Promoted]));
     let cause = promotions.find(|it| is_by_command(it))?;
     Some(Mark::of(cause).touching(split.lower))
 }
@@ -64,8 +60,7 @@ pub(super) fn counts_itself(violation: &Violation, scene: Scene<'_>) -> Option<M
     Some(mark(split.origin()?).at_fault(split.lower, scene.now_ns))
 }
 
-/// A PONG time from a clock that is ahead puts the next PING off by the difference. A node adopts such a time only before its own
-/// PING is due (GS-9), so each node that passes it on adds one ping interval and [`AHEAD_NS`] at most.
+/// A PONG time from a clock that is ahead puts the next PING off by the difference (GS-9).
 pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (split, timing) = (Split::of(violation, scene).filter(|it| it.is_isolated)?, scene.facts.timing);
     let (since_ns, journal) = (violation.miss?.since_ns, &scene.facts.journal);
@@ -75,15 +70,14 @@ pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> O
         let felt = back.filter(|(at_ns, by_ns)| at_ns + by_ns + timing.ping_interval_ns >= since_ns);
         scene.world.clock_error_ns(place).saturating_add_unsigned(felt.map(|(_, by_ns)| by_ns).sum())
     };
-    let own_jumps = || journal.at(split.lower).take_while(|it| it.at_ns >= since_ns).map(jump_ns);
+    let own_jumps = || scene.records_since(split.lower, since_ns).map(jump_ns);
     let own_error_ns = scene.world.clock_error_ns(split.lower) - own_jumps().sum::<i64>();
-    let longest_ns = timing.nodes * (timing.ping_interval_ns + AHEAD_NS);
+    let longest_ns = longest_relay_ns(timing);
     // A clock that stays far ahead hides nothing: its owner suspects a node before that node's PONG time is acceptable.
     let is_believed = |place: &Place| {
         scene.world.clock_error_ns(*place) - own_error_ns <= (longest_ns + timing.suspicion()).cast_signed()
-            || journal
-                .at(*place)
-                .take_while(|it| it.at_ns + timing.suspicion() >= since_ns)
+            || scene
+                .records_since(*place, since_ns.saturating_sub(timing.suspicion()))
                 .any(|it| jump_ns(it) != 0)
     };
     let others = scene.facts.places().filter(|place| *place != split.lower).filter(is_believed);
@@ -103,7 +97,7 @@ pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> O
 pub(super) fn unnoticed_fall(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let shared = violation.epoch?;
     violation.places.iter().find_map(|place| {
-        let (record, lost) = scene.facts.journal.at(*place).find_map(|record| match record.event {
+        let (record, lost) = scene.records(*place).find_map(|record| match record.event {
             Event::ConfigEpochChanged { epoch, cause } if cause != EpochCause::LateMessage => {
                 Some((record, epoch))
             }
@@ -152,7 +146,7 @@ impl<'a> Split<'a> {
 
     /// The last event that gave a node the slot or a new epoch.
     fn gain(self, place: Place) -> Option<&'a Record> {
-        self.scene.facts.journal.at(place).find(|record| match &record.event {
+        self.scene.records(place).find(|record| match &record.event {
             Event::SlotsMoved { to, slots, .. } => {
                 *to == self.scene.facts.identity(place) && slots.contains(self.slot)
             }

@@ -6,6 +6,7 @@ use rcsim_protocol::Epoch;
 
 use super::last_move;
 use crate::facts::counted_votes::{Uncounted, Vote, Win};
+use crate::facts::past_events::is_end;
 use crate::safety::legal_vote::NewerOwner;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::tears::{self, Damage, Tear};
@@ -41,7 +42,7 @@ pub(super) fn flawed(kind: Flaw, violation: &Violation, scene: Scene<'_>) -> Opt
         let is_for_winner = |vote: &&Vote| wins.iter().any(|win| win.node == vote.candidate);
         let votes: Vec<&Vote> = scene.facts.counted_votes.of(epoch).iter().filter(is_for_winner).collect();
         for (index, second) in votes.iter().enumerate() {
-            flaws.extend(votes[..index].iter().filter_map(|first| second_voice(first, second, epoch, scene)));
+            flaws.extend(votes[..index].iter().filter_map(|first| double_vote(first, second, epoch, scene)));
         }
     }
     flaws.into_iter().find(|(flaw, _)| *flaw == kind).map(|(_, mark)| mark.for_epoch(epoch))
@@ -66,7 +67,7 @@ fn why_uncounted(missing: &Uncounted, win: &Win, scene: Scene<'_>) -> Option<(Fl
         };
         return Some((flaw, Mark::of(record)));
     }
-    let mut earlier = scene.facts.journal.at(win.place).filter(|record| record.at_ns <= win.at_ns);
+    let mut earlier = scene.records_until(win.place, win.at_ns);
     let role =
         earlier.find(|it| matches!(it.event, Event::RoleSeen { node, .. } if Some(node) == missing.listed));
     match role {
@@ -96,13 +97,12 @@ fn newcomer<'a>(missing: &Uncounted, win: &Win, scene: Scene<'a>) -> Option<&'a 
 }
 
 /// Why two votes of one epoch stand for the same slots.
-fn second_voice(first: &Vote, second: &Vote, epoch: Epoch, scene: Scene<'_>) -> Option<(Flaw, Mark)> {
+fn double_vote(first: &Vote, second: &Vote, epoch: Epoch, scene: Scene<'_>) -> Option<(Flaw, Mark)> {
     let mut earlier = scene.facts.journal.since(0).filter(|record| record.at_ns <= second.at_ns);
     if first.voter == second.voter {
         // The last thing that the voter did about its vote before it died.
-        let own = earlier.filter(|it| it.place == Some(first.place) && it.at_ns >= first.at_ns);
-        let mut before_death = own
-            .skip_while(|it| !matches!(it.event, Event::Crashed | Event::PoweredOff | Event::Exited { .. }));
+        let own = scene.records_since(first.place, first.at_ns).filter(|it| it.at_ns <= second.at_ns);
+        let mut before_death = own.skip_while(|it| !is_end(&it.event));
         let last = before_death
             .find(|it| matches!(it.event, Event::VoteUnsaved { .. } | Event::ConfigSaved { fsync: true }));
         return match last.filter(|it| it.event == Event::VoteUnsaved { epoch }) {
@@ -129,7 +129,7 @@ fn second_voice(first: &Vote, second: &Vote, epoch: Epoch, scene: Scene<'_>) -> 
 
 pub(super) fn second_win(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     // The newest record is the second win.
-    let mut earlier = scene.facts.journal.at(*violation.places.first()?).skip(1);
+    let mut earlier = scene.records(*violation.places.first()?).skip(1);
     let last = earlier.find(|it| {
         matches!(it.event, Event::ElectionWon { .. } | Event::ElectionStarted { .. } | Event::Started { .. })
     })?;
@@ -142,7 +142,7 @@ pub(super) fn unconfirmed_assignment(violation: &Violation, scene: Scene<'_>) ->
     let NewerOwner { voter, owner, .. } = violation.detail()?;
     let home = scene.world.place_of(*owner).filter(|home| home != voter)?;
     let (record, mut slots) = last_move(*voter, violation.slot?, scene)?;
-    for earlier in scene.facts.journal.at(home) {
+    for earlier in scene.records(home) {
         if let Event::SlotOpened { slot, mark: SlotMark::Importing, .. } = earlier.event {
             slots.remove(slot);
         }

@@ -7,7 +7,7 @@ use rcsim_observe::reason::{DataSource, PromotionCause};
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::{Change, SlotSet};
 
-use crate::facts::aborted_syncs::has_flushed_data;
+use crate::facts::past_events::has_flushed_data;
 use crate::safety::equal_data::Difference;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
@@ -20,12 +20,12 @@ pub(super) fn refused_keys(violation: &Violation, scene: Scene<'_>) -> Option<Ma
     let refusal = |record: &Record| {
         let Event::ReplicationError { master, slot, ref error, .. } = record.event else { return None };
         let master = scene.world.place_of(master?).filter(|_| error.contains(UNREADABLE_PAYLOAD))?;
-        let version = |place| scene.facts.servers.version_at(place, record.at_ns);
+        let version = |place| scene.version_at(place, record.at_ns);
         if version(record.place?)?.reads_snapshots(version(master)?.snapshots()) {
             return None;
         }
         // The log of a binary does not name the key.
-        let arrivals = scene.facts.journal.at(master).filter_map(|arrival| match arrival.event {
+        let arrivals = scene.records(master).filter_map(|arrival| match arrival.event {
             Event::KeyArrived { slot } if arrival.at_ns <= record.at_ns => Some(slot),
             _ => None,
         });
@@ -42,12 +42,8 @@ pub(super) fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Ma
             Some(Mark::of(record))
         }
         Event::KeysDropped { .. } => {
-            let version = scene.facts.servers.version_at(record.place?, record.at_ns)?;
-            let moment = scene.facts.journal.at(record.place?).filter(|other| other.at_ns == record.at_ns);
-            let lost = moment.fold(SlotSet::empty(), |lost, other| match &other.event {
-                Event::SlotsMoved { from: Some(_), slots, .. } => lost.union(slots),
-                _ => lost,
-            });
+            let version = scene.version_at(record.place?, record.at_ns)?;
+            let lost = scene.slots_taken(record.place?, record.at_ns, |from| from.is_some());
             (!version.has(Change::LostKeysArePropagated)).then(|| Mark::of(record).for_slots(lost))
         }
         _ => None,

@@ -1,7 +1,7 @@
 //! Why a replica does not catch up with its master (L13).
 
 use rcsim_observe::reason::{AddressSource, ReplicaDropped, ReplicationDown};
-use rcsim_observe::{Event, NodeView, Record};
+use rcsim_observe::{Event, EventKind, NodeView, Record};
 
 use crate::liveness::catch_up::Lag;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
@@ -9,7 +9,7 @@ use crate::weaknesses::detector::{Mark, Scene, Violation};
 /// Gossip changes the node table, but not the address that the replication link dials (GS-10, RP-31).
 pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (lag, _, master) = ends(violation, scene)?;
-    let last = scene.facts.journal.at(lag.replica).find(|record| match record.event {
+    let last = scene.records(lag.replica).find(|record| match record.event {
         Event::AddressChanged { node, .. } => node == master.me(),
         Event::ReplicationUp { .. } | Event::Reconfigured { .. } | Event::Started { .. } => true,
         _ => false,
@@ -25,7 +25,7 @@ pub(super) fn failed_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Ma
         .filter(|error| error.starts_with("MISCONF") && error.contains("AOF file: Input/output"))?;
     let repaired_ns = scene.world.disk_troubled_until_ns(lag.master);
     // A restart ends the error, and a failed write is tried again. INFO shows a failed fsync as a failed write.
-    let has_other_cause = scene.facts.journal.at(lag.master).find_map(|record| match record.event {
+    let has_other_cause = scene.records(lag.master).find_map(|record| match record.event {
         Event::Started { .. } => Some(repaired_ns < record.at_ns),
         Event::AofError if !master.is_binary() => Some(true),
         Event::AofErrorOver => Some(false),
@@ -43,9 +43,8 @@ pub(super) fn failed_fsync(violation: &Violation, scene: Scene<'_>) -> Option<Ma
 pub(super) fn failed_save(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (lag, replica, _) = ends(violation, scene)?;
     replica.master_refusal().filter(|error| error.starts_with("MISCONF") && error.contains("RDB"))?;
-    let last = scene.facts.journal.at(lag.master).find(|record| {
-        matches!(record.event, Event::RdbSaveFailed | Event::RdbSaved { .. } | Event::Started { .. })
-    })?;
+    let last =
+        scene.last_of(lag.master, &[EventKind::RdbSaveFailed, EventKind::RdbSaved, EventKind::Started])?;
     (last.event == Event::RdbSaveFailed).then(|| Mark::of(last))
 }
 
@@ -59,37 +58,29 @@ pub(super) fn denied(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         error.starts_with("NOPERM")
             || error.starts_with("ERR unknown command") && !theirs.rename_command.is_empty()
     };
-    let cause = scene.facts.journal.at(lag.replica).find(|record| {
-        matches!(
-            record.event,
-            Event::ReplicationDown { .. } | Event::Reconfigured { .. } | Event::Started { .. }
-        )
-    })?;
+    let cause = scene
+        .last_of(lag.replica, &[EventKind::ReplicationDown, EventKind::Reconfigured, EventKind::Started])?;
     is_denied.then(|| Mark::of(cause))
 }
 
 /// DV-68.
 pub(super) fn unreadable_snapshot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (lag, replica, master) = ends(violation, scene)?;
-    let cause = scene.facts.journal.since(violation.miss?.since_ns).find(|record| {
-        record.place == Some(lag.replica)
-            && matches!(record.event, Event::SyncAborted { why: ReplicationDown::Unreadable, .. })
-    })?;
+    let cause = scene
+        .records_since(lag.replica, violation.miss?.since_ns)
+        .find(|record| matches!(record.event, Event::SyncAborted { why: ReplicationDown::Unreadable, .. }))?;
     (!replica.version().syncs_from(master.version())).then(|| Mark::of(cause))
 }
 
 /// The master's event does not name the replica, so this replica must have lost a connection after it (RP-22).
 pub(super) fn output_limit(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (lag, since_ns) = (violation.detail::<Lag>()?, violation.miss?.since_ns);
-    let is_loss =
-        |it: &&Record| matches!(it.event, Event::SyncAborted { .. } | Event::ReplicationDown { .. });
-    let loss = scene.facts.journal.at(lag.replica).find(is_loss)?;
+    let loss = scene.last_of(lag.replica, &[EventKind::SyncAborted, EventKind::ReplicationDown])?;
     let is_drop = |record: &&Record| {
-        record.place == Some(lag.master)
-            && record.at_ns <= loss.at_ns
+        record.at_ns <= loss.at_ns
             && matches!(record.event, Event::ReplicaDropped { why: ReplicaDropped::OutputLimit, .. })
     };
-    scene.facts.journal.since(since_ns).find(is_drop).map(Mark::of)
+    scene.records_since(lag.master, since_ns).find(is_drop).map(Mark::of)
 }
 
 /// The lag, with the replica and its master.

@@ -1,16 +1,16 @@
 //! Why a replica without its master's recent data was promoted (S11).
 
 use rcsim_observe::reason::{ManualFailoverKind, PromotionCause, ReplicationDown};
-use rcsim_observe::{Event, Record};
+use rcsim_observe::{Event, EventKind, Record};
 use rcsim_protocol::Offset;
 
-use crate::facts::aborted_syncs::has_flushed_data;
 use crate::facts::own_role::master_of;
+use crate::facts::past_events::has_flushed_data;
 use crate::safety::sane_successor::{Succession, SuccessorData};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 pub(super) fn forced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let mut records = scene.facts.journal.at(violation.detail::<Succession>()?.successor);
+    let mut records = scene.records(violation.detail::<Succession>()?.successor);
     let promotion = records.next()?;
     let is_request = |record: &&Record| {
         use ManualFailoverKind::{Force, Takeover};
@@ -28,11 +28,10 @@ pub(super) fn forced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 /// Replication follows an address, not an ID.
 pub(super) fn synced_with_new_identity(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let Succession { successor, old_master, .. } = succession(violation, SuccessorData::Foreign)?;
-    let is_sync = |record: &&Record| matches!(record.event, Event::ReplicationUp { .. });
-    let sync = scene.facts.journal.at(successor).find(is_sync)?;
+    let sync = scene.last_of(successor, &[EventKind::ReplicationUp])?;
     let Event::ReplicationUp { master, .. } = sync.event else { return None };
     let host = scene.world.place_of(old_master).filter(|host| scene.world.place_of(master) == Some(*host))?;
-    let (cause, identity) = scene.facts.journal.at(host).find_map(|record| match record.event {
+    let (cause, identity) = scene.records(host).find_map(|record| match record.event {
         Event::Started { node, .. } | Event::IdentityChanged { node } if record.at_ns <= sync.at_ns => {
             Some((record, node))
         }
@@ -87,11 +86,7 @@ fn succession(violation: &Violation, data: SuccessorData) -> Option<Succession> 
 
 /// The successor's records since its replication link last came up, newest first.
 fn since_last_sync(succession: Succession, scene: Scene<'_>) -> impl Iterator<Item = &Record> {
-    scene
-        .facts
-        .journal
-        .at(succession.successor)
-        .take_while(|it| !matches!(it.event, Event::ReplicationUp { .. }))
+    scene.records(succession.successor).take_while(|it| !matches!(it.event, Event::ReplicationUp { .. }))
 }
 
 #[cfg(test)]

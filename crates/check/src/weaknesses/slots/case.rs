@@ -5,6 +5,7 @@ use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::{Change, Epoch, NodeIx, Slot};
 
 use crate::facts::claims::Claim;
+use crate::facts::past_events::is_end;
 use crate::facts::slot_history::{Dispute, Move, SlotHistory};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
@@ -66,8 +67,7 @@ impl<'a> Case<'a> {
 
     /// Whether a member took the slot by this move. A command has no effect if the process dies before saving it.
     pub(super) fn is_gain(&self, moved: &Move) -> bool {
-        let later =
-            self.scene.facts.journal.since(moved.at_ns).rev().filter(|it| it.place == Some(moved.place));
+        let later = self.scene.records_since(moved.place, moved.at_ns).rev();
         let mut ends = later
             .map(|it| it.event.kind())
             .filter(|it| matches!(it, EventKind::ConfigSaved | EventKind::Crashed));
@@ -125,22 +125,18 @@ impl<'a> Case<'a> {
 
 /// Whether the server at a place shared SETSLOT with its shard at this time, as Valkey does (DV-23).
 pub(super) fn shares_marks(place: Place, at_ns: u64, scene: Scene<'_>) -> bool {
-    scene.facts.servers.version_at(place, at_ns).is_some_and(|it| it.has(Change::SetslotReplicatesFirst))
+    scene.had_change(place, at_ns, Change::SetslotReplicatesFirst)
 }
 
 /// Whether a replica had its replication link at this time. The replicas of a ready cluster begin with one.
 pub(super) fn is_linked(replica: Place, at_ns: u64, scene: Scene<'_>) -> bool {
-    let mut before = scene.facts.journal.at(replica).skip_while(|it| it.at_ns > at_ns);
-    let last = before.find_map(|it| match it.event {
+    let last = scene.records_until(replica, at_ns).find_map(|it| match it.event {
         Event::ReplicationUp { .. } => Some(true),
         Event::ReplicationDown { .. }
         | Event::Reconfigured { .. }
         | Event::Promoted { .. }
-        | Event::Started { .. }
-        | Event::Crashed
-        | Event::PoweredOff
-        | Event::Exited { .. } => Some(false),
-        _ => None,
+        | Event::Started { .. } => Some(false),
+        _ => is_end(&it.event).then_some(false),
     });
     last.unwrap_or(true)
 }

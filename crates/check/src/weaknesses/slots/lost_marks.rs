@@ -16,8 +16,9 @@ pub(super) fn found_keys(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
 pub(super) fn unsynced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let lost: &LostMark = violation.detail()?;
     scene.find_running(lost.node)?;
-    let end = later(lost, scene)
-        .find(|it| matches!(it.event, Event::PoweredOff | Event::ConfigSaved { fsync: true }))?;
+    let end = scene
+        .records_since(lost.place, lost.set_ns)
+        .rfind(|it| matches!(it.event, Event::PoweredOff | Event::ConfigSaved { fsync: true }))?;
     (end.event == Event::PoweredOff).then(|| Mark::of(end).for_slot(lost.history.slot))
 }
 
@@ -38,7 +39,8 @@ pub(super) fn both_marks(violation: &Violation, scene: Scene<'_>) -> Option<Mark
     let lost: &LostMark = violation.detail()?;
     let (slot, (_, node)) = (lost.history.slot, scene.find_running(lost.node)?);
     let has_both = lost.mark == SlotMark::Importing && node.migrating().iter().any(|(open, _)| *open == slot);
-    let start = later(lost, scene).find(|it| matches!(it.event, Event::Started { .. }))?;
+    let start =
+        scene.records_since(lost.place, lost.set_ns).rfind(|it| matches!(it.event, Event::Started { .. }))?;
     has_both.then(|| Mark::of(start).for_slot(slot))
 }
 
@@ -53,10 +55,4 @@ pub(super) fn dissolved_shard(violation: &Violation, scene: Scene<'_>) -> Option
 fn demotion(lost: &LostMark) -> Option<&Record> {
     let mut steps = lost.history.steps_at(lost.place).take_while(|it| it.at_ns >= lost.set_ns);
     steps.find(|it| matches!(it.event, Event::SlotClosed { mark, cause: CloseCause::Demoted, .. } if mark == lost.mark))
-}
-
-/// The node's records since it got the mark, oldest first.
-fn later<'a>(lost: &LostMark, scene: Scene<'a>) -> impl Iterator<Item = &'a Record> + use<'a> {
-    let place = Some(lost.place);
-    scene.facts.journal.since(lost.set_ns).rev().filter(move |record| record.place == place)
 }

@@ -26,7 +26,7 @@ struct DataSet {
 }
 
 /// A promotion at which a replica had the keys without the slot.
-struct Inheritance<'a> {
+pub(super) struct Inheritance<'a> {
     keys: &'a StrayKeys,
     scene: Scene<'a>,
     promotion: &'a Record,
@@ -39,12 +39,8 @@ struct Inheritance<'a> {
 impl DataSet {
     fn at(place: Place, at_ns: u64, scene: Scene<'_>) -> DataSet {
         let mut life_ns = 0..u64::MAX;
-        for sync in scene
-            .facts
-            .journal
-            .at(place)
-            .filter(|it| matches!(it.event, Event::ReplicationUp { full: true, .. }))
-        {
+        let is_full_sync = |it: &&Record| matches!(it.event, Event::ReplicationUp { full: true, .. });
+        for sync in scene.records(place).filter(is_full_sync) {
             if sync.at_ns <= at_ns {
                 life_ns.start = sync.at_ns;
                 break;
@@ -66,18 +62,15 @@ impl DataSet {
     /// The last step of a migration, unless its node has taken the slot after it.
     fn last_step<'a>(&self, keys: &'a StrayKeys) -> Option<&'a Record> {
         let gain = keys.history.moves.iter().find(|it| it.taker.is_some() && self.has(&it.record));
-        keys.history
-            .steps
-            .iter()
-            .find(|it| self.has(it))
-            .filter(|step| gain.is_none_or(|it| it.at_ns <= step.at_ns))
+        let step = keys.history.steps.iter().find(|it| self.has(it));
+        step.filter(|step| gain.is_none_or(|it| it.at_ns <= step.at_ns))
     }
 }
 
 impl<'a> Inheritance<'a> {
     /// The promotion by which a node came to serve this data set before a time, if it has not owned the slot since.
     fn of(heir: DataSet, before_ns: u64, keys: &'a StrayKeys, scene: Scene<'a>) -> Option<Inheritance<'a>> {
-        let mut records = scene.facts.journal.at(heir.place).skip_while(|it| it.at_ns > before_ns);
+        let mut records = scene.records_until(heir.place, before_ns);
         let promotion =
             records.find(|it| matches!(it.event, Event::Promoted { .. })).filter(|it| heir.has(it))?;
         let handover = handover_at(keys, promotion).filter(|it| it.inherited.contains(keys.history.slot))?;
@@ -103,8 +96,7 @@ impl<'a> Inheritance<'a> {
 
     /// The heir's records before its promotion, newest first.
     fn before(&self) -> impl Iterator<Item = &'a Record> + use<'a> {
-        let at_ns = self.promotion.at_ns;
-        self.scene.facts.journal.at(self.heir.place).skip_while(move |it| it.at_ns > at_ns)
+        self.scene.records_until(self.heir.place, self.promotion.at_ns)
     }
 
     /// The move by which the heir's view took the slot from its shard.
@@ -133,7 +125,7 @@ fn handover_at<'a>(keys: &'a StrayKeys, record: &Record) -> Option<&'a Handover>
 }
 
 /// Asks each inheritance of the keys, newest first.
-fn trace(
+pub(super) fn trace(
     violation: &Violation,
     scene: Scene<'_>,
     find: fn(&Inheritance<'_>) -> Option<Mark>,
@@ -147,16 +139,14 @@ fn trace(
     Some(mark.for_slots(keys.history.slots.clone()))
 }
 
-pub(super) fn from_another_shard(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| {
-        let moved = it.before().find(|record| match record.event {
-            Event::Reconfigured { cause, .. } => cause != ReconfigureCause::SlotsTaken,
-            Event::Promoted { .. } => record.at_ns < it.promotion.at_ns,
-            Event::ReplicationUp { .. } => true,
-            _ => false,
-        })?;
-        matches!(moved.event, Event::Reconfigured { .. }).then(|| Mark::of(moved))
-    })
+pub(super) fn from_another_shard(it: &Inheritance<'_>) -> Option<Mark> {
+    let moved = it.before().find(|record| match record.event {
+        Event::Reconfigured { cause, .. } => cause != ReconfigureCause::SlotsTaken,
+        Event::Promoted { .. } => record.at_ns < it.promotion.at_ns,
+        Event::ReplicationUp { .. } => true,
+        _ => false,
+    })?;
+    matches!(moved.event, Event::Reconfigured { .. }).then(|| Mark::of(moved))
 }
 
 pub(super) fn abandoned_import(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -178,69 +168,58 @@ pub(super) fn abandoned_import(violation: &Violation, scene: Scene<'_>) -> Optio
         .or_else(|| trace(violation, scene, |it| abandoned(&it.master, it.keys)))
 }
 
-pub(super) fn lost_import(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| {
-        let is_import = |step: &&Record| {
-            matches!(
-                step.event,
-                Event::SlotOpened { mark: SlotMark::Importing, .. }
-                    | Event::SlotClosed { mark: SlotMark::Importing, .. }
-            )
-        };
-        let step =
-            [&it.master, &it.heir].into_iter().find_map(|data| data.last_step(it.keys).filter(is_import))?;
-        // If the heir has heard that its master completed the import, it has lost the slot for another reason.
-        let was_known = it.last_move().is_some_and(|last| {
-            last.at_ns >= step.at_ns && last.from.and_then(|from| it.scene.world.place_of(from)) == step.place
-        });
-        let is_old = |place: &Place| !shares_marks(*place, step.at_ns, it.scene);
-        let at_fault = [it.master.place, it.heir.place].into_iter().find(is_old)?;
-        (!was_known).then(|| Mark::of(it.promotion).at_fault(at_fault, step.at_ns))
-    })
+pub(super) fn lost_import(it: &Inheritance<'_>) -> Option<Mark> {
+    let is_import = |step: &&Record| {
+        matches!(
+            step.event,
+            Event::SlotOpened { mark: SlotMark::Importing, .. }
+                | Event::SlotClosed { mark: SlotMark::Importing, .. }
+        )
+    };
+    let step =
+        [&it.master, &it.heir].into_iter().find_map(|data| data.last_step(it.keys).filter(is_import))?;
+    // If the heir has heard that its master completed the import, it has lost the slot for another reason.
+    let was_known = it.last_move().is_some_and(|last| {
+        last.at_ns >= step.at_ns && last.from.and_then(|from| it.scene.world.place_of(from)) == step.place
+    });
+    let is_old = |place: &Place| !shares_marks(*place, step.at_ns, it.scene);
+    let at_fault = [it.master.place, it.heir.place].into_iter().find(is_old)?;
+    (!was_known).then(|| Mark::of(it.promotion).at_fault(at_fault, step.at_ns))
 }
 
-pub(super) fn missed_deletions(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| {
-        let (Event::SlotOpened { mark, .. }
-        | Event::SlotClosed { mark, .. }
-        | Event::SlotMigration { mark, .. }
-        | Event::SlotMigrationFailed { mark, .. }) = it.master.last_step(it.keys)?.event
-        else {
-            return None;
-        };
-        (mark == SlotMark::Migrating && it.was_behind()).then(|| Mark::of(it.promotion))
-    })
+pub(super) fn missed_deletions(it: &Inheritance<'_>) -> Option<Mark> {
+    let (Event::SlotOpened { mark, .. }
+    | Event::SlotClosed { mark, .. }
+    | Event::SlotMigration { mark, .. }
+    | Event::SlotMigrationFailed { mark, .. }) = it.master.last_step(it.keys)?.event
+    else {
+        return None;
+    };
+    (mark == SlotMark::Migrating && it.was_behind()).then(|| Mark::of(it.promotion))
 }
 
-pub(super) fn released(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| {
-        let last =
-            it.last_move().filter(|last| last.cause == BindCause::OwnerDemoted && last.to.is_none())?;
-        Some(Mark::of(&last.record))
-    })
+pub(super) fn released(it: &Inheritance<'_>) -> Option<Mark> {
+    let last = it.last_move().filter(|last| last.cause == BindCause::OwnerDemoted && last.to.is_none())?;
+    Some(Mark::of(&last.record))
 }
 
-pub(super) fn stolen(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| Some(Mark::of(&it.last_move().filter(|last| is_by_flag(last))?.record)))
+pub(super) fn stolen(it: &Inheritance<'_>) -> Option<Mark> {
+    Some(Mark::of(&it.last_move().filter(|last| is_by_flag(last))?.record))
 }
 
-pub(super) fn dropped(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| {
-        let loss = it.master.own_move(it.keys).filter(|loss| loss.loser.is_some() && loss.is_by_packet())?;
-        let version = it.scene.facts.servers.version_at(loss.place, loss.at_ns)?;
-        let mut turn = it.scene.facts.journal.at(loss.place).filter(|record| record.at_ns == loss.at_ns);
-        let deletion = turn.find(|record| matches!(record.event, Event::KeysDropped { .. }))?;
-        (!version.has(Change::LostKeysArePropagated)).then(|| Mark::of(deletion))
-    })
+pub(super) fn dropped(it: &Inheritance<'_>) -> Option<Mark> {
+    let loss = it.master.own_move(it.keys).filter(|loss| loss.loser.is_some() && loss.is_by_packet())?;
+    let version = it.scene.version_at(loss.place, loss.at_ns)?;
+    let mut turn = it.scene.records(loss.place).filter(|record| record.at_ns == loss.at_ns);
+    let deletion = turn.find(|record| matches!(record.event, Event::KeysDropped { .. }))?;
+    (!version.has(Change::LostKeysArePropagated)).then(|| Mark::of(deletion))
 }
 
-pub(super) fn reassigned(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    trace(violation, scene, |it| {
-        let taker = it.last_move()?.to?;
-        let mut gains = it.keys.history.own_moves(taker).filter(|gain| gain.taker.is_some());
-        let gain = gains.find(|gain| gain.at_ns <= it.promotion.at_ns)?;
-        (gain.cause == BindCause::Command && it.was_behind()).then(|| Mark::of(&gain.record))
-    })
+pub(super) fn reassigned(it: &Inheritance<'_>) -> Option<Mark> {
+    let taker = it.last_move()?.to?;
+    let mut gains = it.keys.history.own_moves(taker).filter(|gain| gain.taker.is_some());
+    let gain = gains.find(|gain| gain.at_ns <= it.promotion.at_ns)?;
+    (gain.cause == BindCause::Command && it.was_behind()).then(|| Mark::of(&gain.record))
 }
 
 /// Redis deletes the keys of a failed import only after a client pause (DV-60).

@@ -10,6 +10,7 @@ use super::case::{Case, Side};
 use super::lost_claims::own_deletion;
 use crate::facts::group::have_contact;
 use crate::facts::own_role::master_of;
+use crate::facts::past_events::is_silence;
 use crate::weaknesses::detector::Mark;
 
 pub(super) fn released(case: &Case<'_>) -> Option<Mark> {
@@ -30,8 +31,7 @@ pub(super) fn forgotten_owner(case: &Case<'_>) -> Option<Mark> {
             case.history.moves_at(side.place).next().filter(|it| it.cause == BindCause::OwnerForgotten);
         let lost = lost.filter(|_| case.claimant.is_none() || side.view.peer(owner).is_none());
         let forget = || {
-            let mut records =
-                case.scene.facts.journal.at(side.place).filter(|_| side.view.peer(owner).is_none());
+            let mut records = case.scene.records(side.place).filter(|_| side.view.peer(owner).is_none());
             records.find(|it| it.event == Event::NodeRemoved { node: owner, why: Departure::Forget })
         };
         Some(case.mark(lost.map(|it| &it.record).or_else(forget)?))
@@ -104,16 +104,7 @@ pub(super) fn silent_owner(case: &Case<'_>) -> Option<Mark> {
             return None;
         }
         let cause = match case.scene.find_running(rival) {
-            None => case.records_of(rival).find(|it| {
-                matches!(
-                    it.event,
-                    Event::Crashed
-                        | Event::PoweredOff
-                        | Event::Exited { .. }
-                        | Event::Paused
-                        | Event::IdentityChanged { .. }
-                )
-            }),
+            None => case.records_of(rival).find(|it| is_silence(&it.event)),
             // Neither has the other's new address (HS-9).
             Some((home, _))
                 if home != side.place

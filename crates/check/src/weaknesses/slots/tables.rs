@@ -16,7 +16,7 @@ pub(super) fn replica_in_file(violation: &Violation, scene: Scene<'_>) -> Option
 /// A restart changes nothing, because nodes.conf is saved like that (DV-8).
 pub(super) fn demoted_owner(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let &OwnerIsNoMaster(owner) = violation.detail()?;
-    let last = scene.facts.journal.at(*violation.places.first()?).find(
+    let last = scene.records(*violation.places.first()?).find(
         |it| matches!(it.event, Event::RoleSeen { node, is_master, was_master, .. } if node == owner && is_master != was_master),
     )?;
     matches!(last.event, Event::RoleSeen { is_master: false, .. }).then(|| Mark::of(last))
