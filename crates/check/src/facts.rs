@@ -1,14 +1,15 @@
 //! State that several checkers need. It is updated with each record before the checkers see it.
 
-pub(crate) mod aborted_syncs;
 pub(crate) mod claims;
 pub(crate) mod counted_votes;
 pub(crate) mod disk_faults;
 pub(crate) mod disturbances;
+pub(crate) mod edits;
 pub(crate) mod failure_flags;
 pub(crate) mod group;
 pub(crate) mod journal;
 pub(crate) mod own_role;
+pub(crate) mod past_events;
 pub(crate) mod power_losses;
 pub(crate) mod promises;
 pub(crate) mod quorum;
@@ -30,6 +31,7 @@ use self::claims::Claims;
 use self::counted_votes::CountedVotes;
 use self::disk_faults::DiskFaults;
 use self::disturbances::Disturbances;
+use self::edits::Edits;
 use self::journal::Journal;
 use self::power_losses::PowerLosses;
 use self::promises::Promises;
@@ -47,7 +49,7 @@ pub(crate) struct SilentProcess {
 }
 
 /// Facts about the run so far.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Facts {
     pub(crate) timing: TimeLimits,
     pub(crate) blind_spots: BlindSpots,
@@ -56,6 +58,7 @@ pub(crate) struct Facts {
     pub(crate) counted_votes: CountedVotes,
     pub(crate) power_losses: PowerLosses,
     pub(crate) disk_faults: DiskFaults,
+    pub(crate) edits: Edits,
     pub(crate) promises: Promises,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
@@ -78,26 +81,7 @@ pub(crate) struct Facts {
 
 impl Facts {
     pub(crate) fn new(timing: TimeLimits) -> Facts {
-        Facts {
-            timing,
-            blind_spots: BlindSpots::default(),
-            disturbances: Disturbances::default(),
-            claims: Claims::default(),
-            counted_votes: CountedVotes::default(),
-            power_losses: PowerLosses::default(),
-            disk_faults: DiskFaults::default(),
-            promises: Promises::default(),
-            servers: Servers::default(),
-            setups: Setups::default(),
-            journal: Journal::default(),
-            before_turn: LiteMap::new(),
-            identities: Vec::new(),
-            awake_since: Vec::new(),
-            silent: LiteMap::new(),
-            vanished: BTreeSet::new(),
-            forgotten: BTreeSet::new(),
-            loaded_ns: LiteMap::new(),
-        }
+        Facts { timing, ..Facts::default() }
     }
 
     /// Reads the initial state; only the first call has an effect.
@@ -131,7 +115,7 @@ impl Facts {
     /// Reads the state that changes without events: settings, clocks, stalls, unfinished loads and blind spots.
     pub(crate) fn refresh(&mut self, world: &dyn WorldView) {
         self.blind_spots.read_all(world);
-        self.setups.read_all(&mut self.timing, &mut self.disturbances, world);
+        self.read_setups(world);
         self.disturbances.note_unfinished_loads(world);
     }
 
@@ -139,9 +123,10 @@ impl Facts {
     pub(crate) fn observe(&mut self, record: &Record, world: &dyn WorldView) {
         self.begin(world);
         self.disturbances.observe(record);
-        self.setups.observe(record, &mut self.timing, &mut self.disturbances, world);
+        self.observe_setups(record, world);
         self.journal.observe(record);
         self.disk_faults.observe(record, world);
+        self.edits.observe(record, world);
         self.blind_spots.observe(record, world);
         let Some(place) = record.place.filter(|place| place.index() < self.identities.len()) else { return };
         self.note_process(place, record);
@@ -206,7 +191,7 @@ impl Facts {
 
     /// Whether no fault is active, and the last one ended long enough ago that all links are established again.
     pub(crate) fn is_calm(&self, at_ns: u64) -> bool {
-        self.disturbances.is_quiet() && self.is_settled(self.disturbances.mended_ns(), at_ns)
+        self.disturbances.is_quiet() && self.is_settled(self.disturbances.repaired_ns(), at_ns)
     }
 
     /// Whether a process had been running long enough at this time to have all its links.

@@ -6,6 +6,7 @@
 mod life;
 mod writes;
 
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -13,10 +14,6 @@ use rcsim_observe::reason::{DamageCause, DataSource};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Operation, Place, Record};
 use rcsim_protocol::Version;
 
-use crate::catalogue::{Cost, InvariantInfo};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
 pub(crate) use life::Deadline;
 use life::Life;
 
@@ -68,8 +65,8 @@ pub(crate) struct Missing {
     pub(crate) started_ns: u64,
     /// The last event since the write by which something other than a simulated client may have changed its key.
     pub(crate) changed_by: Option<Record>,
-    /// Whether the write leaves an earlier TTL of its key in place.
-    pub(crate) keeps_ttl: bool,
+    /// The command of an operator whose TTL may have ended the key since the write.
+    pub(crate) expired_by: Option<Record>,
     /// How many writes are missing up to this one, apart from those whose keys were changed.
     pub(crate) rank: u64,
     /// Whether no write of the process was found.
@@ -106,10 +103,6 @@ pub(crate) struct Recovery {
 }
 
 impl Invariant for Recovery {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn begin(&mut self, scene: Scene<'_>) {
         for (place, node) in scene.all_running() {
             self.lives.insert(place, Life::new(place, node, scene));
@@ -169,7 +162,7 @@ impl Recovery {
         let comparison = writes::compare(&life, is_log, self.writes.iter().chain(&in_flight), node, scene);
         let mut rank = 0;
         for write in &comparison.missing {
-            rank += u64::from(write.changed_by.is_none());
+            rank += u64::from(write.changed_by.or(write.expired_by).is_none());
             let mut report = |problem, how: String| {
                 let text = format!("{name} has loaded its {} without {write}, {how}.", file_name(is_log));
                 let missing = Missing {
@@ -178,7 +171,7 @@ impl Recovery {
                     told_ns: write.told_ns,
                     started_ns: life.started_ns,
                     changed_by: write.changed_by.cloned(),
-                    keeps_ttl: write.keeps_ttl(),
+                    expired_by: write.expired_by.cloned(),
                     rank,
                     is_all_gone: comparison.newest.is_none(),
                     cut,
@@ -235,14 +228,12 @@ impl Recovery {
 /// A time at which a version ran whose snapshots the present one cannot read, and both versions. Each version since the
 /// last complete save counts: a process can end between the rename and the event that reports it.
 fn foreign_writer(place: Place, is_log: bool, scene: Scene<'_>) -> Option<(u64, Version, Version)> {
-    let (journal, servers) = (&scene.facts.journal, &scene.facts.servers);
     let save = if is_log { EventKind::AofRewritten } else { EventKind::RdbSaved };
-    let saved_ns = journal.at(place).find(|it| it.event.kind() == save).map_or(0, |it| it.at_ns);
-    let starts =
-        journal.since(saved_ns).filter(|it| it.place == Some(place) && it.event.kind() == EventKind::Started);
-    let reader = servers.version_at(place, scene.now_ns)?;
+    let saved_ns = scene.last_of(place, &[save]).map_or(0, |it| it.at_ns);
+    let starts = scene.records_since(place, saved_ns).filter(|it| it.event.kind() == EventKind::Started);
+    let reader = scene.version_at(place, scene.now_ns)?;
     starts.map(|it| it.at_ns).chain([saved_ns]).find_map(|at_ns| {
-        let writer = servers.version_at(place, at_ns)?;
+        let writer = scene.version_at(place, at_ns)?;
         (!reader.reads_snapshots(writer.snapshots())).then_some((at_ns, writer, reader))
     })
 }

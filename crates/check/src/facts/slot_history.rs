@@ -1,11 +1,13 @@
 //! What happened to a slot in all views, read from the journal when a checker has found something wrong with it.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rcsim_observe::reason::{BindCause, PromotionCause, SlotMark, SlotMigrationStage};
-use rcsim_observe::{Event, NodeView, Place, Record};
-use rcsim_protocol::{Change, Epoch, NodeIx, Slot, SlotSet};
+use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
+use rcsim_protocol::{Change, Epoch, NodeIx, SharedSort, Slot, SlotSet};
 
+use super::slot_maps::owners;
 use crate::scene::Scene;
 
 /// The records about some slots that have the same past and the same present owners, so that one stands for all.
@@ -51,18 +53,56 @@ impl Dispute {
 
 /// Splits slots into classes with one history each.
 pub(crate) fn histories(mut slots: SlotSet, scene: Scene<'_>) -> Vec<Arc<SlotHistory>> {
-    let mut histories = Vec::new();
+    let (records, mut histories) = (SlotRecords::about(&slots, scene), Vec::new());
     while let Some(slot) = { slots.iter().next() } {
-        let history = SlotHistory::read(slot, slots.clone(), scene);
+        let history = records.history(slot, &slots, scene);
         slots = slots.without(&history.slots);
         histories.push(Arc::new(history));
     }
     histories
 }
 
-impl SlotHistory {
-    /// The history of `slot`, and of those among `slots` that share it.
-    pub(crate) fn read(slot: Slot, mut slots: SlotSet, scene: Scene<'_>) -> SlotHistory {
+/// The records about some slots, numbered from the newest. Resharding makes many that concern one slot each, so these are
+/// kept apart.
+#[derive(Default)]
+struct SlotRecords<'a> {
+    of_one_slot: BTreeMap<Slot, Vec<(usize, &'a Record)>>,
+    others: Vec<(usize, &'a Record, &'a SlotSet)>,
+}
+
+impl<'a> SlotRecords<'a> {
+    fn about(wanted: &SlotSet, scene: Scene<'a>) -> SlotRecords<'a> {
+        let mut records = SlotRecords::default();
+        if wanted.is_empty() {
+            return records;
+        }
+        for (number, record) in scene.facts.journal.since(0).enumerate() {
+            let only = match &record.event {
+                Event::SlotsMoved { slots, .. }
+                | Event::SlotMigration { slots, .. }
+                | Event::SlotMigrationFailed { slots, .. } => {
+                    if slots.len() > 1 {
+                        records.others.push((number, record, slots));
+                        continue;
+                    }
+                    slots.iter().next()
+                }
+                Event::SlotOpened { slot, .. } | Event::SlotClosed { slot, .. } => Some(*slot),
+                _ => None,
+            };
+            if let Some(slot) = only.filter(|slot| wanted.contains(*slot)) {
+                records.of_one_slot.entry(slot).or_default().push((number, record));
+            }
+        }
+        records
+    }
+
+    /// The history of `slot`, and of those among `candidates` that share it.
+    fn history(&self, slot: Slot, candidates: &SlotSet, scene: Scene<'_>) -> SlotHistory {
+        let (mut records, mut slots) = match self.of_one_slot.get(&slot) {
+            Some(own) => (own.clone(), SlotSet::from(slot)),
+            None => (Vec::new(), candidates.without(&self.of_one_slot.keys().copied().collect())),
+        };
         let mut concerns = |these: &SlotSet| {
             let is_among = these.contains(slot);
             if slots.len() > 1 {
@@ -70,21 +110,14 @@ impl SlotHistory {
             }
             is_among
         };
+        let shared = self.others.iter().filter(|(_, _, these)| concerns(these));
+        records.extend(shared.map(|(number, record, _)| (*number, *record)));
+        records.shared_sort_by_key(|(number, _)| *number);
         let (mut moves, mut steps) = (Vec::new(), Vec::new());
-        for record in scene.facts.journal.since(0) {
-            match &record.event {
-                Event::SlotsMoved { slots, .. } if concerns(slots) => moves.extend(Move::of(record, scene)),
-                Event::SlotMigration { slots, .. } | Event::SlotMigrationFailed { slots, .. }
-                    if concerns(slots) =>
-                {
-                    steps.push(record.clone());
-                }
-                Event::SlotOpened { slot, .. } | Event::SlotClosed { slot, .. }
-                    if concerns(&SlotSet::from(*slot)) =>
-                {
-                    steps.push(record.clone());
-                }
-                _ => (),
+        for (_, record) in records {
+            match record.event {
+                Event::SlotsMoved { .. } => moves.extend(Move::of(record, scene)),
+                _ => steps.push(record.clone()),
             }
         }
         // The first owners have no records, and neither has the content of a damaged file.
@@ -94,12 +127,18 @@ impl SlotHistory {
             _ = [&file.damaged, &file.rolled_back].map(&mut concerns);
         }
         for (_, view) in scene.all_running() {
-            match view.owner(slot).and_then(|owner| view.peer(owner)) {
-                Some(owner) => _ = concerns(&owner.slots),
-                None => _ = concerns(&assigned_slots(view)),
-            }
+            let owner = view.owner(slot).and_then(|owner| view.peer(owner));
+            concerns(&owner.map_or_else(|| assigned_slots(view), |owner| owner.slots));
         }
         SlotHistory { slots, slot, moves, steps }
+    }
+}
+
+impl SlotHistory {
+    /// The history of one slot.
+    pub(crate) fn read(slot: Slot, scene: Scene<'_>) -> SlotHistory {
+        let slots = SlotSet::from(slot);
+        SlotRecords::about(&slots, scene).history(slot, &slots, scene)
     }
 
     /// The steps of migrations at a place, newest first.
@@ -130,8 +169,7 @@ impl SlotHistory {
         let step = self.steps_at(place).find(|step| {
             matches!(step.event, Event::SlotMigration { mark, .. } | Event::SlotMigrationFailed { mark, .. } if mark == end)
         })?;
-        let is_start = |it: &Record| it.place == Some(place) && matches!(it.event, Event::Started { .. });
-        (!scene.facts.journal.since(step.at_ns).any(is_start)).then_some(step)
+        scene.records_since(place, step.at_ns).all(|it| it.event.kind() != EventKind::Started).then_some(step)
     }
 
     /// Whether a Valkey source has granted the slot to `target`, whose claim it then accepts at any epoch (DV-58).
@@ -162,14 +200,18 @@ impl Move {
 
     /// Whether a cluster bus message caused it.
     pub(crate) fn is_by_packet(&self) -> bool {
-        matches!(self.cause, BindCause::Claim | BindCause::Update)
+        is_claim(self.cause)
     }
 }
 
+/// Whether a cluster bus message has moved slots.
+pub(crate) fn is_claim(cause: BindCause) -> bool {
+    matches!(cause, BindCause::Claim | BindCause::Update)
+}
+
 /// The slots that have an owner in a view.
-pub(crate) fn assigned_slots(view: &dyn NodeView) -> SlotSet {
-    let owners = view.table().into_iter().filter_map(|node| view.peer(node));
-    owners.filter(|it| !it.slots.is_empty()).fold(SlotSet::empty(), |all, it| all.union(&it.slots))
+fn assigned_slots(view: &dyn NodeView) -> SlotSet {
+    owners(view).iter().fold(SlotSet::empty(), |all, (_, slots)| all.union(slots))
 }
 
 /// The promotions by which replicas have replaced a master, newest first, unless it has been promoted itself since.

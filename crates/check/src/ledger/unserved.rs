@@ -14,7 +14,6 @@ use super::key_writes::{KeyWrites, contents_at};
 use super::trail::Fate;
 use super::{Server, WriteLedger, can_read_keys, explain, open_towards, owner, places};
 use crate::change::Contents;
-use crate::service::why_not_served;
 
 /// The writes that no client can read.
 #[derive(Clone, Debug, Default)]
@@ -27,7 +26,7 @@ pub(super) struct Unserved {
 }
 
 /// Writes that exist and are unreachable for the same reason.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct UnreachableGroup {
     writes: u64,
     slots: SlotSet,
@@ -83,10 +82,9 @@ impl WriteLedger {
                     continue;
                 }
                 let copies = places(world).filter_map(|place| Some((place, disks.copy(place, key, world)?)));
-                let unread = held.sort_out(&read, &copies.collect::<Vec<_>>(), world.now_ns());
+                let unread = held.find_unserved(&read, &copies.collect::<Vec<_>>(), world.now_ns());
                 if unread.writes > 0 {
-                    let group =
-                        unserved.groups.entry((why, last_owner)).or_insert_with(UnreachableGroup::new);
+                    let group = unserved.groups.entry((why, last_owner)).or_default();
                     group.writes += unread.writes;
                     group.slots.insert(*slot);
                     group.copies.extend(unread.keepers);
@@ -108,12 +106,6 @@ impl WriteLedger {
     }
 }
 
-impl UnreachableGroup {
-    fn new() -> UnreachableGroup {
-        UnreachableGroup { writes: 0, slots: SlotSet::empty(), copies: BTreeSet::new() }
-    }
-}
-
 impl Disks {
     /// A node's copy of a key: from memory, or from its disk if it does not run.
     fn copy(&mut self, place: Place, key: &str, world: &dyn WorldView) -> Option<Contents> {
@@ -132,6 +124,18 @@ impl Disks {
             unreadable.extend(disks.into_iter().filter(|place| !world.can_read_stored_data(*place)));
             unreadable.is_empty() && nodes.into_iter().all(|place| can_read_keys(place, world))
         })
+    }
+}
+
+/// Why the owner of a slot does not serve it.
+pub(crate) fn why_not_served(owner: Place, world: &dyn WorldView) -> NoService {
+    match world.process(owner) {
+        Process::Down | Process::Off => NoService::OwnerDown,
+        Process::Paused => NoService::OwnerPaused,
+        Process::Running if world.node(owner).is_some_and(|node| node.is_loading()) => {
+            NoService::OwnerLoading
+        }
+        Process::Running => NoService::ClusterDown,
     }
 }
 

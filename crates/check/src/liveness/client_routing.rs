@@ -5,18 +5,15 @@
 //! enough for a slot on which all views agree, so only the others are tried. Left out: slots whose owner is dead (L4) or
 //! that have none (L11), and whether the owner reports `ok` (L2).
 
-use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable};
+use rcsim_observe::{Fact, FindingKind, NodeView, Observable};
 use rcsim_protocol::{NodeIx, Slot};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::disputed_slots;
-use crate::liveness::once::state_ok_bound;
-use crate::liveness::settled::SettledState;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::state_ok_bound;
+use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
 
 /// Redirections that a client follows.
 const REDIRECTIONS: usize = 5;
@@ -30,18 +27,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RD-11", "SO-2", "PK-16"],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
-    events: &[EventKind::SlotsMoved],
+    events: &[],
 };
 
-/// Redirection paths through the cluster.
 #[derive(Clone, Default)]
 pub(crate) struct ClientRouting;
 
 impl SettledState for ClientRouting {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn bound_ns(&self, facts: &Facts) -> u64 {
         state_ok_bound(facts)
     }
@@ -55,7 +47,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings)
     for history in histories(disputed_slots(group), scene) {
         let slot = history.slot;
         for (place, node) in &group.members {
-            let Some(way) = lost_way(*node, slot, group, scene) else { continue };
+            let Some(way) = endless_path(*node, slot, group, scene) else { continue };
             let names: Vec<String> = way.iter().map(|node| scene.name(*node)).collect();
             let text = format!(
                 "A client that asks {} for slot {slot} is redirected again and again: {}.",
@@ -71,7 +63,7 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings)
 }
 
 /// The nodes to which a client is redirected, starting at this node, if the path does not lead to the owner.
-fn lost_way(
+fn endless_path(
     start: &dyn NodeView,
     slot: Slot,
     group: &ClusterGroup<'_>,

@@ -7,13 +7,10 @@
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 use rcsim_protocol::NodeFlags;
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::Facts;
 use crate::facts::failure_flags::{has_flag, wrong_flags};
-use crate::invariant::Invariant;
-use crate::liveness::once::Once;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::once::Once;
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L5",
@@ -32,7 +29,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::Fail, EventKind::FailReceived],
 };
 
-/// FAIL flags that must be cleared.
 #[derive(Clone, Default)]
 pub(crate) struct Unfail {
     without_slots: Once,
@@ -42,10 +38,6 @@ pub(crate) struct Unfail {
 }
 
 impl Invariant for Unfail {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         if let Event::Fail { subject, .. } | Event::FailReceived { subject, .. } = record.event
             && scene.find_running(subject).is_some()
@@ -73,10 +65,8 @@ impl Invariant for Unfail {
                 let (name, marked_name) = (scene.place_name(place), scene.place_name(marked));
                 let text = format!("{name} still marks {marked_name} as FAIL although that node responds.");
                 let persists = move |scene: Scene<'_>| {
-                    scene
-                        .facts
-                        .identity(marked)
-                        .is_some_and(|node| has_flag(place, node, NodeFlags::FAIL, scene))
+                    let node = scene.facts.identity(marked);
+                    node.is_some_and(|node| has_flag(place, node, NodeFlags::FAIL, scene))
                 };
                 let violation = Violation::new(&DESCRIPTION, vec![place, marked], text);
                 findings.report(scene, violation.overdue(start_ns, persists));
@@ -92,7 +82,7 @@ impl Invariant for Unfail {
 
 impl Unfail {
     fn start(&self, facts: &Facts) -> u64 {
-        facts.disturbances.in_patience(self.marked_ns, facts.timing)
+        facts.disturbances.limited_start(self.marked_ns, facts.timing)
     }
 }
 

@@ -7,11 +7,8 @@ use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
-use crate::catalogue::{Cost, InvariantInfo};
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::Invariant;
-use crate::scene::Scene;
-use crate::violation::{Findings, Violation};
+use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S8",
@@ -27,7 +24,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::SlotsMoved],
 };
 
-/// Checks every change of an owner by a message.
 #[derive(Clone, Default)]
 pub(crate) struct Downgrade;
 
@@ -35,10 +31,6 @@ pub(crate) struct Downgrade;
 pub(crate) struct LowEpoch(pub(crate) NodeIx);
 
 impl Invariant for Downgrade {
-    fn description(&self) -> &'static InvariantInfo {
-        &DESCRIPTION
-    }
-
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Event::SlotsMoved {
             from: Some(from),
@@ -107,7 +99,7 @@ fn long_claimed(owner: NodeIx, scene: Scene<'_>) -> SlotSet {
     let claim = scene.facts.claims.owning().find(|(_, claim)| claim.node == owner);
     let since_ns = scene.now_ns.checked_sub(scene.facts.timing.heartbeats());
     let Some(((home, claim), since_ns)) = claim.zip(since_ns) else { return SlotSet::empty() };
-    let recent = scene.facts.journal.since(since_ns).filter(|record| record.place == Some(home));
+    let recent = scene.records_since(home, since_ns);
     recent.fold(claim.slots.clone(), |held, record| match &record.event {
         Event::SlotsMoved { slots, .. } => held.without(slots),
         Event::Started { .. } => SlotSet::empty(),

@@ -4,12 +4,10 @@ use rcsim_observe::reason::{DamageCause, PromotionCause};
 use rcsim_observe::{DiskTrouble, Event, EventKind, Place, Record};
 use rcsim_protocol::{Change, Slot, SlotSet};
 
-use super::detector::{Detector, Mark, exemption, weakness};
+use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use crate::facts::disk_faults::DiskFault;
 use crate::facts::time_limits::SECOND_NS;
 use crate::recovery::{Missing, Problem, Unloadable};
-use crate::scene::Scene;
-use crate::violation::Violation;
 
 /// No write takes fewer bytes in an append-only file.
 const SHORTEST_COMMAND: u64 = 20;
@@ -22,7 +20,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "key-changed",
         &["S17"],
-        "after the write, the node evicted its key or lost its slot, or an operator or MIGRATE changed a key of that slot",
+        "after the write, the node evicted its key or lost its slot, an operator changed its key, or MIGRATE moved a key of that slot",
         |violation, _| Some(Mark::of(violation.detail::<Missing>()?.changed_by.as_ref()?)),
     ),
     exemption(
@@ -78,8 +76,10 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "operator-ttl",
         &["S17"],
-        "an operator had given a TTL to a key of this slot, and the write does not replace a TTL",
-        operator_ttl,
+        "an operator gave its key a TTL that has ended since the write, and that the write did not replace",
+        |violation, _| {
+            Some(Mark::of(violation.detail::<Missing>()?.expired_by.as_ref()?).for_slot(violation.slot?))
+        },
     ),
 ];
 
@@ -97,7 +97,7 @@ fn lying_disk(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         let Some(missing) = missing else { return true };
         let is_save = |it: &Record| matches!(it.event, Event::AofRewritten { .. } | Event::RdbSaved { .. });
         // A new base file has all earlier writes.
-        covers(lie, missing, scene) || records(scene, place, lie.start.at_ns).any(is_save)
+        covers(lie, missing, scene) || scene.records_since(place, lie.start.at_ns).any(is_save)
     };
     power_losses(scene, place, last_load(scene, place).map_or(0, |it| it.at_ns)).find_map(|off| {
         let period = (off.at_ns.saturating_sub(WRITE_BACK_NS), off.at_ns);
@@ -137,9 +137,8 @@ fn torn_behind(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     // A failed start truncates the file without an fsync, so a later power loss can bring the torn end back.
     let was_found = |off: &Record| {
         let is_load = |it: &&Record| matches!(it.event, Event::DataLoaded { .. } | Event::DataDamaged { .. });
-        records(scene, place, off.at_ns)
-            .rfind(is_load)
-            .is_some_and(|it| it.event.kind() == EventKind::DataDamaged)
+        let load = scene.records_since(place, off.at_ns).rfind(is_load);
+        load.is_some_and(|it| it.event.kind() == EventKind::DataDamaged)
     };
     let has_failed =
         |off: &Record| faults.during(place, DiskTrouble::FsyncFails, (since_ns, off.at_ns)).count() > 0;
@@ -166,27 +165,19 @@ fn swallowed(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (place, missing) = (violation.places[0], violation.detail::<Missing>()?);
     // The first rewrite that ends after the deletion may have begun before it.
-    let mut rewrites =
-        records(scene, place, missing.started_ns).filter(|it| it.event.kind() == EventKind::AofRewritten);
+    let mut rewrites = scene
+        .records_since(place, missing.started_ns)
+        .filter(|it| it.event.kind() == EventKind::AofRewritten);
     let since_ns = rewrites.nth(1).map_or(missing.started_ns, |it| it.at_ns);
-    records(scene, place, since_ns).filter(|it| it.at_ns <= missing.told_ns).find_map(|record| {
+    scene.records_since(place, since_ns).filter(|it| it.at_ns <= missing.told_ns).find_map(|record| {
         let slots = match record.event {
             Event::Promoted { cause: PromotionCause::Reset | PromotionCause::LeftMaster, .. } => {
                 SlotSet::range(Slot::FIRST, Slot::LAST)
             }
-            Event::KeysDropped { .. } => {
-                scene
-                    .facts
-                    .servers
-                    .version_at(place, record.at_ns)
-                    .filter(|it| !it.has(Change::LostKeysArePropagated))?;
-                let turn = records(scene, place, record.at_ns).filter(|it| it.at_ns == record.at_ns);
-                turn.fold(SlotSet::empty(), |lost, it| match &it.event {
-                    Event::SlotsMoved { from, slots, .. } if *from == scene.facts.identity(place) => {
-                        lost.union(slots)
-                    }
-                    _ => lost,
-                })
+            Event::KeysDropped { .. }
+                if !scene.version_at(place, record.at_ns)?.has(Change::LostKeysArePropagated) =>
+            {
+                scene.slots_taken(place, record.at_ns, |from| from == scene.facts.identity(place))
             }
             _ => return None,
         };
@@ -197,16 +188,8 @@ fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 fn foreign_file(violation: &Violation, scene: Scene<'_>, is_log: bool) -> Option<Mark> {
     let place = violation.places[0];
     let written_ns = violation.detail::<Unloadable>().filter(|it| it.is_log == is_log)?.foreign_ns?;
-    let start = records(scene, place, written_ns).find(|it| it.event.kind() == EventKind::Started)?;
+    let start = scene.records_since(place, written_ns).find(|it| it.event.kind() == EventKind::Started)?;
     Some(Mark::of(start).at_fault(place, written_ns))
-}
-
-fn operator_ttl(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let (slot, missing) = (violation.slot?, violation.detail::<Missing>().filter(|it| it.keeps_ttl)?);
-    let mut earlier = scene.facts.journal.since(0).filter(|it| it.at_ns <= missing.told_ns);
-    let set = earlier
-        .find(|it| matches!(it.event, Event::KeysChanged { slot: Some(at), ends: true, .. } if at == slot))?;
-    Some(Mark::of(set).for_slot(slot))
 }
 
 fn ends_early(violation: &Violation) -> bool {
@@ -217,22 +200,17 @@ fn mark_of(fault: &DiskFault) -> Mark {
     Mark::of(&fault.start).touching(fault.place)
 }
 
-/// The records of a place from a time on, newest first.
-fn records(scene: Scene<'_>, place: Place, since_ns: u64) -> impl DoubleEndedIterator<Item = &Record> {
-    scene.facts.journal.since(since_ns).filter(move |record| record.place == Some(place))
-}
-
 fn power_losses(scene: Scene<'_>, place: Place, since_ns: u64) -> impl Iterator<Item = &Record> {
-    records(scene, place, since_ns).filter(|record| record.event == Event::PoweredOff)
+    scene.records_since(place, since_ns).filter(|record| record.event == Event::PoweredOff)
 }
 
 /// The last successful load before the present one.
 fn last_load(scene: Scene<'_>, place: Place) -> Option<&Record> {
-    records(scene, place, 0).find(|it| it.event.kind() == EventKind::DataLoaded && it.at_ns < scene.now_ns)
+    scene.records(place).find(|it| it.event.kind() == EventKind::DataLoaded && it.at_ns < scene.now_ns)
 }
 
 fn last_ns(scene: Scene<'_>, place: Place, kind: EventKind) -> u64 {
-    records(scene, place, 0).find(|it| it.event.kind() == kind).map_or(0, |it| it.at_ns)
+    scene.last_of(place, &[kind]).map_or(0, |it| it.at_ns)
 }
 
 #[cfg(test)]
