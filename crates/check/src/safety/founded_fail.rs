@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use litemap::LiteMap;
 use rcsim_observe::reason::Arrival;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
-use rcsim_protocol::{Gather, NodeFlags, NodeIx};
+use rcsim_protocol::{Change, Gather, NodeFlags, NodeIx};
 
 use crate::facts::failure_flags::SILENT;
 use crate::facts::own_role::{is_master, is_master_with_slots};
@@ -102,7 +102,11 @@ impl Invariant for FoundedFail {
                 view.reports.retain(|(subject, reporter)| *subject != removed && *reporter != removed);
             }
             // Later versions take that node for dead, and say so (DV-34).
-            Event::IdMismatch { expected, .. } => *self.marked.entry((place, expected)).or_default() += 1,
+            Event::IdMismatch { expected, .. }
+                if node.is_some_and(|it| it.version().has(Change::ResetNodeHasFailed)) =>
+            {
+                *self.marked.entry((place, expected)).or_default() += 1
+            }
             Event::Fail { subject, reports, own_vote, needed } => {
                 *self.marked.entry((place, subject)).or_default() += 1;
                 let quorum = node

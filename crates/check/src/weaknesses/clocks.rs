@@ -42,7 +42,8 @@ fn clock_jump(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     marks.max_by_key(|mark| mark.size_ns)
 }
 
-fn lost_time(scene: Scene<'_>, place: Place, since_ns: u64) -> Option<Mark> {
+/// The jumps back that hold up the timeouts of a process from a time on, with the time that they cost as the size.
+pub(super) fn lost_time(scene: Scene<'_>, place: Place, since_ns: u64) -> Option<Mark> {
     let (mut caught_up_ns, mut counted_ns, mut lost_ns) = (0_u64, since_ns, 0_u64);
     let mut felt = Vec::new();
     for (record, by_ns) in jumps(scene, place, since_ns) {

@@ -50,7 +50,7 @@ impl Scenario {
         match self.end() {
             end if end == self.usual_end() => None,
             RunEnd::Until if self.nemesis.is_none() => {
-                Some(("until".to_owned(), Json::text(&self.until.to_string())))
+                Some(("until".to_owned(), Json::text(self.until.to_string())))
             }
             end => Some((KEY.to_owned(), Json::text(end.word()))),
         }

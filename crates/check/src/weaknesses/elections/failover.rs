@@ -7,6 +7,7 @@ use rcsim_protocol::{Change, NodeFlags, Slot};
 use super::last_move;
 use crate::facts::past_events::jump_ns;
 use crate::liveness::failover::{Candidate, Vacancy};
+use crate::weaknesses::clocks::lost_time;
 use crate::weaknesses::detector::{Mark, Miss, Scene, Violation};
 
 #[derive(Clone, Copy, PartialEq)]
@@ -175,12 +176,9 @@ impl<'a> Case<'a> {
 
     /// The jumps back of the candidate's clock or a voter's that it had not caught up with at a time, if they add up to a length.
     fn set_back(&self, since_ns: u64, least_ns: u64) -> Option<(Mark, u64)> {
-        let felt = self.voters().chain([self.candidate.place]).filter_map(|place| {
-            let jumps = || self.scene.records(place).filter(|it| jump_ns(it) < 0);
-            let (last, size_ns) =
-                (jumps().next()?, jumps().map(|it| jump_ns(it).unsigned_abs()).sum::<u64>());
-            (last.at_ns + size_ns >= since_ns && size_ns >= least_ns).then(|| (Mark::of(last), size_ns))
-        });
+        let marks =
+            self.voters().chain([self.candidate.place]).filter_map(|it| lost_time(self.scene, it, since_ns));
+        let felt = marks.filter_map(|mark| mark.size_ns.filter(|it| *it >= least_ns).map(|it| (mark, it)));
         felt.max_by_key(|(_, size_ns)| *size_ns)
     }
 
