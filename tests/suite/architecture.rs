@@ -330,7 +330,7 @@ fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
     let is_product = |path: &String| {
         path.contains("/src/")
             && !path.contains("tests")
-            && !path.ends_with("testing.rs")
+            && !path.contains("/testing")
             && !path.contains("xtask")
     };
     let mut wrong = Vec::new();

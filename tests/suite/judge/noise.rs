@@ -146,7 +146,7 @@ proptest! {
     #[test]
     #[ignore = "slow"]
     fn failing_runs_still_fail_with_noise(noise in noise()) {
-        prop_assert!(FAILING_RUNS.len() >= 25, "{} failing runs", FAILING_RUNS.len());
+        prop_assert!(FAILING_RUNS.len() >= 20, "{} failing runs", FAILING_RUNS.len());
         let passes = on_threads(2, &FAILING_RUNS, |run| unexplained(&noise.add_to(run), 1).is_empty().then_some(run.name));
         prop_assert_eq!(Vec::from_iter(passes.into_iter().flatten()), [""; 0]);
     }

@@ -29,7 +29,7 @@ fn every_format_says_once_that_recovery_was_not_judged() {
         assert_eq!((ended.code, ended.stdout.matches(UNJUDGED).count()), (0, 1), "{}", ended.stdout);
     }
     let report = run_text(SHORT, &["-q"]).stdout;
-    assert!(report.contains("recovery (L1") && report.contains("\nnext: to judge the rest"), "{report}");
+    assert!(report.contains("recovery (S12, L1") && report.contains("\nnext: to judge the rest"), "{report}");
     let junit = run_text(SHORT, &["--format", "junit"]).stdout;
     assert!(junit.contains("<skipped message=\"the run ended "), "{junit}");
     let object = json(&run_text(SHORT, &["--format", "json"]).stdout);
