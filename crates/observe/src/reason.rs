@@ -314,6 +314,8 @@ pub enum OpenCause {
     KeysFound,
     /// The other end has a new master (DV-12).
     Failover,
+    /// A replica got the mark from its master (DV-23, DV-104).
+    Replicated,
 }
 
 /// Why a mark was taken off a slot.

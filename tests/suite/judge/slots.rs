@@ -16,6 +16,17 @@ fn a_valkey_replica_that_repeats_an_import_is_no_second_operator() {
 }
 
 #[test]
+fn only_the_master_opens_a_slot_by_command() {
+    let scenario = r#"{ "name": "one import", "cluster": { "version": "valkey-9.1" }, "until": "2s",
+        "timeline": [{ "at": "1s", "command": { "node": "n2", "argv": ["CLUSTER", "SETSLOT", "0", "IMPORTING", "id-of:n1"] } }],
+        "expect": [
+            { "event": "slot-opened", "reason": "command", "count": 1 },
+            { "event": "slot-opened", "reason": "replicated", "node": "n5", "count": 1 }
+        ] }"#;
+    assert_eq!(findings(&run(scenario, &[])), [""; 0]);
+}
+
+#[test]
 #[ignore = "slow"]
 fn two_operators_explain_every_slot_that_they_both_moved() {
     assert_eq!(about_owners(TWO_OPERATORS, &[]), ["L1 X-16", "L11 X-16", "L12 X-16"]);

@@ -166,7 +166,7 @@ fn required_save(event: &Event) -> Option<(Save, &'static str)> {
             (Save::Write, "it got a new master")
         }
         Event::RoleSeen { .. } => (Save::Write, "it learned of another node's new role"),
-        Event::SlotOpened { cause: OpenCause::Command, .. }
+        Event::SlotOpened { cause: OpenCause::Command | OpenCause::Replicated, .. }
         | Event::SlotClosed {
             cause: CloseCause::Stable | CloseCause::Given | CloseCause::Assigned, ..
         } => (Save::Write, "CLUSTER SETSLOT"),

@@ -22,14 +22,16 @@ pub(super) fn compare_tables(evidence: &Evidence<'_>, is_starting: bool, sink: &
             continue;
         }
         let was_promoted = after.myself().is_master() && !before.myself().is_master();
-        let cause = if evidence.has_command(&ClusterCommand::OpenSlot(slot)) {
+        let cause = if evidence.has_command(&ClusterCommand::OpenSlot(slot)) && after.myself().is_master() {
             OpenCause::Command
         } else if previous.is_some() && evidence.packets().next().is_some() {
             OpenCause::Failover
         } else if mark == SlotMark::Importing && (is_starting || was_promoted) {
             OpenCause::KeysFound
+        } else if !after.myself().is_master() {
+            OpenCause::Replicated
         } else {
-            // Some versions delay the command, or get it through the replication link.
+            // Some versions delay the command.
             OpenCause::Command
         };
         sink.emit(Event::SlotOpened { slot, mark, other, cause });

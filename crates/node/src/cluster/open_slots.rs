@@ -74,7 +74,7 @@ impl Cluster {
         }
         for (slot, mark, id) in encoded.split(',').filter_map(parse_open_slot) {
             if let Some(other) = cx.registry.find(&id).filter(|other| self.view.knows(*other)) {
-                self.open_slot(slot, mark, other, OpenCause::Command, cx);
+                self.open_slot(slot, mark, other, OpenCause::Replicated, cx);
             }
         }
     }

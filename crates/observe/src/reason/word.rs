@@ -145,6 +145,7 @@ words! {
         Command = "command",
         KeysFound = "keys-found",
         Failover = "failover",
+        Replicated = "replicated",
     }
     CloseCause {
         Stable = "stable",

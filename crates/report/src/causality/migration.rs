@@ -11,7 +11,7 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
         Event::SlotOpened { cause: OpenCause::KeysFound, .. } => {
             past.last_here(|event| matches!(event, Event::DataLoaded { .. }))
         }
-        Event::SlotOpened { cause: OpenCause::Command, .. } => past.command_here(),
+        Event::SlotOpened { cause: OpenCause::Command | OpenCause::Replicated, .. } => past.command_here(),
         Event::SlotOpened { cause: OpenCause::Failover, other, .. } => {
             past.last_of(*other, |event| matches!(event, Event::Promoted { .. }))
         }

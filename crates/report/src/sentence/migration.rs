@@ -14,6 +14,7 @@ pub(super) fn migration(event: &Event, names: &Names) -> Sentence {
         Event::SlotOpened { slot, mark, other, cause } => {
             let (interest, why) = match cause {
                 OpenCause::Command => (Detail, "CLUSTER SETSLOT"),
+                OpenCause::Replicated => (Detail, "its master has this mark"),
                 OpenCause::KeysFound => (Story, "it has keys in that slot, but another master owns the slot"),
                 OpenCause::Failover => (Story, "the other shard of the migration has a new master"),
             };

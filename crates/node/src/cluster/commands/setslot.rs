@@ -71,7 +71,9 @@ impl Cluster {
     ) {
         match request {
             SetSlotRequest::Open(mark, other) => {
-                self.open_slot(slot, mark, other, OpenCause::Command, cx);
+                let cause =
+                    if self.my_master().is_some() { OpenCause::Replicated } else { OpenCause::Command };
+                self.open_slot(slot, mark, other, cause, cx);
             }
             SetSlotRequest::Close => {
                 self.close_slot(slot, SlotMark::Migrating, CloseCause::Stable, cx);
