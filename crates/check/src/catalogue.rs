@@ -50,8 +50,8 @@ pub struct InvariantInfo {
 }
 
 /// Invariants that one node keeps or breaks alone, or two nodes with the same data.
-const ABOUT_SINGLE_NODES: [&str; 13] =
-    ["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21", "S26", "S27", "S28"];
+const ABOUT_SINGLE_NODES: &[&str] =
+    &["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21", "S26", "S27", "S28"];
 
 impl InvariantInfo {
     /// Whether it can only be judged if all members of the cluster are simulated.

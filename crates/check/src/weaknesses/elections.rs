@@ -171,7 +171,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "FD-07",
         &["L4"],
-        "a candidate's clock jumped ahead by enough to age its data, or its clock or a voter's jumped back by at least the delay",
+        "a candidate's clock jumped ahead by enough to age its data, or its clock or that of a needed voter jumped back by at least the delay",
         |it, scene| blocked(Obstacle::Clock, it, scene),
     ),
     weakness(

@@ -95,7 +95,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "replication-denied",
         &["L13"],
-        "the master refuses the replica because of a wrong masterauth, an ACL rule or a renamed command",
+        "the master refuses the replica because of a wrong masterauth, an ACL rule, a renamed command or a lowered maxclients",
         links::denied,
     ),
     exemption(

@@ -110,11 +110,7 @@ impl<'a> Case<'a> {
         }
         for record in self.scene.facts.journal.since(since_ns) {
             match record.event {
-                Event::VoteDenied {
-                    candidate,
-                    why:
-                        VoteDenied::AlreadyVoted { .. } | VoteDenied::TooSoon { .. } | VoteDenied::OldEpoch { .. },
-                } if candidate == me => is_outvoted = true,
+                _ if self.is_outvoted(&record.event) => is_outvoted = true,
                 Event::ElectionStarted { epoch, .. } if record.place == Some(self.candidate.place) => {
                     std::mem::take(&mut is_outvoted).then(|| epochs.push(epoch.0))?;
                 }
@@ -150,6 +146,9 @@ impl<'a> Case<'a> {
                 jumps().map(|it| jump_ns(it).unsigned_abs()).sum::<u64>() >= self.candidate.premature_ns;
             return jumps().next().filter(|_| is_enough).map(|jump| (Obstacle::Clock, Mark::of(jump)));
         }
+        if self.elections_refused_without_a_rival() > 1 {
+            return None;
+        }
         let active = self.own().filter(|it| it.at_ns <= refused_ns).find(|record| match record.event {
             Event::Fail { subject, .. } | Event::FailReceived { subject, .. } => {
                 subject == self.vacancy.master
@@ -169,17 +168,51 @@ impl<'a> Case<'a> {
         }
     }
 
+    /// A majority got these requests and refused them for their epochs, so no fault was in the way. One refusal can come from
+    /// an election that the candidate had missed.
+    fn elections_refused_without_a_rival(&self) -> usize {
+        let (mut denials, mut refused) = (0, 0);
+        for record in self.since_failure().rev() {
+            match record.event {
+                Event::ElectionStarted { .. } if record.place == Some(self.candidate.place) => denials = 0,
+                Event::ElectionStarted { .. } | Event::ConfigEpochChanged { .. } if refused < 2 => {
+                    (denials, refused) = (0, 0)
+                }
+                _ if self.is_outvoted(&record.event) => {
+                    denials += 1;
+                    refused += usize::from(denials == self.voters().len() / 2 + 1);
+                }
+                _ => (),
+            }
+        }
+        refused
+    }
+
+    fn is_outvoted(&self, event: &Event) -> bool {
+        let Event::VoteDenied { candidate, why } = event else { return false };
+        *candidate == self.view.me()
+            && matches!(
+                why,
+                VoteDenied::AlreadyVoted { .. } | VoteDenied::TooSoon { .. } | VoteDenied::OldEpoch { .. }
+            )
+    }
+
     fn delayed(&self) -> Found {
         let (mark, size_ns) = self.set_back(self.miss.since_ns, self.miss.by_ns)?;
         Some((Obstacle::Clock, mark.sized(size_ns)))
     }
 
-    /// The jumps back of the candidate's clock or a voter's that it had not caught up with at a time, if they add up to a length.
+    /// The jumps back that a clock had not caught up with at a time, if they add up to a length. It is the candidate's clock,
+    /// or that of a voter without which there is no majority.
     fn set_back(&self, since_ns: u64, least_ns: u64) -> Option<(Mark, u64)> {
-        let marks =
-            self.voters().chain([self.candidate.place]).filter_map(|it| lost_time(self.scene, it, since_ns));
-        let felt = marks.filter_map(|mark| mark.size_ns.filter(|it| *it >= least_ns).map(|it| (mark, it)));
-        felt.max_by_key(|(_, size_ns)| *size_ns)
+        let felt = |place: Place| {
+            let mark = lost_time(self.scene, self.scene.running(place).and(Some(place))?, since_ns)?;
+            mark.size_ns.filter(|size_ns| *size_ns >= least_ns).map(|size_ns| (mark, size_ns))
+        };
+        let unharmed = self.voters().filter(|it| self.scene.running(*it).is_some() && felt(*it).is_none());
+        let are_voters_needed = unharmed.count() <= self.voters().len() / 2;
+        let places = self.voters().filter(|_| are_voters_needed).chain([self.candidate.place]);
+        places.filter_map(felt).max_by_key(|(_, size_ns)| *size_ns)
     }
 
     fn voters(&self) -> impl ExactSizeIterator<Item = Place> {

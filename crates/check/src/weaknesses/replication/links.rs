@@ -2,6 +2,7 @@
 
 use rcsim_observe::reason::{AddressSource, ReplicaDropped, ReplicationDown};
 use rcsim_observe::{Event, EventKind, NodeView, Record};
+use rcsim_protocol::Settings;
 
 use crate::liveness::catch_up::Lag;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
@@ -56,6 +57,8 @@ pub(super) fn denied(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         !own.masteruser.is_empty() || theirs.requirepass.is_empty() || own.masterauth != theirs.requirepass
     } else {
         error.starts_with("NOPERM")
+            || error.starts_with("ERR max number of clients")
+                && theirs.maxclients < Settings::default().maxclients
             || error.starts_with("ERR unknown command") && !theirs.rename_command.is_empty()
     };
     let cause = scene
