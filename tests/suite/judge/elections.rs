@@ -19,3 +19,22 @@ fn noise_hides_no_missing_safeguard() {
         assert!(found.iter().any(|it| it == invariant), "without {rule}: {found:?}");
     }
 }
+
+#[test]
+#[ignore = "slow"]
+fn neither_a_fault_elsewhere_nor_one_clock_explains_a_missing_failover() {
+    for noise in [
+        r#""at": "39s", "partition": [["n9"], ["n10"]], "for": "40s""#,
+        r#""every": "2s", "from": "39s", "command": { "node": "n8", "argv": ["CONFIG", "SET", "maxmemory-samples", "5"] }"#,
+        r#""at": "45s", "clock": { "node": "n1", "jump": "-3600s" }"#,
+        r#""at": "45s", "clock": { "node": "n3", "jump": "-3600s" }"#,
+    ] {
+        let scenario = format!(
+            r#"{{ "name": "a second failover", "cluster": {{ "masters": 5, "settings": {{ "cluster-node-timeout": "2s" }} }},
+            "until": "80s", "end": "judged",
+            "timeline": [{{ "at": "10s", "crash": "n2", "for": "15s" }}, {{ "at": "40s", "crash": "n1" }}, {{ {noise} }}] }}"#
+        );
+        let found = findings(&run_without(&scenario, "election-takes-new-epoch"));
+        assert!(found.iter().any(|it| it == "L4"), "{noise}: {found:?}");
+    }
+}

@@ -46,3 +46,15 @@ fn a_command_that_only_the_master_knows_breaks_the_stream() {
     }"#;
     assert_eq!(findings(&run(scenario, &[])), ["S14", "S28"]);
 }
+
+#[test]
+fn a_master_without_room_for_clients_may_refuse_its_replica() {
+    let scenario = r#"{ "name": "maxclients", "until": "10s", "end": "judged", "timeline": [
+        { "at": "5s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "maxclients", "1"] } },
+        { "at": "6s", "command": { "node": "n4", "argv": ["CLIENT", "KILL", "TYPE", "master"] } }
+    ] }"#;
+    let summary = run(scenario, &[]);
+    let explanations: Vec<_> = summary.judgement().attributions.iter().map(|it| it.explanation).collect();
+    assert_eq!(explanations, [Explanation::Exemption("replication-denied")]);
+    assert_eq!(findings(&summary), [""; 0]);
+}
