@@ -38,3 +38,27 @@ fn neither_a_fault_elsewhere_nor_one_clock_explains_a_missing_failover() {
         assert!(found.iter().any(|it| it == "L4"), "{noise}: {found:?}");
     }
 }
+
+#[test]
+fn only_a_replica_that_joins_after_the_failure_is_exempt_from_the_failover() {
+    let with_failure_at = |time: &str| {
+        format!(
+            r#"{{ "name": "a new replica", "cluster": {{ "replicas": 0, "extra": 1, "settings": {{ "cluster-node-timeout": "2s" }} }},
+            "until": "21s", "end": "judged", "timeline": [{{ "at": "{time}", "power-off": "n1" }},
+            {{ "at": "1s", "command": {{ "node": "e1", "argv": ["CLUSTER", "MEET", "ip-of:n2", "port-of:n2"] }} }},
+            {{ "at": "2500ms", "command": {{ "node": "e1", "argv": ["CLUSTER", "REPLICATE", "id-of:n1"] }} }}] }}"#
+        )
+    };
+    let is_exempt = |summary: &rcsim_observe::Summary| {
+        let exemption = rcsim_observe::Explanation::Exemption("late-replica");
+        summary.judgement().attributions.iter().any(|it| it.explanation == exemption)
+    };
+    let late = run(&with_failure_at("1s"), &[]);
+    assert!(is_exempt(&late) && findings(&late).is_empty(), "{:?}", findings(&late));
+    let in_time = run_without(&with_failure_at("20s"), "winner-takes-elected-epoch");
+    assert!(
+        !is_exempt(&in_time) && findings(&in_time).contains(&"L1".to_owned()),
+        "{:?}",
+        findings(&in_time)
+    );
+}

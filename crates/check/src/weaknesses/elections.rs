@@ -222,6 +222,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         "a candidate found its data too old before it had an undisturbed election; until it synchronises",
         |it, scene| blocked(Obstacle::OldData, it, scene),
     ),
+    exemption(
+        "late-replica",
+        &["L4"],
+        "the replica first heard of its master after that master had failed, and has never seen its slots",
+        |it, scene| blocked(Obstacle::Latecomer, it, scene),
+    ),
 ];
 
 /// The last change of a slot's owner in the table of a place, and the slots for which it is the last one.

@@ -16,6 +16,7 @@ pub(super) enum Obstacle {
     MissedEpoch,
     WonInVain,
     Released,
+    Latecomer,
     Vanished,
     OtherShard,
     Sibling,
@@ -34,6 +35,7 @@ pub(super) fn blocked(kind: Obstacle, violation: &Violation, scene: Scene<'_>) -
             Case::missed_epoch,
             Case::won_in_vain,
             Case::released,
+            Case::latecomer,
             Case::vanished,
             Case::outvoted,
             Case::old_data,
@@ -88,6 +90,16 @@ impl<'a> Case<'a> {
         let (record, _) = last_move(self.candidate.place, self.slot, self.scene)?;
         matches!(record.event, Event::SlotsMoved { to: None, cause: BindCause::OwnerDemoted, .. })
             .then(|| (Obstacle::Released, Mark::of(record)))
+    }
+
+    /// Gossip names no slots, so a node that first hears of a master after its failure never learns them (GS-2, EL-2).
+    fn latecomer(&self) -> Found {
+        let Vacancy { master, failed_ns, .. } = *self.vacancy;
+        self.view.peer(master).filter(|seen| seen.slots.is_empty())?;
+        let added =
+            self.own().find(|it| matches!(it.event, Event::NodeAdded { node, .. } if node == master))?;
+        (added.at_ns >= failed_ns && last_move(self.candidate.place, self.slot, self.scene).is_none())
+            .then(|| (Obstacle::Latecomer, Mark::of(added)))
     }
 
     /// The master's address is unset since another node answered there, so no node pings it (NC-5).
