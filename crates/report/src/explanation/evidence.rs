@@ -2,11 +2,11 @@
 //!
 //! A finding states the invariant, the time and the nodes; the relevant records depend on the invariant. If an event
 //! violates it, that event is the evidence. If something did not happen in time, the evidence is the last relevant
-//! event at each place.
+//! event at each place. Being last does not make an event a cause, so such an explanation says that the cause is unknown.
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Event, EventKind, Finding, FindingKind, Loss, Place, Record};
+use rcsim_observe::{Event, EventKind, Finding, FindingKind, Loss, LossCause, Place, Record};
 use rcsim_protocol::Gather;
 
 use super::obstacles::Obstacles;
@@ -19,6 +19,9 @@ use EventKind as K;
 
 /// Maximum number of places that are examined for a finding, because the others usually show the same.
 const PLACES: usize = 6;
+
+const ONLY_RELATED: &str =
+    "cause unknown: the steps below are the last events that concern this invariant at these nodes";
 
 /// How to find the evidence for an invariant.
 enum Evidence {
@@ -132,7 +135,11 @@ pub(super) struct FindingEvidence {
 pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     let before = run.records.partition_point(|record| record.at_ns <= finding.at_ns);
     // An expectation about lost writes names the places of the first loss.
-    let id = if finding.kind == FindingKind::Expectation { "S10" } else { &finding.id };
+    let id = match finding.kind {
+        FindingKind::Expectation if finding.places.is_empty() => return of_expectation(run, finding),
+        FindingKind::Expectation => "S10",
+        _ => &finding.id,
+    };
     let mut remarks = Vec::new();
     let mut records: BTreeSet<usize> = match evidence(id) {
         Some(Evidence::Moment(kinds)) => at_the_moment(run, finding, before, kinds).into_iter().gather(),
@@ -154,11 +161,18 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
         None => BTreeSet::new(),
     };
     if finding.id == "S10" {
-        // The finding has the time and the nodes of the first loss with its cause.
-        let is_first =
-            |loss: &&Loss| loss.noticed_ns == finding.at_ns && finding.places.contains(&loss.owner);
-        let cause = run.losses.iter().find(is_first).map(|loss| loss.cause);
+        let cause = first_loss(run, finding).map(|loss| loss.cause);
         remarks = lost_writes::of(run, run.losses.iter().filter(|loss| Some(loss.cause) == cause)).remarks;
+    }
+    let is_traced = match evidence(id) {
+        Some(Evidence::Moment(_) | Evidence::NoSuccessor) => !records.is_empty(),
+        _ if id == "S10" => first_loss(run, finding).is_some_and(|loss| loss.cause != LossCause::Unknown),
+        _ => false,
+    };
+    if !is_traced && finding.known_as.is_none() {
+        // Some write is always the last one.
+        records.retain(|record| run.records[*record].event.kind() != K::KeysChanged);
+        remarks.push(ONLY_RELATED.to_owned());
     }
     if records.is_empty() {
         records = last_of_interest(run, finding, before);
@@ -166,6 +180,27 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     // Messages between the places were delayed or lost.
     records.extend(causality::fault_between(run, before, &finding.places, finding.at_ns));
     FindingEvidence { records: records.into_iter().collect(), remarks }
+}
+
+/// A finding about lost writes has the time and the nodes of the first loss with its cause.
+fn first_loss<'a>(run: RecordedRun<'a>, finding: &Finding) -> Option<&'a Loss> {
+    let losses = &run.summary.losses;
+    losses.iter().find(|loss| loss.noticed_ns == finding.at_ns && finding.places.contains(&loss.owner))
+}
+
+/// An expectation can ask for anything, so no event is known to bear on it.
+fn of_expectation(run: RecordedRun<'_>, missed: &Finding) -> FindingEvidence {
+    let is_earlier = |other: &&Finding| other.kind != FindingKind::Expectation && other.at_ns <= missed.at_ns;
+    let next = match run.findings.iter().find(is_earlier) {
+        Some(Finding { id, at_ns, .. }) => {
+            format!("next: {id} was violated before, at {}; `rcsim explain --finding {id}` explains that", run.time(*at_ns))
+        }
+        None => "next: `rcsim run -v` shows the events before it, and `rcsim explain --event NAME` why one did or did \
+                 not happen"
+            .to_owned(),
+    };
+    let unknown = "cause unknown: rcsim does not know which events this expectation depends on".to_owned();
+    FindingEvidence { records: Vec::new(), remarks: vec![unknown, next] }
 }
 
 fn at_the_moment(
