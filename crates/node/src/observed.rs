@@ -104,6 +104,12 @@ impl NodeView for Observed {
         Some(digests.into_iter().map(|(slot, digest)| (slot, DataDigest(digest))).collect())
     }
 
+    fn key_digests(&self, slot: Slot) -> Option<Vec<(Vec<u8>, DataDigest)>> {
+        let of_slot =
+            self.0.data.keyspace().key_digests().filter(|(key, _)| rcsim_protocol::key_slot(key) == slot);
+        Some(of_slot.map(|(key, digest)| (key.to_vec(), DataDigest(digest))).collect())
+    }
+
     fn owner(&self, slot: Slot) -> Option<NodeIx> {
         self.0.cluster.owner_of(slot)
     }

@@ -241,6 +241,11 @@ pub trait NodeView {
     fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {
         None
     }
+    /// The part of its slot's digest that each key makes up. A name comes once for each database that has it. `None` if
+    /// the keys cannot be read.
+    fn key_digests(&self, _slot: Slot) -> Option<Vec<(Vec<u8>, DataDigest)>> {
+        None
+    }
     /// The owner of a slot.
     fn owner(&self, slot: Slot) -> Option<NodeIx>;
     /// The first of these slots that has a different owner, or none, in its slot table.

@@ -133,7 +133,7 @@ fn without_quotations(text: &str) -> String {
         let (before, quoted) = rest.split_at(open);
         let mark = &quoted[..1];
         kept.push_str(before);
-        match quoted[1..].find(mark) {
+        match closing_mark(&quoted[1..], mark) {
             Some(length) => {
                 kept.push_str("\"…\"");
                 rest = &quoted[1 + length + 1..];
@@ -145,6 +145,12 @@ fn without_quotations(text: &str) -> String {
         }
     }
     kept + rest
+}
+
+/// The position of the first `mark` that no backslash escapes.
+fn closing_mark(text: &str, mark: &str) -> Option<usize> {
+    let is_escaped = |at: usize| text[..at].bytes().rev().take_while(|byte| *byte == b'\\').count() % 2 == 1;
+    text.match_indices(mark).map(|(at, _)| at).find(|at| !is_escaped(*at))
 }
 
 #[cfg(test)]
@@ -184,6 +190,7 @@ mod tests {
     fn rules_and_words_stay_and_quotations_go() {
         assert_eq!(cause("vote refused (EL-14.5): too soon"), "vote refused (EL-14.5): too soon");
         assert_eq!(cause("replied \"ERR 12 bad\", not `PONG`"), "replied \"…\", not \"…\"");
+        assert_eq!(cause(r#"the key "a\"b\\" differs"#), "the key \"…\" differs");
         assert_eq!(cause("an odd \" mark, as it is"), "an odd \" mark, as it is");
     }
 

@@ -1,5 +1,6 @@
 //! A pass is earned: whole runs in which a known cause explains a violation, and runs in which it must not.
 
+mod details;
 mod detection;
 mod disks;
 mod elections;

@@ -10,6 +10,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rcsim_observe::{DataDigest, DataPoint, Event, EventKind, Fact, FindingKind, Observable, Place, Record};
+use rcsim_protocol::arguments::quoted;
 use rcsim_protocol::{Offset, ReplicationId, Slot, SlotSet};
 
 use crate::facts::own_role::master_of;
@@ -114,7 +115,10 @@ impl EqualData {
         self.reported.insert((by, place), (gap, located.is_some()));
         match located {
             Some((slots, is_in_keys)) => {
-                let in_slot = |slot| violation(&format!("; they differ in slot {slot}"), Difference::InSlot);
+                let in_slot = |slot| {
+                    let key = different_key([by, place], slot, scene).unwrap_or_default();
+                    violation(&format!("; they differ in slot {slot}{key}"), Difference::InSlot)
+                };
                 findings.report_slots(scene, slots, &in_slot);
                 if !is_in_keys {
                     findings.report(scene, violation("; their functions differ", Difference::OutsideSlots));
@@ -156,6 +160,22 @@ fn locate(one: Place, other: Place, gap: u64, scene: Scene<'_>) -> Option<(SlotS
     }
     let slots = gaps.iter().filter(|(_, gap)| **gap != 0).map(|(slot, _)| *slot).collect();
     Some((slots, gaps.into_values().fold(0, u64::wrapping_add) == gap))
+}
+
+/// A clause about the first key of a slot in which two nodes differ.
+fn different_key(places: [Place; 2], slot: Slot, scene: Scene<'_>) -> Option<String> {
+    let mut digests: BTreeMap<Vec<u8>, [Option<u64>; 2]> = BTreeMap::new();
+    for (side, place) in places.into_iter().enumerate() {
+        for (key, digest) in scene.world.node(place)?.key_digests(slot)? {
+            let sum = digests.entry(key).or_default()[side].get_or_insert(0);
+            *sum = sum.wrapping_add(digest.0);
+        }
+    }
+    let (key, sums) = digests.into_iter().find(|(_, [one, other])| one != other)?;
+    Some(match sums.iter().position(Option::is_none) {
+        Some(side) => format!(": {} lacks the key {}", scene.place_name(places[side]), quoted(&key)),
+        None => format!(": the key {} has another value or TTL", quoted(&key)),
+    })
 }
 
 /// Reports a replica that has more of a stream than the master that writes the stream.

@@ -1,8 +1,9 @@
 //! The data half of the node's view. The methods have the meanings of those of `NodeView`.
 
 use rcsim_binary::BinaryProcess;
+use rcsim_formats::value::{KeyEntry, digest};
 use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, Fact, StoredValue};
-use rcsim_protocol::{Offset, Slot};
+use rcsim_protocol::{Offset, Slot, key_slot};
 
 use super::DataInspector;
 
@@ -59,6 +60,17 @@ impl DataInspector {
     pub(crate) fn slot_digests(&self, process: &dyn BinaryProcess) -> Option<Vec<(Slot, DataDigest)>> {
         let digests = &self.state.keys(process)?.slot_digests;
         Some(digests.iter().map(|(slot, digest)| (*slot, DataDigest(*digest))).collect())
+    }
+
+    pub(crate) fn key_digests(
+        &self,
+        process: &dyn BinaryProcess,
+        slot: Slot,
+    ) -> Option<Vec<(Vec<u8>, DataDigest)>> {
+        let of_slot = self.state.keys(process)?.entries.iter().filter(|(key, _)| key_slot(key) == slot);
+        let of_key =
+            |key, entry: &KeyEntry| digest::of_key(digest::of_bytes(key), entry, entry.value.digest());
+        Some(of_slot.map(|(key, entry)| (key.to_vec(), DataDigest(of_key(key, entry)))).collect())
     }
 
     pub(crate) fn slots_with_keys(&self, process: &dyn BinaryProcess) -> Vec<Slot> {

@@ -107,6 +107,10 @@ impl NodeView for InspectedServer {
         self.inspectors.data.slot_digests(self.process())
     }
 
+    fn key_digests(&self, slot: Slot) -> Option<Vec<(Vec<u8>, DataDigest)>> {
+        self.inspectors.data.key_digests(self.process(), slot)
+    }
+
     fn owner(&self, slot: Slot) -> Option<NodeIx> {
         self.node_table().owner(slot)
     }

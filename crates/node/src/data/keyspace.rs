@@ -464,14 +464,21 @@ impl Keyspace {
     /// The part of [`Keyspace::digest`] that each slot with keys makes up.
     pub(crate) fn slot_digests(&self) -> BTreeMap<Slot, u64> {
         let mut sums = BTreeMap::<Slot, u64>::new();
-        for database in self.databases() {
-            for (key, record) in database.entries.iter() {
-                let of_key = digest::of_key(digest::of_bytes(key), &record.entry, record.digest);
-                let sum = sums.entry(key_slot(key)).or_default();
-                *sum = sum.wrapping_add(of_key.wrapping_mul(2 * u64::from(database.id.0) + 1));
-            }
+        for (key, digest) in self.key_digests() {
+            let sum = sums.entry(key_slot(key)).or_default();
+            *sum = sum.wrapping_add(digest);
         }
         sums
+    }
+
+    /// The part of [`Keyspace::digest`] that each key makes up.
+    pub(crate) fn key_digests(&self) -> impl Iterator<Item = (&Bytes, u64)> {
+        self.databases().flat_map(|database| {
+            database.entries.iter().map(move |(key, record)| {
+                let of_key = digest::of_key(digest::of_bytes(key), &record.entry, record.digest);
+                (key, of_key.wrapping_mul(2 * u64::from(database.id.0) + 1))
+            })
+        })
     }
 
     /// The total size of all keys and values, in bytes.

@@ -97,15 +97,15 @@ fn check_converged(view: &dyn WorldView, nodes: &[(Place, &dyn NodeView)]) -> Re
         for subject in node.table() {
             let Some(peer) = node.peer(subject) else { continue };
             if peer.flags.any(NodeFlags::PFAIL | NodeFlags::FAIL | NodeFlags::HANDSHAKE) {
-                return Err(format!("{} has a node flagged {}", view.place_name(*place), peer.flags));
+                let (observer, subject) = (view.place_name(*place), name_of(view, subject));
+                return Err(format!("{observer} has {subject} flagged {}", peer.flags));
             }
             beliefs.insert(subject, (peer.flags.any(NodeFlags::MASTER), peer.master, peer.slots));
         }
         match &first {
             None => first = Some((*place, beliefs)),
             Some((other, expected)) if *expected != beliefs => {
-                let [one, other] = [other, place].map(|place| view.place_name(*place));
-                return Err(format!("{one} and {other} do not agree on members, roles or slots"));
+                return Err(disagreement(view, [(*other, expected), (*place, &beliefs)]));
             }
             Some(_) => {}
         }
@@ -114,6 +114,31 @@ fn check_converged(view: &dyn WorldView, nodes: &[(Place, &dyn NodeView)]) -> Re
 }
 
 /// Checks that every slot has a running master that believes it owns the slot and has `cluster_state:ok`.
+/// Describes the first node about which two views differ.
+fn disagreement(view: &dyn WorldView, views: [(Place, &Beliefs); 2]) -> String {
+    let [(_, one), (_, other)] = views;
+    let subject = one.keys().chain(other.keys()).find(|node| one.get(node) != other.get(node));
+    let subject = *subject.expect("the views differ");
+    let [one, other] = views.map(|(place, beliefs)| {
+        let belief = match beliefs.get(&subject) {
+            None => "does not know it".to_owned(),
+            Some((true, _, slots)) if slots.is_empty() => "has it as a master without slots".to_owned(),
+            Some((true, _, slots)) => format!("has it as the master of {slots}"),
+            Some((false, master, slots)) => {
+                let master = master.map_or("no known node".to_owned(), |master| name_of(view, master));
+                let owning = if slots.is_empty() { String::new() } else { format!(" that owns {slots}") };
+                format!("has it as a replica of {master}{owning}")
+            }
+        };
+        format!("{} {belief}", view.place_name(place))
+    });
+    format!("the nodes disagree about {}: {one}, but {other}", name_of(view, subject))
+}
+
+fn name_of(view: &dyn WorldView, node: NodeIx) -> String {
+    view.place_of(node).map_or("a node".to_owned(), |place| view.place_name(place))
+}
+
 fn check_slots_covered(view: &dyn WorldView, real_slots: SlotSet) -> Result<(), String> {
     let mut covered = real_slots;
     for place in (0..view.place_count()).map(Place) {

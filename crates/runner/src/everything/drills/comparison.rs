@@ -60,18 +60,53 @@ pub(super) fn compare_views(script: &mut Script<'_, '_>, model: &Model) {
     demand_of_all(script, &nodes, "CLUSTER INFO", contains(&sizes));
     let (shard, observer) = (model.draw_shard(script), script.dice.pick(&nodes));
     let Shard { master, replicas } = &model.shards[shard];
-    // A node does not notice that its own address has changed (HS-10), so its own line is compared without the address.
     let command = format!(
-        "tables=$(for node in {}; do redis-cli -h $node CLUSTER NODES; done | grep .); \
-         echo $(echo \"$tables\" | cut -d ' ' -f 1,3,4,7- | sed s/myself,// | sort -u | wc -l) different lines, \
-         $(echo \"$tables\" | grep -v myself | cut -d ' ' -f 1,2 | sort -u | wc -l) different addresses, \
-         $(redis-cli -h {observer} CLUSTER REPLICAS $(redis-cli -h {master} CLUSTER MYID) | grep -c slave) \
+        "{}; echo $(redis-cli -h {observer} CLUSTER REPLICAS $(redis-cli -h {master} CLUSTER MYID) | grep -c slave) \
          replicas of {master}",
-        nodes.join(" ")
+        print_disagreement(&nodes)
     );
-    let (count, replica_count) = (nodes.len(), replicas.len());
-    let output =
-        format!("{count} different lines, {count} different addresses, {replica_count} replicas of ");
-    demand_output(script, &command, &output);
-    script.wait(REPLY_MS * (count as u64 + 2));
+    demand_output(script, &command, &format!("{} nodes\n{} replicas of ", nodes.len(), replicas.len()));
+    script.wait(REPLY_MS * (nodes.len() as u64 + 2));
+}
+
+/// Shell commands that print the number of nodes in the tables of these nodes. If the tables disagree about a node, they
+/// also print each version of its line, with a node that has it.
+fn print_disagreement(nodes: &[String]) -> String {
+    // The fields are the observer, then those of CLUSTER NODES; 6 and 7 are times. A node does not notice that its own
+    // address has changed (HS-10), so its own line is compared without the address.
+    format!(
+        "tables=$(for node in {}; do redis-cli -h $node CLUSTER NODES | grep . | sed \"s/^/$node /\"; done); \
+         echo $(echo \"$tables\" | cut -d ' ' -f 2 | sort -u | wc -l) nodes; \
+         id=$( (echo \"$tables\" | cut -d ' ' -f 2,4,5,8- | sed s/myself,// | sort -u | cut -d ' ' -f 1 | uniq -d; \
+         echo \"$tables\" | grep -v myself | cut -d ' ' -f 2,3 | sort -u | cut -d ' ' -f 1 | uniq -d) | head -n 1); \
+         test -z \"$id\" || echo \"$tables\" | grep \"^[^ ]* $id \" | cut -d ' ' -f 1,3-5,8- | sort -u -k 2 | \
+         sed 's/ / lists: /'",
+        nodes.join(" ")
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Options;
+
+    /// What is printed right after n3 has got a command.
+    fn printed_after(argv: &[&str]) -> String {
+        let script = print_disagreement(&["n1", "n2", "n3"].map(str::to_owned));
+        let text = format!(
+            r#"{{ "name": "x", "cluster": {{ "replicas": 0 }}, "until": "2s", "timeline": [
+                {{ "at": "1s", "command": {{ "node": "n3", "argv": {argv:?} }} }},
+                {{ "at": "1001ms", "sh": {script:?} }}] }}"#
+        );
+        let scenario = rcsim_scenario::parse(&text, "x.json", &crate::vocabulary()).expect("it is valid");
+        crate::run(&scenario, &Options::seeded(1)).programs[0].standard_output()
+    }
+
+    #[test]
+    fn tables_that_disagree_are_printed_with_the_nodes_that_have_them() {
+        assert_eq!(printed_after(&["PING"]), "3 nodes\n");
+        let printed = printed_after(&["CLUSTER", "DELSLOTS", "0"]);
+        assert!(printed.contains("n3 lists: 10.0.0.1:6379@16379 master - 1 connected 1-5460\n"), "{printed}");
+        assert!(printed.contains("n2 lists: 10.0.0.1:6379@16379 master - 1 connected 0-5460\n"), "{printed}");
+    }
 }
