@@ -8,7 +8,7 @@
 # Exit code: 0 if the bug was seen, 1 if it was not, 2 if the trial failed.
 set -euo pipefail
 
-bugs='X-9|X-29|X-30|X-32|X-33|X-34|X-35|X-36|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|lasting-misconf|stale-slots'
+bugs='X-9|X-29|X-30|X-31|X-32|X-33|X-34|X-35|X-36|late-cancel|forgotten-grant|retried-failover|copied-takeover|cycle-hang|lasting-misconf|stale-slots|failed-fork|own-link'
 if [[ ! "$# ${1:-}" =~ ^(2\ ($bugs)|3\ data-in-address)$ || ! -x $2 || ! -x ${3:-$2} ]]; then
   echo "usage: $0 $bugs PATH_OF_SERVER" >&2
   echo "       $0 data-in-address PATH_OF_VALKEY PATH_OF_REDIS" >&2
@@ -29,7 +29,7 @@ start() {
   mkdir -p "$folder/$1"
   "$server" --port "700${2:-$1}" --bind 127.0.0.1 --bind-source-addr "127.0.0.1$1" --cluster-announce-ip 127.0.0.1 \
     --protected-mode no --cluster-enabled yes --cluster-node-timeout 5000 --repl-diskless-sync-delay 0 \
-    --repl-ping-replica-period 1 --dir "$folder/$1" --logfile log &
+    --repl-ping-replica-period 1 --enable-debug-command local --dir "$folder/$1" --logfile log &
   pids[$1]=$!
   disown
   wait_until cli "${2:-$1}" PING
@@ -142,6 +142,14 @@ case $bug in
     printf 'MULTI\nCLUSTER SETSLOT 5061 MIGRATING %s\nEXEC\n' "$second" | cli 1 >/dev/null 2>&1 || true
     sleep 1
     judge 1 'ASSERTION FAILED' 1
+    ;;
+  X-31)
+    cli 2 CLUSTER SETSLOT 5061 IMPORTING "$(cli 1 CLUSTER MYID)" >/dev/null
+    printf 'ASKING\nSET bar stray\n' | cli 2 >/dev/null
+    cli 2 CLUSTER SETSLOT 5061 STABLE >/dev/null
+    migrate_bar 2
+    sleep 2
+    judge 2 'ASSERTION FAILED' 1
     ;;
   X-32)
     replica_port=$(cli 1 ROLE | sed -n 4p)
@@ -349,5 +357,21 @@ case $bug in
     cli 3 CLUSTER NODES | grep ':7007@' # Node 3 knows the new port.
     if cli 3 CLUSTER SLOTS | grep --line-regexp 7001; then finish seen 0; fi
     finish 'not seen' 1
+    ;;
+  failed-fork)
+    replica_port=$(cli 1 ROLE | sed -n 4p)
+    prlimit --pid "${pids[1]}" --nproc=1 # Linux does not apply this limit to root.
+    kill -9 "${pids[${replica_port#700}]}"
+    rm -f "$folder/${replica_port#700}/dump.rdb" # So the replica needs a full sync.
+    wait_until is_gone "${replica_port#700}"
+    start "${replica_port#700}"
+    sleep 4
+    grep -m 1 "Can't save in background: fork" "$folder/1/log"
+    judge 1 'ASSERTION FAILED' 1
+    ;;
+  own-link)
+    cli 1 DEBUG CLUSTERLINK KILL ALL "$(cli 1 CLUSTER MYID)" || true
+    sleep 1
+    judge 1 'ASSERTION FAILED\|crashed by signal' 1
     ;;
 esac
