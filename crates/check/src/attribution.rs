@@ -220,8 +220,8 @@ fn covers(mark: &Mark, violation: &Violation, now_ns: u64) -> bool {
 
 fn is_in_version(explanation: Explanation, mark: &Mark, scene: Scene<'_>) -> bool {
     let Explanation::Weakness(id) = explanation else { return true };
-    let version = mark.at_fault.and_then(|(place, at_ns)| scene.facts.servers.version_at(place, at_ns));
-    bug(id).zip(version).is_some_and(|(bug, version)| bug.is_in(version))
+    let series = mark.at_fault.and_then(|(place, at_ns)| scene.series_at(place, at_ns));
+    bug(id).zip(series).is_some_and(|(bug, series)| bug.is_in(series))
 }
 
 /// The first moment at which a mark no longer explains a state, if the run can wait for it.

@@ -10,7 +10,7 @@ use rcsim_observe::{
     OperationKind, OperationOutcome, PeerView, Place, Process, StoredData, StoredValue, WorldView,
 };
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet, Version,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Series, Settings, Slot, SlotSet, Version,
 };
 
 pub(crate) use bench::CheckBench;
@@ -27,6 +27,8 @@ pub(crate) struct FakeNode {
     pub(crate) me: NodeIx,
     pub(crate) settings: Settings,
     pub(crate) version: Version,
+    /// Set for a release that is not the one which its version models.
+    pub(crate) series: Option<Series>,
     pub(crate) is_binary: bool,
     pub(crate) blind_spots: Vec<BlindSpot>,
     pub(crate) guessed: Option<EventKind>,
@@ -126,6 +128,9 @@ impl NodeView for FakeNode {
     }
     fn version(&self) -> Version {
         self.version
+    }
+    fn series(&self) -> Series {
+        self.series.unwrap_or(self.version.into())
     }
     fn is_binary(&self) -> bool {
         self.is_binary
@@ -322,6 +327,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         current_epoch: Epoch(u64::from(masters)),
         last_vote_epoch: Epoch::ZERO,
         version: Version::default(),
+        series: None,
         is_binary: false,
         blind_spots: Vec::new(),
         guessed: None,

@@ -2,7 +2,7 @@
 
 use rcsim_binary::{BinaryProcess, Clock};
 use rcsim_observe::Event;
-use rcsim_protocol::{NodeIx, Registry, Settings, Version};
+use rcsim_protocol::{NodeIx, Registry, Series, Settings};
 
 use crate::{CommandKeys, Start, Step};
 
@@ -23,7 +23,7 @@ pub(crate) struct Context<'a> {
     pub process: &'a dyn BinaryProcess,
     pub clock: Clock,
     pub registry: &'a mut Registry,
-    pub version: Version,
+    pub series: Series,
     pub command_keys: CommandKeys,
     /// The current settings of the server.
     pub settings: &'a mut Settings,
@@ -38,7 +38,7 @@ impl<'a> Context<'a> {
         process: &'a dyn BinaryProcess,
         clock: Clock,
         registry: &'a mut Registry,
-        Start { settings, version, command_keys }: &'a mut Start,
+        Start { settings, series, command_keys }: &'a mut Start,
         cluster: ClusterFacts,
         steps: &'a mut Vec<Step>,
     ) -> Context<'a> {
@@ -46,7 +46,7 @@ impl<'a> Context<'a> {
             process,
             clock,
             registry,
-            version: *version,
+            series: *series,
             command_keys: *command_keys,
             settings,
             cluster,

@@ -5,7 +5,7 @@ mod view;
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
 use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
 use rcsim_protocol::settings::LogLevel;
-use rcsim_protocol::{Command, Registry, Settings, Version};
+use rcsim_protocol::{Command, Registry, Series, Settings};
 
 use crate::cluster::ClusterInspector;
 use crate::context::Context;
@@ -18,8 +18,8 @@ use crate::log_line::LineSplitter;
 pub struct Start {
     /// The settings with which the server starts. Its log level must be `verbose`, whatever these say.
     pub settings: Settings,
-    /// The simulated version that is closest to the server's release.
-    pub version: Version,
+    /// The release series of the server.
+    pub series: Series,
     /// The lookups in the command table, which belongs to the node because its rows hold the handlers.
     pub command_keys: CommandKeys,
 }

@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, Settings, Slot, SlotSet, Version,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, Series, Settings, Slot, SlotSet, Version,
 };
 
 use crate::binaries::CrashReport;
@@ -170,6 +170,10 @@ pub trait NodeView {
     /// The version of its server.
     fn version(&self) -> Version {
         Version::default()
+    }
+    /// The release series of its server. That of a server binary may lack changes of the closest version.
+    fn series(&self) -> Series {
+        self.version().into()
     }
     /// Whether it is a server binary. A binary's events are derived after each iteration of its event loop, and show only
     /// the net changes of that iteration.

@@ -2,13 +2,14 @@
 //!
 //! A fix is named by the [`Change`] through which the simulated node has it, so that node and table cannot disagree.
 
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{Change, Series, Version};
 
 use super::{Bug, Presence};
 
 impl Bug {
-    /// Whether servers of this version have the bug. Never [`Presence::Later`].
-    pub fn presence_in(&self, version: Version) -> Presence {
+    /// Whether servers of this version or release series have the bug. Never [`Presence::Later`].
+    pub fn presence_in(&self, version: impl Into<Series>) -> Presence {
+        let version: Series = version.into();
         let only_if = |has_it| if has_it { Presence::Yes } else { Presence::No };
         let fixed_by = |change| if version.has(change) { Presence::No } else { self.presence };
         let lessened_by = |change| if version.has(change) { Presence::Partly } else { self.presence };
@@ -41,10 +42,12 @@ impl Bug {
             "X-8" => only_if(!version.has(Change::DemotedReportersAreDropped)),
             "X-12" => lessened_by(Change::LostKeysArePropagated),
             "X-22" => only_if(
-                version.has(Change::SubReplicaMovesAtOnce) && !version.has(Change::SenderEpochDatesRole),
+                version.has(Change::SubReplicaMovesAtOnce)
+                    && !(version.has(Change::SenderEpochDatesRole)
+                        && version.has(Change::StaleRolesAreIgnored)),
             ),
             // It takes a later version to write the file or the payload.
-            "X-23" | "X-39" => only_if(version.snapshots() > Version::default().snapshots()),
+            "X-23" | "X-39" => only_if(version.version().snapshots() > Version::default().snapshots()),
             "X-24" => only_if(version.has(Change::ClientsHaveAddress)),
             "X-29" => only_if(version.has(Change::PausedDeletionCrashes)),
             "X-30" => only_if(version.has(Change::SetslotReplicatesFirst)),
@@ -57,7 +60,7 @@ impl Bug {
     }
 
     /// Whether servers of this version have the bug, or a part of it.
-    pub fn is_in(&self, version: Version) -> bool {
+    pub fn is_in(&self, version: impl Into<Series>) -> bool {
         matches!(self.presence_in(version), Presence::Yes | Presence::Partly)
     }
 }

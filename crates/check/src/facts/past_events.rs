@@ -3,7 +3,7 @@
 use rcsim_observe::reason::ReplicationDown;
 use rcsim_observe::{Event, EventKind, Place, Record, WorldView};
 use rcsim_protocol::settings::DisklessLoad;
-use rcsim_protocol::{Change, NodeIx, SlotSet, Version};
+use rcsim_protocol::{Change, NodeIx, Series, SlotSet, Version};
 
 use crate::scene::Scene;
 
@@ -42,9 +42,14 @@ impl<'a> Scene<'a> {
         self.facts.servers.version_at(place, at_ns)
     }
 
-    /// Whether that version is known, and had a change.
+    /// The release series of that process.
+    pub(crate) fn series_at(self, place: Place, at_ns: u64) -> Option<Series> {
+        self.facts.servers.series_at(place, at_ns)
+    }
+
+    /// Whether that series is known, and had a change.
     pub(crate) fn had_change(self, place: Place, at_ns: u64, change: Change) -> bool {
-        self.version_at(place, at_ns).is_some_and(|version| version.has(change))
+        self.series_at(place, at_ns).is_some_and(|series| series.has(change))
     }
 
     /// The event since which a node does not answer: its process ended or was paused, or got another ID.

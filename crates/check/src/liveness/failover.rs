@@ -74,6 +74,8 @@ pub(crate) struct Candidate {
     pub(crate) refusal: Option<Refusal>,
     /// How much younger than the limit its data was then, at least, in ns.
     pub(crate) premature_ns: u64,
+    /// Until when it certainly got the master's stream, in ns; `None` if its link was down when the master failed.
+    fed_ns: Option<u64>,
 }
 
 #[derive(Clone)]
@@ -204,7 +206,11 @@ impl FailedMaster {
 
     fn judge(&self, master: NodeIx, link_ages: &LinkAges, scene: Scene<'_>, findings: &mut dyn Findings) {
         let able = replicas(master, scene).filter(|(place, _)| reaches_enough_voters(*place, master, scene));
-        let candidates: Vec<_> = able.map(|(place, node)| self.candidate(place, node, link_ages)).collect();
+        let candidate = |(place, node)| {
+            let fed_ns = self.linked.contains(&place).then_some(self.silent_since_ns);
+            Candidate::new(place, node, fed_ns, link_ages.refusal(place).cloned())
+        };
+        let candidates: Vec<_> = able.map(candidate).collect();
         let why = match candidates.iter().find(|it| it.refusal.is_none() || it.premature_ns > 0) {
             Some(able) => format!("{} could have replaced it", scene.place_name(able.place)),
             None if candidates.is_empty() => return,
@@ -223,21 +229,25 @@ impl FailedMaster {
             violation.overdue(self.start_ns(scene.facts), persists).with(vacancy.clone())
         });
     }
+}
 
-    fn candidate(&self, place: Place, node: &dyn NodeView, link_ages: &LinkAges) -> Candidate {
-        let refusal = link_ages.refusal(place).cloned();
-        let premature_ms = refusal.as_ref().filter(|_| self.linked.contains(&place)).map_or(0, |refusal| {
-            let passed_ms =
-                (refusal.record.at_ns.saturating_sub(self.silent_since_ns) / 1_000_000).cast_signed();
+impl Candidate {
+    fn new(place: Place, node: &dyn NodeView, fed_ns: Option<u64>, refusal: Option<Refusal>) -> Candidate {
+        let premature_ms = refusal.as_ref().zip(fed_ns).map_or(0, |(refusal, fed_ns)| {
+            let passed_ms = (refusal.record.at_ns.saturating_sub(fed_ns) / 1_000_000).cast_signed();
             // The age counts from the master's last data, which may be one replication PING before its failure (EL-3).
             let idle_ms = node.settings().repl_ping_replica_period.saturating_mul(1000);
             refusal.limit_ms - passed_ms - idle_ms - ROUNDING_MS
         });
-        Candidate {
-            place,
-            refusal,
-            premature_ns: premature_ms.max(0).unsigned_abs().saturating_mul(1_000_000),
-        }
+        let premature_ns = premature_ms.max(0).unsigned_abs().saturating_mul(1_000_000);
+        Candidate { place, refusal, premature_ns, fed_ns }
+    }
+
+    /// The candidate as it is now. A violation is examined again when its explanation ends, and by then the candidate may
+    /// have found its data too old. The cluster has been undisturbed since `quiet_since_ns`.
+    pub(crate) fn at_present(&self, node: &dyn NodeView, quiet_since_ns: u64, scene: Scene<'_>) -> Candidate {
+        let refusal = self.refusal.clone().or_else(|| Refusal::since(self.place, quiet_since_ns, scene));
+        Candidate::new(self.place, node, self.fed_ns, refusal)
     }
 }
 

@@ -68,7 +68,7 @@ pub(super) fn compare<'a>(
     let (edits, skew_ns) = (&scene.facts.edits, clock_spread_ns(scene));
     // Later versions delete the keys of foreign slots right after the load (BT-7).
     let is_shown =
-        |slot| !node.version().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
+        |slot| !node.series().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
     for operation in operations.filter(|it| it.invoked_ns >= life.master_ns) {
         let is_told = operation.answered_by == Some(life.place) && operation.outcome.is_ok();
         let (invoked_ns, told_ns) =

@@ -77,7 +77,7 @@ impl BanEnd {
 }
 
 fn noted_end_s(place: Place, node: NodeIx, scene: Scene<'_>) -> Option<i64> {
-    let view = scene.world.node(place).filter(|view| view.version().has(Change::ForgetSpreads))?;
+    let view = scene.world.node(place).filter(|view| view.series().has(Change::ForgetSpreads))?;
     view.ban_end_s(scene.world.id(node))
 }
 
@@ -88,7 +88,7 @@ impl Invariant for Closure {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
-        let has = |change| scene.world.node(place).is_some_and(|view| view.version().has(change));
+        let has = |change| scene.world.node(place).is_some_and(|view| view.series().has(change));
         match record.event {
             Event::NodeRemoved { node, why: Departure::Forget } => {
                 self.bans.insert((place, node), BanEnd::of_new_ban(place, node, scene));

@@ -73,7 +73,7 @@ impl Invariant for Coherence {
 
 /// A master closes its open slots when it becomes a replica, unless they belong to the shard (DV-12).
 fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut dyn Findings) {
-    if !is_replica(node) || node.version().has(Change::OpenSlotsFollowShards) {
+    if !is_replica(node) || node.series().has(Change::OpenSlotsFollowShards) {
         return;
     }
     if let Some((slot, _)) = node.migrating().into_iter().chain(node.importing()).next() {

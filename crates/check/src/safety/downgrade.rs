@@ -57,11 +57,6 @@ impl Invariant for Downgrade {
         if to_epoch > from_epoch {
             return;
         }
-        if view.is_binary() && !scene.turn.is_master(view, from) {
-            let reason =
-                "a server binary does not show the config epoch of a demoted master that still has slots";
-            return findings.not_judged(&DESCRIPTION, reason.to_owned());
-        }
         let held = if abandoned { slots.intersection(&long_claimed(from, scene)) } else { slots.0.clone() };
         for history in histories(held, scene).iter().filter(|it| !it.is_granted(place, to, scene)) {
             let text = format!(
@@ -130,12 +125,15 @@ mod tests {
     }
 
     #[test]
-    fn ep_8_a_binary_hides_the_epoch_of_a_demoted_owner() {
-        let mut bench = CheckBench::new(3, 1);
-        let view = bench.run_binary(1);
-        view.follow(node(0), node(3));
-        view.set_epoch(node(3), Epoch(1));
-        bench.event(1, moved(0, 3, 1, false));
-        assert_eq!(bench.broken("S8"), 0);
+    fn ep_8_the_slots_of_a_demoted_owner_are_judged_unless_a_binary_hides_its_epoch() {
+        for (guessed, broken) in [(None, 1), (Some(EventKind::SlotsMoved), 0)] {
+            let mut bench = CheckBench::new(3, 1);
+            let view = bench.run_binary(1);
+            view.follow(node(0), node(3));
+            view.set_epoch(node(3), Epoch(1));
+            view.guessed = guessed;
+            bench.event(1, moved(0, 3, 1, false));
+            assert_eq!(bench.broken("S8"), broken);
+        }
     }
 }

@@ -157,7 +157,7 @@ impl Schedule {
 }
 
 fn rank_delay_ms(node: &dyn NodeView) -> i64 {
-    match node.version().has(Change::DelaysFollowTimeout) {
+    match node.series().has(Change::DelaysFollowTimeout) {
         true => (node.settings().cluster_node_timeout / DELAYS_PER_TIMEOUT * 2).min(RANK_MS),
         false => RANK_MS,
     }

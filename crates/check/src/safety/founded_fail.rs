@@ -103,7 +103,7 @@ impl Invariant for FoundedFail {
             }
             // Later versions take that node for dead, and say so (DV-34).
             Event::IdMismatch { expected, .. }
-                if node.is_some_and(|it| it.version().has(Change::ResetNodeHasFailed)) =>
+                if node.is_some_and(|it| it.series().has(Change::ResetNodeHasFailed)) =>
             {
                 *self.marked.entry((place, expected)).or_default() += 1
             }

@@ -93,20 +93,12 @@ impl LegalVote {
         let Some(Some(request)) = self.requests.get(&(vote.candidate, vote.epoch)) else { return };
         for (_, claim) in scene.facts.claims.owning() {
             let (owner, asked) = (claim.node, request.config_epoch);
-            let Some(seen) = vote.voter.peer(owner).filter(|seen| seen.config_epoch > asked) else {
+            let Some(theirs) = vote.known_epoch(owner, scene).filter(|theirs| *theirs > asked) else {
                 continue;
             };
             let slots =
                 scene.turn.slots(vote.voter, owner).intersection(&request.slots).intersection(&claim.slots);
-            let (name, theirs) = (scene.name(owner), seen.config_epoch);
-            if !slots.is_empty() && is_epoch_hidden(vote.voter, owner) {
-                let voter = scene.place_name(vote.place);
-                findings.not_judged(
-                    &DESCRIPTION,
-                    format!("{voter} does not show the epoch that it knows for {name}"),
-                );
-                continue;
-            }
+            let name = scene.name(owner);
             findings.report_slots(scene, slots, &|slot: Slot| {
                 let why = format!(
                     "slot {slot} belongs to {name} at epoch {theirs}, above the {asked} of the request"
@@ -139,6 +131,16 @@ impl Vote<'_> {
         })
     }
 
+    /// The config epoch that the voter had for an owner. If that owner is demoted later in the turn, a server binary shows
+    /// the epoch of its new master (EP-8), and only the event of its loss has its own.
+    fn known_epoch(self, owner: NodeIx, scene: Scene<'_>) -> Option<Epoch> {
+        let at_loss = scene.turn.later().find_map(|event| match *event {
+            Event::SlotsMoved { from, from_epoch, .. } if from == Some(owner) => Some(from_epoch),
+            _ => None,
+        });
+        at_loss.or_else(|| Some(self.voter.peer(owner)?.config_epoch))
+    }
+
     fn violation(self, why: &str, scene: Scene<'_>) -> Violation {
         let (voter, candidate) = (scene.place_name(self.place), scene.name(self.candidate));
         let text = format!("{voter} voted for {candidate} in epoch {} although {why}.", self.epoch);
@@ -147,23 +149,13 @@ impl Vote<'_> {
     }
 }
 
-/// Whether the voter is a server binary that does not show its epoch for this owner. A node can keep slots after it is
-/// flagged as a replica. CLUSTER NODES then shows its master's epoch on its line (EP-8), and its own epoch only on the line
-/// of a node that follows it.
-fn is_epoch_hidden(voter: &dyn NodeView, owner: NodeIx) -> bool {
-    let master_of = |node| voter.peer(node).and_then(|seen| seen.master);
-    voter.is_binary()
-        && master_of(owner).is_some()
-        && !voter.table().into_iter().any(|node| master_of(node) == Some(owner))
-}
-
 #[cfg(test)]
 mod tests {
     use rcsim_observe::reason::{BindCause, ReconfigureCause};
     use rcsim_protocol::NodeFlags;
 
     use super::*;
-    use crate::testing::{CheckBench, grant, moved_slots, node};
+    use crate::testing::{CheckBench, grant, moved, moved_slots, node};
 
     fn election() -> CheckBench {
         let mut bench = CheckBench::new(3, 1);
@@ -226,19 +218,19 @@ mod tests {
     }
 
     #[test]
-    fn ep_8_the_epoch_of_a_replica_with_slots_counts_only_if_a_binary_shows_it() {
-        let violations = |is_binary: bool, has_follower: bool| {
+    fn ep_8_an_owner_that_is_demoted_later_in_the_turn_counts_with_its_own_epoch() {
+        for (own_epoch, broken) in [(1, 0), (6, 1)] {
             let mut bench = election();
-            let voter = &mut bench.world.places[1].node;
-            voter.is_binary = is_binary;
-            let owner = voter.peers.get_mut(&node(0)).expect("a peer");
-            (owner.config_epoch, owner.master) = (Epoch(6), Some(node(2)));
-            voter.peers.get_mut(&node(3)).expect("a peer").master =
-                Some(node(if has_follower { 0 } else { 2 }));
-            bench.event(1, grant(3, 0, 7));
-            bench.broken("S6")
-        };
-        assert_eq!([violations(true, false), violations(true, true), violations(false, false)], [0, 1, 1]);
+            let voter = bench.run_binary(1);
+            voter.move_slots(0, 3, Epoch(7));
+            voter.set_epoch(node(0), Epoch(7));
+            let mut lost = moved(0, 3, 7, false);
+            if let Event::SlotsMoved { from_epoch, .. } = &mut lost {
+                *from_epoch = Epoch(own_epoch);
+            }
+            bench.turn(Some(Place(1)), vec![grant(3, 0, 7), lost]);
+            assert_eq!(bench.broken("S6"), broken, "{own_epoch}");
+        }
     }
 
     #[test]

@@ -41,7 +41,7 @@ fn exit(why: ExitCause, violation: &Violation, scene: Scene<'_>) -> Option<Mark>
 #[cfg(test)]
 mod tests {
     use rcsim_observe::CrashReport;
-    use rcsim_protocol::Version;
+    use rcsim_protocol::{Series, Version};
 
     use super::*;
     use crate::testing::CheckBench;
@@ -63,6 +63,17 @@ mod tests {
                 bench.event(0, Event::Exited { why: ExitCause::Signal });
                 assert_eq!(bench.known("S21"), [expected, None]);
             }
+        }
+    }
+
+    #[test]
+    fn a_release_is_judged_by_its_own_changes_and_not_by_those_of_the_closest_version() {
+        for (release, expected) in [("8.0.1", Some("X-29")), ("8.1.1", None)] {
+            let mut bench = CheckBench::of_version(3, 0, Version::Valkey81);
+            bench.world.places[0].node.series = Some(Series::of_server("Valkey", release));
+            bench.restart(0);
+            bench.event(0, Event::Exited { why: ExitCause::DeletionWhilePaused });
+            assert_eq!(bench.known("S21"), [expected]);
         }
     }
 }

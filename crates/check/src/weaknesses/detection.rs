@@ -95,7 +95,7 @@ fn demoted_reporters(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         return None;
     };
     let place = violation.places[0];
-    let needs_slots = scene.world.node(place)?.version().has(Change::ReportsComeFromVoters);
+    let needs_slots = scene.world.node(place)?.series().has(Change::ReportsComeFromVoters);
     let former = replicas.iter().chain(slotless.iter().filter(|_| needs_slots));
     let ends: Vec<&Record> = former.filter_map(|it| end_as_reporter(place, *subject, *it, scene)).collect();
     ends.first().filter(|_| ends.len() >= *missing).map(|end| Mark::of(end))
@@ -168,7 +168,7 @@ fn single_reporter(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (&[only], subject) = (masters.as_slice(), scene.facts.identity(dead)?) else { return None };
     let suspicion = scene.newest(only, |event| *event == Event::Pfail { subject })?;
     let is_change = |it: &Record| matches!(it.event, Event::Promoted { .. } | Event::SlotsMoved { .. });
-    let has_not_checked = !scene.version_at(only, suspicion.at_ns)?.has(Change::OnlyVoterFailsAlone)
+    let has_not_checked = !scene.series_at(only, suspicion.at_ns)?.has(Change::OnlyVoterFailsAlone)
         || scene.records_since(only, suspicion.at_ns).any(is_change);
     (has_not_checked && has_flag(only, subject, NodeFlags::PFAIL, scene))
         .then(|| Mark::of(suspicion).touching(place))

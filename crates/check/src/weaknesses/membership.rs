@@ -177,7 +177,7 @@ impl<'a> Sides<'a> {
             _ => false,
         })?;
         let mark = self.mark(cause).sized(5 * timing.handshake() + timing.heartbeats());
-        lister.version().has(Change::MeetIsRepeated).then_some(mark)
+        lister.series().has(Change::MeetIsRepeated).then_some(mark)
     }
 }
 

@@ -218,7 +218,7 @@ fn foreign_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         return None;
     }
     let home = scene.world.place_of(heir)?;
-    let is_foreign = if scene.version_at(place, loss.at_ns)?.has(Change::ShardsStayTogether) {
+    let is_foreign = if scene.series_at(place, loss.at_ns)?.has(Change::ShardsStayTogether) {
         has_other_shard_id((home, heir), owner, loss, scene)
     } else {
         let has_changed = |it: &Record| matches!(it.event, Event::SlotsMoved { from, .. } if from == Some(heir) && it.at_ns > loss.at_ns);
@@ -299,7 +299,7 @@ fn can_be_elected(place: Place, scene: Scene<'_>) -> bool {
             Event::CannotFailover { why: CannotFailover::DataAge { .. } | CannotFailover::NoFailover }
         )
     });
-    view.version().has(Change::SlotlessMasterReplaced)
+    view.series().has(Change::SlotlessMasterReplaced)
         && !refuses_election
         && master_of(view).is_some_and(|master| has_flag(place, master, NodeFlags::FAIL, scene))
         && is_connected_to_majority(place, scene)

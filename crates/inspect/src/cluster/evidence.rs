@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use rcsim_binary::SocketId;
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::bus::{Body, Message};
-use rcsim_protocol::{Card, Change, NodeIx, Registry, Settings, Version};
+use rcsim_protocol::{Card, Change, NodeIx, Registry, Series, Settings};
 
 use super::command::ClusterCommand;
 use super::statement::Statement;
@@ -84,7 +84,7 @@ pub(super) struct Evidence<'a> {
     /// The server's wall clock, in Unix ms.
     pub now_ms: i64,
     pub settings: &'a Settings,
-    pub version: Version,
+    pub series: Series,
     pub registry: &'a Registry,
 }
 
@@ -122,7 +122,7 @@ impl<'a> Evidence<'a> {
     }
 
     pub(super) fn has(&self, change: Change) -> bool {
-        self.version.has(change)
+        self.series.has(change)
     }
 }
 

@@ -33,7 +33,7 @@ use rcsim_binary::{Exit, Input, Output, Query, Wait};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{BlindSpot, CandidacyView, Event, EventKind, PeerView};
 use rcsim_protocol::settings::LogLevel;
-use rcsim_protocol::{NodeFlags, NodeId, NodeIx, Registry, Settings, SlotSet};
+use rcsim_protocol::{NodeFlags, NodeId, NodeIx, Registry, Series, Settings, SlotSet};
 
 use crate::context::{ClusterFacts, Context};
 use crate::log_line::LogLine;
@@ -157,8 +157,9 @@ impl ClusterInspector {
             self.has_quiet_log = true;
             self.protocol.state.distrust_log();
         }
-        let new_table =
+        let mut new_table =
             if !has_exited && self.may_have_changed(cx) { self.read_table(wait, cx) } else { None };
+        self.follow_kept_epochs(new_table.as_mut(), cx.series);
         self.derive_events(new_table, wait.is_polling, cx);
         self.observations.clear();
         if wait.is_polling {
@@ -216,6 +217,20 @@ impl ClusterInspector {
         Some(table)
     }
 
+    /// Brings the epochs that no table shows up to the end of this run.
+    fn follow_kept_epochs(&mut self, new_table: Option<&mut NodeTable>, series: Series) {
+        let Some(mut table) = self.table.as_mut() else { return };
+        if let Some(new_table) = new_table {
+            new_table.keep_epochs_of(table);
+            table = new_table;
+        }
+        for observation in &self.observations {
+            if let Observation::Read(packet) = observation {
+                table.read_epochs_in(&packet.message, series);
+            }
+        }
+    }
+
     fn derive_events(&mut self, new_table: Option<NodeTable>, is_polling: bool, cx: &Context<'_>) {
         let Some(before) = &self.table else { return };
         let evidence = Evidence {
@@ -225,7 +240,7 @@ impl ClusterInspector {
             commands: &self.commands,
             now_ms: now_ms(cx),
             settings: cx.settings,
-            version: cx.version,
+            series: cx.series,
             registry: cx.registry,
         };
         for index in 0..self.observations.len() {
@@ -274,7 +289,7 @@ impl ClusterInspector {
         flags.set(NodeFlags::MIGRATE_TO, self.protocol.is_migration_target(node));
         Some(PeerView {
             flags,
-            config_epoch: table.stored_epoch(entry),
+            config_epoch: table.stored_epoch(entry).unwrap_or(entry.config_epoch),
             slots: entry.slots.clone(),
             master: entry.master,
             address: entry.address,

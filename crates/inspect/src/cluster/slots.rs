@@ -147,15 +147,18 @@ impl SlotMoves {
         sink: &mut EventSink,
     ) {
         let Move { from, to, .. } = *moved;
-        let from_epoch =
-            from.and_then(|from| evidence.before.get(from)).map_or(Epoch::ZERO, |it| it.config_epoch);
+        let owner = from.and_then(|from| evidence.before.get(from));
+        let known_epoch = owner.map_or(Some(Epoch::ZERO), |it| evidence.before.stored_epoch(it));
+        let from_epoch = known_epoch.or(owner.map(|it| it.config_epoch)).unwrap_or_default();
         let own_epoch = to.and_then(|to| evidence.after.get(to)).map_or(Epoch::ZERO, |it| it.config_epoch);
         let to_epoch = claimed_epoch.unwrap_or(own_epoch);
         // The slots may have had a third owner within the run.
         let is_certain = claimed_epoch.is_none()
-            || evidence.packets().filter_map(claim_in).all(|claim| {
-                [from, to].contains(&Some(claim.owner)) || claim.slots.intersection(&moved.slots).is_empty()
-            });
+            || known_epoch.is_some()
+                && evidence.packets().filter_map(claim_in).all(|claim| {
+                    [from, to].contains(&Some(claim.owner))
+                        || claim.slots.intersection(&moved.slots).is_empty()
+                });
         let unclaimed = moved.slots.intersection(&self.abandoned);
         for (slots, abandoned) in [(moved.slots.without(&unclaimed), false), (unclaimed, true)] {
             let Some(first) = slots.iter().next().map(Slot::number) else { continue };

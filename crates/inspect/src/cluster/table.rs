@@ -2,9 +2,11 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::SlotMark;
+use rcsim_protocol::bus::{Body, Message};
 use rcsim_protocol::nodes_conf::SavedNode;
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, SharedSort, Slot, SlotSet,
+    AddressIx, Change, Epoch, NodeAddress, NodeFlags, NodeHost, NodeIx, Registry, Series, SharedSort, Slot,
+    SlotSet,
 };
 
 /// The flags of a node that is suspected or has failed.
@@ -18,6 +20,8 @@ pub(crate) struct Entry {
     pub master: Option<NodeIx>,
     /// The line of a replica shows its master's epoch (EP-8).
     pub config_epoch: Epoch,
+    /// The stored epoch of a replica that has kept its slots, if it is known from the time when it was a master.
+    kept_epoch: Option<Epoch>,
     pub address: AddressIx,
     pub slots: SlotSet,
 }
@@ -107,14 +111,52 @@ impl NodeTable {
         self.entries().filter(|entry| entry.node != self.me)
     }
 
-    /// The config epoch that the server has stored for a node. If the node is a replica, its own line shows its master's
-    /// epoch (EP-8), and only the line of a node that follows it shows the stored one. Without such a line, the result is
-    /// the master's epoch.
-    pub(super) fn stored_epoch(&self, entry: &Entry) -> Epoch {
-        let follower = entry.master.and_then(|_| {
-            self.entries().find(|other| other.master == Some(entry.node) && other.flags.any(NodeFlags::SLAVE))
-        });
-        follower.unwrap_or(entry).config_epoch
+    /// The config epoch that the server has stored for a node, if it is known. A replica's own line shows its master's
+    /// epoch (EP-8), and only the line of a node that follows it shows the stored one.
+    pub(super) fn stored_epoch(&self, entry: &Entry) -> Option<Epoch> {
+        if entry.master.is_none() {
+            return Some(entry.config_epoch);
+        }
+        let follows = |other: &&Entry| other.master == Some(entry.node) && other.flags.any(NodeFlags::SLAVE);
+        self.entries().find(follows).map(|follower| follower.config_epoch).or(entry.kept_epoch)
+    }
+
+    /// Whether a node owns slots at an epoch that is not known.
+    pub(super) fn hides_an_owners_epoch(&self) -> bool {
+        self.entries().any(|entry| !entry.slots.is_empty() && self.stored_epoch(entry).is_none())
+    }
+
+    /// Takes from the previous table the epochs of the peers that own slots as replicas (DV-8).
+    pub(super) fn keep_epochs_of(&mut self, before: &NodeTable) {
+        for (node, entry) in self.entries.iter_mut() {
+            if *node != self.me && entry.master.is_some() && !entry.slots.is_empty() {
+                entry.kept_epoch = before.get(*node).and_then(|it| before.stored_epoch(it));
+            }
+        }
+    }
+
+    /// Follows the kept epochs through a packet that the server has read.
+    pub(super) fn read_epochs_in(&mut self, message: &Message, series: Series) {
+        let header = &message.header;
+        if header.master.is_none() || !series.has(Change::EpochsComeFromMasters) {
+            self.change_kept_epoch(header.sender, &|kept| Some(kept.max(header.config_epoch)));
+        }
+        match (&message.body, header.master) {
+            (Body::Update(update), _) => {
+                self.change_kept_epoch(update.node, &|kept| Some(kept.max(update.config_epoch)));
+            }
+            // Whether a follower's packet overwrites the epoch depends on shard IDs and on the release (DV-8).
+            (_, Some(master)) => {
+                self.change_kept_epoch(master, &|kept| (kept == header.config_epoch).then_some(kept));
+            }
+            _ => (),
+        }
+    }
+
+    fn change_kept_epoch(&mut self, node: NodeIx, change: &dyn Fn(Epoch) -> Option<Epoch>) {
+        if let Some(entry) = self.entries.get_mut(&node) {
+            entry.kept_epoch = entry.kept_epoch.and_then(change);
+        }
     }
 
     /// The entry of this node's master.
@@ -162,6 +204,7 @@ fn intern(line: SavedNode, registry: &mut Registry) -> Entry {
         flags: line.flags,
         master: line.master.map(|master| registry.node(master)),
         config_epoch: line.config_epoch,
+        kept_epoch: None,
         address: registry.address(NodeAddress { ip, port: line.port, cport: line.cport, pport: 0 }),
         slots: line.slots,
     }

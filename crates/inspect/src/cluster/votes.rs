@@ -140,12 +140,13 @@ impl Votes {
             })
         };
         let have_claims_changed = evidence.after.peers().any(has_new_claim);
-        let is_overtaken = later
+        let is_uncertain = later
             .any(|packet| have_claims_changed || packet.message.header.current_epoch > voter_epoch)
+            || evidence.after.hides_an_owners_epoch()
             || master_failed != evidence.after.is_flagged(master, NodeFlags::FAIL)
             || evidence.before.myself().is_voter() != evidence.after.myself().is_voter();
         let event = Event::VoteGranted { candidate, master, epoch, forced, master_failed, answered };
-        sink.emit_or_guess(event, request.is_some() && !is_overtaken && !self.has_unlogged_vote);
+        sink.emit_or_guess(event, request.is_some() && !is_uncertain && !self.has_unlogged_vote);
         epoch
     }
 }

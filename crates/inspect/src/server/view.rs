@@ -2,7 +2,7 @@
 
 use rcsim_observe::reason::SlotMark;
 use rcsim_observe::{BlindSpot, CandidacyView, DataDigest, DataPoint, EventKind, NodeView, PeerView};
-use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Settings, Slot, SlotSet, Version};
+use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Series, Settings, Slot, SlotSet, Version};
 
 use super::InspectedServer;
 use crate::cluster::NodeTable;
@@ -28,7 +28,11 @@ impl NodeView for InspectedServer {
     }
 
     fn version(&self) -> Version {
-        self.inspectors.start.version
+        self.series().version()
+    }
+
+    fn series(&self) -> Series {
+        self.inspectors.start.series
     }
 
     fn is_binary(&self) -> bool {

@@ -5,6 +5,7 @@
 //! this file, so the compiler names each of them when a version is added.
 
 pub(crate) mod release;
+mod series;
 mod table;
 
 use std::fmt;
@@ -12,6 +13,7 @@ use std::fmt;
 use crate::flags::NodeFlags;
 use crate::rule::{Rule, RuleSet};
 
+pub use series::Series;
 pub use table::Change;
 
 /// A version of Redis or Valkey. Each version models one release, and stands in for the releases nearest to it.

@@ -3,7 +3,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::CannotFailover;
-use rcsim_observe::{Event, Place, Record};
+use rcsim_observe::{Event, EventKind, Place, Record};
 
 use crate::scene::Scene;
 
@@ -14,6 +14,19 @@ pub(crate) struct Refusal {
     pub(super) limit_ms: i64,
     /// For how long the cluster had been undisturbed, in ns.
     pub(crate) quiet_ns: u64,
+}
+
+impl Refusal {
+    /// The refusal that a replica has made since the cluster became quiet, if it still stands.
+    pub(super) fn since(place: Place, quiet_since_ns: u64, scene: Scene<'_>) -> Option<Refusal> {
+        let kinds = [EventKind::CannotFailover, EventKind::ElectionStarted, EventKind::ReplicationUp];
+        let record =
+            scene.records_since(place, quiet_since_ns).find(|it| kinds.contains(&it.event.kind()))?;
+        let Event::CannotFailover { why: CannotFailover::DataAge { limit_ms, .. } } = record.event else {
+            return None;
+        };
+        Some(Refusal { record: record.clone(), limit_ms, quiet_ns: record.at_ns - quiet_since_ns })
+    }
 }
 
 #[derive(Clone, Default)]

@@ -30,7 +30,9 @@ type Found = Option<(Obstacle, Mark)>;
 pub(super) fn blocked(kind: Obstacle, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (vacancy, slot, miss) = (violation.detail::<Vacancy>()?, violation.slot?, violation.miss?);
     let obstacle = |candidate: &Candidate| {
-        let case = Case { vacancy, candidate, view: scene.running(candidate.place)?, slot, miss, scene };
+        let view = scene.running(candidate.place)?;
+        let candidate = &candidate.at_present(view, miss.since_ns, scene);
+        let case = Case { vacancy, candidate, view, slot, miss, scene };
         let finders = [
             Case::missed_epoch,
             Case::won_in_vain,
@@ -62,7 +64,7 @@ impl<'a> Case<'a> {
         let is_refusing = |voter: &dyn NodeView| epoch(voter) > epoch(self.view);
         let mut voters = self.voters().filter_map(|place| self.scene.running(place));
         if self.has_majority(&|voter| !is_refusing(voter))
-            || voters.any(|voter| is_refusing(voter) && voter.version().has(Change::RefusedLearnOwners))
+            || voters.any(|voter| is_refusing(voter) && voter.series().has(Change::RefusedLearnOwners))
         {
             return None;
         }
@@ -137,7 +139,7 @@ impl<'a> Case<'a> {
                 candidate != me && (master == self.vacancy.master) == is_sibling && meets
             })
         };
-        let has_own_rank = self.view.version().has(Change::SmallerIdBreaksTies);
+        let has_own_rank = self.view.series().has(Change::SmallerIdBreaksTies);
         let sibling = if has_own_rank { Obstacle::RankedSibling } else { Obstacle::Sibling };
         let (kind, vote) = vote_for(false)
             .map(|it| (Obstacle::OtherShard, it))

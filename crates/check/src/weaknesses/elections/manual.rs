@@ -57,7 +57,7 @@ pub(super) fn offset_zero(violation: &Violation, _: Scene<'_>) -> Option<Mark> {
 pub(super) fn stale_cached_time(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let (pause, timing) = (pause(violation)?, scene.facts.timing);
     let master = pause.place?;
-    scene.version_at(master, pause.at_ns).filter(|it| !it.has(Change::TimeIsCachedEachTurn))?;
+    scene.series_at(master, pause.at_ns).filter(|it| !it.has(Change::TimeIsCachedEachTurn))?;
     let jump = scene.records_until(master, pause.at_ns).find(|it| jump_ns(it) < 0)?;
     let cached_ns = jump.at_ns.max(scene.facts.awake_since(master)).max(scene.without_cron_until_ns(master));
     let is_stale = pause.at_ns <= cached_ns + 2 * timing.cron_ns;

@@ -482,3 +482,17 @@ fn a_clock_jump_explains_a_missing_failover_for_its_own_size() {
         assert_eq!(vacancy(CheckBench::new(3, 3), story).split(' ').next_back(), Some(expected), "{by_ms}");
     }
 }
+
+#[test]
+fn a_jump_that_held_up_the_fail_explains_data_that_is_too_old_by_then() {
+    for (refuses_after_s, expected) in [(Some(200), "FD-07"), (Some(240), "?"), (None, "?")] {
+        let story = |bench: &mut CheckBench| {
+            jump(bench, 1, -200_000);
+            if let Some(seconds) = refuses_after_s {
+                bench.advance(seconds * SECOND);
+                bench.event(3, TOO_OLD);
+            }
+        };
+        assert_eq!(vacancy(CheckBench::new(3, 3), story), expected, "{refuses_after_s:?}");
+    }
+}

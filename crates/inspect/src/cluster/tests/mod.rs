@@ -102,8 +102,10 @@ impl Bench {
         let process = FakeProcess::default();
         let command_keys =
             CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
-        let server =
-            InspectedServer::new(Box::new(process.clone()), Start { settings, version, command_keys });
+        let server = InspectedServer::new(
+            Box::new(process.clone()),
+            Start { settings, series: version.into(), command_keys },
+        );
         Bench { process, server, registry, me, lines: CLUSTER.map(str::to_owned).into(), now_ms: 1_000_000 }
     }
 

@@ -110,3 +110,24 @@ fn a_collision_that_is_logged_after_its_save_is_reported_once() {
     assert_eq!(events[0], Event::EpochCollision { other: C, epoch: Epoch(2) });
     assert_eq!(kinds(&events[1..]), [EventKind::ConfigEpochChanged, EventKind::ConfigSaved]);
 }
+
+#[test]
+fn an_owner_keeps_its_epoch_when_its_line_shows_that_of_its_successor_dv_8() {
+    // Redis takes the epoch in any packet of a node for that node's own, Valkey only that of a master (DV-7).
+    for (version, expected) in [(Version::Valkey81, 1), (Version::Redis74, 4)] {
+        let mut bench = Bench::member_of_version(B, version);
+        bench.set(&["A slave D 4 0-99", "D master - 4"]).read_heartbeat(A, &[]).run();
+        assert_eq!(bench.view().peer(A).map(|it| it.config_epoch), Some(Epoch(expected)));
+        let events = bench.set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
+        assert_eq!(moves(&events), [(Some(A), Some(D), expected, 4, false, BindCause::Claim)]);
+        assert!(!bench.view().has_guessed(EventKind::SlotsMoved));
+    }
+}
+
+#[test]
+fn the_epoch_of_an_owner_that_was_a_replica_from_the_start_is_a_guess_ep_8() {
+    let mut bench = Bench::of_version(B, Version::Valkey81);
+    bench.set(&["A slave D 4 0-99", "D master - 4"]).run();
+    bench.connect(D).set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
+    assert!(bench.view().has_guessed(EventKind::SlotsMoved));
+}

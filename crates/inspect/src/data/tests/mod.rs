@@ -106,8 +106,11 @@ struct Bench {
 impl Bench {
     /// A server that has not run yet.
     fn starting(settings: &[(&str, &str)]) -> Bench {
-        let mut start =
-            Start { settings: Settings::default(), version: Version::default(), command_keys: COMMAND_KEYS };
+        let mut start = Start {
+            settings: Settings::default(),
+            series: Version::default().into(),
+            command_keys: COMMAND_KEYS,
+        };
         for (name, value) in settings {
             start.settings.set(name, value).unwrap();
         }

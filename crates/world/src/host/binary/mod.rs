@@ -27,7 +27,7 @@ use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
 use rcsim_node::ConnectionId;
 use rcsim_observe::{Event, NodeView, StoredValue};
-use rcsim_protocol::Command;
+use rcsim_protocol::{Command, Series};
 use rcsim_scenario::ConfigFile;
 
 use super::config_volume::ConfigVolume;
@@ -157,7 +157,7 @@ impl HostedBinary {
             CommandKeys { keys_of: rcsim_node::keys_of, may_change_keys: rcsim_node::may_change_keys };
         let start = Start {
             settings: cx.machine.settings.clone(),
-            version: cx.machine.behaviour.version,
+            series: Series::of_server(&binary.identity().product, &binary.identity().release),
             command_keys,
         };
         let mut hosted = Box::new(HostedBinary {

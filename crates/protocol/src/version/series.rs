@@ -1,0 +1,100 @@
+//! The changes of real releases, which may lie between two simulated versions.
+
+use super::release::Release;
+use super::{Change, ServerFamily, Version, parse_series};
+
+/// The changes of the cluster protocol in which older releases differ from the version that stands in for them. A row has
+/// that version, and the first series that agrees with it.
+const DIFFERENCES: &[(Version, (u32, u32), &[Change])] = &[
+    (Version::Redis74, (7, 4), &[Change::TimeIsCachedEachTurn]),
+    (
+        Version::Redis8,
+        (8, 4),
+        &[Change::ForeignKeysAreDeleted, Change::ForeignSlotsLookEmpty, Change::TargetsFetchSlots],
+    ),
+    (Version::Redis8, (8, 6), &[Change::RolesAreAnnounced, Change::SubReplicasAnnounce]),
+    (
+        Version::Valkey81,
+        (8, 1),
+        &[
+            Change::DemotedReportersAreDropped,
+            Change::EveryVoterCountsAtOnce,
+            Change::FailedMastersRank,
+            Change::ManualElectionIsPrompt,
+            Change::MasterEpochDatesRole,
+            Change::MeetIsRepeated,
+            Change::PausedDeletionCrashes,
+            Change::ResetNodeHasFailed,
+            Change::ResetNodeKeepsPfail,
+            Change::RolesAreAnnounced,
+            Change::SavesWaitForTurnEnd,
+            Change::SenderEpochDatesRole,
+            Change::ShardsVoteAnyTime,
+            Change::StaleRolesAreIgnored,
+            Change::SuccessorMustBeReplica,
+            Change::TimeIsCachedEachTurn,
+        ],
+    ),
+];
+
+/// The release series of a server, such as Valkey 8.0. A simulated node has that of the release which it models.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Series {
+    version: Version,
+    /// The major and minor number.
+    numbers: (u32, u32),
+}
+
+impl Series {
+    /// The series of a server whose `--version` prints this product, `Redis` or `Valkey`, and release.
+    pub fn of_server(product: &str, release: &str) -> Series {
+        let numbers = parse_series(release);
+        Series { version: Version::of_release(ServerFamily::of_product(product), numbers), numbers }
+    }
+
+    /// The simulated version that is closest to it.
+    pub const fn version(self) -> Version {
+        self.version
+    }
+
+    /// Whether it differs from Redis 7.0.15 in this. Outside the cluster protocol, the answer is that of its version.
+    pub fn has(self, change: Change) -> bool {
+        let differs = DIFFERENCES.iter().any(|(version, first, changes)| {
+            *version == self.version && self.numbers < *first && changes.contains(&change)
+        });
+        self.version.has(change) != differs
+    }
+}
+
+impl From<Version> for Series {
+    fn from(version: Version) -> Series {
+        Series { version, numbers: Release::of(version).series() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_simulated_version_has_exactly_its_own_changes() {
+        for (version, ..) in Version::ALL {
+            let series = Series::from(*version);
+            assert!(
+                Change::ALL.iter().all(|it| series.has(it.change) == version.has(it.change)),
+                "{version}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_release_between_two_versions_has_a_change_from_the_series_that_brought_it() {
+        let redis = |release| Series::of_server("Redis", release).has(Change::ForeignKeysAreDeleted);
+        assert_eq!(
+            ["7.4.7", "8.0.2", "8.2.1", "8.4.0", "8.10.0"].map(redis),
+            [false, false, false, true, true]
+        );
+        let valkey = |release| Series::of_server("Valkey", release).has(Change::PausedDeletionCrashes);
+        assert_eq!(["8.0.1", "8.1.1"].map(valkey), [true, false]);
+    }
+}
