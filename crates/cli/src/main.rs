@@ -40,6 +40,7 @@ mod debugger;
 mod destination;
 mod diff;
 mod doctor;
+mod drawn_version;
 mod evidence;
 mod exhaustive;
 mod exit;
@@ -82,6 +83,7 @@ fn main() -> ExitCode {
     interrupt::die_with_launcher();
     let mut arguments = arguments::parse().unwrap_or_else(|error| exit::refused(&error));
     arguments.command.iter_mut().for_each(compose::complete);
+    arguments.command.iter_mut().for_each(drawn_version::complete);
     let terminal = Terminal::new(&arguments);
     interrupt::listen(&terminal);
     exit::guarded(&terminal, || start(&arguments, &terminal)).into()
