@@ -294,6 +294,8 @@ pub enum BindCause {
     Released,
     /// It came with all of its keys (DV-58).
     Migration,
+    /// A heartbeat of a replica listed it for that replica's master. Only a faulty server binary obeys that (SO-2).
+    ReplicaClaim,
 }
 
 /// The side of a slot migration on which a node is.

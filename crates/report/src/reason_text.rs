@@ -203,6 +203,7 @@ pub fn epoch(cause: EpochCause) -> &'static str {
 pub fn bind(cause: BindCause) -> &'static str {
     match cause {
         BindCause::Claim => "the new owner announced it",
+        BindCause::ReplicaClaim => "a replica of the new owner announced it",
         BindCause::Update => "an UPDATE message announced it",
         BindCause::Promotion => "the new owner was promoted",
         BindCause::Command => "set by an operator's command",

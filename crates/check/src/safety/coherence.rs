@@ -5,6 +5,7 @@
 
 use crate::facts::own_role::is_replica;
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
 
@@ -13,8 +14,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "table coherence",
     kind: FindingKind::Safety,
     sentence: "On every node, the slot map agrees with the slots listed for each node, and only masters own slots. \
-        A master that becomes a replica closes its open slots, in versions where they do not belong to the shard.",
-    rules: &["ND-5", "PK-14"],
+        A master that becomes a replica closes its open slots, in versions where they do not belong to the shard. In \
+        versions that know shards, slots do not lose their owner when that master begins to follow its own replica.",
+    rules: &["ND-5", "PK-14", "DV-8"],
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[
@@ -37,6 +39,11 @@ impl Invariant for Coherence {
         let Some((place, view)) = scene.node_of(record) else { return };
         if let Event::Reconfigured { was_master: true, .. } = record.event {
             judge_open_slots(place, view, scene, findings);
+        }
+        if let Event::SlotsMoved { from: Some(owner), to: None, cause: BindCause::OwnerDemoted, .. } =
+            record.event
+        {
+            judge_release(place, view, owner, scene, findings);
         }
         let concerned = match record.event {
             Event::SlotsMoved { from, to, .. } => [from, to],
@@ -83,6 +90,44 @@ fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, finding
     }
 }
 
+/// A failover within a shard leaves the slots with the demoted master or its successor (DV-8).
+fn judge_release(
+    place: Place,
+    view: &dyn NodeView,
+    owner: NodeIx,
+    scene: Scene<'_>,
+    findings: &mut dyn Findings,
+) {
+    let master_of = |node| view.peer(node).and_then(|seen| seen.master);
+    let Some(successor) = master_of(owner).filter(|it| master_of(*it) == Some(owner)) else { return };
+    if view.series().has(Change::SuccessorIsKnown) && has_one_shard_id(place, [owner, successor], scene) {
+        let (owner, successor) = (scene.name(owner), scene.name(successor));
+        let what = format!(
+            "the slots of {owner} lost their owner when it became a replica of its own replica {successor}"
+        );
+        findings.report(scene, violation(place, &what, scene));
+    }
+}
+
+/// Whether a view certainly has the same shard ID for a master and its replica. It invents an ID for a node that it adds
+/// or that sends none, and learns a changed one only from a later heartbeat (DV-1).
+fn has_one_shard_id(place: Place, pair: [NodeIx; 2], scene: Scene<'_>) -> bool {
+    let homes = scene.places_of(pair);
+    let may_change_an_id = |record: &Record| match record.event {
+        Event::NodeAdded { .. } | Event::NodeRemoved { .. } | Event::PoweredOff => {
+            record.place == Some(place)
+        }
+        Event::Reconfigured { was_master: false, .. } => record.place.is_some_and(|it| homes.contains(&it)),
+        Event::RoleSeen { node, .. } => {
+            record.place == Some(place) && pair.contains(&node) && record.at_ns < scene.now_ns
+        }
+        _ => false,
+    };
+    let sends_ids =
+        |it: Place| [0, scene.now_ns].into_iter().all(|at_ns| scene.had_change(it, at_ns, Change::ShardIds));
+    scene.facts.places().all(sends_ids) && !scene.facts.journal.since(0).any(may_change_an_id)
+}
+
 /// Checks that a node with slots is a master, and that the slot map gives them to it.
 fn wrong_owner(place: Place, view: &dyn NodeView, owner: NodeIx, scene: Scene<'_>) -> Option<Violation> {
     let seen = view.peer(owner).filter(|seen| !seen.slots.is_empty())?;
@@ -122,8 +167,11 @@ fn violation(place: Place, what: &str, scene: Scene<'_>) -> Violation {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_observe::reason::Arrival;
+    use rcsim_protocol::Version;
+
     use super::*;
-    use crate::testing::{CheckBench, node, role_seen};
+    use crate::testing::{CheckBench, moved, node, role_seen};
 
     #[test]
     fn nd_5_a_healthy_view_is_coherent() {
@@ -140,6 +188,30 @@ mod tests {
         seen.flags = NodeFlags::SLAVE;
         bench.event(2, role_seen(0, Some(3)));
         assert_eq!(bench.broken("S7"), 1);
+    }
+
+    #[test]
+    fn dv_8_a_failover_within_a_known_shard_unassigns_no_slots() {
+        for (version, successor, is_new, broken) in [
+            (Version::Valkey81, 3, false, 1),
+            (Version::Valkey81, 3, true, 0),
+            (Version::Valkey81, 1, false, 0),
+            (Version::Redis70, 3, false, 0),
+        ] {
+            let mut bench = CheckBench::of_version(3, 3, version);
+            if is_new {
+                bench.event(2, Event::NodeAdded { node: node(0), how: Arrival::Gossip });
+            }
+            let view = &mut bench.world.places[2].node;
+            view.move_slots(0, 1, rcsim_protocol::Epoch(9));
+            view.follow(node(0), node(successor));
+            let mut release = moved(0, 0, 0, false);
+            if let Event::SlotsMoved { to, cause, .. } = &mut release {
+                (*to, *cause) = (None, BindCause::OwnerDemoted);
+            }
+            bench.event(2, release);
+            assert_eq!(bench.broken("S7"), broken, "{version} {successor} {is_new}");
+        }
     }
 
     #[test]

@@ -17,7 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A cluster bus message moves a slot to a new owner only if the slot had no owner, the old \
         owner's latest packet did not claim it, or the new owner has a higher epoch. A claim that is younger than a \
         heartbeat round may not have arrived yet. The node records the new epoch. The source of an atomic migration in \
-        Valkey accepts the claim of the target at any epoch.",
+        Valkey accepts the claim of the target at any epoch. A replica's heartbeat moves no slot.",
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3", "DV-58"],
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::SlotsMoved)],
@@ -32,6 +32,12 @@ pub(crate) struct LowEpoch(pub(crate) NodeIx);
 
 impl Invariant for Downgrade {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
+        if let Event::SlotsMoved { to: Some(to), count, first, cause: BindCause::ReplicaClaim, .. } =
+            record.event
+            && let Some(place) = record.place
+        {
+            return findings.report(scene, hearsay(place, to, (count, first), scene));
+        }
         let Event::SlotsMoved {
             from: Some(from),
             to: Some(to),
@@ -79,6 +85,16 @@ impl Invariant for Downgrade {
     }
 }
 
+/// A replica's view of its master's slots may be outdated, or newer than the epoch that goes with it.
+fn hearsay(place: Place, owner: NodeIx, (count, first): (u32, u16), scene: Scene<'_>) -> Violation {
+    let text = format!(
+        "{} gave {count} slots (the first is {first}) to {} because a replica of that node listed them.",
+        scene.place_name(place),
+        scene.name(owner)
+    );
+    Violation::new(&DESCRIPTION, vec![place], text)
+}
+
 /// A node that forgets the epoch of a claim would give the slots to the next older claim.
 fn unrecorded(place: Place, owner: NodeIx, claimed: Epoch, recorded: Epoch, scene: Scene<'_>) -> Violation {
     let text = format!(
@@ -122,6 +138,16 @@ mod tests {
             bench.event(1, moved(0, 3, claimed, abandoned));
             assert_eq!(bench.known("S8"), vec![None; broken], "{after_s} {claimed} {recorded}");
         }
+    }
+
+    #[test]
+    fn so_2_a_replica_moves_no_slot_even_at_a_greater_epoch() {
+        let (mut bench, mut event) = (CheckBench::new(3, 1), moved(0, 3, 5, false));
+        if let Event::SlotsMoved { cause, .. } = &mut event {
+            *cause = BindCause::ReplicaClaim;
+        }
+        bench.event(1, event);
+        assert_eq!(bench.known("S8"), [None]);
     }
 
     #[test]

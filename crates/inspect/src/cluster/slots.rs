@@ -123,7 +123,11 @@ impl SlotMoves {
         let (before, first) = (evidence.before, moved.slots.iter().next());
         let is_imported = first.is_some_and(|slot| before.other_end(slot, SlotMark::Importing).is_some());
         if moved.to != Some(evidence.after.me()) {
-            BindCause::Command
+            // Some versions execute SETSLOT in a later run than the one that read it (DV-23).
+            match first != self.last_given && is_claimed_by_a_replica_only(moved, evidence) {
+                true => BindCause::ReplicaClaim,
+                false => BindCause::Command,
+            }
         } else if !before.myself().is_master() && moved.from == before.myself().master {
             BindCause::Promotion
         } else if is_imported && evidence.heartbeats().any(|packet| Some(packet.sender()) == moved.from) {
@@ -178,6 +182,18 @@ pub(super) fn contested_slots<'a>(
     let rivals = packets.filter_map(claim_of).filter(|claim| claim.owner != owner.node);
     let contested = rivals.map(|claim| claim.slots.intersection(&owner.slots));
     contested.filter(|slots| !slots.is_empty()).reduce(|all, slots| all.union(&slots))
+}
+
+/// Whether a known replica of the new owner lists the slots, and no master or UPDATE in this run names any of them.
+fn is_claimed_by_a_replica_only(moved: &Move, evidence: &Evidence<'_>) -> bool {
+    let lists_them = |packet: &Packet| {
+        let header = &packet.message.header;
+        header.master == moved.to
+            && moved.slots.without(&header.slots).is_empty()
+            && evidence.before.get(header.sender).is_some_and(|sender| !sender.is_master())
+    };
+    evidence.heartbeats().any(lists_them)
+        && evidence.packets().filter_map(claim_in).all(|it| it.slots.intersection(&moved.slots).is_empty())
 }
 
 /// Whether the owner says in this packet that it is a replica now (PK-14, DV-8).

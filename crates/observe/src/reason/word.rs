@@ -136,6 +136,7 @@ words! {
         KeysFound = "keys-found",
         Released = "released",
         Migration = "migration",
+        ReplicaClaim = "replica-claim",
     }
     SlotMark {
         Migrating = "migrating",

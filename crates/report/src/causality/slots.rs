@@ -55,7 +55,7 @@ fn claims(event: &Event) -> bool {
 
 fn moved(from: Option<NodeIx>, to: Option<NodeIx>, cause: BindCause, past: &Past<'_>) -> Option<usize> {
     match cause {
-        BindCause::Claim | BindCause::Update => to
+        BindCause::Claim | BindCause::Update | BindCause::ReplicaClaim => to
             .and_then(|owner| past.last_of(owner, claims))
             // The new owner may have claimed the slots all along, and the old one released them or was forgotten.
             .or_else(|| from.and_then(|from| past.last_of(from, claims)))

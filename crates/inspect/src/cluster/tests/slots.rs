@@ -131,3 +131,18 @@ fn the_epoch_of_an_owner_that_was_a_replica_from_the_start_is_a_guess_ep_8() {
     bench.connect(D).set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
     assert!(bench.view().has_guessed(EventKind::SlotsMoved));
 }
+
+#[test]
+fn a_move_that_only_a_replica_asked_for_is_not_taken_for_a_command_so_2() {
+    for (is_commanded, cause) in [(false, BindCause::ReplicaClaim), (true, BindCause::Command)] {
+        let mut bench = Bench::member_of_version(C, Version::Valkey81);
+        if is_commanded {
+            bench.command("CLUSTER SETSLOT 100 NODE a").run();
+        }
+        let mut ping = bench.heartbeat(D, &[]);
+        ping.header.slots = slot_range(0, 100);
+        let events =
+            bench.read(D, &ping).set(&["A master - 1 0-100", "B master - 2 101-199"]).wait(5000).run();
+        assert_eq!(moves(&events), [(Some(B), Some(A), 2, 1, false, cause)]);
+    }
+}
