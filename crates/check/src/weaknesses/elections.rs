@@ -138,6 +138,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the paused master propagated the deletion of a lost slot or a step of a slot migration, and nothing after it",
         manual::own_commands,
     ),
+    exemption(
+        "imported-select",
+        &["S20"],
+        "the paused master is the target of an atomic slot migration in Valkey, and its offset grew by exactly one SELECT",
+        manual::imported_select,
+    ),
     weakness(
         "X-14",
         &["S20"],

@@ -1,6 +1,6 @@
 //! Why a manual failover passed its gate at another offset (S20), or did not end in time (L7).
 
-use rcsim_observe::reason::{Departure, PromotionCause};
+use rcsim_observe::reason::{Departure, PromotionCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, EventKind, Record};
 use rcsim_protocol::Change;
 
@@ -20,6 +20,19 @@ pub(super) fn own_commands(violation: &Violation, scene: Scene<'_>) -> Option<Ma
         announced < reached && reached <= offset && has_change
     })?;
     Some(Mark::of(cause))
+}
+
+/// A target passes its source's stream on to its replicas. A pause holds back the writes in it, but not a SELECT (DV-58).
+pub(super) fn imported_select(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    const SELECT_BYTES: i64 = b"*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n".len() as i64;
+    let Mismatch { announced, reached, landmarks, .. } = violation.detail()?;
+    let is_step =
+        |it: &&Record| matches!(it.event, Event::SlotMigration { .. } | Event::SlotMigrationFailed { .. });
+    let step = landmarks.iter().map(|(record, _)| record).find(is_step)?;
+    let is_importing = matches!(step.event, Event::SlotMigration { mark: SlotMark::Importing, stage, .. }
+        if stage != SlotMigrationStage::Succeeded);
+    let passes_it_on = scene.had_change(step.place?, step.at_ns, Change::SlotsMoveWhole);
+    (is_importing && passes_it_on && reached.0 - announced.0 == SELECT_BYTES).then(|| Mark::of(step))
 }
 
 pub(super) fn master_gave_up(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

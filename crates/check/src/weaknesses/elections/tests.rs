@@ -3,7 +3,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::{
     Arrival, BindCause, CannotFailover, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
-    VoteDenied,
+    SlotMark, SlotMigrationStage, VoteDenied,
 };
 use rcsim_protocol::{Epoch, NodeFlags, Offset, Slot, SlotSet, Version};
 
@@ -338,6 +338,25 @@ fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
         bench.world.places[0].node.offset = Offset(60);
         bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
         assert_eq!(outcome(&bench, "S20"), expected, "{events:?}");
+    }
+}
+
+#[test]
+fn a_running_import_explains_one_select_during_the_pause_and_no_write() {
+    use SlotMigrationStage::{Started, Succeeded};
+    for (stage, reached, expected) in
+        [(Started, 73, "imported-select"), (Started, 100, "?"), (Succeeded, 73, "?")]
+    {
+        let mut bench = CheckBench::of_version(3, 3, Version::Valkey90);
+        let (mark, slots) = (SlotMark::Importing, crate::testing::moved_slots([6000]));
+        bench.world.places[0].node.offset = Offset(50);
+        bench.event(0, Event::SlotMigration { mark, other: node(1), slots, count: 1, first: 6000, stage });
+        bench.event(3, REQUESTED);
+        bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
+        bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
+        bench.world.places[0].node.offset = Offset(reached);
+        bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
+        assert_eq!(outcome(&bench, "S20"), expected, "{stage:?} {reached}");
     }
 }
 

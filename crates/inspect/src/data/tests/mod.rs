@@ -195,7 +195,7 @@ impl Bench {
             process: &self.process,
             clock: Clock { monotonic_ns: 0, wall_ns: 0 },
             registry: &mut self.registry,
-            version: Version::default(),
+            series: Version::default().into(),
             command_keys: COMMAND_KEYS,
             settings: &mut self.settings,
             cluster: self.cluster,
