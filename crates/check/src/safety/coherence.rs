@@ -114,10 +114,10 @@ fn judge_release(
 fn has_one_shard_id(place: Place, pair: [NodeIx; 2], scene: Scene<'_>) -> bool {
     let homes = scene.places_of(pair);
     let may_change_an_id = |record: &Record| match record.event {
-        Event::NodeAdded { .. } | Event::NodeRemoved { .. } | Event::PoweredOff => {
-            record.place == Some(place)
+        Event::NodeAdded { .. } => record.place == Some(place),
+        Event::NodeRemoved { .. } | Event::Reconfigured { was_master: false, .. } => {
+            record.place.is_some_and(|it| homes.contains(&it))
         }
-        Event::Reconfigured { was_master: false, .. } => record.place.is_some_and(|it| homes.contains(&it)),
         Event::RoleSeen { node, .. } => {
             record.place == Some(place) && pair.contains(&node) && record.at_ns < scene.now_ns
         }

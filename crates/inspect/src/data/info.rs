@@ -40,6 +40,8 @@ pub(super) struct ReplicationInfo {
     pub(super) master: Option<(String, u16)>,
     pub(super) is_link_up: bool,
     pub(super) is_syncing: bool,
+    /// The replicas that count for `min-replicas-to-write`; `None` while that check is off (RP-23).
+    pub(super) good_replicas: Option<i64>,
 }
 
 impl ReplicationInfo {
@@ -53,6 +55,7 @@ impl ReplicationInfo {
             "master_port",
             "master_link_status",
             "master_sync_in_progress",
+            "min_slaves_good_slaves",
         ];
         let info = Info::query(process, "replication", &fields)?;
         let offset = Offset(info.number("master_repl_offset")?);
@@ -69,6 +72,7 @@ impl ReplicationInfo {
             master: info.text("master_host").map(str::to_owned).zip(info.number("master_port")),
             is_link_up: info.text("master_link_status") == Some("up"),
             is_syncing: info.text("master_sync_in_progress") == Some("1"),
+            good_replicas: info.number("min_slaves_good_slaves"),
         })
     }
 }

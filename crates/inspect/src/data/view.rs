@@ -44,6 +44,12 @@ impl DataInspector {
         self.master_link.is_up()
     }
 
+    /// Whether the server counts fewer good replicas than this; `None` if INFO cannot be read.
+    pub(crate) fn has_fewer_good_replicas(&self, needed: i64, process: &dyn BinaryProcess) -> Option<bool> {
+        let info = self.startup.is_none().then(|| self.state.replication(process))??;
+        Some(info.good_replicas.is_some_and(|good| good < needed))
+    }
+
     pub(crate) fn master_heard_ms(&self) -> Option<i64> {
         self.master_link.heard_ms
     }

@@ -148,6 +148,11 @@ impl NodeView for InspectedServer {
         serves && self.state_ok() && !self.inspectors.data.are_writes_paused(self.process())
     }
 
+    fn lacks_good_replicas(&self) -> Option<bool> {
+        let needed = self.settings().min_replicas_to_write.into();
+        self.inspectors.data.has_fewer_good_replicas(needed, self.process())
+    }
+
     fn table(&self) -> Vec<NodeIx> {
         self.node_table().entries().map(|entry| entry.node).collect()
     }

@@ -178,7 +178,11 @@ impl<'a> Case<'a> {
         let chance_ns = chance_ns.min(refused_ns.saturating_sub(self.vacancy.failed_ns));
         match chance_ns.saturating_sub(timing.first_election(self.vacancy.candidates.len() as u64 - 1)) {
             0 => Some((Obstacle::OldData, Mark::of(&refusal.record))),
-            excess_ns => Some((Obstacle::Clock, self.set_back(refused_ns - chance_ns, excess_ns)?.0)),
+            excess_ns => {
+                // The data stays too old after the clock has caught up, so this mark has no size.
+                let (delay, _) = self.set_back(refused_ns - chance_ns, excess_ns)?;
+                Some((Obstacle::Clock, Mark::of(&delay.cause)))
+            }
         }
     }
 

@@ -138,3 +138,13 @@ fn master_and_replica_mark_the_same_few_offsets_with_the_same_digest() {
     assert_eq!(marks, 27);
     assert_eq!(master.process.snapshots_taken.into_inner(), 1, "unchanged data need one snapshot");
 }
+
+#[test]
+fn the_server_itself_tells_whether_it_has_enough_good_replicas_rp_23() {
+    for (good, expected) in [(None, false), (Some(0), true), (Some(1), false)] {
+        let mut bench = Bench::master(&[]);
+        good.into_iter().for_each(|good| bench.set_info("min_slaves_good_slaves", good));
+        bench.run(&[]);
+        assert_eq!(bench.data.has_fewer_good_replicas(1, &bench.process), Some(expected), "{good:?}");
+    }
+}
