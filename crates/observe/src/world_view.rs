@@ -274,7 +274,7 @@ pub trait NodeView {
     }
     /// Whether it would accept a write to this slot from a client now.
     fn accepts_write(&self, slot: Slot) -> bool;
-    /// Whether it has fewer good replicas than `min-replicas-to-write` (RP-23); `None` for a server binary, which rcsim does not ask.
+    /// Whether it has fewer good replicas than `min-replicas-to-write` (RP-23); `None` if a server binary cannot be asked.
     fn lacks_good_replicas(&self) -> Option<bool> {
         None
     }

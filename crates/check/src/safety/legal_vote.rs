@@ -221,9 +221,7 @@ mod tests {
     fn ep_8_an_owner_that_is_demoted_later_in_the_turn_counts_with_its_own_epoch() {
         for (own_epoch, broken) in [(1, 0), (6, 1)] {
             let mut bench = election();
-            let voter = bench.run_binary(1);
-            voter.move_slots(0, 3, Epoch(7));
-            voter.set_epoch(node(0), Epoch(7));
+            bench.run_binary(1).set_epoch(node(0), Epoch(7));
             let mut lost = moved(0, 3, 7, false);
             if let Event::SlotsMoved { from_epoch, .. } = &mut lost {
                 *from_epoch = Epoch(own_epoch);
