@@ -6,7 +6,7 @@
 use std::net::IpAddr;
 
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, Settings, Slot, SlotSet, Version,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, Series, Settings, Slot, SlotSet, Version,
 };
 
 use crate::binaries::CrashReport;
@@ -171,6 +171,10 @@ pub trait NodeView {
     fn version(&self) -> Version {
         Version::default()
     }
+    /// The release series of its server. That of a server binary may lack changes of the closest version.
+    fn series(&self) -> Series {
+        self.version().into()
+    }
     /// Whether it is a server binary. A binary's events are derived after each iteration of its event loop, and show only
     /// the net changes of that iteration.
     fn is_binary(&self) -> bool {
@@ -275,7 +279,7 @@ pub trait NodeView {
     }
     /// Whether it would accept a write to this slot from a client now.
     fn accepts_write(&self, slot: Slot) -> bool;
-    /// Whether it has fewer good replicas than `min-replicas-to-write` (RP-23); `None` for a server binary, which rcsim does not ask.
+    /// Whether it has fewer good replicas than `min-replicas-to-write` (RP-23); `None` if a server binary cannot be asked.
     fn lacks_good_replicas(&self) -> Option<bool> {
         None
     }

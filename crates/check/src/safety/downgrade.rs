@@ -17,7 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     sentence: "A cluster bus message moves a slot to a new owner only if the slot had no owner, the old \
         owner's latest packet did not claim it, or the new owner has a higher epoch. A claim that is younger than a \
         heartbeat round may not have arrived yet. The node records the new epoch. The source of an atomic migration in \
-        Valkey accepts the claim of the target at any epoch.",
+        Valkey accepts the claim of the target at any epoch. A replica's heartbeat moves no slot.",
     rules: &["SO-2", "SO-3", "SO-4", "EP-5", "IV-3", "DV-58"],
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::SlotsMoved)],
@@ -32,6 +32,12 @@ pub(crate) struct LowEpoch(pub(crate) NodeIx);
 
 impl Invariant for Downgrade {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
+        if let Event::SlotsMoved { to: Some(to), count, first, cause: BindCause::ReplicaClaim, .. } =
+            record.event
+            && let Some(place) = record.place
+        {
+            return findings.report(scene, hearsay(place, to, (count, first), scene));
+        }
         let Event::SlotsMoved {
             from: Some(from),
             to: Some(to),
@@ -57,11 +63,6 @@ impl Invariant for Downgrade {
         if to_epoch > from_epoch {
             return;
         }
-        if view.is_binary() && !scene.turn.is_master(view, from) {
-            let reason =
-                "a server binary does not show the config epoch of a demoted master that still has slots";
-            return findings.not_judged(&DESCRIPTION, reason.to_owned());
-        }
         let held = if abandoned { slots.intersection(&long_claimed(from, scene)) } else { slots.0.clone() };
         for history in histories(held, scene).iter().filter(|it| !it.is_granted(place, to, scene)) {
             let text = format!(
@@ -82,6 +83,16 @@ impl Invariant for Downgrade {
             }
         }
     }
+}
+
+/// A replica's view of its master's slots may be outdated, or newer than the epoch that goes with it.
+fn hearsay(place: Place, owner: NodeIx, (count, first): (u32, u16), scene: Scene<'_>) -> Violation {
+    let text = format!(
+        "{} gave {count} slots (the first is {first}) to {} because a replica of that node listed them.",
+        scene.place_name(place),
+        scene.name(owner)
+    );
+    Violation::new(&DESCRIPTION, vec![place], text)
 }
 
 /// A node that forgets the epoch of a claim would give the slots to the next older claim.
@@ -130,12 +141,25 @@ mod tests {
     }
 
     #[test]
-    fn ep_8_a_binary_hides_the_epoch_of_a_demoted_owner() {
-        let mut bench = CheckBench::new(3, 1);
-        let view = bench.run_binary(1);
-        view.follow(node(0), node(3));
-        view.set_epoch(node(3), Epoch(1));
-        bench.event(1, moved(0, 3, 1, false));
-        assert_eq!(bench.broken("S8"), 0);
+    fn so_2_a_replica_moves_no_slot_even_at_a_greater_epoch() {
+        let (mut bench, mut event) = (CheckBench::new(3, 1), moved(0, 3, 5, false));
+        if let Event::SlotsMoved { cause, .. } = &mut event {
+            *cause = BindCause::ReplicaClaim;
+        }
+        bench.event(1, event);
+        assert_eq!(bench.known("S8"), [None]);
+    }
+
+    #[test]
+    fn ep_8_the_slots_of_a_demoted_owner_are_judged_unless_a_binary_hides_its_epoch() {
+        for (guessed, broken) in [(None, 1), (Some(EventKind::SlotsMoved), 0)] {
+            let mut bench = CheckBench::new(3, 1);
+            let view = bench.run_binary(1);
+            view.follow(node(0), node(3));
+            view.set_epoch(node(3), Epoch(1));
+            view.guessed = guessed;
+            bench.event(1, moved(0, 3, 1, false));
+            assert_eq!(bench.broken("S8"), broken);
+        }
     }
 }

@@ -123,7 +123,11 @@ impl SlotMoves {
         let (before, first) = (evidence.before, moved.slots.iter().next());
         let is_imported = first.is_some_and(|slot| before.other_end(slot, SlotMark::Importing).is_some());
         if moved.to != Some(evidence.after.me()) {
-            BindCause::Command
+            // Some versions execute SETSLOT in a later run than the one that read it (DV-23).
+            match first != self.last_given && is_claimed_by_a_replica_only(moved, evidence) {
+                true => BindCause::ReplicaClaim,
+                false => BindCause::Command,
+            }
         } else if !before.myself().is_master() && moved.from == before.myself().master {
             BindCause::Promotion
         } else if is_imported && evidence.heartbeats().any(|packet| Some(packet.sender()) == moved.from) {
@@ -147,15 +151,18 @@ impl SlotMoves {
         sink: &mut EventSink,
     ) {
         let Move { from, to, .. } = *moved;
-        let from_epoch =
-            from.and_then(|from| evidence.before.get(from)).map_or(Epoch::ZERO, |it| it.config_epoch);
+        let owner = from.and_then(|from| evidence.before.get(from));
+        let known_epoch = owner.map_or(Some(Epoch::ZERO), |it| evidence.before.stored_epoch(it));
+        let from_epoch = known_epoch.or(owner.map(|it| it.config_epoch)).unwrap_or_default();
         let own_epoch = to.and_then(|to| evidence.after.get(to)).map_or(Epoch::ZERO, |it| it.config_epoch);
         let to_epoch = claimed_epoch.unwrap_or(own_epoch);
         // The slots may have had a third owner within the run.
         let is_certain = claimed_epoch.is_none()
-            || evidence.packets().filter_map(claim_in).all(|claim| {
-                [from, to].contains(&Some(claim.owner)) || claim.slots.intersection(&moved.slots).is_empty()
-            });
+            || known_epoch.is_some()
+                && evidence.packets().filter_map(claim_in).all(|claim| {
+                    [from, to].contains(&Some(claim.owner))
+                        || claim.slots.intersection(&moved.slots).is_empty()
+                });
         let unclaimed = moved.slots.intersection(&self.abandoned);
         for (slots, abandoned) in [(moved.slots.without(&unclaimed), false), (unclaimed, true)] {
             let Some(first) = slots.iter().next().map(Slot::number) else { continue };
@@ -175,6 +182,18 @@ pub(super) fn contested_slots<'a>(
     let rivals = packets.filter_map(claim_of).filter(|claim| claim.owner != owner.node);
     let contested = rivals.map(|claim| claim.slots.intersection(&owner.slots));
     contested.filter(|slots| !slots.is_empty()).reduce(|all, slots| all.union(&slots))
+}
+
+/// Whether a known replica of the new owner lists the slots, and no master or UPDATE in this run names any of them.
+fn is_claimed_by_a_replica_only(moved: &Move, evidence: &Evidence<'_>) -> bool {
+    let lists_them = |packet: &Packet| {
+        let header = &packet.message.header;
+        header.master == moved.to
+            && moved.slots.without(&header.slots).is_empty()
+            && evidence.before.get(header.sender).is_some_and(|sender| !sender.is_master())
+    };
+    evidence.heartbeats().any(lists_them)
+        && evidence.packets().filter_map(claim_in).all(|it| it.slots.intersection(&moved.slots).is_empty())
 }
 
 /// Whether the owner says in this packet that it is a replica now (PK-14, DV-8).

@@ -2,7 +2,7 @@
 
 use rcsim_observe::reason::SlotMark;
 use rcsim_observe::{BlindSpot, CandidacyView, DataDigest, DataPoint, EventKind, NodeView, PeerView};
-use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Settings, Slot, SlotSet, Version};
+use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Series, Settings, Slot, SlotSet, Version};
 
 use super::InspectedServer;
 use crate::cluster::NodeTable;
@@ -28,7 +28,11 @@ impl NodeView for InspectedServer {
     }
 
     fn version(&self) -> Version {
-        self.inspectors.start.version
+        self.series().version()
+    }
+
+    fn series(&self) -> Series {
+        self.inspectors.start.series
     }
 
     fn is_binary(&self) -> bool {
@@ -146,6 +150,11 @@ impl NodeView for InspectedServer {
         let myself = self.node_table().myself();
         let serves = myself.is_master() && myself.slots.contains(slot);
         serves && self.state_ok() && !self.inspectors.data.are_writes_paused(self.process())
+    }
+
+    fn lacks_good_replicas(&self) -> Option<bool> {
+        let needed = self.settings().min_replicas_to_write.into();
+        self.inspectors.data.has_fewer_good_replicas(needed, self.process())
     }
 
     fn table(&self) -> Vec<NodeIx> {

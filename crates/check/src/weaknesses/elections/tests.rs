@@ -3,7 +3,7 @@
 use rcsim_observe::Event;
 use rcsim_observe::reason::{
     Arrival, BindCause, CannotFailover, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
-    VoteDenied,
+    SlotMark, SlotMigrationStage, VoteDenied,
 };
 use rcsim_protocol::{Epoch, NodeFlags, Offset, Slot, SlotSet, Version};
 
@@ -342,6 +342,25 @@ fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
 }
 
 #[test]
+fn a_running_import_explains_one_select_during_the_pause_and_no_write() {
+    use SlotMigrationStage::{Started, Succeeded};
+    for (stage, reached, expected) in
+        [(Started, 73, "imported-select"), (Started, 100, "?"), (Succeeded, 73, "?")]
+    {
+        let mut bench = CheckBench::of_version(3, 3, Version::Valkey90);
+        let (mark, slots) = (SlotMark::Importing, crate::testing::moved_slots([6000]));
+        bench.world.places[0].node.offset = Offset(50);
+        bench.event(0, Event::SlotMigration { mark, other: node(1), slots, count: 1, first: 6000, stage });
+        bench.event(3, REQUESTED);
+        bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
+        bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
+        bench.world.places[0].node.offset = Offset(reached);
+        bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
+        assert_eq!(outcome(&bench, "S20"), expected, "{stage:?} {reached}");
+    }
+}
+
+#[test]
 fn neither_offset_zero_nor_a_timeout_explains_a_replica_that_did_not_catch_up() {
     for (announced, expected) in [(Offset::ZERO, "X-26"), (Offset(50), "?")] {
         let mut bench = CheckBench::new(3, 3);
@@ -480,5 +499,19 @@ fn a_clock_jump_explains_a_missing_failover_for_its_own_size() {
             is_too_old.then(|| bench.event(3, TOO_OLD));
         };
         assert_eq!(vacancy(CheckBench::new(3, 3), story).split(' ').next_back(), Some(expected), "{by_ms}");
+    }
+}
+
+#[test]
+fn a_jump_that_held_up_the_fail_explains_data_that_is_too_old_by_then() {
+    for (refuses_after_s, expected) in [(Some(200), "FD-07"), (Some(240), "?"), (None, "?")] {
+        let story = |bench: &mut CheckBench| {
+            jump(bench, 1, -200_000);
+            if let Some(seconds) = refuses_after_s {
+                bench.advance(seconds * SECOND);
+                bench.event(3, TOO_OLD);
+            }
+        };
+        assert_eq!(vacancy(CheckBench::new(3, 3), story), expected, "{refuses_after_s:?}");
     }
 }

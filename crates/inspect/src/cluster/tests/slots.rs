@@ -110,3 +110,39 @@ fn a_collision_that_is_logged_after_its_save_is_reported_once() {
     assert_eq!(events[0], Event::EpochCollision { other: C, epoch: Epoch(2) });
     assert_eq!(kinds(&events[1..]), [EventKind::ConfigEpochChanged, EventKind::ConfigSaved]);
 }
+
+#[test]
+fn an_owner_keeps_its_epoch_when_its_line_shows_that_of_its_successor_dv_8() {
+    // Redis takes the epoch in any packet of a node for that node's own, Valkey only that of a master (DV-7).
+    for (version, expected) in [(Version::Valkey81, 1), (Version::Redis74, 4)] {
+        let mut bench = Bench::member_of_version(B, version);
+        bench.set(&["A slave D 4 0-99", "D master - 4"]).read_heartbeat(A, &[]).run();
+        assert_eq!(bench.view().peer(A).map(|it| it.config_epoch), Some(Epoch(expected)));
+        let events = bench.set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
+        assert_eq!(moves(&events), [(Some(A), Some(D), expected, 4, false, BindCause::Claim)]);
+        assert!(!bench.view().has_guessed(EventKind::SlotsMoved));
+    }
+}
+
+#[test]
+fn the_epoch_of_an_owner_that_was_a_replica_from_the_start_is_a_guess_ep_8() {
+    let mut bench = Bench::of_version(B, Version::Valkey81);
+    bench.set(&["A slave D 4 0-99", "D master - 4"]).run();
+    bench.connect(D).set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
+    assert!(bench.view().has_guessed(EventKind::SlotsMoved));
+}
+
+#[test]
+fn a_move_that_only_a_replica_asked_for_is_not_taken_for_a_command_so_2() {
+    for (is_commanded, cause) in [(false, BindCause::ReplicaClaim), (true, BindCause::Command)] {
+        let mut bench = Bench::member_of_version(C, Version::Valkey81);
+        if is_commanded {
+            bench.command("CLUSTER SETSLOT 100 NODE a").run();
+        }
+        let mut ping = bench.heartbeat(D, &[]);
+        ping.header.slots = slot_range(0, 100);
+        let events =
+            bench.read(D, &ping).set(&["A master - 1 0-100", "B master - 2 101-199"]).wait(5000).run();
+        assert_eq!(moves(&events), [(Some(B), Some(A), 2, 1, false, cause)]);
+    }
+}

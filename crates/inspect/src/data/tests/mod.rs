@@ -106,8 +106,11 @@ struct Bench {
 impl Bench {
     /// A server that has not run yet.
     fn starting(settings: &[(&str, &str)]) -> Bench {
-        let mut start =
-            Start { settings: Settings::default(), version: Version::default(), command_keys: COMMAND_KEYS };
+        let mut start = Start {
+            settings: Settings::default(),
+            series: Version::default().into(),
+            command_keys: COMMAND_KEYS,
+        };
         for (name, value) in settings {
             start.settings.set(name, value).unwrap();
         }
@@ -192,7 +195,7 @@ impl Bench {
             process: &self.process,
             clock: Clock { monotonic_ns: 0, wall_ns: 0 },
             registry: &mut self.registry,
-            version: Version::default(),
+            series: Version::default().into(),
             command_keys: COMMAND_KEYS,
             settings: &mut self.settings,
             cluster: self.cluster,
