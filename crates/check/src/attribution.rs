@@ -2,7 +2,8 @@
 //!
 //! A mark explains a violation if the server at fault has the weakness, and the mark has not ended, shares a node, slot,
 //! key or epoch with the violation, contradicts it in none of the last three, and is large enough. If the violation is a
-//! state and the mark will end, the state is checked again at that end.
+//! state and the mark will end, the state is checked again at that end. If the run cannot wait that long, the
+//! invariant is not judged.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +13,10 @@ use rcsim_protocol::{SharedSort, Slot, SlotSet};
 
 use crate::bugs::bug;
 use crate::catalogue::InvariantInfo;
-use crate::facts::time_limits::SECOND_NS;
+use crate::facts::time_limits::LONGEST_WAIT_NS;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 use crate::weaknesses::{Mark, detectors};
-
-/// No run waits longer than this for the end of a mark, such as a clock that was set back by a day.
-const LONGEST_WAIT_NS: u64 = 600 * SECOND_NS;
 
 /// The findings of a run and their causes. A violation at the same places with the same explanation is reported once,
 /// because a lasting one would fill the report.
@@ -147,11 +145,19 @@ impl Attributor {
     fn attribute(&mut self, violation: Violation, scene: Scene<'_>) -> Option<SlotSet> {
         let found = explain(&violation, scene);
         let slots = found.as_ref().and_then(|(_, mark)| mark.slots.clone());
-        match found.as_ref().and_then(|(_, mark)| end_ns(mark, &violation, scene.now_ns)).zip(found.clone()) {
-            Some((due_ns, (explanation, mark))) => {
+        let due_ns = found.as_ref().and_then(|(_, mark)| end_ns(mark, &violation, scene.now_ns));
+        match (found, due_ns) {
+            (Some((explanation, mark)), Some(due_ns)) if due_ns - scene.now_ns <= LONGEST_WAIT_NS => {
                 self.waiting.push(Waiting { violation, explanation, mark, noticed_ns: scene.now_ns, due_ns });
             }
-            None => self.add(violation, found, scene.now_ns, scene),
+            (found, due_ns) => {
+                if due_ns.is_some() {
+                    let reason =
+                        "a known cause delays it by more than ten minutes, and no run waits that long";
+                    self.not_judged(violation.invariant, reason.to_owned());
+                }
+                self.add(violation, found, scene.now_ns, scene);
+            }
         }
         slots
     }
@@ -167,7 +173,10 @@ impl Attributor {
         places.shared_sort();
         places.dedup();
         let attribution = found.map(|(explanation, mark)| {
-            Attribution::new(invariant.id, explanation, at_ns, places.clone(), mark.cause)
+            let mut attribution =
+                Attribution::new(invariant.id, explanation, at_ns, places.clone(), mark.cause);
+            attribution.has_cause = mark.has_cause;
+            attribution
         });
         let known_as = match attribution.as_ref().map(|it| it.explanation) {
             None => None,
@@ -224,11 +233,10 @@ fn is_in_version(explanation: Explanation, mark: &Mark, scene: Scene<'_>) -> boo
     bug(id).zip(version).is_some_and(|(bug, version)| bug.is_in(version))
 }
 
-/// The first moment at which a mark no longer explains a state, if the run can wait for it.
+/// The first moment at which a mark no longer explains a state, if there is one.
 fn end_ns(mark: &Mark, violation: &Violation, now_ns: u64) -> Option<u64> {
     violation.persists.as_ref()?;
     let used_up_ns =
         mark.size_ns.zip(violation.miss).map(|(size, miss)| now_ns.saturating_add(size - miss.by_ns));
-    let end_ns = used_up_ns.into_iter().chain(mark.until_ns).min()?;
-    (end_ns - now_ns <= LONGEST_WAIT_NS).then(|| end_ns + 1)
+    Some(used_up_ns.into_iter().chain(mark.until_ns).min()?.saturating_add(1))
 }

@@ -45,7 +45,9 @@ use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
 
 use crate::catalogue::{Cost, InvariantInfo};
+use crate::change::ValueChange;
 use crate::facts::claims::Claims;
+use crate::turn::Turn;
 use follow::{Missing, fate};
 use history::History;
 use key_writes::{AcknowledgedWrite, KeyWrites, MissedWrite, Owner, contents_at};
@@ -126,7 +128,7 @@ impl WriteLedger {
         world: &dyn WorldView,
     ) {
         let record = &step[index];
-        self.history.note(record, world);
+        self.history.note(record, Turn::at(step, index), world);
         self.real.note_deletion(record, world);
         if let Event::KeyEvicted { key } = &record.event {
             self.evicted.insert(Arc::clone(key), record.at_ns);
@@ -162,13 +164,8 @@ impl WriteLedger {
                 }
                 // Of two claims with the same epoch, neither was compared.
                 Event::ConfigEpochChanged { .. } if self.history.claims.overlaps().next().is_some() => {
-                    slots.extend(
-                        record
-                            .place
-                            .and_then(|it| self.history.claims.of(it))
-                            .iter()
-                            .flat_map(|it| it.slots.iter()),
-                    );
+                    let claim = record.place.and_then(|it| self.history.claims.of(it));
+                    slots.extend(claim.iter().flat_map(|it| it.slots.iter()));
                 }
                 _ => {}
             }
@@ -189,6 +186,11 @@ impl WriteLedger {
                     let Operation { answered_by, invoked_ns, told_ns, replicas, .. } = *operation;
                     let trail =
                         Trail::new(answered_by, (invoked_ns, told_ns), replicas, &self.history, world);
+                    if let Some(by) =
+                        answered_by.filter(|_| outcome.is_ok() && ValueChange::of(kind, outcome).is_some())
+                    {
+                        self.history.hosts[by].disk.note_write(by, (invoked_ns, told_ns), world);
+                    }
                     let held = self.held(key);
                     held.uses.note(kind);
                     if outcome.is_ok() {

@@ -247,6 +247,7 @@ embedded! {
     "regressions/X-4-votes-are-asked-for-before-the-epoch-is-saved"
     "regressions/X-40-a-timeout-makes-old-data-fresh"
     "regressions/X-41-one-failed-fsync-locks-a-master"
+    "regressions/X-42-a-loaded-file-is-not-synced"
     "regressions/X-5-a-replica-of-a-replica-stays-one"
     "regressions/X-6-a-torn-nodes-conf-forgets-the-vote"
     "regressions/X-7-a-new-node-inherits-a-suspicion"

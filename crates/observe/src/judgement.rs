@@ -95,8 +95,11 @@ pub struct Attribution {
     pub at_ns: u64,
     /// The nodes of the first one.
     pub places: Vec<Place>,
-    /// The event that caused the first one.
+    /// The event that caused the first one, if [`has_cause`](Self::has_cause) is set.
     pub cause: Record,
+    /// False for a lost write whose cause has no event, such as a late write or an early expiry. `cause` is then a
+    /// `keys-changed` record that stands for the loss itself, and is not among the records of the run.
+    pub has_cause: bool,
     /// How many there were.
     pub count: u64,
 }
@@ -110,7 +113,7 @@ impl Attribution {
         places: Vec<Place>,
         cause: Record,
     ) -> Attribution {
-        Attribution { invariant, explanation, at_ns, places, cause, count: 1 }
+        Attribution { invariant, explanation, at_ns, places, cause, has_cause: true, count: 1 }
     }
 
     /// Whether this is the attribution of that finding.

@@ -40,7 +40,7 @@ pub(crate) fn exemption_lines(run: &Summary, has_details: bool) -> Vec<String> {
             format!(", on {}", named(&it.places, &run.names))
         };
         lines.push(format!("  {name}: {effect} ({}){times} at {}{on}", it.invariant, time(run, it.at_ns)));
-        lines.push(format!("    cause: {}", in_words(run, &it.cause)));
+        lines.extend(it.has_cause.then(|| format!("    cause: {}", in_words(run, &it.cause))));
     }
     lines
 }
@@ -61,8 +61,8 @@ pub fn attributions_json(run: &Summary) -> Value {
             "count": it.count,
             "at_ms": millis_json(Millis::from_ns(it.at_ns)),
             "nodes": it.places.iter().map(|place| run.names.place(*place)).collect::<Vec<_>>(),
-            "cause": record_to_json(&it.cause, run),
-            "cause_text": in_words(run, &it.cause),
+            "cause": it.has_cause.then(|| record_to_json(&it.cause, run)),
+            "cause_text": it.has_cause.then(|| in_words(run, &it.cause)),
         })
     };
     run.judgement().attributions.iter().map(entry).collect()

@@ -408,6 +408,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-41-one-failed-fsync-locks-a-master"),
     },
     Bug {
+        id: "X-42",
+        title: "A restarted node does not sync the append-only file that it has loaded",
+        presence: Presence::Yes,
+        cured: "none is known: run `sync` on the host before the restart",
+        upstream: "",
+        breaks: &["S10"],
+        finds: &["X-42", "S10"],
+        shown: Demonstration::By("regressions/X-42-a-loaded-file-is-not-synced"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -4,7 +4,7 @@
 use litemap::LiteMap;
 use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{Event, NodeView, Place, Record, WorldView};
-use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
+use rcsim_protocol::{Change, Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
 use super::{Facts, slot_maps};
 use crate::turn::OwnState;
@@ -30,6 +30,8 @@ pub(crate) struct PowerLoss {
     /// `None` if the file can only have gone back to an earlier state, which the node never relied on.
     pub(crate) damage: Option<Damage>,
     pub(crate) before: OwnState,
+    /// The last vote in the file that the disk has kept; `None` if that file is missing or cannot be parsed.
+    pub(crate) kept_vote: Option<Epoch>,
     /// What the next process read; `None` until one has started.
     pub(crate) read: Option<ReadFile>,
     last_owners: Owners,
@@ -145,6 +147,7 @@ impl PowerLoss {
             record: record.clone(),
             damage,
             before: *facts.before_turn.get(&place)?,
+            kept_vote: world.durable_last_vote_epoch(place),
             read: None,
             last_owners: owners,
             owners_since_sync: since_sync,

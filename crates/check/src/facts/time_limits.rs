@@ -8,6 +8,13 @@ use rcsim_protocol::{Change, Settings, Version};
 pub(crate) const CRON_NS: u64 = 100_000_000;
 pub(crate) const SECOND_NS: u64 = 1_000_000_000;
 const MS_NS: u64 = 1_000_000;
+/// What `everysec` may lose on a healthy disk (AO-6, AO-10), in ns: the time until the next fsync starts, including
+/// the timer's delay, plus its duration.
+pub(crate) const EVERYSEC_NS: u64 = 2_200_000_000;
+/// The kernel writes a dirty page back after this time.
+pub(crate) const WRITE_BACK_NS: u64 = 30 * SECOND_NS;
+/// No run waits longer than this for a time limit, whatever the clocks and the settings are.
+pub(crate) const LONGEST_WAIT_NS: u64 = 600 * SECOND_NS;
 /// Connection attempts per node timeout, in versions that limit them (DV-52).
 const DIALS_PER_TIMEOUT: i64 = 20;
 /// Longer timeouts count as about two weeks, so that sums and multiples of them do not overflow.

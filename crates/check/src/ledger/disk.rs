@@ -1,14 +1,14 @@
 //! Which writes the disk of a host is obliged to keep (AO-10, RB-2). S17 checks the append-only file more closely.
 
+use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{DiskTrouble, Event, Place, Record, WorldView};
 use rcsim_protocol::settings::AppendFsync;
 
 use super::trail::Trail;
 use crate::facts::disk_faults::DiskFaults;
-use crate::facts::time_limits::SECOND_NS;
+use crate::facts::past_events::jump_ns;
+use crate::facts::time_limits::{EVERYSEC_NS, SECOND_NS};
 
-/// `everysec` may postpone a write for 2 s (AO-7), and syncs it in the second after the next at the latest.
-const EVERYSEC_NS: u64 = 4 * SECOND_NS;
 /// No event says when a background save took its copy of the data. On a sound disk it takes less than this.
 const SAVE_NS: u64 = 5 * SECOND_NS;
 
@@ -25,6 +25,13 @@ pub(super) struct Disk {
     between_policies_ns: Option<(u64, u64)>,
     /// When the last snapshot was complete, in ns.
     saved_ns: u64,
+    /// The periods in which it began no fsync, in ns: pauses, stalls, and the time that a clock needs to catch up (CK-1).
+    holds_ns: Vec<(u64, u64)>,
+    /// When the process started or its last write was sent, and when its first write was acknowledged, in ns.
+    last_write_ns: u64,
+    first_write_ns: Option<u64>,
+    /// See [`Remains::unsynced_ns`].
+    inherited_ns: Option<(u64, u64)>,
 }
 
 /// What a process has left on its disk.
@@ -33,6 +40,12 @@ pub(super) struct Remains {
     pub(super) has_log: bool,
     /// The append-only file must have the writes that the process had before this time, in ns.
     pub(super) logged_until_ns: u64,
+    /// The same time if the host loses its power.
+    synced_until_ns: u64,
+    /// The period, in ns, whose writes the page cache may hold for the next process.
+    cached_ns: Option<(u64, u64)>,
+    /// That period of earlier processes, if no write of this one was due on the disk. Only a write causes an fsync (AO-8).
+    unsynced_ns: Option<(u64, u64)>,
     /// Whether each write was in that file before its reply.
     is_synced_before_reply: bool,
     /// The same time for the snapshot.
@@ -61,12 +74,23 @@ impl Remains {
         let ready_ns = if is_own && self.is_synced_before_reply && changed.is_none() {
             trail.invoked_ns
         } else {
-            since_ns
-                .saturating_add(faults.delay(place, since_ns, SAVE_NS).map_or(0, |(delay_ns, _)| delay_ns))
+            delayed_ns(place, since_ns, faults)
         };
         ready_ns < kept_until_ns
             && changed.is_none_or(|(from_ns, _)| ready_ns < from_ns)
             && self.faulty_until_ns < trail.invoked_ns.max(1)
+    }
+
+    /// The host loses its power, with the process or after it.
+    pub(super) fn lose_power(&mut self) {
+        (self.logged_until_ns, self.cached_ns) = (self.synced_until_ns, None);
+    }
+
+    /// See [`Fate::left_unsynced_ns`](super::trail::Fate::left_unsynced_ns).
+    pub(super) fn left_unsynced_ns(&self, place: Place, trail: Trail, faults: &DiskFaults) -> Option<u64> {
+        let (from_ns, died_ns) = self.unsynced_ns?;
+        (from_ns <= delayed_ns(place, trail.told_ns, faults) && trail.invoked_ns <= died_ns)
+            .then_some(died_ns)
     }
 }
 
@@ -78,7 +102,35 @@ impl Disk {
             policy,
             logs_since_ns: policy.map(|_| world.now_ns()),
             read_ns: world.now_ns(),
+            last_write_ns: world.now_ns(),
             ..Disk::default()
+        }
+    }
+
+    /// Notes what the process before this one has left.
+    pub(super) fn inherit(&mut self, remains: Remains) {
+        self.inherited_ns = remains.cached_ns;
+    }
+
+    /// Notes a write that changed a key. Its reply may come from an earlier process.
+    pub(super) fn note_write(
+        &mut self,
+        place: Place,
+        (invoked_ns, told_ns): (u64, u64),
+        world: &dyn WorldView,
+    ) {
+        if invoked_ns >= self.last_write_ns {
+            self.note_stall(place, world);
+            self.last_write_ns = invoked_ns;
+            self.first_write_ns.get_or_insert(told_ns);
+        }
+    }
+
+    /// Only the end of a stall is known, so it counts from the last write before that.
+    fn note_stall(&mut self, place: Place, world: &dyn WorldView) {
+        let until_ns = world.stalled_until_ns(place);
+        if until_ns > self.last_write_ns && self.holds_ns.last().is_none_or(|last| last.1 != until_ns) {
+            self.holds_ns.push((self.last_write_ns, until_ns));
         }
     }
 
@@ -99,17 +151,28 @@ impl Disk {
     }
 
     pub(super) fn note(&mut self, record: &Record) {
+        let at_ns = record.at_ns;
         match record.event {
             Event::ReplicationUp { full: true, .. } | Event::SyncAborted { .. } => self.logs_since_ns = None,
-            Event::AofRewritten { .. } => _ = self.logs_since_ns.get_or_insert(record.at_ns),
-            Event::RdbSaved { .. } => self.saved_ns = record.at_ns,
+            Event::AofRewritten { .. } => {
+                self.logs_since_ns.get_or_insert(at_ns);
+                self.inherited_ns = None;
+            }
+            Event::RdbSaved { .. } => self.saved_ns = at_ns,
+            Event::Paused => self.holds_ns.push((at_ns, u64::MAX)),
+            Event::Resumed => {
+                self.holds_ns.iter_mut().filter(|it| it.1 == u64::MAX).for_each(|it| it.1 = at_ns)
+            }
+            Event::ClockJumped { by_ms: ..0 } => {
+                self.holds_ns.push((at_ns, at_ns + jump_ns(record).unsigned_abs()))
+            }
             _ => {}
         }
     }
 
     /// What remains when the process ends with this record.
     pub(super) fn remains(
-        &self,
+        &mut self,
         place: Place,
         end: &Record,
         faults: &DiskFaults,
@@ -117,9 +180,17 @@ impl Disk {
     ) -> Remains {
         let failures = faults.during(place, DiskTrouble::FsyncFails, (0, end.at_ns));
         let failed_until_ns = failures.map(|fault| fault.until_ns.min(end.at_ns)).max().unwrap_or(0);
+        self.note_stall(place, world);
+        let synced_until_ns = self.logged_until_ns(end.at_ns, true);
+        let is_idle = self.first_write_ns.is_none_or(|it| delayed_ns(place, it, faults) >= synced_until_ns);
+        let unsynced_ns = self.inherited_ns.filter(|_| is_idle);
+        let has_cache = ![Event::PoweredOff, Event::Exited { why: ExitCause::Shutdown }].contains(&end.event);
         Remains {
             has_log: self.policy.is_some(),
             logged_until_ns: self.logged_until_ns(end.at_ns, end.event == Event::PoweredOff),
+            synced_until_ns,
+            cached_ns: has_cache.then_some((unsynced_ns.map_or(synced_until_ns, |it| it.0), end.at_ns)),
+            unsynced_ns,
             between_policies_ns: self.between_policies_ns,
             is_synced_before_reply: self.policy == Some(AppendFsync::Always),
             saved_until_ns: self.saved_ns.saturating_sub(SAVE_NS),
@@ -134,9 +205,21 @@ impl Disk {
             None => 0,
             Some(AppendFsync::Always) => end_ns,
             Some(AppendFsync::No) if is_power_loss => 0,
-            Some(_) => end_ns.saturating_sub(EVERYSEC_NS),
+            Some(_) => {
+                let postpone = |due_ns: u64, &(from_ns, until_ns): &(u64, u64)| {
+                    let held_ns =
+                        if until_ns > due_ns { until_ns.min(end_ns).saturating_sub(from_ns) } else { 0 };
+                    due_ns.saturating_sub(held_ns)
+                };
+                self.holds_ns.iter().rev().fold(end_ns.saturating_sub(EVERYSEC_NS), postpone)
+            }
         }
     }
+}
+
+/// A time plus the delay that faults of the disk can have added to a write of that time.
+fn delayed_ns(place: Place, at_ns: u64, faults: &DiskFaults) -> u64 {
+    at_ns.saturating_add(faults.delay(place, at_ns, SAVE_NS).map_or(0, |(delay_ns, _)| delay_ns))
 }
 
 fn policy(place: Place, world: &dyn WorldView) -> Option<AppendFsync> {

@@ -17,10 +17,6 @@ use super::hosts::Position;
 use super::steps::{Handover, Load, Promotion, PromotionKind, Step, StepKind};
 use super::trail::{Fate, Trail};
 use crate::facts::own_role::master_of;
-use crate::facts::time_limits::SECOND_NS;
-
-/// A master keeps the pause of a manual failover this long, so a replica can hear of an older pause (MF-1).
-const MANUAL_FAILOVER_NS: u64 = 5 * SECOND_NS;
 
 /// A write that is not where clients look for it, and what a look at the copies shows.
 #[derive(Clone, Copy)]
@@ -79,9 +75,9 @@ pub(super) fn fate(write: Missing<'_>, history: &History, world: &dyn WorldView)
     match symptom {
         _ if !fate.is_violation() => fate,
         Symptom::StrayValue | Symptom::NoCopy { has_stray_value: true } => {
-            Fate { cause: LossCause::LateWrite, event: None }
+            Fate { cause: LossCause::LateWrite, ..Fate::UNKNOWN }
         }
-        _ if is_expired => Fate { cause: LossCause::ExpiredEarly, event: None },
+        _ if is_expired => Fate { cause: LossCause::ExpiredEarly, ..Fate::UNKNOWN },
         _ => fate,
     }
 }
@@ -192,7 +188,9 @@ impl<'a> Copies<'a> {
         let Some(copy) = self.copies.get_mut(&place).filter(|copy| copy.must_have) else { return };
         let times_ns = (copy.since_ns, kept_until_ns);
         copy.must_have = remains.must_have(place, self.write.trail, times_ns, &self.history.disk_faults);
-        copy.fate = if copy.must_have { Fate { cause: LossCause::Unknown, ..fate } } else { fate };
+        let left_unsynced_ns = remains.left_unsynced_ns(place, self.write.trail, &self.history.disk_faults);
+        copy.fate =
+            if copy.must_have { Fate { cause: LossCause::Unknown, left_unsynced_ns, ..fate } } else { fate };
     }
 
     /// The ends of the processes that have not started again.
@@ -281,13 +279,10 @@ impl<'a> Copies<'a> {
         let since_ns = self.copies.get(&master).map_or(told_ns, |copy| copy.since_ns);
         let is_following =
             promotion.replaced == Some(master) && link.down_ns != Some(0) && link.adopted.is_none();
-        let has_dropped_pause = |asked_ns: u64| {
-            old.unpaused_ns
-                .iter()
-                .any(|at_ns| (asked_ns.saturating_sub(MANUAL_FAILOVER_NS)..=told_ns).contains(at_ns))
-        };
+        let has_dropped_pause =
+            |from_ns: u64| old.unpaused_ns.iter().any(|it| (from_ns..=told_ns).contains(it));
         match promotion.how {
-            PromotionKind::Manual(asked_ns) if is_following && !has_dropped_pause(asked_ns) => {
+            PromotionKind::Manual(from_ns) if is_following && !has_dropped_pause(from_ns) => {
                 LossCause::ManualFailover
             }
             _ if by == Some(master) && (old.was_cut_off(told_ns) || old.was_cut_off(invoked_ns)) => {
@@ -480,10 +475,10 @@ impl<'a> Copies<'a> {
         let import = self.history.import(self.write.slot, importer);
         match import.and_then(|it| it.abandoned.as_ref()).filter(|_| importer == place) {
             Some(abandoned) => Fate::by(LossCause::AbandonedMove, abandoned),
-            None => Fate {
-                cause: LossCause::Migration,
-                event: arrival.or(import.map(|it| Arc::clone(&it.begun))),
-            },
+            None => {
+                let event = arrival.or(import.map(|it| Arc::clone(&it.begun)));
+                Fate { cause: LossCause::Migration, event, ..Fate::UNKNOWN }
+            }
         }
     }
 

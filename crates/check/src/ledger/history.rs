@@ -16,13 +16,14 @@ use rcsim_protocol::{Epoch, SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use super::disk::Remains;
 use super::good_replicas::lacks_good_replicas;
-use super::hosts::Hosts;
+use super::hosts::{Hosts, Link};
 use super::places;
 use super::steps::{Handover, Load, Promotion, PromotionKind, Scope, Step, StepKind, Steps};
 use crate::facts::claims::Claims;
 use crate::facts::disk_faults::DiskFaults;
 use crate::facts::edits::Edits;
 use crate::facts::own_role::master_of;
+use crate::turn::Turn;
 
 /// What has happened to the copies of the data so far.
 #[derive(Clone, Debug, Default)]
@@ -64,6 +65,12 @@ pub(super) struct Import {
     pub(super) is_finished: bool,
 }
 
+impl Import {
+    fn new(begun: &Arc<Record>, source: Option<Place>) -> Import {
+        Import { begun: Arc::clone(begun), source, abandoned: None, is_finished: false }
+    }
+}
+
 impl History {
     /// Reads the initial state.
     pub(super) fn begin(&mut self, world: &dyn WorldView) {
@@ -76,7 +83,7 @@ impl History {
         }
     }
 
-    pub(super) fn note(&mut self, record: &Record, world: &dyn WorldView) {
+    pub(super) fn note(&mut self, record: &Record, turn: Turn<'_>, world: &dyn WorldView) {
         match record.event {
             Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed => {
                 self.read_clocks(world);
@@ -95,47 +102,56 @@ impl History {
         }
         let link = self.hosts[place].link;
         self.hosts.note(place, record, world);
-        if let Event::Promoted { cause, old_master, .. } = record.event {
-            let how = match (cause, link.asked) {
-                (PromotionCause::Election, _) => PromotionKind::Election,
-                (
-                    PromotionCause::ManualFailover,
-                    Some((ManualFailoverKind::Default | ManualFailoverKind::HandOver, asked_ns)),
-                ) => PromotionKind::Manual(asked_ns),
-                _ => PromotionKind::Forced,
-            };
-            let replaced = old_master.and_then(|node| world.place_of(node));
-            let promotion = Promotion { replaced, how, link, position: self.hosts.position(place, world) };
-            let is_emptied = matches!(cause, PromotionCause::Reset | PromotionCause::LeftMaster);
-            self.push(
-                record,
-                place,
-                Scope::All,
-                if is_emptied { StepKind::Flush } else { StepKind::Promotion(promotion) },
-            );
-            self.claim(place, &own_slots(place, world), record, &|_, _| Handover::Promotion(promotion));
-        }
+        self.note_promotion(place, link, record, world);
         self.note_data(place, record, world);
         self.note_migration(place, record, world);
+        self.note_atomic_migration(place, record, world);
         if changes_claim {
             self.note_claim(place, record, world);
-            self.rank_claims(place, record);
+            // The claim already has the epoch of a later event, and only that event tells how the node got it.
+            if !turn.later().any(|event| matches!(event, Event::ConfigEpochChanged { .. })) {
+                self.rank_claims(place, record);
+            }
         }
+    }
+
+    /// `link` is the node's link before this record.
+    fn note_promotion(&mut self, place: Place, link: Link, record: &Record, world: &dyn WorldView) {
+        let Event::Promoted { cause, old_master, .. } = record.event else { return };
+        let replaced = old_master.and_then(|node| world.place_of(node));
+        let how = match (cause, link.asked) {
+            (PromotionCause::Election, _) => PromotionKind::Election,
+            (
+                PromotionCause::ManualFailover,
+                Some((ManualFailoverKind::Default | ManualFailoverKind::HandOver, asked_ns)),
+            ) => {
+                let node = replaced.and_then(|it| world.node(it)).or(world.node(place));
+                let timeout_ms =
+                    node.map_or(0, |it| it.settings().cluster_manual_failover_timeout.unsigned_abs());
+                PromotionKind::Manual(asked_ns.saturating_sub(timeout_ms.saturating_mul(1_000_000)))
+            }
+            _ => PromotionKind::Forced,
+        };
+        let promotion = Promotion { replaced, how, link, position: self.hosts.position(place, world) };
+        let is_emptied = matches!(cause, PromotionCause::Reset | PromotionCause::LeftMaster);
+        let kind = if is_emptied { StepKind::Flush } else { StepKind::Promotion(promotion) };
+        self.push(record, place, Scope::All, kind);
+        self.claim(place, &own_slots(place, world), record, &|_, _| Handover::Promotion(promotion));
     }
 
     /// The events that replace or delete data.
     fn note_data(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
         match record.event {
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => {
-                let remains = self.hosts[place].disk.remains(place, record, &self.disk_faults, world);
                 let Some((_, first)) = self.ends.get_mut(&place) else {
+                    let remains = self.hosts[place].disk.remains(place, record, &self.disk_faults, world);
                     self.ends.insert(place, (Arc::new(record.clone()), remains));
                     return;
                 };
                 // There was no process: the host loses its power, or a start has failed. That start may have been one of a
                 // version that cannot read the files (DV-68).
                 if record.event == Event::PoweredOff {
-                    first.logged_until_ns = first.logged_until_ns.min(remains.logged_until_ns);
+                    first.lose_power();
                 } else if world.stored_data(place).is_empty() {
                     first.faulty_until_ns = record.at_ns;
                 }
@@ -144,12 +160,9 @@ impl History {
                 let remains = self.ends.remove(&place).map(|(_, remains)| remains).unwrap_or_default();
                 let has_log = world.node(place).map_or(remains.has_log, |node| node.settings().appendonly);
                 let is_wiped = fresh || world.disk_emptied(place) != remains.emptied;
-                self.push(
-                    record,
-                    place,
-                    Scope::All,
-                    StepKind::Restart { remains, loaded: Load::Nothing, has_log, is_wiped },
-                );
+                self.hosts[place].disk.inherit(remains);
+                let kind = StepKind::Restart { remains, loaded: Load::Nothing, has_log, is_wiped };
+                self.push(record, place, Scope::All, kind);
             }
             Event::DataLoaded { keys: 1.., .. } => {
                 // The loaded data can undo a removal that the empty process seemed to have kept.
@@ -173,16 +186,12 @@ impl History {
         }
     }
 
+    /// The events of a migration key by key.
     fn note_migration(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
-        let import = |begun: &Arc<Record>, source| Import {
-            begun: Arc::clone(begun),
-            source: world.place_of(source),
-            abandoned: None,
-            is_finished: false,
-        };
         match record.event {
             Event::SlotOpened { slot, mark: SlotMark::Importing, other, .. } => {
-                self.imports.insert((slot, place), import(&Arc::new(record.clone()), other));
+                self.imports
+                    .insert((slot, place), Import::new(&Arc::new(record.clone()), world.place_of(other)));
             }
             Event::SlotClosed { slot, mark: SlotMark::Importing, cause: CloseCause::Stable, .. } => {
                 let import = self.imports.get_mut(&(slot, place));
@@ -210,6 +219,12 @@ impl History {
             Event::MigrateFailed { slot, unsure: 1.., .. } => {
                 self.push(record, place, Scope::One(slot), StepKind::Duplicate)
             }
+            _ => {}
+        }
+    }
+
+    fn note_atomic_migration(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
+        match record.event {
             Event::SlotMigration {
                 mark: SlotMark::Importing,
                 stage: SlotMigrationStage::Started,
@@ -218,7 +233,8 @@ impl History {
                 ..
             } => {
                 let begun = Arc::new(record.clone());
-                self.imports.extend(slots.iter().map(|slot| ((slot, place), import(&begun, other))));
+                let import = Import::new(&begun, world.place_of(other));
+                self.imports.extend(slots.iter().map(|slot| ((slot, place), import.clone())));
                 self.whole_imports.insert(place, begun);
                 self.look_at_imports(world);
             }
@@ -303,13 +319,8 @@ impl History {
         let mut others: Vec<Place> = self.claims.owning().map(|(other, _)| other).collect();
         others.shared_sort_by_key(|other| Reverse(self.epoch(*other)));
         for other in others {
-            self.hand_over(
-                &slots.intersection(&self.claimed[other.index()]),
-                Some(place),
-                other,
-                record,
-                how,
-            );
+            let claimed = slots.intersection(&self.claimed[other.index()]);
+            self.hand_over(&claimed, Some(place), other, record, how);
         }
     }
 

@@ -85,6 +85,11 @@ impl WriteLedger {
             };
         }
         self.real.count += 1;
+        self.history.hosts[recorded.place].disk.note_write(
+            recorded.place,
+            (recorded.at_ns, recorded.at_ns),
+            world,
+        );
         let (write, past) = (&recorded.write, &self.history);
         let seen = Sighting { state: write.before, clock_ms: write.clock_ms, place: recorded.place };
         let keys = self.real.databases.entry(write.database).or_default();

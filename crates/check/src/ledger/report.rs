@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_observe::{Event, Loss, LossCause, Place, Record};
+use rcsim_observe::{Loss, LossCause, Place, Record};
 use rcsim_protocol::key_slot;
 
 use super::trail::Fate;
@@ -29,11 +29,7 @@ impl WriteLedger {
         let mut counts = BTreeMap::new();
         fates.iter().for_each(|(loss, _)| *counts.entry(group(loss)).or_insert(0_u64) += 1);
         let unreplicated_imports: Arc<[_]> = self.history.unreplicated_imports.as_slice().into();
-        for (loss, mut fate) in fates {
-            fate.event = fate.event.or_else(|| occasion(&loss, scene).cloned().map(Arc::new));
-            if !fate.is_violation() && fate.event.is_none() {
-                continue;
-            }
+        for (loss, fate) in fates {
             let text = describe(&loss, counts[&group(&loss)]);
             let places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
             let first = self.keys.get(&loss.key).and_then(|held| held.first_trail());
@@ -45,22 +41,6 @@ impl WriteLedger {
             findings.report(Scene { now_ns, ..scene }, violation);
         }
     }
-}
-
-/// The record that stands for a cause without an event of its own: the last fault that can have delayed the write or set
-/// a clock, or else the last record before the loss was noticed.
-fn occasion<'a>(loss: &Loss, scene: Scene<'a>) -> Option<&'a Record> {
-    let until = |at_ns: u64| scene.facts.journal.since(0).skip_while(move |it| it.at_ns > at_ns);
-    let is_fault = |it: &&Record| matches!(it.event, Event::FaultStarted { .. });
-    let fault = match loss.cause {
-        LossCause::LateWrite => until(loss.acknowledged_ns).find(is_fault),
-        LossCause::ExpiredEarly => {
-            let jump = until(loss.noticed_ns).find(|it| matches!(it.event, Event::ClockJumped { .. }));
-            jump.or_else(|| until(loss.noticed_ns).find(is_fault))
-        }
-        _ => return None,
-    };
-    fault.or_else(|| until(loss.noticed_ns).next())
 }
 
 /// The text of a finding. `count` writes have the same cause and the same nodes.

@@ -81,7 +81,8 @@ pub(super) struct Promotion {
 pub(super) enum PromotionKind {
     /// An election after the master failed.
     Election,
-    /// A plain CLUSTER FAILOVER, with the time of the request in ns.
+    /// A plain CLUSTER FAILOVER, with the time in ns from which on it can rest on a pause of the master. A master keeps its
+    /// pause for `cluster-manual-failover-timeout`, so a replica can hear of one from before its request (MF-2).
     Manual(u64),
     /// FORCE, TAKEOVER or RESET.
     Forced,

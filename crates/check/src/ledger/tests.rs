@@ -4,6 +4,7 @@ use rcsim_observe::reason::{
     EpochCause, ManualFailoverKind, OpenCause, PromotionCause, ReconfigureCause, SlotMark,
 };
 use rcsim_observe::{Finding, OperationOutcome};
+use rcsim_protocol::settings::AppendFsync;
 use rcsim_protocol::{Epoch, Offset};
 
 use super::*;
@@ -41,6 +42,17 @@ impl LedgerBench {
         LedgerBench { ledger, checks, world, operations: Vec::new() }
     }
 
+    pub(crate) fn logging(policy: AppendFsync) -> LedgerBench {
+        LedgerBench::with(|node| (node.settings.appendonly, node.settings.appendfsync) = (true, policy))
+    }
+
+    /// A write that the first master keeps.
+    pub(crate) fn set_other_key(&mut self, at_ns: u64) {
+        self.world.values.insert((Place(0), b"{la2}b".to_vec()), b"1".to_vec());
+        let plain = operation((at_ns, at_ns), OperationKind::Set(1), OperationOutcome::Written);
+        self.answer(Operation { key: "{la2}b".into(), answered_by: Some(Place(0)), ..plain });
+    }
+
     /// A write, which advances the offset of its node by 1.
     fn acknowledge(&mut self, at_ns: u64, by: u32, kind: OperationKind, outcome: OperationOutcome) {
         let (unanswered, answered_by) = (outcome == OperationOutcome::Unknown, Some(Place(by)));
@@ -74,14 +86,16 @@ impl LedgerBench {
             Event::Started { .. } => *process = Process::Running,
             _ => {}
         }
-        self.record(Record { at_ns, place: Some(Place(place)), event });
+        self.turn(at_ns, Some(Place(place)), [event]);
     }
 
-    fn record(&mut self, record: Record) {
-        self.world.now_ns = record.at_ns;
-        let step = [record];
-        self.checks.observe(&step, 0, &self.world);
-        self.ledger.observe(&step, 0, &self.operations, &self.world);
+    fn turn<const N: usize>(&mut self, at_ns: u64, place: Option<Place>, events: [Event; N]) {
+        self.world.now_ns = at_ns;
+        let step = events.map(|event| Record { at_ns, place, event });
+        for index in 0..N {
+            self.checks.observe(&step, index, &self.world);
+            self.ledger.observe(&step, index, &self.operations, &self.world);
+        }
     }
 
     /// The first replica replaces its master.
@@ -269,14 +283,12 @@ fn the_end_of_a_window_may_arrive_late_too() {
 #[test]
 fn lw_1_a_replica_that_could_not_hear_its_master_is_a_stale_successor() {
     let mut desk = LedgerBench::new();
-    let network = |desk: &mut LedgerBench, at_ns: u64, event: Event| {
-        desk.record(Record { at_ns, place: None, event });
-    };
+
     desk.world.cut_off(3);
-    network(&mut desk, SECOND, Event::FaultStarted { fault: 0 });
+    desk.turn(SECOND, None, [Event::FaultStarted { fault: 0 }]);
     desk.set(2 * SECOND, 1);
     desk.world.join(3);
-    network(&mut desk, 3 * SECOND, Event::FaultEnded { fault: 0 });
+    desk.turn(3 * SECOND, None, [Event::FaultEnded { fault: 0 }]);
     desk.set(4 * SECOND, 2);
     desk.set(6 * SECOND, 3);
     desk.event(7 * SECOND, 0, Event::Crashed);

@@ -40,6 +40,8 @@ pub(crate) struct Fate {
     /// The event that removed the last copy that counted, or that should have kept it. A late write, an expiry and a
     /// write that simply vanished have none.
     pub(crate) event: Option<Arc<Record>>,
+    /// When a process died that had not synced the write yet, in ns, if no later write has called for an fsync.
+    pub(crate) left_unsynced_ns: Option<u64>,
 }
 
 impl Trail {
@@ -81,10 +83,10 @@ impl Sighting {
 }
 
 impl Fate {
-    pub(super) const UNKNOWN: Fate = Fate { cause: LossCause::Unknown, event: None };
+    pub(super) const UNKNOWN: Fate = Fate { cause: LossCause::Unknown, event: None, left_unsynced_ns: None };
 
     pub(super) fn by(cause: LossCause, event: &Arc<Record>) -> Fate {
-        Fate { cause, event: Some(Arc::clone(event)) }
+        Fate { cause, event: Some(Arc::clone(event)), ..Fate::UNKNOWN }
     }
 
     /// Whether the loss violates S10.

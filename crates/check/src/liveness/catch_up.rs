@@ -8,7 +8,7 @@ use rcsim_protocol::Offset;
 
 use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
-use crate::facts::time_limits::SECOND_NS;
+use crate::facts::time_limits::{LONGEST_WAIT_NS, SECOND_NS};
 use crate::invariant::once::{Once, convergence_bound, settling};
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
@@ -25,8 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::SyncAborted],
 };
 
-/// No run waits longer for a replica, whatever its `repl-timeout`.
-const LONGEST_WAIT_NS: u64 = 600 * SECOND_NS;
 /// The round trips from a connection attempt to the first command of the stream (RP-9), with two to spare.
 const HANDSHAKE_TRIPS: u64 = 8;
 

@@ -6,11 +6,9 @@ use rcsim_protocol::NodeIx;
 use rcsim_protocol::settings::AppendFsync;
 
 use crate::facts::own_role::is_master;
+use crate::facts::time_limits::EVERYSEC_NS;
 use crate::scene::Scene;
 
-/// What `everysec` may lose on a healthy disk (AO-6, AO-10), in ns: the time until the next fsync starts, including
-/// the timer's delay, plus its duration.
-const EVERYSEC_NS: u64 = 2_200_000_000;
 const SHUTDOWN: Event = Event::Exited { why: ExitCause::Shutdown };
 
 /// The time by which the disk had to have a write.

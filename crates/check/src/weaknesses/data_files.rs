@@ -6,15 +6,13 @@ use rcsim_protocol::{Change, Slot, SlotSet};
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use crate::facts::disk_faults::DiskFault;
-use crate::facts::time_limits::SECOND_NS;
+use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::recovery::{Missing, Problem, Unloadable};
 
 /// No write takes fewer bytes in an append-only file.
 const SHORTEST_COMMAND: u64 = 20;
 /// The bytes of a MULTI, and of the SELECT with which the next process begins.
 const OPEN_TRANSACTION: u64 = 38;
-/// The kernel writes a dirty page back after this time.
-const WRITE_BACK_NS: u64 = 30 * SECOND_NS;
 
 pub(super) const DETECTORS: &[Detector] = &[
     exemption(

@@ -45,6 +45,8 @@ pub(super) const fn exemption(
 #[derive(Clone, Debug)]
 pub(crate) struct Mark {
     pub(crate) cause: Record,
+    /// False if the cause has no event, and `cause` only stands for its effect.
+    pub(crate) has_cause: bool,
     /// The process whose version must have the weakness, by its place and a time at which it ran.
     pub(crate) at_fault: Option<(Place, u64)>,
     pub(crate) places: Vec<Place>,
@@ -60,6 +62,7 @@ impl Mark {
     pub(super) fn of(cause: &Record) -> Mark {
         Mark {
             cause: cause.clone(),
+            has_cause: true,
             at_fault: cause.place.map(|place| (place, cause.at_ns)),
             places: cause.place.into_iter().collect(),
             slots: None,

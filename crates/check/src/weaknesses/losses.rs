@@ -6,6 +6,7 @@ use rcsim_protocol::Slot;
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use crate::facts::slot_history::is_claim;
+use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::ledger::LostWrite;
 
 /// An exemption for each cause, from the event that the ledger has found.
@@ -61,6 +62,13 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
         refused_key,
     ),
     weakness(
+        "X-42",
+        &["S10"],
+        "a process died before it had to sync the write, and the host lost power after the next one had loaded it; \
+         until a later write is due on the disk, the file is rewritten, or 30 s have passed",
+        never_synced,
+    ),
+    weakness(
         "SL-01",
         &["S10"],
         "a master gave the slot to a claim that was not newer than its own, and deleted the key; until its next full sync",
@@ -69,8 +77,22 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
 );
 
 fn allowed(violation: &Violation, cause: LossCause) -> Option<Mark> {
+    let LostWrite { loss, fate, .. } = violation.detail::<LostWrite>().filter(|it| it.fate.cause == cause)?;
+    let mark = fate.event.as_deref().map(Mark::of).unwrap_or_else(|| {
+        let event = Event::KeysChanged { slot: violation.slot, gone: 0, ends: false };
+        let effect = Record { at_ns: loss.noticed_ns, place: Some(loss.owner), event };
+        Mark { has_cause: false, ..Mark::of(&effect) }
+    });
+    Some(mark.for_slot(violation.slot?))
+}
+
+fn never_synced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let fate = &violation.detail::<LostWrite>()?.fate;
-    Some(Mark::of(fate.event.as_ref().filter(|_| fate.cause == cause)?).for_slot(violation.slot?))
+    let (place, killed_ns) = (fate.event.as_ref()?.place?, fate.left_unsynced_ns?);
+    let mut later = scene.records_since(place, killed_ns).rev();
+    let load = later.find(|it| matches!(it.event, Event::DataLoaded { .. }))?;
+    let power_loss = later.find(|it| it.event == Event::PoweredOff)?;
+    (power_loss.at_ns <= killed_ns + WRITE_BACK_NS).then_some(Mark::of(load).for_slot(violation.slot?))
 }
 
 fn swallowed_by_transaction(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -152,7 +174,7 @@ fn last_full_sync_ns(place: Place, scene: Scene<'_>) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{DataSource, PromotionCause, SlotMigrationStage};
+    use rcsim_observe::reason::{DataSource, ExitCause, PromotionCause, SlotMigrationStage};
     use rcsim_protocol::settings::AppendFsync;
     use rcsim_protocol::{Offset, Version, key_slot};
 
@@ -168,9 +190,7 @@ mod tests {
     #[test]
     fn w_ao_15_explains_only_the_writes_after_the_torn_transaction() {
         let run = |written_s: u64| {
-            let mut desk = LedgerBench::with(|it| {
-                (it.settings.appendonly, it.settings.appendfsync) = (true, AppendFsync::Always)
-            });
+            let mut desk = LedgerBench::logging(AppendFsync::Always);
             for at_s in [1, 3, 7, 9] {
                 if at_s == written_s {
                     desk.set(at_s * SECOND, 1);
@@ -188,6 +208,30 @@ mod tests {
             known_as(desk)
         };
         assert_eq!([7, 1].map(run), [[Some("AO-15")], [None]]);
+    }
+
+    #[test]
+    fn w_x_42_explains_only_a_loaded_write_that_nothing_has_synced() {
+        // The write is that of second 2. The process ends, and the next one may write another key.
+        for (end, end_s, written_s, off_s, expected) in [
+            (Event::Crashed, 3, None, 20, Some("X-42")),
+            (Event::Crashed, 3, Some(19), 20, Some("X-42")),
+            (Event::Crashed, 3, Some(10), 20, None),
+            (Event::Crashed, 3, None, 40, None),
+            (Event::Crashed, 5, None, 20, None),
+            (Event::PoweredOff, 3, None, 20, None),
+            (Event::Exited { why: ExitCause::Shutdown }, 3, None, 20, None),
+        ] {
+            let mut desk = LedgerBench::logging(AppendFsync::EverySec);
+            desk.set(2 * SECOND, 1);
+            desk.holds(0, "1");
+            desk.restart(end_s * SECOND, end);
+            desk.event((end_s + 1) * SECOND, 0, Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 0 });
+            written_s.inspect(|at_s| desk.set_other_key(at_s * SECOND));
+            desk.world.values.retain(|(_, key), _| key != KEY.as_bytes());
+            desk.restart(off_s * SECOND, Event::PoweredOff);
+            assert_eq!(known_as(desk), [expected], "{end_s} {written_s:?} {off_s}");
+        }
     }
 
     #[test]

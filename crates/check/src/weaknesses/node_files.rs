@@ -7,6 +7,7 @@ use rcsim_protocol::Change;
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use super::tears::{self, Damage, Tear};
 use crate::facts::past_events::is_end;
+use crate::facts::power_losses::PowerLoss;
 use crate::facts::promises::Forgotten;
 use crate::safety::epochs::LoweredConfigEpoch;
 use crate::safety::one_vote::FirstVote;
@@ -14,7 +15,8 @@ use crate::safety::saved_changes::UnsavedChange;
 
 const SYNCED: Event = Event::ConfigSaved { fsync: true };
 const LOST_VOTE: &str = "the file that the voter read after a power loss lacked its first vote in this epoch";
-const DAMAGED: &str = "this is the first start after a power loss that hit an unsynced nodes.conf";
+const DAMAGED: &str = "this is the first start after a power loss that hit an unsynced nodes.conf, and a forgotten vote \
+    is missing on the disk too";
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(
@@ -35,7 +37,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "NC-12",
         &["S15"],
-        "no process has read the file since a power loss hit it unsynced",
+        "no process has read the file since a power loss hit it unsynced, and rcsim cannot parse it either",
         |violation, scene| {
             damaged_file(violation, scene).filter(|_| is_unreadable(violation))?.mark_if(Damage::Torn)
         },
@@ -95,10 +97,16 @@ fn second_vote(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
 
 /// The power loss after which this process is the first to read the file, or to fail at that.
 fn damaged_file(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
-    violation.detail::<Forgotten>()?;
+    let forgotten = violation.detail::<Forgotten>()?;
+    let has_this_damage = |loss: &&PowerLoss| match forgotten {
+        Forgotten::Everything => loss.kept_vote.is_none(),
+        Forgotten::Vote => loss.kept_vote < violation.epoch,
+        Forgotten::OwnEpoch | Forgotten::Identity { .. } => true,
+    };
     let losses = scene.facts.power_losses.at(violation.places[0]);
     losses
         .take_while(|loss| loss.read.as_ref().is_none_or(|read| read.at_ns == scene.now_ns))
+        .filter(has_this_damage)
         .find_map(Tear::of)
 }
 

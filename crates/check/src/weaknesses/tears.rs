@@ -62,6 +62,7 @@ pub(super) use detector;
 pub(super) fn lost_vote(scene: Scene<'_>, place: Place, epoch: Epoch, given_ns: u64) -> Option<Tear> {
     let (loss, _) = files(scene, place).find(|(loss, read)| {
         given_ns <= loss.record.at_ns
+            && loss.kept_vote < Some(epoch)
             && read.own.last_vote_epoch < epoch
             && epoch <= loss.before.last_vote_epoch
     })?;

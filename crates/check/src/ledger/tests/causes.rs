@@ -4,7 +4,6 @@ use rcsim_observe::reason::{
     CloseCause, DamageCause, DataSource, ExitCause, SlotMigrationFailure, SlotMigrationStage,
 };
 use rcsim_observe::{KeyWrite, RecordedWrite};
-use rcsim_protocol::settings::AppendFsync;
 
 use super::*;
 
@@ -26,7 +25,7 @@ fn slot() -> Slot {
 
 fn isolate(desk: &mut LedgerBench, at_ns: u64, place: u32) {
     desk.world.cut_off(place);
-    desk.record(Record { at_ns, place: None, event: Event::FaultStarted { fault: 0 } });
+    desk.turn(at_ns, None, [Event::FaultStarted { fault: 0 }]);
 }
 
 /// A write at 2 s that the replica has received, if it is a bug that it lacks it.
@@ -36,10 +35,6 @@ fn written(mut desk: LedgerBench, is_received: bool) -> LedgerBench {
         desk.replicate();
     }
     desk
-}
-
-fn logging(policy: AppendFsync) -> LedgerBench {
-    LedgerBench::with(|node| (node.settings.appendonly, node.settings.appendfsync) = (true, policy))
 }
 
 fn open_import(desk: &mut LedgerBench, at_ns: u64) {
@@ -119,6 +114,35 @@ fn mf_8_a_plain_failover_may_lose_only_what_came_after_the_master_gave_it_up() {
 }
 
 #[test]
+fn mf_2_a_request_can_meet_an_older_pause_for_the_configured_timeout() {
+    both_sides(["replication-window", "manual-failover"], |is_bug| {
+        let timeout_ms = if is_bug { 1000 } else { 9000 };
+        let mut desk = LedgerBench::with(|it| it.settings.cluster_manual_failover_timeout = timeout_ms);
+        desk.event(SECOND, 0, Event::ManualFailoverTimedOut);
+        let mut desk = written(desk, false);
+        desk.failed_over(8 * SECOND, (3, 0), ManualFailoverKind::Default, Epoch(9));
+        desk
+    });
+}
+
+#[test]
+fn ep_3_an_epoch_from_later_in_the_turn_is_judged_by_its_own_cause() {
+    both_sides(["epoch-without-consent", "unknown"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.promoted(SECOND, PromotionCause::Election);
+        desk.set_at(2 * SECOND, 3, 1);
+        desk.world.places[0].node.set_config_epoch(Epoch(10));
+        let cause = if is_bug { EpochCause::Update } else { EpochCause::Bump };
+        let mut gain = crate::testing::moved(1, 0, 10, false);
+        if let Event::SlotsMoved { slots, .. } = &mut gain {
+            *slots = moved_slots([6000]);
+        }
+        desk.turn(4 * SECOND, Some(Place(0)), [gain, Event::ConfigEpochChanged { epoch: Epoch(10), cause }]);
+        desk
+    });
+}
+
+#[test]
 fn ep_3_a_replaced_master_may_take_its_slots_back_only_by_an_unvoted_epoch() {
     both_sides(["epoch-without-consent", "unknown"], |is_bug| {
         let mut desk = LedgerBench::new();
@@ -137,14 +161,34 @@ fn ao_10_the_policy_explains_only_what_it_need_not_have_kept() {
     // The policy, the end, and its time in s: once as allowed, once not.
     let cases = [
         [(EverySec, Event::PoweredOff, 3), (Always, Event::PoweredOff, 3)],
-        [(EverySec, Event::PoweredOff, 6), (EverySec, Event::PoweredOff, 7)],
+        [(EverySec, Event::PoweredOff, 4), (EverySec, Event::PoweredOff, 5)],
         [(No, Event::PoweredOff, 50), (No, Event::Crashed, 50)],
     ];
     for sides in cases {
         both_sides(["aof-policy", "unknown"], |is_bug| {
             let (policy, end, at_s) = sides[usize::from(is_bug)].clone();
-            let mut desk = written(logging(policy), false);
+            let mut desk = written(LedgerBench::logging(policy), false);
             desk.restart(at_s * SECOND, end);
+            desk
+        });
+    }
+}
+
+#[test]
+fn ao_6_a_pause_a_stall_or_a_jump_back_puts_the_fsync_off_by_its_own_length() {
+    let holds: [fn(&mut LedgerBench, u64); 3] = [
+        |desk, seconds| {
+            desk.event(3 * SECOND, 0, Event::Paused);
+            desk.event((3 + seconds) * SECOND, 0, Event::Resumed);
+        },
+        |desk, seconds| desk.world.places[0].stalled_until_ns = (2 + seconds) * SECOND,
+        |desk, seconds| desk.event(3 * SECOND, 0, Event::ClockJumped { by_ms: -1000 * seconds as i64 }),
+    ];
+    for hold in holds {
+        both_sides(["aof-policy", "unknown"], |is_bug| {
+            let mut desk = written(LedgerBench::logging(AppendFsync::EverySec), false);
+            hold(&mut desk, if is_bug { 5 } else { 6 });
+            desk.restart(10 * SECOND, Event::PoweredOff);
             desk
         });
     }
@@ -153,7 +197,7 @@ fn ao_10_the_policy_explains_only_what_it_need_not_have_kept() {
 #[test]
 fn a_fault_of_the_disk_explains_only_the_writes_before_its_end() {
     both_sides(["aof-policy", "unknown"], |is_bug| {
-        let mut desk = written(logging(AppendFsync::Always), false);
+        let mut desk = written(LedgerBench::logging(AppendFsync::Always), false);
         desk.world.places[0].disk_lied_until_ns = if is_bug { SECOND } else { 3 * SECOND };
         desk.restart(9 * SECOND, Event::PoweredOff);
         desk
@@ -183,8 +227,7 @@ fn a_dead_owner_may_leave_no_copy_unless_its_disk_had_to_keep_one() {
             }
             [3, 0].into_iter().for_each(|place| desk.event(10 * SECOND, place, Event::Crashed));
             if is_refused && !is_bug {
-                let event = Event::Started { node: node(0), fresh: false };
-                desk.record(Record { at_ns: 11 * SECOND, place: Some(Place(0)), event });
+                desk.turn(11 * SECOND, Some(Place(0)), [Event::Started { node: node(0), fresh: false }]);
                 desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
                 desk.event(11 * SECOND, 0, Event::Exited { why: ExitCause::DataCorrupt });
             }
@@ -250,7 +293,7 @@ fn a_move_explains_only_a_takeover_by_the_shard_that_the_slot_came_from() {
 }
 
 #[test]
-fn a_late_write_is_counted() {
+fn a_late_write_is_counted_and_blames_no_fault() {
     let mut desk = LedgerBench::new();
     isolate(&mut desk, SECOND, 2);
     desk.acknowledge(SECOND, 0, OperationKind::Set(1), OperationOutcome::Unknown);
@@ -258,6 +301,8 @@ fn a_late_write_is_counted() {
     desk.holds(0, "1");
     assert_eq!(desk.end(9 * SECOND), [(2, "late-write")]);
     assert_eq!(desk.judge(), (vec![], 1));
+    desk.checks.judge_losses(&desk.ledger, &desk.world);
+    assert!(!desk.checks.attributions()[0].has_cause);
 }
 
 #[test]

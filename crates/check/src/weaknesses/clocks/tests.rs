@@ -139,6 +139,22 @@ fn a_new_fault_starts_the_limit_again_and_the_end_of_the_run_leaves_the_explanat
 }
 
 #[test]
+fn a_state_whose_mark_outlasts_the_longest_wait_is_not_judged() {
+    for (by_ms, is_judged) in [(-500_000, true), (-700_000, false)] {
+        let mut bench = CheckBench::new(2, 1);
+        bench.event(0, Event::ClockJumped { by_ms });
+        bench.crash(2);
+        bench.world.places[1].node.flag(node(2), NodeFlags::PFAIL);
+        bench.advance(9 * SECOND);
+        bench.world.everywhere(|view| view.flag(node(2), NodeFlags::FAIL));
+        bench.advance(800 * SECOND);
+        bench.finish();
+        let is_listed = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "L3");
+        assert_eq!((bench.known("L3"), !is_listed), (vec![Some("FD-07")], is_judged));
+    }
+}
+
+#[test]
 fn the_clock_of_a_dead_node_explains_nothing() {
     let mut bench = CheckBench::new(2, 1);
     bench.event(2, Event::ClockJumped { by_ms: -86_400_000 });

@@ -427,6 +427,28 @@ fn an_obstacle_of_one_candidate_does_not_explain_its_sibling() {
 }
 
 #[test]
+fn a_late_replica_is_exempt_only_if_it_could_never_have_learned_the_slots() {
+    fn join(bench: &mut CheckBench) {
+        bench.event(3, Event::NodeAdded { node: node(0), how: Arrival::Gossip });
+        bench.advance(MS);
+    }
+    let late: Story = |bench| {
+        unassign(bench, 3, 0);
+        join(bench);
+    };
+    let dropped_them: Story = |bench| {
+        join(bench);
+        release(bench, 3, 0, BindCause::Claim);
+    };
+    let stories = [late, join, dropped_them];
+    assert_eq!(stories.map(|it| vacancy(CheckBench::new(3, 3), it)), ["late-replica", "?", "?"]);
+    assert_eq!(vacancy(CheckBench::new(3, 6), late), "?", "its sibling knows the slots");
+    let mut early = CheckBench::new(3, 3);
+    late(&mut early);
+    assert_eq!(vacancy(early, |_| ()), "?", "it knew its master before the failure");
+}
+
+#[test]
 fn a_new_id_explains_only_a_master_that_is_not_flagged() {
     for (flag, expected) in [(NodeFlags::PFAIL, "NC-02"), (NodeFlags::FAIL, "?")] {
         let story = |bench: &mut CheckBench| {

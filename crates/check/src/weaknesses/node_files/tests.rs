@@ -110,6 +110,22 @@ fn nc_7_a_power_loss_explains_an_unreadable_file_until_it_is_read_but_no_empty_o
 }
 
 #[test]
+fn nc_9_a_power_loss_explains_nothing_that_the_disk_has_kept() {
+    for ((name, version), kept) in CheckBench::TEARS[..2].iter().flat_map(|it| [(it, 6), (it, 7)]) {
+        let mut bench = CheckBench::of_version(3, 1, *version);
+        vote(&mut bench, 7, SYNCED);
+        bench.world.places[0].durable_vote = Some(Epoch(kept));
+        bench.tear(0, name);
+        bench.event(0, UNREADABLE);
+        assert_eq!(bench.known("S15"), [None], "the file can be parsed");
+        bench.world.places[0].node.last_vote_epoch = Epoch(6);
+        bench.restart(0);
+        vote(&mut bench, 7, SYNCED);
+        assert_eq!([bench.known("S5"), bench.known("S1")], [[(kept < 7).then_some(*name)]; 2]);
+    }
+}
+
+#[test]
 fn nc_7_a_lie_explains_an_unreadable_or_empty_file_until_it_is_read() {
     for next in [UNREADABLE, Event::Started { node: node(77), fresh: true }] {
         for (was_read, expected) in [(false, Some("X-27")), (true, None)] {

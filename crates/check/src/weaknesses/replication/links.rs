@@ -134,6 +134,17 @@ mod tests {
     }
 
     #[test]
+    fn too_many_clients_are_exempt_only_if_the_master_has_a_lowered_limit() {
+        fn fill(world: &mut FakeWorld, limited: usize) {
+            world.places[limited].node.settings.maxclients = 5;
+            world.places[3].node.master_refusal = Some("ERR max number of clients reached");
+        }
+        assert_eq!(explain(|world| fill(world, 0), &[]), Some("replication-denied"));
+        assert_eq!(explain(|world| fill(world, 3), &[]), None);
+        assert_eq!(explain(|world| world.places[0].node.settings.maxclients = 5, &[]), None);
+    }
+
+    #[test]
     fn misconf_is_explained_by_a_disk_fault_or_a_failed_save_that_nothing_has_made_good() {
         const AOF: &str = "MISCONF AOF file: Input/output error";
         fn refuse(world: &mut FakeWorld, error: &'static str) {
