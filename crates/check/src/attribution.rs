@@ -26,6 +26,7 @@ pub(crate) struct Attributor {
     attributions: Vec<Attribution>,
     reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, String)>,
     waiting: Vec<Waiting>,
+    received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
     doubts: LiteMap<&'static str, String>,
     /// The same for doubts that come from a guessed event of a server binary.
@@ -44,7 +45,7 @@ struct Waiting {
 
 impl Findings for Attributor {
     fn report(&mut self, scene: Scene<'_>, violation: Violation) {
-        if self.is_observed(&violation, scene) {
+        if self.admit(&violation, scene) {
             self.attribute(violation, scene);
         }
     }
@@ -52,7 +53,7 @@ impl Findings for Attributor {
     fn report_slots(&mut self, scene: Scene<'_>, mut slots: SlotSet, violation: &dyn Fn(Slot) -> Violation) {
         while let Some(slot) = { slots.iter().next() } {
             let violation = violation(slot).of_slot(slot);
-            if !self.is_observed(&violation, scene) {
+            if !self.admit(&violation, scene) {
                 return;
             }
             let Some(explained) = self.attribute(violation, scene) else { return };
@@ -62,6 +63,11 @@ impl Findings for Attributor {
 
     fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String) {
         self.doubts.entry(invariant.id).or_insert(reason);
+        self.received += 1;
+    }
+
+    fn count(&self) -> u64 {
+        self.received
     }
 }
 
@@ -123,8 +129,9 @@ impl Attributor {
         }
     }
 
-    /// Whether the run has shown all that the violation rests on.
-    fn is_observed(&mut self, violation: &Violation, scene: Scene<'_>) -> bool {
+    /// Counts a violation, and returns whether the run has shown all that it rests on.
+    fn admit(&mut self, violation: &Violation, scene: Scene<'_>) -> bool {
+        self.received += 1;
         let (invariant, blind_spots) = (violation.invariant, &scene.facts.blind_spots);
         let among = (!invariant.is_about_all_members()).then_some(violation.places.as_slice());
         if among.is_none() && scene.world.has_real_members()

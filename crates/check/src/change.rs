@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcsim_observe::{CONSUMER_GROUP, OperationKind, OperationOutcome, StoredStream, StoredValue};
+use rcsim_observe::{CONSUMER_GROUP, Operation, OperationKind, OperationOutcome, StoredStream, StoredValue};
 
 /// How to look for a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -136,6 +136,22 @@ impl ValueChange {
             ChangeKind::Added | ChangeKind::Removed | ChangeKind::Processed => true,
         }
     }
+}
+
+/// The keys of an operation, each with what it does and the outcome. Keys without an outcome of their own get the common one.
+pub(crate) fn parts(
+    operation: &Operation,
+) -> impl Iterator<Item = (&Arc<str>, &OperationKind, &OperationOutcome)> {
+    let parts: &[_] = match &operation.kind {
+        OperationKind::Together(parts) | OperationKind::Transaction(parts) => parts,
+        _ => &[],
+    };
+    let outcome = |index: usize| match &operation.outcome {
+        OperationOutcome::Parts(outcomes) => outcomes.get(index).unwrap_or(&OperationOutcome::Unknown),
+        outcome => outcome,
+    };
+    let single = parts.is_empty().then_some((&operation.key, &operation.kind, &operation.outcome));
+    parts.iter().enumerate().map(move |(index, part)| (&part.key, &part.kind, outcome(index))).chain(single)
 }
 
 /// The numbers in a copy of a key.

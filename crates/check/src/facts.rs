@@ -15,7 +15,6 @@ pub(crate) mod promises;
 pub(crate) mod quorum;
 pub(crate) mod servers;
 pub(crate) mod setups;
-pub(crate) mod slot_bitmap;
 pub(crate) mod slot_history;
 pub(crate) mod slot_maps;
 pub(crate) mod time_limits;

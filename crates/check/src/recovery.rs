@@ -162,7 +162,8 @@ impl Recovery {
         let comparison = writes::compare(&life, is_log, self.writes.iter().chain(&in_flight), node, scene);
         let mut rank = 0;
         for write in &comparison.missing {
-            rank += u64::from(write.changed_by.or(write.expired_by).is_none());
+            let writes::ByOthers { changed_by, expired_by, .. } = write.by_others;
+            rank += u64::from(changed_by.or(expired_by).is_none());
             let mut report = |problem, how: String| {
                 let text = format!("{name} has loaded its {} without {write}, {how}.", file_name(is_log));
                 let missing = Missing {
@@ -170,8 +171,8 @@ impl Recovery {
                     invoked_ns: write.invoked_ns,
                     told_ns: write.told_ns,
                     started_ns: life.started_ns,
-                    changed_by: write.changed_by.cloned(),
-                    expired_by: write.expired_by.cloned(),
+                    changed_by: changed_by.cloned(),
+                    expired_by: expired_by.cloned(),
                     rank,
                     is_all_gone: comparison.newest.is_none(),
                     cut,

@@ -12,6 +12,7 @@ use rcsim_observe::{
 use rcsim_protocol::{NodeFlags, NodeIx, SLOT_COUNT, SharedSort, Slot, SlotSet};
 
 use crate::facts::claims::Claims;
+use crate::facts::past_events::is_silence;
 use crate::ledger::{WriteLedger, why_not_served};
 
 /// The served slots of each place, and when each slot was last given up.
@@ -101,7 +102,7 @@ impl SlotService {
     /// The slots that no node serves, by reason. `claims` are the present or last claims of the nodes.
     fn outages(&self, claims: &Claims, world: &dyn WorldView) -> Vec<Outage> {
         let served = self.served.iter().fold(SlotSet::empty(), |all, slots| all.union(slots));
-        let mut missing = all_slots().without(&served);
+        let mut missing = SlotSet::range(Slot::FIRST, Slot::LAST).without(&served);
         let mut groups: LiteMap<NoService, (SlotSet, BTreeSet<Place>)> = LiteMap::new();
         let mut owning: Vec<_> = claims.owning().collect();
         owning.shared_sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
@@ -155,19 +156,9 @@ fn serves_slots(place: Place, world: &dyn WorldView) -> SlotSet {
 }
 
 fn changes_service(event: &Event) -> bool {
-    matches!(
-        event,
-        Event::StateOk
-            | Event::StateFail { .. }
-            | Event::Crashed
-            | Event::PoweredOff
-            | Event::Exited { .. }
-            | Event::Paused
-            | Event::Resumed
-            | Event::DataLoaded { .. }
-    )
-}
-
-fn all_slots() -> SlotSet {
-    Slot::all().collect()
+    is_silence(event)
+        || matches!(
+            event,
+            Event::StateOk | Event::StateFail { .. } | Event::Resumed | Event::DataLoaded { .. }
+        )
 }

@@ -19,6 +19,9 @@ pub(crate) trait Findings {
 
     /// Notes that the checker could neither confirm nor refute its invariant. `reason` is a clause for users.
     fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String);
+
+    /// How many violations and doubts it has received.
+    fn count(&self) -> u64;
 }
 
 /// A test of whether a violation still holds.

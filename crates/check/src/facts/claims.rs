@@ -8,8 +8,6 @@ use std::collections::BTreeSet;
 use rcsim_observe::{Event, Place, WorldView};
 use rcsim_protocol::{Epoch, NodeFlags, NodeIx, SharedSort, Slot, SlotSet};
 
-use super::slot_bitmap::SlotBitmap;
-
 /// What a node claims for itself.
 #[derive(Clone, Debug)]
 pub(crate) struct Claim {
@@ -17,7 +15,6 @@ pub(crate) struct Claim {
     pub(crate) is_master: bool,
     pub(crate) epoch: Epoch,
     pub(crate) slots: SlotSet,
-    pub(crate) bits: SlotBitmap,
     /// The slots that it did not claim at this epoch when its claim was read before.
     pub(crate) added: SlotSet,
     /// Since when it has claimed exactly these slots, in ns.
@@ -28,6 +25,10 @@ impl Claim {
     /// Whether it is a master with slots.
     pub(crate) fn owns_slots(&self) -> bool {
         self.is_master && !self.slots.is_empty()
+    }
+
+    fn exceeds(&self, taken: &SlotSet) -> bool {
+        !self.slots.without(taken).is_empty()
     }
 }
 
@@ -76,7 +77,7 @@ impl Claims {
             node: node.me(),
             is_master,
             epoch: myself.config_epoch,
-            bits: SlotBitmap::from(&myself.slots),
+
             slots: myself.slots,
             since_ns: world.now_ns(),
         };
@@ -85,13 +86,10 @@ impl Claims {
         if is_master && !claim.added.is_empty() {
             self.ever_claimed = self.ever_claimed.union(&claim.added);
         }
-        if let Some(same) =
-            before.filter(|before| before.slots == claim.slots && before.is_master == is_master)
-        {
-            claim.since_ns = same.since_ns;
-            self.by_place[place.index()] = Some(claim);
-        } else {
-            self.by_place[place.index()] = Some(claim);
+        let same = before.filter(|before| before.slots == claim.slots && before.is_master == is_master);
+        let is_new = same.inspect(|same| claim.since_ns = same.since_ns).is_none();
+        self.by_place[place.index()] = Some(claim);
+        if is_new {
             self.find_overlaps(place);
         }
     }
@@ -99,8 +97,9 @@ impl Claims {
     fn find_overlaps(&mut self, place: Place) {
         self.overlaps.retain(|(a, b)| *a != place && *b != place);
         let Some(claim) = self.of(place).filter(|claim| claim.owns_slots()) else { return };
-        let meets =
-            |other: &(Place, &Claim)| other.0 != place && other.1.bits.first_common(&claim.bits).is_some();
+        let meets = |other: &(Place, &Claim)| {
+            other.0 != place && !other.1.slots.intersection(&claim.slots).is_empty()
+        };
         let others: Vec<Place> = self.owning().filter(meets).map(|(other, _)| other).collect();
         self.overlaps.extend(others.into_iter().map(|other| (place.min(other), place.max(other))));
     }
@@ -126,13 +125,12 @@ impl Claims {
     pub(crate) fn true_owners(&self) -> Vec<Place> {
         let mut claims: Vec<(Place, &Claim)> = self.owning().collect();
         claims.shared_sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
-        let mut taken = SlotBitmap::default();
+        let mut taken = SlotSet::empty();
         let mut owners = Vec::new();
         for same_epoch in claims.chunk_by(|(_, a), (_, b)| a.epoch == b.epoch) {
-            owners.extend(
-                same_epoch.iter().filter(|(_, claim)| claim.bits.exceeds(&taken)).map(|(place, _)| *place),
-            );
-            same_epoch.iter().for_each(|(_, claim)| taken.unite(&claim.bits));
+            let winners = same_epoch.iter().filter(|(_, claim)| claim.exceeds(&taken));
+            owners.extend(winners.map(|(place, _)| *place));
+            taken = same_epoch.iter().fold(taken, |all, (_, claim)| all.union(&claim.slots));
         }
         owners.shared_sort();
         owners
@@ -141,13 +139,13 @@ impl Claims {
     /// The number of true owners for which `counts` holds. If several nodes claim the same slots with the same epoch
     /// (EP-6), they count as one.
     pub(crate) fn count_owners(&self, counts: impl Fn(&Claim) -> bool) -> u32 {
-        let mut taken = SlotBitmap::default();
+        let mut taken = SlotSet::empty();
         let mut count = 0;
         for claim in
             self.true_owners().iter().filter_map(|place| self.of(*place)).filter(|claim| counts(claim))
         {
-            count += u32::from(claim.bits.exceeds(&taken));
-            taken.unite(&claim.bits);
+            count += u32::from(claim.exceeds(&taken));
+            taken = taken.union(&claim.slots);
         }
         count
     }

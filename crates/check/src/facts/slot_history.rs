@@ -187,7 +187,7 @@ impl SlotHistory {
 }
 
 impl Move {
-    fn of(record: &Record, scene: Scene<'_>) -> Option<Move> {
+    pub(crate) fn of(record: &Record, scene: Scene<'_>) -> Option<Move> {
         let Event::SlotsMoved { from, to, from_epoch, to_epoch, abandoned, cause, .. } = record.event else {
             return None;
         };

@@ -13,6 +13,7 @@ use rcsim_observe::{Object, Operation, OperationKind, OperationOutcome, Unchecke
 use rcsim_protocol::key_hash::KeyHash;
 
 use super::object::{Act, ObjectCall};
+use crate::change::parts;
 use crate::ledger::Evictions;
 
 /// Stands for all list elements that no read returned and no reply confirmed.
@@ -53,7 +54,9 @@ impl<'a> KeyHistories<'a> {
     ) -> KeyHistories<'a> {
         let mut drafts: IndexMap<&'a Arc<str>, KeyDraft<'a>, KeyHash> = IndexMap::default();
         for operation in ended.iter().chain(open) {
-            each_part(operation, &mut |key, source| drafts.entry(key).or_default().add(source));
+            for (key, kind, outcome) in parts(operation) {
+                drafts.entry(key).or_default().add(CallSource { operation, kind, outcome });
+            }
         }
         drafts.sort_unstable_keys();
         let mut keys = KeyHistories::default();
@@ -82,24 +85,6 @@ impl KeyHistory<'_> {
             outcome: source.outcome.clone(),
             ..source.operation.clone()
         }
-    }
-}
-
-/// Calls `sink` for each key of an operation. Keys without an outcome of their own get the common one.
-fn each_part<'a>(operation: &'a Operation, sink: &mut impl FnMut(&'a Arc<str>, CallSource<'a>)) {
-    match (&operation.kind, &operation.outcome) {
-        (OperationKind::Together(parts) | OperationKind::Transaction(parts), outcome) => {
-            for (index, part) in parts.iter().enumerate() {
-                let outcome = match outcome {
-                    OperationOutcome::Parts(outcomes) => {
-                        outcomes.get(index).unwrap_or(&OperationOutcome::Unknown)
-                    }
-                    all => all,
-                };
-                sink(&part.key, CallSource { operation, kind: &part.kind, outcome });
-            }
-        }
-        (kind, outcome) => sink(&operation.key, CallSource { operation, kind, outcome }),
     }
 }
 
@@ -150,29 +135,19 @@ impl<'a> KeyDraft<'a> {
 impl KeyHistory<'_> {
     /// Sets the latest possible time of effect for writes without a reply whose value was read.
     fn settle(&mut self, seen: &BTreeMap<u64, u64>) {
-        let mut is_idle = vec![false; self.calls.len()];
-        for (call, is_idle) in
-            self.calls.iter_mut().zip(&mut is_idle).filter(|(call, _)| call.told_ns.is_none())
-        {
-            let Some(number) = written(&call.act) else { continue };
-            match (seen.get(&number), &mut call.act) {
-                (Some(told_ns), _) => call.told_ns = Some((*told_ns).max(call.invoked_ns)),
-                (None, Act::Append { element, .. }) => *element = UNSEEN,
-                (None, _) => *is_idle = true,
+        let calls = std::mem::take(&mut self.calls).into_iter().zip(std::mem::take(&mut self.sources));
+        for (mut call, source) in calls {
+            if let Some(number) = written(&call.act).filter(|_| call.told_ns.is_none()) {
+                match (seen.get(&number), &mut call.act) {
+                    (Some(told_ns), _) => call.told_ns = Some((*told_ns).max(call.invoked_ns)),
+                    (None, Act::Append { element, .. }) => *element = UNSEEN,
+                    (None, _) => continue,
+                }
             }
+            self.calls.push(call);
+            self.sources.push(source);
         }
-        let keeps = |index: usize| !is_idle[index];
-        retain(&mut self.calls, keeps);
-        retain(&mut self.sources, keeps);
     }
-}
-
-fn retain<T>(items: &mut Vec<T>, keeps: impl Fn(usize) -> bool) {
-    let mut index = 0;
-    items.retain(|_| {
-        index += 1;
-        keeps(index - 1)
-    });
 }
 
 /// The call of an operation; `None` if it had no effect and returned nothing.

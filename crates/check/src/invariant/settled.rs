@@ -1,10 +1,9 @@
 //! Invariants about the state that the cluster must reach after the last fault.
 
 use rcsim_observe::Record;
-use rcsim_protocol::{Slot, SlotSet};
 
 use super::once::{Once, convergence_bound, settling};
-use super::{Described, Findings, Invariant, InvariantInfo, Scene, Violation};
+use super::{Described, Findings, Invariant, Scene};
 use crate::facts::Facts;
 
 /// An invariant that is judged in each quiet period when the cluster has had time to settle, and again at the end of
@@ -37,29 +36,6 @@ pub(crate) struct WhenSettled<T> {
     held_ns: Option<u64>,
 }
 
-/// Passes reports on, and notes whether there were any.
-struct Watched<'a> {
-    findings: &'a mut dyn Findings,
-    has_held: bool,
-}
-
-impl Findings for Watched<'_> {
-    fn report(&mut self, scene: Scene<'_>, violation: Violation) {
-        self.has_held = false;
-        self.findings.report(scene, violation);
-    }
-
-    fn report_slots(&mut self, scene: Scene<'_>, slots: SlotSet, violation: &dyn Fn(Slot) -> Violation) {
-        self.has_held &= slots.is_empty();
-        self.findings.report_slots(scene, slots, violation);
-    }
-
-    fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String) {
-        self.has_held = false;
-        self.findings.not_judged(invariant, reason);
-    }
-}
-
 impl<T: SettledState> Invariant for WhenSettled<T>
 where
     Self: Described,
@@ -76,9 +52,9 @@ where
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         if self.once.close_or_extend(settling(scene.facts), scene.now_ns, self.state.extension_ns(scene)) {
-            let mut watched = Watched { findings, has_held: true };
-            self.state.judge(scene, &mut watched);
-            self.held_ns = watched.has_held.then_some(scene.now_ns);
+            let before = findings.count();
+            self.state.judge(scene, findings);
+            self.held_ns = (findings.count() == before).then_some(scene.now_ns);
         }
     }
 

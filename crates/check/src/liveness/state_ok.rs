@@ -5,13 +5,12 @@
 //! place of a violation is the node that reports `fail`.
 
 use rcsim_observe::{Fact, FindingKind, NodeView, Observable, Place};
-use rcsim_protocol::{Slot, SlotSet};
+use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
 
 use crate::facts::Facts;
 use crate::facts::failure_flags::wait_for_ping_ns;
 use crate::facts::group::{ClusterGroup, groups_by_membership};
 use crate::facts::quorum::is_connected_to_majority;
-use crate::facts::slot_bitmap::SlotBitmap;
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::owners;
 use crate::invariant::once::{settling, state_ok_bound};
@@ -82,10 +81,8 @@ fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut dy
 
 /// Whether the nodes of a group claim all slots together.
 fn covers_all_slots(group: &ClusterGroup<'_>, scene: Scene<'_>) -> bool {
-    let mut covered = SlotBitmap::default();
     let owning = scene.facts.claims.owning().filter(|(place, _)| group.contains(*place));
-    owning.for_each(|(_, claim)| covered.unite(&claim.bits));
-    covered.first_missing().is_none()
+    owning.fold(SlotSet::empty(), |all, (_, claim)| all.union(&claim.slots)).len() == SLOT_COUNT
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use rcsim_protocol::NodeIx;
 use rcsim_protocol::settings::AppendFsync;
 
 use crate::facts::own_role::is_master;
+use crate::facts::past_events::jump_ns;
 use crate::facts::time_limits::EVERYSEC_NS;
 use crate::scene::Scene;
 
@@ -203,10 +204,8 @@ impl Life {
         let awaited = |due_ns| Deadline { due_ns, by_ns: 0, is_awaited: true, is_timed: false };
         if !is_log {
             let snapshot = self.snapshot.as_ref().filter(|it| told_ns < it.began_ns)?;
-            return Some((
-                awaited(snapshot.saved_ns),
-                "which it had acknowledged before the save".to_owned(),
-            ));
+            let why = "which it had acknowledged before the save".to_owned();
+            return Some((awaited(snapshot.saved_ns), why));
         }
         let (age_ns, window_ns) = (self.awake_after(told_ns), EVERYSEC_NS + scene.facts.timing.round_trip_ns);
         let after = |limit_ns: u64, is_timed| {
@@ -245,10 +244,8 @@ impl Life {
 
     /// By how much its clock can have left virtual time since its start, in ns.
     pub(super) fn clock_skew_ns(&self, scene: Scene<'_>) -> u64 {
-        let jumps_ms = scene.facts.journal.since(self.started_ns).map(|record| match record.event {
-            Event::ClockJumped { by_ms } if record.place == Some(self.place) => by_ms.unsigned_abs(),
-            _ => 0,
-        });
+        let jumps_ms =
+            scene.records_since(self.place, self.started_ns).map(|it| jump_ns(it).unsigned_abs() / 1_000_000);
         let shown_ms = scene.world.key_clock_ms(self.place) - self.clock_ms;
         let drift_ms = shown_ms.abs_diff(((scene.now_ns - self.started_ns) / 1_000_000).cast_signed());
         jumps_ms.fold(drift_ms + 2, u64::saturating_add).saturating_mul(1_000_000)

@@ -5,14 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::Arc;
 
 use rcsim_observe::{Event, NodeView, Operation, OperationKind, OperationOutcome, Record};
 use rcsim_protocol::{Change, SharedSort, Slot, SlotSet, key_slot};
 
 use super::life::Life;
-use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
-use crate::facts::edits::Edits;
+use crate::change::{ChangeKind, Contents, KeyUses, ValueChange, parts};
+use crate::facts::past_events::jump_ns;
 use crate::scene::Scene;
 
 /// What an operation did to one key.
@@ -26,8 +25,16 @@ pub(super) struct Write<'a> {
     pub(super) told_ns: u64,
     /// Whether another part of its transaction is there.
     pub(super) is_torn: bool,
+    pub(super) by_others: ByOthers<'a>,
+}
+
+/// What something other than a simulated client has done to the key of a write. See [`Missing`](super::Missing).
+#[derive(Default)]
+pub(super) struct ByOthers<'a> {
     pub(super) changed_by: Option<&'a Record>,
     pub(super) expired_by: Option<&'a Record>,
+    /// Whether it changed or ended the key at any time in the life of the process.
+    was_changed: bool,
 }
 
 impl fmt::Display for Write<'_> {
@@ -52,20 +59,10 @@ pub(super) fn compare<'a>(
     scene: Scene<'a>,
 ) -> Comparison<'a> {
     let operations = operations.filter(|it| it.invoked_ns <= life.ended_ns);
-    let mut keys: BTreeMap<&str, Key> = BTreeMap::new();
-    for operation in operations.clone() {
-        let load = |key: &str| scene.world.stored_value(life.place, key.as_bytes());
-        for (key, kind, outcome) in parts(operation) {
-            let new = || Key {
-                contents: load(key).map(|it| Contents::of(&it)).unwrap_or_default(),
-                ..Key::default()
-            };
-            keys.entry(key).or_insert_with(new).note(operation, kind, outcome, life);
-        }
-    }
+    let keys = load_keys(life, operations.clone(), scene);
     let (changes, mut comparison) = (OtherChanges::of(life, scene), Comparison::default());
     let clock_ns = scene.now_ns.saturating_add(life.clock_skew_ns(scene));
-    let (edits, skew_ns) = (&scene.facts.edits, clock_spread_ns(scene));
+
     // Later versions delete the keys of foreign slots right after the load (BT-7).
     let is_shown =
         |slot| !node.version().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
@@ -82,14 +79,7 @@ pub(super) fn compare<'a>(
         for (key, kind, outcome) in parts(operation).filter(|part| is_open || part.2.is_ok()) {
             let slot = key_slot(key.as_bytes());
             let Some(change) = ValueChange::of(kind, outcome).filter(|_| is_shown(slot)) else { continue };
-            let last_change = changes.last(key, slot, life, edits);
-            let changed_by = last_change.filter(|record| record.at_ns >= invoked_ns);
-            let expiries = |from_ns| edits.expiries(key.as_bytes(), slot, (from_ns, scene.now_ns), skew_ns);
-            let keeps_ttl = !matches!(kind, OperationKind::Set(_)) && change.for_ms.is_none();
-            let expired_by =
-                expiries(invoked_ns).find(|it| keeps_ttl || it.at_ns >= invoked_ns).map(|it| &**it);
-            let was_changed = last_change.is_some() || expiries(life.started_ns).next().is_some();
-            let write = Write {
+            let mut write = Write {
                 key,
                 slot,
                 kind,
@@ -97,10 +87,10 @@ pub(super) fn compare<'a>(
                 invoked_ns,
                 told_ns,
                 is_torn: false,
-                changed_by,
-                expired_by,
+                by_others: ByOthers::default(),
             };
-            match keys[&**key].has(&write, was_changed, clock_ns) {
+            write.by_others = changes.since(&write, life, scene);
+            match keys[&**key].has(&write, clock_ns) {
                 Some(false) => comparison.missing.push(write),
                 Some(true) => {
                     is_there = true;
@@ -117,28 +107,28 @@ pub(super) fn compare<'a>(
     comparison
 }
 
-/// By how much any two clocks can have disagreed so far, in ns.
-fn clock_spread_ns(scene: Scene<'_>) -> u64 {
-    let jumps_ns = scene.facts.journal.since(0).map(|record| match record.event {
-        Event::ClockJumped { by_ms } => by_ms.unsigned_abs().saturating_mul(1_000_000),
-        _ => 0,
-    });
-    let errors_ns = scene.facts.places().map(|place| scene.world.clock_error_ns(place).unsigned_abs());
-    jumps_ns.fold(errors_ns.max().unwrap_or(0).saturating_mul(2), u64::saturating_add)
+/// The keys of these operations, as the node has loaded them.
+fn load_keys<'a>(
+    life: &Life,
+    operations: impl Iterator<Item = &'a Operation>,
+    scene: Scene<'_>,
+) -> BTreeMap<&'a str, Key> {
+    let mut keys: BTreeMap<&str, Key> = BTreeMap::new();
+    for operation in operations {
+        for (key, kind, outcome) in parts(operation) {
+            let load = || scene.world.stored_value(life.place, key.as_bytes()).map(|it| Contents::of(&it));
+            let new = || Key { contents: load().unwrap_or_default(), ..Key::default() };
+            keys.entry(key).or_insert_with(new).note(operation, kind, outcome, life);
+        }
+    }
+    keys
 }
 
-/// The keys of an operation, each with what it does and the outcome.
-fn parts(operation: &Operation) -> impl Iterator<Item = (&Arc<str>, &OperationKind, &OperationOutcome)> {
-    let parts: &[_] = match &operation.kind {
-        OperationKind::Together(parts) | OperationKind::Transaction(parts) => parts,
-        _ => &[],
-    };
-    let outcome = |index: usize| match &operation.outcome {
-        OperationOutcome::Parts(outcomes) => outcomes.get(index).unwrap_or(&OperationOutcome::Unknown),
-        outcome => outcome,
-    };
-    let single = parts.is_empty().then_some((&operation.key, &operation.kind, &operation.outcome));
-    parts.iter().enumerate().map(move |(index, part)| (&part.key, &part.kind, outcome(index))).chain(single)
+/// By how much any two clocks can have disagreed so far, in ns.
+fn clock_spread_ns(scene: Scene<'_>) -> u64 {
+    let jumps_ns = scene.facts.journal.since(0).map(|record| jump_ns(record).unsigned_abs());
+    let errors_ns = scene.facts.places().map(|place| scene.world.clock_error_ns(place).unsigned_abs());
+    jumps_ns.fold(errors_ns.max().unwrap_or(0).saturating_mul(2), u64::saturating_add)
 }
 
 /// A loaded key, and what the clients did that can undo a write to it.
@@ -193,7 +183,7 @@ impl Key {
 
     /// Whether the write is there; `None` if the key cannot tell. `clock_ns` is the latest time that the node's clock
     /// may have shown.
-    fn has(&self, write: &Write<'_>, was_changed: bool, clock_ns: u64) -> Option<bool> {
+    fn has(&self, write: &Write<'_>, clock_ns: u64) -> Option<bool> {
         let change = &write.change;
         if self.uses.is_mixed() || self.setters.len() > 1 || self.expires_ns.is_some_and(|ns| ns <= clock_ns)
         {
@@ -204,7 +194,7 @@ impl Key {
             return match change.kind {
                 ChangeKind::Number => number == Some(change.value),
                 // A counter that was deleted and began again has had this count before.
-                ChangeKind::Count => !was_changed,
+                ChangeKind::Count => !write.by_others.was_changed,
                 ChangeKind::Added => true,
                 ChangeKind::Removed | ChangeKind::Processed => false,
             }
@@ -238,11 +228,12 @@ struct OtherChanges<'a> {
     keys: BTreeMap<&'a [u8], &'a Record>,
     slots: BTreeMap<Slot, &'a Record>,
     ranges: Vec<(SlotSet, &'a Record)>,
+    clock_spread_ns: u64,
 }
 
 impl<'a> OtherChanges<'a> {
     fn of(life: &Life, scene: Scene<'a>) -> OtherChanges<'a> {
-        let (mut changes, me) = (OtherChanges::default(), Some(life.node));
+        let mut changes = OtherChanges { clock_spread_ns: clock_spread_ns(scene), ..OtherChanges::default() };
         for record in
             scene.records_since(life.place, life.started_ns).rev().filter(|it| it.at_ns <= life.ended_ns)
         {
@@ -254,7 +245,7 @@ impl<'a> OtherChanges<'a> {
                 Event::KeysChanged { slot: None, gone: 1.., .. } => {
                     changes.ranges.push((SlotSet::range(Slot::FIRST, Slot::LAST), record));
                 }
-                Event::SlotsMoved { from, slots, .. } if *from == me => {
+                Event::SlotsMoved { from, slots, .. } if *from == Some(life.node) => {
                     changes.ranges.push((slots.0.clone(), record));
                 }
                 _ => (),
@@ -263,12 +254,21 @@ impl<'a> OtherChanges<'a> {
         changes
     }
 
-    /// The last change of a key, by one of these events or by a command.
-    fn last(&self, key: &str, slot: Slot, life: &Life, edits: &'a Edits) -> Option<&'a Record> {
+    /// What these events, commands and their TTLs have done to the key of a write.
+    fn since(&self, write: &Write<'_>, life: &Life, scene: Scene<'a>) -> ByOthers<'a> {
+        let (key, slot, edits) = (write.key.as_bytes(), write.slot, &scene.facts.edits);
         let range = self.ranges.iter().rfind(|(slots, _)| slots.contains(slot)).map(|(_, record)| record);
-        let all = [self.keys.get(key.as_bytes()), self.slots.get(&slot), range];
+        let all = [self.keys.get(key), self.slots.get(&slot), range];
         let is_in_life = |it: &&Record| it.place == Some(life.place) && it.at_ns >= life.started_ns;
-        let edit = edits.changes(key.as_bytes(), slot).map(|it| &**it).filter(is_in_life);
-        all.into_iter().flatten().copied().chain(edit).max_by_key(|record| record.at_ns)
+        let edit = edits.changes(key, slot).map(|it| &**it).filter(is_in_life);
+        let last = all.into_iter().flatten().copied().chain(edit).max_by_key(|record| record.at_ns);
+        let expiries = |from_ns| edits.expiries(key, slot, (from_ns, scene.now_ns), self.clock_spread_ns);
+        let keeps_ttl = !matches!(write.kind, OperationKind::Set(_)) && write.change.for_ms.is_none();
+        let expiry = expiries(write.invoked_ns).find(|it| keeps_ttl || it.at_ns >= write.invoked_ns);
+        ByOthers {
+            changed_by: last.filter(|record| record.at_ns >= write.invoked_ns),
+            expired_by: expiry.map(|it| &**it),
+            was_changed: last.is_some() || expiries(life.started_ns).next().is_some(),
+        }
     }
 }

@@ -233,7 +233,7 @@ fn both_serve((a, b): (Place, Place), scene: Scene<'_>) -> bool {
     let claims = scene.facts.claims.of(a).zip(scene.facts.claims.of(b));
     let serves = |place, slot| scene.running(place).is_some_and(|node| node.accepts_write(slot));
     claims
-        .and_then(|(a, b)| a.bits.first_common(&b.bits))
+        .and_then(|(a, b)| a.slots.intersection(&b.slots).iter().next())
         .is_some_and(|slot| serves(a, slot) && serves(b, slot))
 }
 

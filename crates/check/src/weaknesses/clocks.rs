@@ -8,6 +8,7 @@ use rcsim_observe::{Event, EventKind, Place, Record};
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use crate::facts::failure_flags::longest_relay_ns;
+use crate::facts::past_events::jump_ns;
 use crate::facts::time_limits::SECOND_NS;
 use crate::liveness::detection::ExpectedFlag;
 
@@ -77,10 +78,7 @@ fn jumps(scene: Scene<'_>, place: Place, since_ns: u64) -> impl Iterator<Item = 
     let is_start =
         |record: &Record| record.at_ns <= since_ns && matches!(record.event, Event::Started { .. });
     let records = scene.records(place).take_while(|record| !is_start(record));
-    let jumps = records.filter_map(|record| match record.event {
-        Event::ClockJumped { by_ms } => Some((record, by_ms.saturating_mul(1_000_000))),
-        _ => None,
-    });
+    let jumps = records.map(|record| (record, jump_ns(record))).filter(|(_, by_ns)| *by_ns != 0);
     jumps.collect::<Vec<_>>().into_iter().rev()
 }
 

@@ -5,7 +5,7 @@ use rcsim_observe::{Event, LossCause, Place, Record};
 use rcsim_protocol::Slot;
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
-use crate::facts::slot_history::is_claim;
+use crate::facts::slot_history::Move;
 use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::ledger::LostWrite;
 
@@ -154,16 +154,10 @@ fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 /// Whether a master gives its own slot to a claim that is not newer, because the slot is marked as abandoned (SO-3).
 fn is_theft(record: &Record, slot: Slot, scene: Scene<'_>) -> bool {
-    let Event::SlotsMoved {
-        from: Some(from), ref slots, abandoned: true, from_epoch, to_epoch, cause, ..
-    } = record.event
-    else {
-        return false;
-    };
-    is_claim(cause)
-        && to_epoch <= from_epoch
-        && slots.contains(slot)
-        && scene.world.place_of(from) == record.place
+    matches!(&record.event, Event::SlotsMoved { slots, .. } if slots.contains(slot))
+        && Move::of(record, scene).is_some_and(|it| {
+            it.loser.is_some() && it.is_by_packet() && it.abandoned && it.to_epoch <= it.from_epoch
+        })
 }
 
 /// When a node last copied all data of a master before the loss was noticed, in ns; 0 if it never did.

@@ -210,7 +210,6 @@ fn has_done_its_part(case: &Case<'_>, gain: &Move, epoch: Epoch) -> bool {
 pub(super) fn two_operators(case: &Case<'_>) -> Option<Mark> {
     let is_import = |step: &&Record| {
         matches!(step.event, Event::SlotOpened { mark: SlotMark::Importing, cause: OpenCause::Command, .. })
-            && was_master(step, case.scene)
     };
     let mut imports = case.history.steps.iter().filter(is_import);
     let second = imports.next()?;
@@ -221,17 +220,6 @@ pub(super) fn two_operators(case: &Case<'_>) -> Option<Mark> {
     });
     let failed = failed_assignment(case)?;
     (!has_ended && failed.cause.at_ns >= second.at_ns).then(|| case.mark(second))
-}
-
-/// Whether the node of a record was a master then. A Valkey replica repeats its master's SETSLOT, and is no operator.
-fn was_master(record: &Record, scene: Scene<'_>) -> bool {
-    let later = scene.facts.journal.since(record.at_ns + 1).rev().filter(|it| it.place == record.place);
-    let mut roles = later.filter_map(|it| match it.event {
-        Event::Promoted { .. } => Some(false),
-        Event::Reconfigured { was_master, .. } => Some(was_master),
-        _ => None,
-    });
-    roles.next().or_else(|| Some(scene.facts.claims.of(record.place?)?.is_master)).unwrap_or(false)
 }
 
 pub(super) fn vanished_owner(case: &Case<'_>) -> Option<Mark> {

@@ -128,7 +128,8 @@ impl Story {
 
     fn opens(&mut self, place: u32, mark: SlotMark) -> &mut Story {
         let slot = Slot::new(self.slot).expect("a slot");
-        self.at(place, Event::SlotOpened { slot, mark, other: node(0), cause: OpenCause::Command })
+        let cause = if place < 3 { OpenCause::Command } else { OpenCause::Replicated };
+        self.at(place, Event::SlotOpened { slot, mark, other: node(0), cause })
     }
 
     fn closes(&mut self, place: u32, mark: SlotMark, cause: CloseCause) -> &mut Story {
