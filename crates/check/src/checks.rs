@@ -255,10 +255,10 @@ impl Checks {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::{BlindSpot, Event};
+    use rcsim_observe::BlindSpot;
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND};
+    use crate::testing::*;
 
     #[test]
     fn a_quiet_healthy_run_breaks_nothing_and_judges_everything() {
@@ -291,7 +291,7 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.run_binary(1).blind_spots = vec![BlindSpot::event(EventKind::VoteSent, "it is encrypted")];
         for voter in [1, 2] {
-            bench.event(voter, Event::VoteSent { epoch: rcsim_protocol::Epoch(9) });
+            bench.event(voter, Event::VoteSent { epoch: Epoch(9) });
         }
         assert_eq!(bench.findings.iter().map(|it| it.places[0].0).collect::<Vec<_>>(), [2]);
         let (ids, reasons): (Vec<_>, Vec<_>) = unobservable(&bench).into_iter().unzip();
@@ -304,7 +304,7 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.run_binary(1).guessed = Some(EventKind::VoteSent);
         assert_eq!(unobservable(&bench), []);
-        bench.event(1, Event::VoteSent { epoch: rcsim_protocol::Epoch(9) });
+        bench.event(1, Event::VoteSent { epoch: Epoch(9) });
         assert_eq!(bench.findings, []);
         assert!(matches!(&unobservable(&bench)[..], [(id, why)] if id == "S2" && why.contains("only infer")));
     }
@@ -312,7 +312,7 @@ mod tests {
     #[test]
     fn a_finding_tells_what_led_to_it() {
         let mut bench = CheckBench::new(3, 3);
-        bench.event(1, Event::VoteSent { epoch: rcsim_protocol::Epoch(9) });
+        bench.event(1, Event::VoteSent { epoch: Epoch(9) });
         let [finding] = bench.findings.as_slice() else { panic!("one finding, not {:?}", bench.findings) };
         assert_eq!(finding.led_by.last().map(|record| record.event.name()), Some("vote-sent"));
     }

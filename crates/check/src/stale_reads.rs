@@ -148,10 +148,10 @@ impl AcknowledgedWrites {
 mod tests {
     use std::sync::Arc;
 
-    use rcsim_observe::{LossCause, Part, Place};
+    use rcsim_observe::LossCause;
 
     use super::*;
-    use crate::testing::operation;
+    use crate::testing::*;
 
     fn set(times: (u64, u64), number: u64) -> Operation {
         operation(times, OperationKind::Set(number), OperationOutcome::Written)

@@ -4,19 +4,27 @@ mod bench;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::reason::{BindCause, PromotionCause};
+// A test imports this module as a whole, and so gets the vocabulary of events.
+pub(crate) use rcsim_observe::reason::*;
 use rcsim_observe::{
-    BlindSpot, CrashReport, DataPoint, Event, EventKind, Fact, MovedSlots, NodeView, Observable, Operation,
-    OperationKind, OperationOutcome, PeerView, Place, Process, StoredData, StoredValue, WorldView,
+    BlindSpot, Fact, KeyState, KeyWrite, MovedSlots, NodeView, Observable, PeerView, RecordedWrite,
+    StoredData,
 };
-use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, SLOT_COUNT, Settings, Slot, SlotSet, Version,
+pub(crate) use rcsim_observe::{
+    CrashReport, DataDigest, DataPoint, Event, EventKind, Operation, OperationKind, OperationOutcome, Part,
+    Place, Process, StoredValue, WorldView,
 };
+pub(crate) use rcsim_protocol::settings::{AppendFsync, DisklessLoad};
+pub(crate) use rcsim_protocol::{
+    AddressIx, Epoch, NodeFlags, NodeIx, Offset, ReplicationId, Slot, SlotSet, Version, key_slot,
+};
+use rcsim_protocol::{NodeId, SLOT_COUNT, Settings};
 
 pub(crate) use bench::CheckBench;
 
 pub(crate) const MS: u64 = 1_000_000;
 pub(crate) const SECOND: u64 = 1000 * MS;
+pub(crate) const SAVED: Event = Event::ConfigSaved { fsync: true };
 
 /// The node that initially runs at this place.
 pub(crate) fn node(place: u32) -> NodeIx {
@@ -53,7 +61,7 @@ pub(crate) struct FakeNode {
 }
 
 impl FakeNode {
-    fn peer_mut(&mut self, node: NodeIx) -> &mut PeerView {
+    pub(crate) fn peer_mut(&mut self, node: NodeIx) -> &mut PeerView {
         self.peers.entry(node).or_insert(PeerView {
             flags: NodeFlags::MASTER,
             config_epoch: Epoch::ZERO,
@@ -90,20 +98,21 @@ impl FakeNode {
         self.lead(node(to));
         let gainer = self.peer_mut(node(to));
         gainer.config_epoch = epoch;
-        for slot in slots.iter() {
-            gainer.slots.insert(slot);
-        }
-        for slot in slots.iter() {
-            self.owners[slot.index()] = Some(node(to));
-        }
+        gainer.slots = gainer.slots.union(&slots);
+        slots.iter().for_each(|slot| self.owners[slot.index()] = Some(node(to)));
         self.current_epoch = self.current_epoch.max(epoch);
     }
 
     /// Removes all its own slots, in its own view.
     pub(crate) fn release_slots(&mut self) {
-        let me = self.me;
-        let slots = std::mem::take(&mut self.peer_mut(me).slots);
+        self.unassign(self.me);
+    }
+
+    /// Removes the slots of a node in this view, and returns them.
+    pub(crate) fn unassign(&mut self, node: NodeIx) -> SlotSet {
+        let slots = std::mem::take(&mut self.peer_mut(node).slots);
         slots.iter().for_each(|slot| self.owners[slot.index()] = None);
+        slots
     }
 
     /// Sets the config epoch of a node, in this view.
@@ -112,8 +121,7 @@ impl FakeNode {
     }
 
     pub(crate) fn set_config_epoch(&mut self, epoch: Epoch) {
-        let me = self.me;
-        self.peer_mut(me).config_epoch = epoch;
+        self.set_epoch(self.me, epoch);
     }
 }
 
@@ -178,8 +186,8 @@ impl NodeView for FakeNode {
     fn master_refusal(&self) -> Option<&str> {
         self.master_refusal
     }
-    fn slot_digests(&self) -> Option<Vec<(Slot, rcsim_observe::DataDigest)>> {
-        Some(self.keys.iter().map(|(slot, keys)| (*slot, rcsim_observe::DataDigest(*keys as u64))).collect())
+    fn slot_digests(&self) -> Option<Vec<(Slot, DataDigest)>> {
+        Some(self.keys.iter().map(|(slot, keys)| (*slot, DataDigest(*keys as u64))).collect())
     }
     fn owner(&self, slot: Slot) -> Option<NodeIx> {
         self.owners[slot.index()]
@@ -461,19 +469,52 @@ pub(crate) fn moved_slots(numbers: impl IntoIterator<Item = u16>) -> MovedSlots 
     MovedSlots(numbers.into_iter().map(|number| Slot::new(number).expect("a slot")).collect())
 }
 
+/// Stands for no owner.
+pub(crate) const NOBODY: u32 = u32::MAX;
+
+/// Slots change their owner. Each owner is a node and its epoch.
+pub(crate) fn slots_moved(
+    slots: MovedSlots,
+    from: (u32, u64),
+    to: (u32, u64),
+    cause: BindCause,
+    abandoned: bool,
+) -> Event {
+    let (count, first) = (slots.0.len(), slots.0.iter().next().map_or(0, Slot::number));
+    let (from_epoch, to_epoch) = (Epoch(from.1), Epoch(to.1));
+    let (from, to) = (Some(node(from.0)), (to.0 != NOBODY).then_some(node(to.0)));
+    Event::SlotsMoved { from, to, slots, count: count.into(), first, from_epoch, to_epoch, abandoned, cause }
+}
+
 /// Slot 0 changes from the owner at epoch 1 to another one at `to_epoch`, because of a heartbeat.
 pub(crate) fn moved(from: u32, to: u32, to_epoch: u64, abandoned: bool) -> Event {
-    Event::SlotsMoved {
-        from: Some(node(from)),
-        to: Some(node(to)),
-        slots: moved_slots([0]),
-        count: 1,
-        first: 0,
-        from_epoch: Epoch(1),
-        to_epoch: Epoch(to_epoch),
-        abandoned,
-        cause: BindCause::Claim,
-    }
+    slots_moved(moved_slots([0]), (from, 1), (to, to_epoch), BindCause::Claim, abandoned)
+}
+
+/// A replica changes its master.
+pub(crate) fn repointed(master: u32, cause: ReconfigureCause) -> Event {
+    Event::Reconfigured { master: node(master), was_master: false, cause }
+}
+
+/// A master has lost its last slot, and follows the new owner.
+pub(crate) fn demoted(master: u32) -> Event {
+    Event::Reconfigured { master: node(master), was_master: true, cause: ReconfigureCause::SlotsTaken }
+}
+
+pub(crate) fn full_sync(master: u32, offset: i64) -> Event {
+    Event::ReplicationUp { master: node(master), full: true, offset: Offset(offset) }
+}
+
+/// An operator's command at the first node, which leaves a key with a TTL in ms or deletes it.
+pub(crate) fn operator_write(
+    command: &'static str,
+    key: &str,
+    ttl_ms: Option<i64>,
+    at_ns: u64,
+) -> RecordedWrite {
+    let (key, after) = (key.as_bytes().into(), ttl_ms.map(|expires_ms| KeyState { digest: 0, expires_ms }));
+    let write = KeyWrite { database: 0, key, command, before: None, after, clock_ms: 0, earlier_replies: 0 };
+    RecordedWrite { write, place: Place(0), at_ns, connection: None }
 }
 
 pub(crate) fn role_seen(subject: u32, master: Option<u32>) -> Event {

@@ -97,11 +97,9 @@ impl OwnState {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::Place;
-    use rcsim_observe::reason::{FailCleared, PromotionCause};
 
     use super::*;
-    use crate::testing::{FakeWorld, moved, node, promoted, role_seen};
+    use crate::testing::*;
 
     #[test]
     fn the_later_events_of_the_same_node_are_undone() {

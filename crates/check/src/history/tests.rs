@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use rcsim_observe::{OperationKind, OperationOutcome, Part, Unchecked};
+use rcsim_observe::Unchecked;
 
 use super::object::Act;
 use super::*;

@@ -75,7 +75,7 @@ where
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{CheckBench, SECOND};
+    use crate::testing::*;
 
     #[test]
     fn a_state_that_breaks_long_after_it_was_judged_is_found_at_the_end() {

@@ -1,14 +1,9 @@
 //! Tests of lost writes and their causes.
 
-use rcsim_observe::reason::{
-    EpochCause, ManualFailoverKind, OpenCause, PromotionCause, ReconfigureCause, SlotMark,
-};
-use rcsim_observe::{Finding, OperationOutcome};
-use rcsim_protocol::settings::AppendFsync;
-use rcsim_protocol::{Epoch, Offset};
+use rcsim_observe::Finding;
 
 use super::*;
-use crate::testing::{FakeWorld, SECOND, moved_slots, node, operation};
+use crate::testing::*;
 use crate::{Checks, Setup};
 
 mod causes;
@@ -33,7 +28,7 @@ impl LedgerBench {
     }
 
     /// The same after a change to each node.
-    pub(crate) fn with(change: impl FnMut(&mut crate::testing::FakeNode)) -> LedgerBench {
+    pub(crate) fn with(change: impl FnMut(&mut FakeNode)) -> LedgerBench {
         let (mut world, mut ledger) = (FakeWorld::new(3, 3), WriteLedger::default());
         let mut checks = Checks::new(Setup::default());
         world.everywhere(change);
@@ -101,7 +96,7 @@ impl LedgerBench {
     /// The first replica replaces its master.
     pub(crate) fn promoted(&mut self, at_ns: u64, cause: PromotionCause) {
         self.world.take_over(3, 0, Epoch(9));
-        self.event(at_ns, 3, crate::testing::promoted(cause, 0, 9));
+        self.event(at_ns, 3, promoted(cause, 0, 9));
     }
 
     /// The first of two nodes replaces the second by CLUSTER FAILOVER.
@@ -110,11 +105,11 @@ impl LedgerBench {
         at_ns: u64,
         (place, replaced): (u32, u32),
         kind: ManualFailoverKind,
-        epoch: Epoch,
+        epoch: u64,
     ) {
         self.event(at_ns, place, Event::ManualFailoverRequested { kind });
-        self.world.take_over(place, replaced, epoch);
-        self.event(at_ns, place, crate::testing::promoted(PromotionCause::ManualFailover, replaced, epoch.0));
+        self.world.take_over(place, replaced, Epoch(epoch));
+        self.event(at_ns, place, promoted(PromotionCause::ManualFailover, replaced, epoch));
     }
 
     /// The first master ends with this event, and starts again a second later.
@@ -123,21 +118,35 @@ impl LedgerBench {
         self.event(at_ns + SECOND, 0, Event::Started { node: node(0), fresh: false });
     }
 
+    /// A node owns slot 0 at this epoch, in its own view.
+    fn claim_slot(&mut self, place: u32, epoch: Epoch) {
+        let view = &mut self.world.places[place as usize].node;
+        view.owners[0] = Some(node(place));
+        view.peer_mut(node(place)).slots.insert(Slot::FIRST);
+        view.set_config_epoch(epoch);
+    }
+
     /// Place 1 takes slot 0 from place 0.
     pub(crate) fn assign(&mut self, at_ns: u64, cause: BindCause) {
-        let (slot, view) = (key_slot(KEY.as_bytes()), &mut self.world.places[1].node);
-        view.owners[0] = Some(node(1));
-        view.peers.get_mut(&node(1)).expect("itself").slots.insert(slot);
-        view.set_config_epoch(Epoch(9));
-        let mut event = crate::testing::moved(0, 1, 9, false);
-        if let Event::SlotsMoved { cause: why, .. } = &mut event {
-            *why = cause;
-        }
-        self.event(at_ns, 1, event);
+        self.claim_slot(1, Epoch(9));
+        self.event(at_ns, 1, slots_moved(moved_slots([0]), (0, 1), (1, 9), cause, false));
+    }
+
+    /// Place 1 begins to import slot 0 from place 0.
+    fn open_import(&mut self, at_ns: u64) {
+        let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
+        self.event(at_ns, 1, Event::SlotOpened { slot: Slot::FIRST, mark, other: node(0), cause });
+    }
+
+    /// The same with the marks in both views.
+    fn open_slot(&mut self, at_ns: u64) {
+        self.world.places[0].node.migrating.insert(Slot::FIRST, node(1));
+        self.world.places[1].node.importing.insert(Slot::FIRST, node(0));
+        self.open_import(at_ns);
     }
 
     /// A stage of an atomic migration of slot 0 from place 0 to place 1, at its target.
-    pub(crate) fn import_whole(&mut self, at_ns: u64, stage: rcsim_observe::reason::SlotMigrationStage) {
+    pub(crate) fn import_whole(&mut self, at_ns: u64, stage: SlotMigrationStage) {
         let (mark, other, slots) = (SlotMark::Importing, node(0), moved_slots([0]));
         self.event(at_ns, 1, Event::SlotMigration { mark, other, slots, count: 1, first: 0, stage });
     }
@@ -186,17 +195,11 @@ fn a_master_whose_successor_died_is_not_asked() {
     let mut desk = LedgerBench::new();
     desk.promoted(SECOND, PromotionCause::Election);
     desk.acknowledge(2 * SECOND, 3, OperationKind::Set(1), OperationOutcome::Written);
-    desk.world.places[3].process = Process::Down;
     desk.event(3 * SECOND, 3, Event::Crashed);
-    desk.event(
-        4 * SECOND,
-        1,
-        Event::Reconfigured { master: node(4), was_master: true, cause: ReconfigureCause::SlotsTaken },
-    );
+    desk.event(4 * SECOND, 1, demoted(4));
     let stored = desk.world.stored.entry(Place(3)).or_default();
     stored.insert(KEY.as_bytes().to_vec(), b"1".to_vec());
     assert_eq!(desk.end(5 * SECOND), [], "it has it on its disk");
-    desk.world.places[3].process = Process::Running;
     desk.event(6 * SECOND, 3, Event::Started { node: node(3), fresh: false });
     assert_eq!(desk.end(9 * SECOND), [(1, "empty-successor")]);
 }
@@ -207,11 +210,11 @@ fn ep_6_of_two_owners_with_one_epoch_none_is_asked_before_it_is_settled() {
     desk.set(SECOND, 1);
     desk.holds(0, "1");
     // The replica wins without having the key. The old master takes the same epoch in its own view.
-    desk.world.places[0].node.peers.get_mut(&node(0)).expect("itself").config_epoch = Epoch(9);
+    desk.world.places[0].node.peer_mut(node(0)).config_epoch = Epoch(9);
     desk.promoted(2 * SECOND, PromotionCause::Election);
     assert_eq!(desk.end(2 * SECOND), []);
     let (epoch, cause) = (Epoch(10), EpochCause::Collision);
-    desk.world.places[3].node.peers.get_mut(&node(3)).expect("itself").config_epoch = epoch;
+    desk.world.places[3].node.peer_mut(node(3)).config_epoch = epoch;
     desk.event(3 * SECOND, 3, Event::ConfigEpochChanged { epoch, cause });
     desk.holds(3, "2");
     assert_eq!(desk.end(4 * SECOND).len(), 1);
@@ -306,7 +309,7 @@ fn a_successor_that_had_it_and_starts_anew_has_lost_it_itself() {
     desk.holds(3, "1");
     desk.promoted(3 * SECOND, PromotionCause::Election);
     desk.world.values.clear();
-    desk.event(4 * SECOND, 3, Event::Started { node: rcsim_protocol::NodeIx(3), fresh: false });
+    desk.event(4 * SECOND, 3, Event::Started { node: NodeIx(3), fresh: false });
     assert_eq!(desk.end(9 * SECOND), [(1, "empty-successor")]);
 }
 

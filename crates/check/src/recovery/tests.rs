@@ -2,15 +2,11 @@
 
 use std::sync::Arc;
 
-use rcsim_observe::reason::{ExitCause, PromotionCause};
-use rcsim_observe::{
-    FieldWrite, OperationKind as Kind, OperationOutcome as Outcome, Part, Process, StoredValue,
-};
-use rcsim_protocol::Offset;
+use rcsim_observe::{FieldWrite, OperationKind as Kind, OperationOutcome as Outcome};
 use rcsim_protocol::settings::AppendFsync::{self, Always, EverySec, No};
 
 use super::*;
-use crate::testing::{CheckBench, SECOND, node, operation, promoted};
+use crate::testing::*;
 
 /// The helpers act on the first master, and on the key `k`.
 impl CheckBench {
@@ -157,7 +153,7 @@ fn ao_9_a_weaker_policy_frees_the_disk_only_of_later_writes() {
 fn ao_14_nothing_is_promised_before_the_rewrite_after_a_full_sync_or_of_a_new_disk() {
     for (is_rewritten, emptied, fails) in [(false, 0, false), (true, 0, true), (true, 1, false)] {
         let mut bench = CheckBench::logging(Always);
-        bench.event(0, Event::ReplicationUp { master: node(1), full: true, offset: Offset(1) });
+        bench.event(0, full_sync(1, 1));
         bench.event(0, promoted(PromotionCause::Election, 1, 9));
         is_rewritten.then(|| bench.event(0, Event::AofRewritten { size: 1 }));
         bench.append([4]);

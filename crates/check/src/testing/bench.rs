@@ -67,6 +67,17 @@ impl CheckBench {
         self.event(place, Event::Started { node, fresh: false });
     }
 
+    /// The first node replaces the second, in its own view.
+    pub(crate) fn promote(&mut self, cause: PromotionCause, winner: u32, loser: u32, epoch: u64) {
+        self.world.take_over(winner, loser, Epoch(epoch));
+        self.event(winner, promoted(cause, loser, epoch));
+    }
+
+    pub(crate) fn jump(&mut self, place: u32, by_ms: i64) {
+        self.world.places[place as usize].clock_error_ns += by_ms * 1_000_000;
+        self.event(place, Event::ClockJumped { by_ms });
+    }
+
     /// Cuts the power of a place, after what this one of [`Self::TEARS`] needs.
     pub(crate) fn tear(&mut self, place: u32, weakness: &str) {
         self.advance(1);
@@ -130,6 +141,22 @@ impl CheckBench {
     /// The known weaknesses of the findings of an invariant.
     pub(crate) fn known(&self, id: &str) -> Vec<Option<&'static str>> {
         self.findings.iter().filter(|finding| finding.id == id).map(|finding| finding.known_as).collect()
+    }
+
+    pub(crate) fn broken_after(&mut self, ns: u64, id: &str) -> usize {
+        self.advance(ns);
+        self.broken(id)
+    }
+
+    pub(crate) fn known_after(&mut self, ns: u64, id: &str) -> Vec<Option<&'static str>> {
+        self.advance(ns);
+        self.known(id)
+    }
+
+    /// The exemptions and then the findings of an invariant, with `?` for an unexplained one.
+    pub(crate) fn outcome(&self, id: &str) -> String {
+        let findings = self.known(id).into_iter().map(|it| it.unwrap_or("?"));
+        self.exempted(id).into_iter().chain(findings).collect::<Vec<_>>().join(" ")
     }
 
     /// The exemptions of an invariant so far.

@@ -168,13 +168,10 @@ fn last_full_sync_ns(place: Place, scene: Scene<'_>) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{DataSource, ExitCause, PromotionCause, SlotMigrationStage};
-    use rcsim_protocol::settings::AppendFsync;
-    use rcsim_protocol::{Offset, Version, key_slot};
 
     use super::*;
     use crate::ledger::tests::{KEY, LedgerBench};
-    use crate::testing::{SECOND, moved, node};
+    use crate::testing::*;
 
     fn known_as(mut desk: LedgerBench) -> Vec<Option<&'static str>> {
         desk.end(60 * SECOND);
@@ -192,11 +189,8 @@ mod tests {
                 } else if at_s % 6 == 3 {
                     desk.world.values.retain(|_, _| at_s < 9);
                     desk.restart(at_s * SECOND, Event::Crashed);
-                    desk.event(
-                        (at_s + 1) * SECOND,
-                        0,
-                        Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 9 },
-                    );
+                    let loaded = Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 9 };
+                    desk.event((at_s + 1) * SECOND, 0, loaded);
                 }
             }
             known_as(desk)
@@ -256,11 +250,7 @@ mod tests {
             desk.event(2 * SECOND, 0, Event::KeyArrived { slot: key_slot(KEY.as_bytes()) });
             desk.replicate();
             if has_synced {
-                desk.event(
-                    3 * SECOND,
-                    3,
-                    Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) },
-                );
+                desk.event(3 * SECOND, 3, full_sync(0, 1));
             }
             desk.promoted(4 * SECOND, PromotionCause::Election);
             known_as(desk)
@@ -294,11 +284,7 @@ mod tests {
             let mut desk = LedgerBench::new();
             desk.event(SECOND, robbed, moved(robbed, 1, 1, true));
             if has_synced {
-                desk.event(
-                    2 * SECOND,
-                    3,
-                    Event::ReplicationUp { master: node(0), full: true, offset: Offset::ZERO },
-                );
+                desk.event(2 * SECOND, 3, full_sync(0, 0));
             }
             desk.set(3 * SECOND, 1);
             desk.holds(0, "1");

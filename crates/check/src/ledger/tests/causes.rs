@@ -1,8 +1,5 @@
 //! Each allowed cause from both sides: with its evidence it is given, and in the same circumstances without it S10 fails.
 
-use rcsim_observe::reason::{
-    CloseCause, DamageCause, DataSource, ExitCause, SlotMigrationFailure, SlotMigrationStage,
-};
 use rcsim_observe::{KeyWrite, RecordedWrite};
 
 use super::*;
@@ -19,10 +16,6 @@ fn both_sides(causes: [&str; 2], story: impl Fn(bool) -> LedgerBench) {
     }
 }
 
-fn slot() -> Slot {
-    key_slot(KEY.as_bytes())
-}
-
 fn isolate(desk: &mut LedgerBench, at_ns: u64, place: u32) {
     desk.world.cut_off(place);
     desk.turn(at_ns, None, [Event::FaultStarted { fault: 0 }]);
@@ -35,11 +28,6 @@ fn written(mut desk: LedgerBench, is_received: bool) -> LedgerBench {
         desk.replicate();
     }
     desk
-}
-
-fn open_import(desk: &mut LedgerBench, at_ns: u64) {
-    let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
-    desk.event(at_ns, 1, Event::SlotOpened { slot: slot(), mark, other: node(0), cause });
 }
 
 #[test]
@@ -87,14 +75,10 @@ fn only_the_replaced_master_has_last_words() {
 #[test]
 fn w_el_03_a_replica_from_another_shard_may_lack_the_write_until_it_has_synced() {
     both_sides(["foreign-successor", "unknown"], |is_bug| {
-        let (mut desk, master) = (written(LedgerBench::new(), true), node(0));
-        desk.event(
-            3 * SECOND,
-            3,
-            Event::Reconfigured { master, was_master: false, cause: ReconfigureCause::Migration },
-        );
+        let mut desk = written(LedgerBench::new(), true);
+        desk.event(3 * SECOND, 3, repointed(0, ReconfigureCause::Migration));
         if is_bug {
-            desk.event(4 * SECOND, 3, Event::ReplicationUp { master, full: true, offset: Offset(1) });
+            desk.event(4 * SECOND, 3, full_sync(0, 1));
         }
         desk.promoted(8 * SECOND, PromotionCause::Election);
         desk
@@ -120,7 +104,7 @@ fn mf_2_a_request_can_meet_an_older_pause_for_the_configured_timeout() {
         let mut desk = LedgerBench::with(|it| it.settings.cluster_manual_failover_timeout = timeout_ms);
         desk.event(SECOND, 0, Event::ManualFailoverTimedOut);
         let mut desk = written(desk, false);
-        desk.failed_over(8 * SECOND, (3, 0), ManualFailoverKind::Default, Epoch(9));
+        desk.failed_over(8 * SECOND, (3, 0), ManualFailoverKind::Default, 9);
         desk
     });
 }
@@ -133,10 +117,7 @@ fn ep_3_an_epoch_from_later_in_the_turn_is_judged_by_its_own_cause() {
         desk.set_at(2 * SECOND, 3, 1);
         desk.world.places[0].node.set_config_epoch(Epoch(10));
         let cause = if is_bug { EpochCause::Update } else { EpochCause::Bump };
-        let mut gain = crate::testing::moved(1, 0, 10, false);
-        if let Event::SlotsMoved { slots, .. } = &mut gain {
-            *slots = moved_slots([6000]);
-        }
+        let gain = slots_moved(moved_slots([6000]), (1, 1), (0, 10), BindCause::Claim, false);
         desk.turn(4 * SECOND, Some(Place(0)), [gain, Event::ConfigEpochChanged { epoch: Epoch(10), cause }]);
         desk
     });
@@ -245,7 +226,7 @@ fn lw_8_a_full_sync_may_remove_the_write_only_if_the_master_may_lack_it() {
             desk.restart(3 * SECOND, Event::Crashed);
         }
         desk.event(5 * SECOND, 0, Event::FullResync { offset: Offset(1) });
-        desk.event(5 * SECOND, 3, Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) });
+        desk.event(5 * SECOND, 3, full_sync(0, 1));
         desk.promoted(8 * SECOND, PromotionCause::Election);
         desk
     });
@@ -255,18 +236,9 @@ fn lw_8_a_full_sync_may_remove_the_write_only_if_the_master_may_lack_it() {
 fn a_command_explains_only_the_keys_that_it_has_changed() {
     both_sides(["deleted", "unknown"], |is_bug| {
         let (mut desk, at_ns) = (written(LedgerBench::new(), false), 3 * SECOND);
-        let key = if is_bug { "{la2}other" } else { KEY }.as_bytes().into();
-        let write = KeyWrite {
-            database: 0,
-            key,
-            command: "del",
-            before: None,
-            after: None,
-            clock_ms: 0,
-            earlier_replies: 0,
-        };
-        desk.ledger.announce_edit(&RecordedWrite { write, place: Place(0), at_ns, connection: None });
-        desk.event(at_ns, 0, Event::KeysChanged { slot: Some(slot()), gone: 1, ends: false });
+        let key = if is_bug { "{la2}other" } else { KEY };
+        desk.ledger.announce_edit(&operator_write("del", key, None, at_ns));
+        desk.event(at_ns, 0, Event::KeysChanged { slot: Some(Slot::FIRST), gone: 1, ends: false });
         desk
     });
     both_sides(["deleted", "unknown"], |is_bug| {
@@ -281,13 +253,10 @@ fn a_move_explains_only_a_takeover_by_the_shard_that_the_slot_came_from() {
     both_sides(["migration", "unknown"], |is_bug| {
         let (mut desk, taker) = (LedgerBench::new(), if is_bug { 2 } else { 0 });
         desk.assign(SECOND, BindCause::Command);
-        desk.event(SECOND, 0, crate::testing::moved(0, 1, 9, false));
+        desk.event(SECOND, 0, moved(0, 1, 9, false));
         desk.set_at(2 * SECOND, 1, 1);
-        let view = &mut desk.world.places[taker as usize].node;
-        view.owners[0] = Some(node(taker));
-        view.peers.get_mut(&node(taker)).expect("itself").slots.insert(slot());
-        view.set_config_epoch(Epoch(10));
-        desk.event(3 * SECOND, taker, crate::testing::moved(1, taker, 10, false));
+        desk.claim_slot(taker, Epoch(10));
+        desk.event(3 * SECOND, taker, moved(1, taker, 10, false));
         desk
     });
 }
@@ -309,9 +278,9 @@ fn a_late_write_is_counted_and_blames_no_fault() {
 fn mg_5_an_assigned_slot_may_lack_only_the_keys_that_are_still_at_the_source() {
     both_sides(["migration", "clean-migration"], |is_bug| {
         let mut desk = written(LedgerBench::new(), false);
-        open_import(&mut desk, 3 * SECOND);
+        desk.open_import(3 * SECOND);
         // Neither another key that is left behind nor a fault explains this one.
-        desk.world.places[0].node.keys.insert(slot(), 1);
+        desk.world.places[0].node.keys.insert(Slot::FIRST, 1);
         desk.event(4 * SECOND, 1, Event::Resumed);
         if !is_bug {
             desk.holds(0, "1");
@@ -326,14 +295,18 @@ fn mig_4_an_unfinished_migration_explains_only_the_keys_that_are_at_its_target()
     for (cause, is_abandoned) in [("abandoned-move", true), ("migration", false)] {
         both_sides([cause, "unknown"], |is_bug| {
             let mut desk = LedgerBench::new();
-            open_import(&mut desk, SECOND);
+            desk.open_import(SECOND);
             desk.set_at(2 * SECOND, 1, 1);
             if !is_bug {
                 desk.holds(1, "1");
             }
             if is_abandoned {
                 let (mark, cause) = (SlotMark::Importing, CloseCause::Stable);
-                desk.event(3 * SECOND, 1, Event::SlotClosed { slot: slot(), mark, other: node(0), cause });
+                desk.event(
+                    3 * SECOND,
+                    1,
+                    Event::SlotClosed { slot: Slot::FIRST, mark, other: node(0), cause },
+                );
             }
             desk
         });
@@ -349,11 +322,8 @@ fn dv_59_an_atomic_migration_may_lose_only_what_its_source_took_after_giving_it_
             desk.set(2 * SECOND, 1);
         }
         let (mark, slots, why) = (SlotMark::Migrating, moved_slots([0]), SlotMigrationFailure::Cancelled);
-        desk.event(
-            3 * SECOND,
-            0,
-            Event::SlotMigrationFailed { mark, other: node(1), slots, count: 1, first: 0, why },
-        );
+        let failure = Event::SlotMigrationFailed { mark, other: node(1), slots, count: 1, first: 0, why };
+        desk.event(3 * SECOND, 0, failure);
         if !is_bug {
             desk.set(4 * SECOND, 1);
         }

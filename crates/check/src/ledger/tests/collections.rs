@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{CONSUMER_GROUP, FieldWrite, StoredGroup, StoredStream, StoredValue, StreamEntry};
+use rcsim_observe::{CONSUMER_GROUP, FieldWrite, StoredGroup, StoredStream, StreamEntry};
 
 use super::*;
 

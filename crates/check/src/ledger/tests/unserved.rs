@@ -35,7 +35,6 @@ fn what_a_dead_owner_has_on_its_disk_is_unreachable_and_the_rest_is_lost() {
         "the first one was replaced by the second"
     );
     assert!(desk.findings().is_empty());
-    desk.world.places[0].process = Process::Running;
     desk.holds(0, "2");
     desk.event(10 * SECOND, 0, Event::Started { node: node(0), fresh: false });
     assert_eq!(desk.end(11 * SECOND).len(), 1);
@@ -60,13 +59,12 @@ fn lw_8_a_new_process_in_the_place_of_a_master_wipes_the_copy_of_its_replica() {
     desk.holds(3, "1");
     desk.kill(2 * SECOND, 0);
     // A new node without slots runs there now.
-    desk.world.places[0].process = Process::Running;
     desk.world.places[0].node.release_slots();
     desk.event(3 * SECOND, 0, Event::Started { node: node(0), fresh: true });
     assert_eq!(desk.end(3 * SECOND), []);
     assert_eq!(desk.unreachable(), [(1, NoService::NoOwner, vec![3])]);
     desk.world.values.clear();
-    let up = Event::ReplicationUp { master: node(0), full: true, offset: Offset(9) };
+    let up = full_sync(0, 9);
     desk.event(4 * SECOND, 3, up);
     assert_eq!(desk.end(9 * SECOND), [(1, "full-resync")]);
     assert_eq!(desk.unreachable(), []);
@@ -87,14 +85,13 @@ fn st_5_an_owner_that_sees_the_cluster_down_does_not_serve() {
 
 #[test]
 fn rd_8_a_key_behind_an_ask_to_a_node_that_does_not_import_is_unreachable() {
-    let slot = Slot::new(0).expect("a slot");
     let mut desk = LedgerBench::new();
     desk.set(SECOND, 1);
     desk.holds(1, "1");
-    desk.world.places[0].node.migrating.insert(slot, node(1));
+    desk.world.places[0].node.migrating.insert(Slot::FIRST, node(1));
     assert_eq!(desk.end(9 * SECOND), []);
     assert_eq!(desk.unreachable(), [(1, NoService::HalfMoved, vec![1])]);
-    desk.world.places[1].node.importing.insert(slot, node(0));
+    desk.world.places[1].node.importing.insert(Slot::FIRST, node(0));
     assert_eq!(desk.end(9 * SECOND), []);
     assert_eq!(desk.unreachable(), []);
 }

@@ -1,12 +1,10 @@
 //! Jumps of a clock, and the second look at a state when its mark ends.
 
-use rcsim_protocol::NodeFlags;
-
 use super::*;
 use crate::attribution::Attributor;
 use crate::facts::Facts;
 use crate::facts::time_limits::TimeLimits;
-use crate::testing::{CheckBench, FakeNode, FakeWorld, MS, SECOND, node};
+use crate::testing::*;
 use crate::turn::Turn;
 use crate::violation::Findings;
 
@@ -57,10 +55,8 @@ fn ck_1_a_jump_explains_exactly_the_time_that_the_clock_lost_or_gained() {
 #[test]
 fn ck_1_a_slow_clock_needs_longer_to_catch_up() {
     let (world, mut facts) = (FakeWorld::new(3, 0), Facts::new(TimeLimits::new(0)));
-    facts.observe(
-        &Record { at_ns: 0, place: Some(Place(0)), event: Event::ClockJumped { by_ms: -1000 } },
-        &world,
-    );
+    let event = Event::ClockJumped { by_ms: -1000 };
+    facts.observe(&Record { at_ns: 0, place: Some(Place(0)), event }, &world);
     facts.timing.second_ns = 1010 * MS;
     let scene = Scene { facts: &facts, world: &world, now_ns: 0, turn: Turn::default() };
     assert_eq!(lost_ns(scene, Place(0), 0), 1010 * MS);
@@ -69,12 +65,10 @@ fn ck_1_a_slow_clock_needs_longer_to_catch_up() {
 /// The clock of a node jumps, another node dies, and the first one has not suspected it when that is due, at 7.8 s.
 fn blind_after_jump(place: u32, by_ms: i64) -> CheckBench {
     let mut bench = CheckBench::new(2, 1);
-    bench.world.places[place as usize].clock_error_ns = by_ms * 1_000_000;
-    bench.event(place, Event::ClockJumped { by_ms });
+    bench.jump(place, by_ms);
     bench.crash(2);
     bench.world.places[1].node.flag(node(2), NodeFlags::PFAIL);
-    bench.advance(7800 * MS);
-    assert_eq!(bench.known("L3"), []);
+    assert_eq!(bench.known_after(7800 * MS, "L3"), []);
     bench
 }
 
@@ -85,8 +79,7 @@ fn a_state_is_explained_only_if_it_has_ended_with_its_mark() {
             let mut bench = blind_after_jump(place, by_ms);
             bench.advance(late_ms * MS);
             bench.world.everywhere(|view| view.flag(node(2), NodeFlags::FAIL));
-            bench.advance(60 * SECOND);
-            assert_eq!(bench.known("L3"), [expected], "{id} after {late_ms} ms");
+            assert_eq!(bench.known_after(60 * SECOND, "L3"), [expected], "{id} after {late_ms} ms");
         }
     }
 }
@@ -95,7 +88,7 @@ fn a_state_is_explained_only_if_it_has_ended_with_its_mark() {
 fn ck_1_a_jump_back_delays_the_settled_state_of_its_own_node_by_its_size() {
     type Flaw = fn(&mut FakeNode);
     let flaws: [(&str, Flaw); 5] = [
-        ("L1", |view| view.move_slots(0, 1, rcsim_protocol::Epoch(2))),
+        ("L1", |view| view.move_slots(0, 1, Epoch(2))),
         ("L2", |view| view.state_ok = false),
         ("L5", |view| view.flag(node(1), NodeFlags::FAIL)),
         ("L10", |view| _ = view.peers.remove(&node(1))),
@@ -128,10 +121,8 @@ fn a_new_fault_starts_the_limit_again_and_the_end_of_the_run_leaves_the_explanat
     let mut bench = blind_after_jump(0, -3000);
     bench.advance(SECOND);
     bench.restart(1);
-    bench.advance(7 * SECOND);
-    assert_eq!(bench.known("L3"), [Some("FD-07")]);
-    bench.advance(60 * SECOND);
-    assert_eq!(bench.known("L3"), [Some("FD-07"), None]);
+    assert_eq!(bench.known_after(7 * SECOND, "L3"), [Some("FD-07")]);
+    assert_eq!(bench.known_after(60 * SECOND, "L3"), [Some("FD-07"), None]);
 
     let mut bench = blind_after_jump(0, -3000);
     bench.finish();
@@ -159,6 +150,5 @@ fn the_clock_of_a_dead_node_explains_nothing() {
     let mut bench = CheckBench::new(2, 1);
     bench.event(2, Event::ClockJumped { by_ms: -86_400_000 });
     bench.crash(2);
-    bench.advance(8 * SECOND);
-    assert_eq!(bench.known("L3"), [None, None]);
+    assert_eq!(bench.known_after(8 * SECOND, "L3"), [None, None]);
 }

@@ -1,12 +1,9 @@
 //! Each cause explains the vote, epoch or file that it reached, and no other.
 
-use rcsim_observe::Place;
-use rcsim_observe::reason::ExitCause;
-use rcsim_protocol::Epoch;
 use rcsim_protocol::Version::{self, Redis8, Redis70, Redis74, Valkey91};
 
 use super::*;
-use crate::testing::{CheckBench, FakeNode, SECOND, grant, moved, node, promoted};
+use crate::testing::*;
 
 const UNREADABLE: Event = Event::Exited { why: ExitCause::ConfigCorrupt };
 
@@ -145,11 +142,9 @@ fn nc_7_a_lie_explains_an_unreadable_or_empty_file_until_it_is_read() {
 
 #[test]
 fn nc_4_a_tear_reaches_only_slots_that_are_in_no_state_since_the_fsync() {
-    use crate::facts::Facts;
-    use crate::facts::time_limits::TimeLimits;
-    let slot = rcsim_protocol::Slot::FIRST;
+    let slot = Slot::FIRST;
     for (is_synced, has_lost) in [(true, true), (false, false)] {
-        let (mut world, mut facts) = (crate::testing::FakeWorld::new(3, 1), Facts::new(TimeLimits::new(0)));
+        let (mut world, mut facts) = (FakeWorld::new(3, 1), crate::facts::Facts::default());
         let events = [moved(0, 1, 9, false), Event::ConfigSaved { fsync: is_synced }, Event::PoweredOff];
         for event in events.into_iter().chain([Event::Started { node: node(2), fresh: false }]) {
             world.now_ns += SECOND;
@@ -159,7 +154,7 @@ fn nc_4_a_tear_reaches_only_slots_that_are_in_no_state_since_the_fsync() {
         let scene = Scene { facts: &facts, world: &world, now_ns: world.now_ns, turn: Default::default() };
         assert_eq!(tears::misassigned(scene, Place(2), slot, node(0)).is_some(), has_lost);
         assert_eq!(tears::rolled_back(scene, Place(2), slot).is_some(), !has_lost);
-        assert!(tears::misassigned(scene, Place(2), rcsim_protocol::Slot::LAST, node(2)).is_none());
+        assert!(tears::misassigned(scene, Place(2), Slot::LAST, node(2)).is_none());
     }
 }
 
@@ -186,12 +181,7 @@ fn dv_83_an_unreadable_file_is_explained_if_valkey_saved_it_while_redis_8_ran() 
 
 #[test]
 fn ep_9_a_late_message_explains_only_a_lower_config_epoch_in_its_turn() {
-    let follows = |master| Event::RoleSeen {
-        node: node(1),
-        master: Some(node(master)),
-        is_master: false,
-        was_master: true,
-    };
+    let follows = |master| role_seen(1, Some(master));
     let lowered = |cause| Event::ConfigEpochChanged { epoch: Epoch::ZERO, cause };
     for (version, is_binary, cause, expected) in [
         (Redis8, false, follows(0), Some("EP-09")),

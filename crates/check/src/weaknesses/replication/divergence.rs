@@ -123,13 +123,9 @@ fn history(place: Place, at_ns: u64, scene: Scene<'_>) -> Vec<&Record> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::ReplicationDown;
-    use rcsim_observe::{DataDigest, DataPoint, Operation, OperationKind, OperationOutcome};
-    use rcsim_protocol::settings::DisklessLoad;
-    use rcsim_protocol::{Offset, ReplicationId, Slot, Version};
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND, moved, node, operation};
+    use crate::testing::*;
 
     fn error(text: &str) -> Event {
         let (master, slot) = (Some(node(0)), Some(Slot::FIRST));
@@ -142,7 +138,7 @@ mod tests {
 
     fn sync(bench: &mut CheckBench, replica: u32) {
         bench.event(0, Event::FullResync { offset: Offset(1) });
-        bench.event(replica, Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) });
+        bench.event(replica, full_sync(0, 1));
     }
 
     /// The findings of S14 after two nodes have marked a new offset, at which the second has more keys in these slots.

@@ -94,10 +94,9 @@ fn ends<'a>(violation: &Violation, scene: Scene<'a>) -> Option<(Lag, &'a dyn Nod
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::{AddressIx, Offset, Version};
 
     use super::*;
-    use crate::testing::{CheckBench, FakeWorld, SECOND, node};
+    use crate::testing::*;
 
     /// The explanation for the first replica, whose link stays down after these events.
     fn explain(change: fn(&mut FakeWorld), events: &[(u32, &Event)]) -> Option<&'static str> {

@@ -91,18 +91,11 @@ fn since_last_sync(succession: Succession, scene: Scene<'_>) -> impl Iterator<It
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::ReconfigureCause;
-    use rcsim_protocol::Version;
-    use rcsim_protocol::settings::DisklessLoad;
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node, promoted};
+    use crate::testing::*;
 
     const REPOINTED: Event = Event::ReplicationDown { why: ReplicationDown::Repointed };
-
-    fn synced(master: u32) -> Event {
-        Event::ReplicationUp { master: node(master), full: true, offset: Offset::ZERO }
-    }
 
     /// The explanation of the election of `winner` in place of the first master, after these events of its own.
     fn elect(bench: &mut CheckBench, winner: u32, events: &[&Event]) -> Option<&'static str> {
@@ -114,12 +107,11 @@ mod tests {
 
     #[test]
     fn a_move_explains_foreign_data_until_a_sync_and_in_valkey_only_without_an_unfair_offset() {
-        let moved =
-            Event::Reconfigured { master: node(0), was_master: false, cause: ReconfigureCause::Command };
+        let moved = repointed(0, ReconfigureCause::Command);
         let ran = |offset| Event::ElectionScheduled { delay_ms: 500, rank: 0, offset: Offset(offset) };
         let cases: [(_, &[&Event], _, _); 6] = [
             (Version::Redis70, &[&moved, &REPOINTED, &ran(9)], true, Some("EL-03")),
-            (Version::Redis70, &[&moved, &synced(2)], true, None),
+            (Version::Redis70, &[&moved, &full_sync(2, 0)], true, None),
             (Version::Valkey81, &[&moved, &REPOINTED, &ran(9)], true, None),
             (Version::Valkey81, &[&moved, &REPOINTED, &ran(9)], false, Some("X-25")),
             (Version::Valkey81, &[&moved, &REPOINTED, &ran(0)], true, Some("X-25")),
@@ -158,7 +150,7 @@ mod tests {
             bench.crash(0);
             bench.rename(0, 77);
             bench.restart(0);
-            assert_eq!(elect(&mut bench, 3, &[&synced(source)]), expected);
+            assert_eq!(elect(&mut bench, 3, &[&full_sync(source, 0)]), expected);
         }
     }
 

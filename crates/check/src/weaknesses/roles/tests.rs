@@ -1,11 +1,7 @@
 //! Tests the detectors of roles from both sides.
 
-use rcsim_observe::WorldView;
-use rcsim_observe::reason::{FailCleared, PromotionCause};
-use rcsim_protocol::{Epoch, Slot, SlotSet, Version};
-
 use super::*;
-use crate::testing::{CheckBench, SECOND, moved, moved_slots, node, promoted, role_seen};
+use crate::testing::*;
 
 type History = fn(&mut CheckBench);
 
@@ -29,32 +25,14 @@ fn explanations(mut bench: CheckBench, id: &str) -> Vec<&'static str> {
 /// The first master's slots go to a node, in the view of a place.
 fn lose_slots(bench: &mut CheckBench, place: u32, heir: u32, cause: BindCause) {
     bench.world.places[place as usize].node.move_slots(0, heir, Epoch(9));
-    let (from, to, slots) = (Some(node(0)), Some(node(heir)), moved_slots(0..5462));
-    let (from_epoch, to_epoch) = (Epoch(1), Epoch(9));
-    let event = Event::SlotsMoved {
-        from,
-        to,
-        slots,
-        count: 5462,
-        first: 0,
-        from_epoch,
-        to_epoch,
-        abandoned: false,
-        cause,
-    };
-    bench.event(place, event);
-}
-
-fn promote(bench: &mut CheckBench, heir: u32) {
-    bench.world.take_over(heir, 0, Epoch(9));
-    bench.event(heir, promoted(PromotionCause::Election, 0, 9));
+    bench.event(place, slots_moved(moved_slots(0..5462), (0, 1), (heir, 9), cause, false));
 }
 
 /// The first master is dead and replaced by node 3. Node 6 still follows it.
 fn replaced(version: Version) -> CheckBench {
     let mut bench = CheckBench::of_version(3, 4, version);
     bench.crash(0);
-    promote(&mut bench, 3);
+    bench.promote(PromotionCause::Election, 3, 0, 9);
     bench
 }
 
@@ -117,13 +95,9 @@ fn a_replica_of_a_replaced_master_needs_a_reason_of_its_own() {
         bench.event(6, Event::NodeRemoved { node: node(forgotten), why: Departure::Forget });
     }
     fn assign(bench: &mut CheckBench, to: u32) {
-        let master = bench.world.places[6].node.peers.get_mut(&node(0)).expect("known");
+        let master = bench.world.places[6].node.peer_mut(node(0));
         master.slots = SlotSet::range(Slot::LAST, Slot::LAST);
-        let mut event = moved(2, to, 1, false);
-        if let Event::SlotsMoved { slots, cause, .. } = &mut event {
-            (*slots, *cause) = (moved_slots([16383]), BindCause::Command);
-        }
-        bench.event(6, event);
+        bench.event(6, slots_moved(moved_slots([16383]), (2, 1), (to, 1), BindCause::Command, false));
     }
     let cases: [(History, History, _); 5] = [
         (|it| forget(it, 3), |it| forget(it, 4), "HS-04"),
@@ -177,7 +151,7 @@ fn so_9_without_migration_a_master_still_follows_its_own_successor() {
         let mut bench = CheckBench::of_version(3, 1, version);
         bench.world.places[0].node.settings.cluster_allow_replica_migration = false;
         history(&mut bench);
-        promote(&mut bench, heir);
+        bench.promote(PromotionCause::Election, heir, 0, 9);
         lose_slots(&mut bench, 0, heir, BindCause::Claim);
         assert_eq!(explanations(bench, "L6"), [expected], "{version}");
     }
