@@ -207,10 +207,9 @@ impl MigrationView {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::PromotionCause;
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node, promoted};
+    use crate::testing::*;
 
     /// Three masters with two replicas each. Both replicas of the first one are dead, and all nodes know it.
     fn deserted() -> CheckBench {
@@ -227,38 +226,32 @@ mod tests {
 
     /// The replica selected to migrate, by id, among the replicas of the other two masters.
     fn candidate(bench: &CheckBench) -> u32 {
-        let id = |replica: &u32| rcsim_observe::WorldView::id(&bench.world, node(*replica));
+        let id = |replica: &u32| WorldView::id(&bench.world, node(*replica));
         [4, 5, 7, 8].into_iter().min_by_key(id).expect("there are four")
     }
 
     #[test]
     fn rm_6_an_orphan_is_adopted_by_the_candidate() {
         let mut bench = deserted();
-        bench.advance(120 * SECOND);
-        assert_eq!(bench.known("L8"), [None]);
+        assert_eq!(bench.known_after(120 * SECOND, "L8"), [None]);
         let mut bench = deserted();
         let mover = candidate(&bench);
         bench.world.everywhere(|view| view.follow(node(mover), node(0)));
-        bench.event(
-            mover,
-            Event::Reconfigured { master: node(0), was_master: false, cause: ReconfigureCause::Migration },
-        );
-        bench.advance(120 * SECOND);
-        assert_eq!(bench.broken("L8"), 0);
+        bench.event(mover, repointed(0, ReconfigureCause::Migration));
+        assert_eq!(bench.broken_after(120 * SECOND, "L8"), 0);
         assert!(!bench.unjudged("L8"));
     }
 
     #[test]
     fn rm_2_migration_respects_the_barrier_and_the_settings() {
         for change in [
-            (|view| view.settings.cluster_migration_barrier = 2) as fn(&mut crate::testing::FakeNode),
+            (|view| view.settings.cluster_migration_barrier = 2) as fn(&mut FakeNode),
             |view| view.settings.cluster_allow_replica_migration = false,
             |view| view.state_ok = false,
         ] {
             let mut bench = deserted();
             bench.world.everywhere(change);
-            bench.advance(120 * SECOND);
-            assert_eq!(bench.broken("L8"), 0);
+            assert_eq!(bench.broken_after(120 * SECOND, "L8"), 0);
         }
     }
 
@@ -267,17 +260,12 @@ mod tests {
         let end = |was_promoted: bool| {
             let mut bench = deserted();
             bench.world.everywhere(|view| {
-                view.peers.get_mut(&node(0)).expect("known").flags.set(NodeFlags::MIGRATE_TO, false);
+                view.peer_mut(node(0)).flags.set(NodeFlags::MIGRATE_TO, false);
             });
             if was_promoted {
-                let see_master = |bench: &mut CheckBench, master| {
-                    bench
-                        .world
-                        .everywhere(|view| view.peers.get_mut(&node(0)).expect("known").master = master);
-                };
-                see_master(&mut bench, Some(node(3)));
+                bench.world.everywhere(|view| view.peer_mut(node(0)).master = Some(node(3)));
                 bench.event(0, promoted(PromotionCause::Election, 3, 9));
-                see_master(&mut bench, None);
+                bench.world.everywhere(|view| view.peer_mut(node(0)).master = None);
             }
             bench.advance(150 * SECOND);
             bench.known("L8")

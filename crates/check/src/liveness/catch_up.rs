@@ -135,11 +135,9 @@ fn reachable_master(replica: Place, scene: Scene<'_>) -> Option<(Place, &dyn Nod
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::Event;
-    use rcsim_observe::reason::ReplicationDown;
 
     use super::*;
-    use crate::testing::{CheckBench, FakeWorld, SECOND};
+    use crate::testing::*;
 
     /// The findings and whether L13 has a result, after `change` has hit the first shard 30 s into a lag.
     fn after(change: fn(&mut FakeWorld), aborted_syncs: usize) -> (usize, bool) {
@@ -149,8 +147,7 @@ mod tests {
         change(&mut bench.world);
         (0..aborted_syncs)
             .for_each(|_| bench.event(3, Event::SyncAborted { why: ReplicationDown::Lost, received: 0 }));
-        bench.advance(44 * SECOND);
-        assert_eq!(bench.broken("L13"), 0, "the limit is 75 s");
+        assert_eq!(bench.broken_after(44 * SECOND, "L13"), 0, "the limit is 75 s");
         bench.advance(2 * SECOND);
         let is_doubted = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "L13");
         (bench.broken("L13"), !is_doubted && !bench.unjudged("L13"))

@@ -88,9 +88,8 @@ fn endless_path(
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Epoch;
 
-    use crate::testing::{CheckBench, SECOND};
+    use crate::testing::*;
 
     #[test]
     fn rd_11_a_long_way_is_fine_if_it_ends_at_the_owner() {
@@ -99,8 +98,7 @@ mod tests {
             for (place, owner) in beliefs {
                 bench.world.places[*place].node.move_slots(0, *owner, Epoch(3));
             }
-            bench.advance(90 * SECOND);
-            assert_eq!(bench.broken("L12") > 0, is_broken);
+            assert_eq!(bench.broken_after(90 * SECOND, "L12") > 0, is_broken);
         }
     }
 }

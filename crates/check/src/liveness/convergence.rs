@@ -82,11 +82,8 @@ fn compare(
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::Event;
-    use rcsim_observe::reason::PromotionCause;
-    use rcsim_protocol::Epoch;
 
-    use crate::testing::{CheckBench, SECOND, promoted};
+    use crate::testing::*;
 
     #[test]
     fn pk_16_a_stale_view_has_h_for_each_new_owner_and_itself() {
@@ -98,10 +95,8 @@ mod tests {
             }
         });
         bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
-        bench.advance(25 * SECOND);
-        assert_eq!(bench.broken("L1"), 0);
-        bench.advance(SECOND);
-        assert_eq!(bench.known("L1"), [None]);
+        assert_eq!(bench.broken_after(25 * SECOND, "L1"), 0);
+        assert_eq!(bench.known_after(SECOND, "L1"), [None]);
     }
 
     #[test]
@@ -109,11 +104,9 @@ mod tests {
         let mut bench = CheckBench::new(3, 1);
         bench.world_event(Event::FaultStarted { fault: 0 });
         bench.world.places[1].node.move_slots(0, 2, Epoch(3));
-        bench.advance(600 * SECOND);
-        assert_eq!(bench.broken("L1"), 0);
+        assert_eq!(bench.broken_after(600 * SECOND, "L1"), 0);
         assert!(bench.unjudged("L1"));
         bench.world_event(Event::Healed);
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.broken("L1"), 1);
+        assert_eq!(bench.broken_after(60 * SECOND, "L1"), 1);
     }
 }

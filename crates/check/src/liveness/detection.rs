@@ -175,7 +175,7 @@ fn start(silence: SilentProcess, facts: &Facts) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, MS, SECOND, node};
+    use crate::testing::*;
 
     #[test]
     fn tl_1_and_2_everybody_notices_in_time() {
@@ -186,8 +186,7 @@ mod tests {
         bench.advance(5 * SECOND);
         assert!(bench.unjudged("L3"));
         bench.world.everywhere(|view| view.flag(node(0), NodeFlags::FAIL));
-        bench.advance(20 * SECOND);
-        assert_eq!(bench.broken("L3"), 0);
+        assert_eq!(bench.broken_after(20 * SECOND, "L3"), 0);
         assert!(!bench.unjudged("L3"));
     }
 
@@ -197,10 +196,8 @@ mod tests {
         bench.crash(0);
         bench.world.places[1].node.flag(node(0), NodeFlags::PFAIL);
         bench.world.places[2].node.flag(node(0), NodeFlags::PFAIL);
-        bench.advance(7790 * MS);
-        assert_eq!(bench.broken("L3"), 0);
-        bench.advance(20 * MS);
-        assert_eq!(bench.known("L3"), [None]);
+        assert_eq!(bench.broken_after(7790 * MS, "L3"), 0);
+        assert_eq!(bench.known_after(20 * MS, "L3"), [None]);
     }
 
     #[test]
@@ -212,10 +209,8 @@ mod tests {
         for view in [1, 2] {
             bench.world.places[view].node.flag(node(3), NodeFlags::PFAIL);
         }
-        bench.advance(12_790 * MS);
-        assert_eq!(bench.broken("L3"), 0);
-        bench.advance(20 * MS);
-        assert_eq!(bench.broken("L3"), 1);
+        assert_eq!(bench.broken_after(12_790 * MS, "L3"), 0);
+        assert_eq!(bench.broken_after(20 * MS, "L3"), 1);
     }
 
     #[test]
@@ -223,8 +218,7 @@ mod tests {
         let mut bench = CheckBench::new(2, 2);
         bench.crash(0);
         bench.world.everywhere(|view| view.flag(node(0), NodeFlags::PFAIL));
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.broken("L3"), 0);
+        assert_eq!(bench.broken_after(60 * SECOND, "L3"), 0);
     }
 
     #[test]
@@ -236,9 +230,7 @@ mod tests {
         }
         bench.advance(SECOND);
         bench.event(2, Event::LinkDown { peer: node(0), why: LinkDown::Broken });
-        bench.advance(7790 * MS);
-        assert_eq!(bench.broken("L3"), 0);
-        bench.advance(20 * MS);
-        assert_eq!(bench.broken("L3"), 1);
+        assert_eq!(bench.broken_after(7790 * MS, "L3"), 0);
+        assert_eq!(bench.broken_after(20 * MS, "L3"), 1);
     }
 }

@@ -75,7 +75,7 @@ fn shared_epochs(group: &ClusterGroup<'_>) -> Vec<(Epoch, Vec<Place>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND};
+    use crate::testing::*;
 
     #[test]
     fn ep_6_distinct_epochs_are_fine() {
@@ -89,9 +89,7 @@ mod tests {
     fn ep_6_a_collision_has_h_for_each_master_in_it() {
         let mut bench = CheckBench::new(3, 3);
         bench.world.places[1].node.set_config_epoch(Epoch(1));
-        bench.advance(24 * SECOND);
-        assert_eq!(bench.broken("L9"), 0);
-        bench.advance(2 * SECOND);
-        assert_eq!(bench.broken("L9"), 1);
+        assert_eq!(bench.broken_after(24 * SECOND, "L9"), 0);
+        assert_eq!(bench.broken_after(2 * SECOND, "L9"), 1);
     }
 }

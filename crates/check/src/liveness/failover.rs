@@ -257,10 +257,9 @@ fn replicas(master: NodeIx, scene: Scene<'_>) -> impl Iterator<Item = (Place, &d
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{PromotionCause, ReplicationDown};
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND, moved, node, promoted};
+    use crate::testing::*;
 
     fn data_age(limit_ms: i64) -> Event {
         Event::CannotFailover { why: CannotFailover::DataAge { age_ms: 1 << 40, limit_ms } }
@@ -272,10 +271,8 @@ mod tests {
         bench.crash(0);
         bench.advance(9 * SECOND);
         assert!(bench.unjudged("L4"));
-        bench.world.take_over(3, 0, Epoch(9));
-        bench.event(3, promoted(PromotionCause::Election, 0, 9));
-        bench.advance(120 * SECOND);
-        assert_eq!(bench.broken("L4"), 0);
+        bench.promote(PromotionCause::Election, 3, 0, 9);
+        assert_eq!(bench.broken_after(120 * SECOND, "L4"), 0);
         assert!(!bench.unjudged("L4"));
     }
 
@@ -283,34 +280,29 @@ mod tests {
     fn el_6_no_new_owner_is_found_at_the_bound() {
         let mut bench = CheckBench::new(3, 3);
         bench.crash(0);
-        bench.advance(58 * SECOND);
-        assert_eq!(bench.broken("L4"), 0);
-        bench.advance(SECOND);
-        assert_eq!(bench.known("L4"), [None]);
+        assert_eq!(bench.broken_after(58 * SECOND, "L4"), 0);
+        assert_eq!(bench.known_after(SECOND, "L4"), [None]);
     }
 
     #[test]
     fn without_replica_or_majority_nothing_is_promised() {
         let mut bench = CheckBench::new(3, 0);
         bench.crash(0);
-        bench.advance(300 * SECOND);
-        assert_eq!(bench.broken("L4"), 0);
+        assert_eq!(bench.broken_after(300 * SECOND, "L4"), 0);
 
         let mut bench = CheckBench::new(3, 3);
         bench.crash(0);
         bench.crash(1);
-        bench.advance(300 * SECOND);
-        assert_eq!(bench.broken("L4"), 0);
+        assert_eq!(bench.broken_after(300 * SECOND, "L4"), 0);
     }
 
     #[test]
     fn every_slot_needs_a_new_owner() {
         let (mut bench, first) = (CheckBench::new(3, 3), Slot::new(0).expect("a slot"));
         bench.crash(0);
-        bench.world.places[1].node.peers.get_mut(&node(1)).expect("itself").slots.insert(first);
+        bench.world.places[1].node.peer_mut(node(1)).slots.insert(first);
         bench.event(1, moved(0, 1, 2, false));
-        bench.advance(300 * SECOND);
-        assert_eq!(bench.known("L4"), [None]);
+        assert_eq!(bench.known_after(300 * SECOND, "L4"), [None]);
     }
 
     #[test]
@@ -319,8 +311,7 @@ mod tests {
         bench.crash(3);
         bench.crash(0);
         bench.restart(3);
-        bench.advance(300 * SECOND);
-        assert_eq!(bench.known("L4"), [None]);
+        assert_eq!(bench.known_after(300 * SECOND, "L4"), [None]);
     }
 
     #[test]
@@ -330,8 +321,7 @@ mod tests {
         bench.crash(1);
         bench.advance(60 * SECOND);
         bench.event(3, data_age(50_000));
-        bench.advance(300 * SECOND);
-        assert_eq!(bench.broken("L4"), 0);
+        assert_eq!(bench.broken_after(300 * SECOND, "L4"), 0);
     }
 
     #[test]
@@ -341,8 +331,7 @@ mod tests {
         bench.advance(9 * SECOND);
         bench.event(3, data_age(60_000));
         assert_eq!(bench.known("L4"), [None], "the refusal");
-        bench.advance(300 * SECOND);
-        assert_eq!(bench.known("L4"), [None, None], "and the missing failover");
+        assert_eq!(bench.known_after(300 * SECOND, "L4"), [None, None], "and the missing failover");
     }
 
     #[test]

@@ -227,7 +227,7 @@ fn is_start(event: &Event) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, MS, SECOND, node};
+    use crate::testing::*;
 
     const REQUESTED: Event = Event::ManualFailoverRequested { kind: ManualFailoverKind::Default };
 
@@ -239,8 +239,7 @@ mod tests {
         bench.advance(5090 * MS);
         bench.event(3, Event::ManualFailoverTimedOut);
         bench.event(0, Event::ManualFailoverEnded);
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.broken("L7"), 0);
+        assert_eq!(bench.broken_after(60 * SECOND, "L7"), 0);
     }
 
     #[test]
@@ -248,8 +247,7 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.event(3, REQUESTED);
         bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
-        bench.advance(5200 * MS);
-        assert_eq!(bench.known("L7"), [None, None]);
+        assert_eq!(bench.known_after(5200 * MS, "L7"), [None, None]);
     }
 
     #[test]
@@ -259,10 +257,8 @@ mod tests {
         bench.event(3, Event::Paused);
         bench.advance(60 * SECOND);
         bench.event(3, Event::Resumed);
-        bench.advance(5 * SECOND);
-        assert_eq!(bench.broken("L7"), 0);
-        bench.advance(SECOND);
-        assert_eq!(bench.broken("L7"), 1);
+        assert_eq!(bench.broken_after(5 * SECOND, "L7"), 0);
+        assert_eq!(bench.broken_after(SECOND, "L7"), 1);
     }
 
     #[test]

@@ -145,10 +145,9 @@ fn judge_entry(place: Place, listed: NodeIx, scene: Scene<'_>) -> Option<Violati
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::Departure;
 
     use super::*;
-    use crate::testing::{CheckBench, MS, SECOND};
+    use crate::testing::*;
 
     #[test]
     fn gs_11_mutual_membership_is_fine() {
@@ -166,7 +165,6 @@ mod tests {
         bench.advance(5590 * MS);
         bench.event(1, Event::NodeRemoved { node: NodeIx(50), why: Departure::HandshakeTimeout });
         assert_eq!(bench.broken("L10"), 0);
-        bench.advance(20 * MS);
-        assert_eq!(bench.broken("L10"), 1);
+        assert_eq!(bench.broken_after(20 * MS, "L10"), 1);
     }
 }

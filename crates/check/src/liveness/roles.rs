@@ -137,9 +137,8 @@ fn must_follow_receiver(node: &dyn NodeView) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Epoch;
 
-    use crate::testing::{CheckBench, SECOND, moved};
+    use crate::testing::*;
 
     #[test]
     fn so_9_settled_roles_are_fine() {
@@ -154,19 +153,15 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.world.places[0].node.move_slots(0, 3, Epoch(9));
         bench.event(0, moved(0, 3, 9, false));
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.known("L6"), [None]);
+        assert_eq!(bench.known_after(60 * SECOND, "L6"), [None]);
     }
 
     #[test]
     fn a_replica_of_a_dead_master_waits_until_it_is_replaced() {
         let mut bench = CheckBench::new(3, 6);
         bench.crash(0);
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.broken("L6"), 0);
-        bench.world.take_over(3, 0, Epoch(9));
-        bench.event(3, crate::testing::promoted(rcsim_observe::reason::PromotionCause::Election, 0, 9));
-        bench.advance(120 * SECOND);
-        assert_eq!(bench.known("L6"), [None]);
+        assert_eq!(bench.broken_after(60 * SECOND, "L6"), 0);
+        bench.promote(PromotionCause::Election, 3, 0, 9);
+        assert_eq!(bench.known_after(120 * SECOND, "L6"), [None]);
     }
 }

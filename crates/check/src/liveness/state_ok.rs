@@ -87,7 +87,7 @@ fn covers_all_slots(group: &ClusterGroup<'_>, scene: Scene<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{CheckBench, SECOND};
+    use crate::testing::*;
 
     #[test]
     fn st_9_a_covered_cluster_is_ok_or_found() {
@@ -98,8 +98,7 @@ mod tests {
 
         let mut bench = CheckBench::new(3, 1);
         bench.world.places[2].node.state_ok = false;
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.known("L2"), [None]);
+        assert_eq!(bench.known_after(60 * SECOND, "L2"), [None]);
     }
 
     #[test]

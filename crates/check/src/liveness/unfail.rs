@@ -89,19 +89,16 @@ impl Unfail {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node};
+    use crate::testing::*;
 
     #[test]
     fn fd_14_a_replica_is_pardoned_sooner_than_a_master_with_slots() {
         let mut bench = CheckBench::new(3, 3);
         bench.world.places[1].node.flag(node(0), NodeFlags::FAIL);
         bench.world.places[1].node.flag(node(3), NodeFlags::FAIL);
-        bench.advance(12 * SECOND);
-        assert_eq!(bench.broken("L5"), 0);
-        bench.advance(SECOND);
-        assert_eq!(bench.broken("L5"), 1);
-        bench.advance(10 * SECOND);
-        assert_eq!(bench.broken("L5"), 2);
+        assert_eq!(bench.broken_after(12 * SECOND, "L5"), 0);
+        assert_eq!(bench.broken_after(SECOND, "L5"), 1);
+        assert_eq!(bench.broken_after(10 * SECOND, "L5"), 2);
     }
 
     #[test]

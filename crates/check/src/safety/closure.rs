@@ -191,7 +191,7 @@ fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node};
+    use crate::testing::*;
 
     const STRANGER: NodeIx = NodeIx(77);
 
@@ -212,7 +212,7 @@ mod tests {
 
     #[test]
     fn hs_5_valkey_trusts_only_the_group_of_the_node_that_sent_a_meet() {
-        let mut bench = CheckBench::of_version(3, 0, rcsim_protocol::Version::Valkey91);
+        let mut bench = CheckBench::of_version(3, 0, Version::Valkey91);
         bench.rename(2, 77);
         bench.event(2, Event::IdentityChanged { node: STRANGER });
         bench.event(2, Event::NodeAdded { node: NodeIx(90), how: Arrival::Meet });

@@ -127,7 +127,7 @@ fn cycle_from(view: &dyn NodeView, start: NodeIx) -> Option<Vec<NodeIx>> {
 
 #[cfg(test)]
 mod tests {
-    use crate::testing::{CheckBench, SECOND, node, role_seen};
+    use crate::testing::*;
 
     fn circle() -> CheckBench {
         let mut bench = CheckBench::new(3, 3);
@@ -140,10 +140,8 @@ mod tests {
     #[test]
     fn a_circle_that_lasts_is_found() {
         let mut bench = circle();
-        bench.advance(12 * SECOND);
-        assert_eq!(bench.broken("S18"), 0);
-        bench.advance(SECOND);
-        assert_eq!(bench.known("S18"), [None]);
+        assert_eq!(bench.broken_after(12 * SECOND, "S18"), 0);
+        assert_eq!(bench.known_after(SECOND, "S18"), [None]);
     }
 
     #[test]
@@ -152,19 +150,16 @@ mod tests {
         bench.advance(SECOND);
         bench.world.places[1].node.lead(node(3));
         bench.event(1, role_seen(3, None));
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.broken("S18"), 0);
+        assert_eq!(bench.broken_after(60 * SECOND, "S18"), 0);
     }
 
     #[test]
     fn a_circle_of_nodes_that_cannot_be_heard_waits() {
         let mut bench = circle();
         bench.crash(3);
-        bench.advance(600 * SECOND);
-        assert_eq!(bench.broken("S18"), 0);
+        assert_eq!(bench.broken_after(600 * SECOND, "S18"), 0);
         bench.restart(3);
-        bench.advance(13 * SECOND);
-        assert_eq!(bench.broken("S18"), 1);
+        assert_eq!(bench.broken_after(13 * SECOND, "S18"), 1);
     }
 
     #[test]
@@ -172,7 +167,6 @@ mod tests {
         let mut bench = CheckBench::new(3, 3);
         bench.world.places[1].node.follow(node(3), node(4));
         bench.event(1, role_seen(3, Some(4)));
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.broken("S18"), 0);
+        assert_eq!(bench.broken_after(60 * SECOND, "S18"), 0);
     }
 }

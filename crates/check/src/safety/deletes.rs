@@ -62,10 +62,9 @@ impl Invariant for Deletes {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::Place;
 
     use super::*;
-    use crate::testing::{CheckBench, moved};
+    use crate::testing::*;
 
     #[test]
     fn so_11_keys_of_own_slots_go_for_a_greater_epoch_and_no_other() {

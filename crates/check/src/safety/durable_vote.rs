@@ -35,10 +35,9 @@ impl Invariant for DurableVote {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Epoch;
 
     use super::*;
-    use crate::testing::CheckBench;
+    use crate::testing::*;
 
     #[test]
     fn lp_4_the_disk_knows_before_the_network_does() {

@@ -45,7 +45,7 @@ impl Invariant for ElectedEpoch {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::CheckBench;
+    use crate::testing::*;
 
     #[test]
     fn iv_2_an_epoch_has_one_elected_master() {

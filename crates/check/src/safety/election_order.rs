@@ -165,10 +165,9 @@ fn rank_delay_ms(node: &dyn NodeView) -> i64 {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Epoch;
 
     use super::*;
-    use crate::testing::{CheckBench, MS, SECOND};
+    use crate::testing::*;
 
     /// Both replicas of node 0 schedule an election; returns the findings if node 3, at offset 100, starts first.
     fn start_first(sibling_offset: i64, waited_ms: u64, disturb: impl Fn(&mut CheckBench)) -> usize {

@@ -204,9 +204,7 @@ impl OwnEpochs {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, grant, node};
-
-    const SAVED: Event = Event::ConfigSaved { fsync: true };
+    use crate::testing::*;
 
     #[test]
     fn ep_1_epochs_grow_within_a_life() {

@@ -189,7 +189,7 @@ fn report_if_ahead_of_master(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::CheckBench;
+    use crate::testing::*;
 
     const STREAM: ReplicationId = ReplicationId([7; 5]);
 

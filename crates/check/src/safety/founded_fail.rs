@@ -207,10 +207,9 @@ fn violation(place: Place, subject: NodeIx, what: &str, scene: Scene<'_>) -> Vio
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::{Epoch, Version};
 
     use super::*;
-    use crate::testing::{CheckBench, moved, node};
+    use crate::testing::*;
 
     const PFAIL: Event = Event::Pfail { subject: NodeIx(0) };
     const REPORT: Event = Event::FailureReport { subject: NodeIx(0), reporter: NodeIx(2) };

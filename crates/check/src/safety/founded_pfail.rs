@@ -56,7 +56,7 @@ impl Invariant for FoundedPfail {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node};
+    use crate::testing::*;
 
     /// The number of violations if a node suspects a peer after this silence, at a node timeout of 2 s.
     fn violations(silence_ms: i64, prepare: fn(&mut CheckBench)) -> usize {

@@ -123,9 +123,8 @@ fn is_arriving(history: &SlotHistory, place: Place, scene: Scene<'_>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Slot;
 
-    use crate::testing::{CheckBench, SECOND, node};
+    use crate::testing::*;
 
     #[test]
     fn only_the_owner_an_importing_master_and_replicas_may_have_keys_of_a_slot() {
@@ -134,8 +133,7 @@ mod tests {
             let view = &mut bench.world.places[place].node;
             view.keys.insert(Slot::FIRST, 1);
             view.importing.extend(imports.then_some((Slot::FIRST, node(0))));
-            bench.advance(60 * SECOND);
-            assert_eq!(bench.known("S12"), vec![None; broken], "{place}");
+            assert_eq!(bench.known_after(60 * SECOND, "S12"), vec![None; broken], "{place}");
         }
     }
 }

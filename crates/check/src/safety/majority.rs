@@ -53,11 +53,9 @@ impl Invariant for Majority {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::PromotionCause;
-    use rcsim_protocol::Epoch;
 
     use super::*;
-    use crate::testing::{CheckBench, grant, node, promoted};
+    use crate::testing::*;
 
     fn elect(mut bench: CheckBench, voters: [u32; 2]) -> Vec<Option<&'static str>> {
         for voter in voters {
@@ -79,8 +77,7 @@ mod tests {
     fn ep_6_two_that_claim_the_same_slots_with_one_epoch_are_one_master() {
         let mut bench = CheckBench::new(3, 3);
         for place in [4, 5] {
-            bench.world.take_over(place, 1, Epoch(9));
-            bench.event(place, promoted(PromotionCause::Takeover, 1, 9));
+            bench.promote(PromotionCause::Takeover, place, 1, 9);
         }
         assert_eq!(elect(bench, [0, 2]), []);
     }

@@ -193,10 +193,9 @@ fn judge_keys(master: Place, replica: Place, announcement: &Record, scene: Scene
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Epoch;
 
     use super::*;
-    use crate::testing::{CheckBench, node};
+    use crate::testing::*;
 
     const ASKS: Event = Event::ElectionStarted { epoch: Epoch(9), manual: true };
 

@@ -57,10 +57,8 @@ fn failed_assertion(event: &Event) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::ExitCause;
-    use rcsim_observe::{CrashReport, Event};
 
-    use crate::testing::CheckBench;
+    use crate::testing::*;
 
     #[test]
     fn each_different_crash_of_a_node_is_a_finding_and_an_ordered_one_is_none() {

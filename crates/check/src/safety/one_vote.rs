@@ -67,7 +67,7 @@ impl Invariant for OneVote {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, grant};
+    use crate::testing::*;
 
     fn vote(bench: &mut CheckBench, voter: u32, candidate: u32, epoch: u64) {
         bench.event(voter, grant(candidate, 0, epoch));

@@ -159,13 +159,13 @@ fn changed_node(event: &Event) -> Option<NodeIx> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, MS, node, role_seen};
+    use crate::testing::*;
 
     /// The replicas of node 1 fail, and one of the two replicas of node 0 migrates there. Returns the findings.
     fn migrate(is_smallest: bool, waited_ms: u64, barrier: i32) -> Vec<String> {
         let mut bench = CheckBench::new(3, 6);
         let mut siblings = [3, 6];
-        siblings.sort_by_key(|place| rcsim_observe::WorldView::id(&bench.world, node(*place)));
+        siblings.sort_by_key(|place| WorldView::id(&bench.world, node(*place)));
         let mover = siblings[usize::from(!is_smallest)];
         // Neither an unrelated change nor a small step of the clock shortens the wait.
         bench.event(mover, role_seen(5, Some(2)));

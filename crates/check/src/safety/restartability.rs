@@ -86,12 +86,9 @@ impl Invariant for Restartability {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::{Epoch, NodeIx};
 
     use super::*;
-    use crate::testing::CheckBench;
-
-    const SAVED: Event = Event::ConfigSaved { fsync: true };
+    use crate::testing::*;
 
     /// The first node has saved that it is a master, and has voted in epoch 7.
     fn promised() -> CheckBench {

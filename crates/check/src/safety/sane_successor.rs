@@ -247,19 +247,13 @@ fn allowed_age_ms(settings: &Settings) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{DataSource, ReplicationDown};
-    use rcsim_protocol::Offset;
 
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node, promoted};
+    use crate::testing::*;
 
     fn elected(bench: &mut CheckBench, winner: u32, old_master: u32) -> usize {
         bench.event(winner, promoted(PromotionCause::Election, old_master, 9));
         bench.broken("S11")
-    }
-
-    fn synced(bench: &mut CheckBench, place: u32, master: u32) {
-        bench.event(place, Event::ReplicationUp { master: node(master), full: true, offset: Offset::ZERO });
     }
 
     #[test]
@@ -270,7 +264,7 @@ mod tests {
 
     #[test]
     fn el_4_a_restarted_replica_has_nothing_until_it_has_synced_or_loaded() {
-        let up = Event::ReplicationUp { master: node(0), full: true, offset: Offset::ZERO };
+        let up = full_sync(0, 0);
         let loaded = Event::DataLoaded { from: DataSource::Log, keys: 3, cut: 0 };
         for (event, broken) in [(Event::StateOk, 1), (up, 0), (loaded, 0)] {
             let mut bench = CheckBench::new(3, 3);
@@ -288,7 +282,7 @@ mod tests {
         let mut bench = CheckBench::new(3, 6);
         bench.crash(0);
         bench.restart(0);
-        synced(&mut bench, 6, 0);
+        bench.event(6, full_sync(0, 0));
         assert_eq!([3, 6].map(|winner| elected(&mut bench, winner, 0)), [0, 0]);
     }
 

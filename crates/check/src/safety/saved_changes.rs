@@ -184,7 +184,7 @@ fn required_save(event: &Event) -> Option<(Save, &'static str)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND, promoted, role_seen};
+    use crate::testing::*;
 
     fn violations(steps: impl FnOnce(&mut CheckBench)) -> usize {
         let mut bench = CheckBench::new(3, 1);

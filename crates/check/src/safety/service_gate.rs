@@ -255,12 +255,9 @@ fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut dyn Finding
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::OperationKind;
-    use rcsim_observe::reason::DataSource;
-    use rcsim_protocol::NodeFlags;
 
     use super::*;
-    use crate::testing::{CheckBench, MS, SECOND, node, operation};
+    use crate::testing::*;
 
     const MINORITY: Event = Event::StateFail { cause: StateCause::Minority { reachable: 1, needed: 2 } };
 
@@ -290,11 +287,6 @@ mod tests {
             bench.event(0, Event::StateOk);
             assert_eq!(bench.broken("S22"), broken, "after {waited_ms} ms");
         }
-    }
-
-    fn step(bench: &mut CheckBench, by_ms: i64) {
-        bench.world.places[0].clock_error_ns += by_ms * 1_000_000;
-        bench.event(0, Event::ClockJumped { by_ms });
     }
 
     /// The violations if a master serves this long after a minority. `meanwhile` happens at the start of that time.
@@ -327,13 +319,13 @@ mod tests {
 
     #[test]
     fn ck_1_a_jump_shortens_a_delay_by_no_more_than_its_size() {
-        assert_eq!([3900, 3000].map(|waited_ms| rejoin(waited_ms, |bench| step(bench, 1000))), [0, 1]);
-        assert_eq!(rejoin(4000, |bench| step(bench, -1)), 1);
+        assert_eq!([3900, 3000].map(|waited_ms| rejoin(waited_ms, |bench| bench.jump(0, 1000))), [0, 1]);
+        assert_eq!(rejoin(4000, |bench| bench.jump(0, -1)), 1);
         for (by_ms, broken) in [(1, 1), (-1, 1), (1000, 0)] {
             let mut bench = CheckBench::new(3, 3);
             bench.world.places[0].node.state_ok = false;
             bench.restart(0);
-            step(&mut bench, by_ms);
+            bench.jump(0, by_ms);
             bench.advance(SECOND);
             bench.event(0, Event::StateOk);
             assert_eq!(bench.broken("S22"), broken, "{by_ms}");

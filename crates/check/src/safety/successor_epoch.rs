@@ -84,7 +84,7 @@ fn outranked(place: Place, epoch: Epoch, old_master: NodeIx, scene: Scene<'_>) -
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, promoted};
+    use crate::testing::*;
 
     #[test]
     fn el_18_the_winner_takes_the_epoch_of_its_election() {

@@ -88,7 +88,7 @@ fn may_have_lost_data(place: Place, since_ns: u64, scene: Scene<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND, operation};
+    use crate::testing::*;
 
     #[test]
     fn rp_24_each_counted_replica_has_the_value_unless_it_was_overwritten_or_the_replica_has_died_since() {
@@ -110,8 +110,7 @@ mod tests {
             let write = operation((2 * SECOND, 3 * SECOND), OperationKind::Set(7), OperationOutcome::Written);
             let write = Operation { answered_by: Some(Place(0)), replicas: Some(1), ..write };
             bench.checks.observe_operations(&[write], &bench.world);
-            bench.advance(0);
-            assert_eq!(bench.broken("S29"), broken, "{at_master} {at_replica} {crash_s:?}");
+            assert_eq!(bench.broken_after(0, "S29"), broken, "{at_master} {at_replica} {crash_s:?}");
         }
     }
 }

@@ -118,7 +118,7 @@ fn open_slots(node: &dyn NodeView) -> Vec<(Slot, NodeIx)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, FakeNode, SECOND, node};
+    use crate::testing::*;
 
     /// The violations of S15 if the first node saves, dies after a delay, and starts with a changed view.
     fn violations(delay_ns: u64, change: impl FnOnce(&mut FakeNode)) -> usize {

@@ -68,7 +68,7 @@ fn reason_to_be_down(node: &dyn NodeView) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::testing::{CheckBench, SECOND, node};
+    use crate::testing::*;
 
     /// The violations of S22 if the first node flags these masters, and sees the cluster as down after a delay.
     fn violations(masters: &[u32], flag: NodeFlags, delay_ns: u64) -> usize {

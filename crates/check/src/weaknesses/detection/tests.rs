@@ -1,10 +1,7 @@
 //! Tests the detectors of failure detection from both sides.
 
-use rcsim_observe::reason::{Arrival, FailCleared, LinkDown};
-use rcsim_protocol::Version;
-
 use super::*;
-use crate::testing::{CheckBench, MS, SECOND, moved, node, role_seen};
+use crate::testing::*;
 
 type History = fn(&mut CheckBench);
 
@@ -109,8 +106,7 @@ fn fd_8_a_single_master_waits_for_a_report() {
         bench.crash(masters);
         bench.world.everywhere(|view| view.flag(node(masters), NodeFlags::PFAIL));
         bench.event(0, Event::Pfail { subject: node(masters) });
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.known("L3"), vec![expected; masters as usize], "{version}");
+        assert_eq!(bench.known_after(60 * SECOND, "L3"), vec![expected; masters as usize], "{version}");
     }
 }
 
@@ -209,9 +205,8 @@ fn cr_6_a_link_that_a_stall_has_kept_explains_until_tcp_has_sent_everything_agai
         bench.world.places[1].node.ping_sent_ms = Some(500);
         fault(&mut bench, |bench| bench.world.places[1].stalled_until_ns = SECOND);
         bench.advance(until_s * SECOND);
-        bench.world.places[1].node.peers.get_mut(&node(0)).expect("known").flags = NodeFlags::MASTER;
-        bench.advance(60 * SECOND);
-        assert_eq!(bench.known("L5"), [expected]);
+        bench.world.places[1].node.peer_mut(node(0)).flags = NodeFlags::MASTER;
+        assert_eq!(bench.known_after(60 * SECOND, "L5"), [expected]);
     }
 }
 
@@ -221,8 +216,7 @@ fn hs_9_new_addresses_explain_only_a_node_without_contact() {
         let mut bench = down();
         bench.world.moved.extend(moved.iter().map(|place| Place(*place)));
         moved.iter().for_each(|place| bench.restart(*place));
-        bench.advance(100 * SECOND);
-        assert_eq!(bench.known("L2"), [expected]);
+        assert_eq!(bench.known_after(100 * SECOND, "L2"), [expected]);
     }
 }
 
@@ -233,7 +227,7 @@ fn gs_9_gossip_puts_a_ping_off_for_one_round() {
         let mut bench = down();
         bench.event(2, Event::FailCleared { subject: node(cleared), why: FailCleared::ReplicaReachable });
         bench.advance(until_s * SECOND);
-        bench.world.places[1].node.peers.get_mut(&node(0)).expect("known").flags = NodeFlags::MASTER;
+        bench.world.places[1].node.peer_mut(node(0)).flags = NodeFlags::MASTER;
         bench.advance(60 * SECOND);
         assert_eq!((bench.exempted("L5").len(), bench.broken("L5")), (exempt, broken), "{until_s} s");
     }

@@ -1,28 +1,14 @@
 //! Each detector explains its own case, and not what another bug would do after the same event.
 
-use rcsim_observe::Event;
-use rcsim_observe::reason::{
-    Arrival, BindCause, CannotFailover, EpochCause, ManualFailoverKind, PromotionCause, ReconfigureCause,
-    VoteDenied,
-};
-use rcsim_protocol::{Epoch, NodeFlags, Offset, Slot, SlotSet, Version};
-
-use crate::testing::{CheckBench, MS, SECOND, grant, moved_slots, node, promoted, role_seen};
+use crate::testing::*;
 
 type Story = fn(&mut CheckBench);
 
 const SCHEDULED: Event = Event::ElectionScheduled { delay_ms: 500, rank: 0, offset: Offset(1) };
-const SAVED: Event = Event::ConfigSaved { fsync: true };
 const FAULT: Event = Event::FaultStarted { fault: 0 };
 const REQUESTED: Event = Event::ManualFailoverRequested { kind: ManualFailoverKind::Default };
 const TOO_OLD: Event =
     Event::CannotFailover { why: CannotFailover::DataAge { age_ms: 1 << 40, limit_ms: 60_000 } };
-
-/// The exemptions and findings of an invariant, with `?` for an unexplained one.
-fn outcome(bench: &CheckBench, id: &str) -> String {
-    let findings = bench.known(id).into_iter().map(|it| it.unwrap_or("?"));
-    bench.exempted(id).into_iter().chain(findings).collect::<Vec<_>>().join(" ")
-}
 
 fn asks(epoch: u64) -> Event {
     Event::ElectionStarted { epoch: Epoch(epoch), manual: false }
@@ -36,33 +22,13 @@ fn win(bench: &mut CheckBench, winner: u32, voters: &[u32]) {
     bench.event(winner, Event::ElectionWon { epoch: Epoch(7), votes: 2, needed: 2 });
 }
 
-fn promote(bench: &mut CheckBench, cause: PromotionCause, winner: u32, loser: u32, epoch: u64) {
-    bench.world.take_over(winner, loser, Epoch(epoch));
-    bench.event(winner, promoted(cause, loser, epoch));
-}
-
-fn slots_moved(from: u32, to: Option<u32>, slots: SlotSet, cause: BindCause) -> Event {
-    let (from, to, slots) = (Some(node(from)), to.map(node), moved_slots(slots.iter().map(Slot::number)));
-    let (from_epoch, to_epoch) = (Epoch(1), Epoch(1));
-    Event::SlotsMoved { from, to, slots, count: 1, first: 0, from_epoch, to_epoch, abandoned: false, cause }
-}
-
-/// Removes the slots of a master from a view, and returns them.
 fn unassign(bench: &mut CheckBench, place: u32, master: u32) -> SlotSet {
-    let view = &mut bench.world.places[place as usize].node;
-    let slots = std::mem::take(&mut view.peers.get_mut(&node(master)).expect("a peer").slots);
-    slots.iter().for_each(|slot| view.owners[slot.index()] = None);
-    slots
+    bench.world.places[place as usize].node.unassign(node(master))
 }
 
 fn release(bench: &mut CheckBench, place: u32, master: u32, cause: BindCause) {
     let slots = unassign(bench, place, master);
-    bench.event(place, slots_moved(master, None, slots, cause));
-}
-
-fn jump(bench: &mut CheckBench, place: u32, by_ms: i64) {
-    bench.world.places[place as usize].clock_error_ns += by_ms * 1_000_000;
-    bench.event(place, Event::ClockJumped { by_ms });
+    bench.event(place, slots_moved(rcsim_observe::MovedSlots(slots), (master, 1), (NOBODY, 1), cause, false));
 }
 
 #[test]
@@ -103,7 +69,7 @@ fn an_uncounted_master_explains_one_master_less() {
             cause(&mut bench);
             bench.event(4, SAVED);
             win(&mut bench, 4, voters);
-            assert_eq!(outcome(&bench, "S4"), expected, "{name}");
+            assert_eq!(bench.outcome("S4"), expected, "{name}");
         }
     }
 }
@@ -140,7 +106,7 @@ fn two_winners_need_a_flaw_for_each_vote_that_either_lacks() {
             }
             win(&mut bench, 4, &[0, 1]);
             win(&mut bench, 5, voters);
-            assert_eq!(outcome(&bench, "S3"), expected, "{name} at {flawed:?}");
+            assert_eq!(bench.outcome("S3"), expected, "{name} at {flawed:?}");
         }
     }
 }
@@ -156,14 +122,14 @@ fn old_votes_explain_only_themselves() {
         let mut bench = CheckBench::new(3, 1);
         events.into_iter().for_each(|event| bench.event(3, event));
         win(&mut bench, 3, voters);
-        assert_eq!(outcome(&bench, "S4"), expected);
+        assert_eq!(bench.outcome("S4"), expected);
     }
     for (between, expected) in [(SAVED, "X-1"), (asks(7), "?")] {
         let mut bench = CheckBench::new(3, 1);
         win(&mut bench, 3, &[1, 2]);
         bench.event(3, between);
         win(&mut bench, 3, &[]);
-        assert_eq!(outcome(&bench, "S4"), expected);
+        assert_eq!(bench.outcome("S4"), expected);
     }
 }
 
@@ -173,9 +139,9 @@ fn a_shard_that_votes_twice_explains_two_majorities() {
         for (voters, expected) in [(&[2, 4][..], name), (&[4], "?"), (&[2, 1], "?")] {
             let mut bench = CheckBench::new(3, 3);
             win(&mut bench, 3, &[0, 1]);
-            promote(&mut bench, cause, 4, if voters.contains(&1) { 2 } else { 1 }, 3);
+            bench.promote(cause, 4, if voters.contains(&1) { 2 } else { 1 }, 3);
             win(&mut bench, 5, voters);
-            assert_eq!(outcome(&bench, "S3"), expected, "{voters:?}");
+            assert_eq!(bench.outcome("S3"), expected, "{voters:?}");
         }
     }
     for (voted_again, expected) in [(1, "X-6"), (0, "?")] {
@@ -186,7 +152,7 @@ fn a_shard_that_votes_twice_explains_two_majorities() {
         bench.world.places[1].node.last_vote_epoch = Epoch::ZERO;
         bench.restart(1);
         win(&mut bench, 5, &[voted_again, 2]);
-        assert_eq!(outcome(&bench, "S3"), expected);
+        assert_eq!(bench.outcome("S3"), expected);
     }
     for (last, expected) in [(Event::StateOk, "X-20"), (SAVED, "?")] {
         let mut bench = CheckBench::new(3, 3);
@@ -196,14 +162,13 @@ fn a_shard_that_votes_twice_explains_two_majorities() {
             .for_each(|it| bench.event(1, it));
         bench.restart(1);
         win(&mut bench, 5, &[1, 2]);
-        assert_eq!(outcome(&bench, "S3"), expected);
+        assert_eq!(bench.outcome("S3"), expected);
     }
 }
 
 #[test]
 fn a_move_explains_a_vote_only_for_its_own_slots() {
-    let all = || CheckBench::new(3, 1).world.places[0].node.peers[&node(0)].slots.clone();
-    let one = || moved_slots([0]).0;
+    let (all, one) = (|| moved_slots(0..5462), || moved_slots([0]));
     for (cause, slots, waited_s, expected) in [
         (BindCause::Update, all(), 0, "SL-01"),
         (BindCause::Update, one(), 0, "SL-01 ?"),
@@ -217,11 +182,11 @@ fn a_move_explains_a_vote_only_for_its_own_slots() {
         voter.flag(node(0), NodeFlags::FAIL);
         voter.set_epoch(node(0), Epoch(6));
         (voter.current_epoch, voter.data_received_ms) = (Epoch(7), Some(0));
-        bench.event(1, slots_moved(2, Some(0), slots, cause));
+        bench.event(1, slots_moved(slots, (2, 1), (0, 1), cause, false));
         bench.advance(waited_s * SECOND);
         bench.event(3, asks(7));
         bench.event(1, grant(3, 0, 7));
-        assert_eq!(outcome(&bench, "S6"), expected, "{cause:?}");
+        assert_eq!(bench.outcome("S6"), expected, "{cause:?}");
     }
 }
 
@@ -248,11 +213,11 @@ fn a_split_is_explained_only_while_the_old_master_cannot_know() {
         bench.world_event(FAULT);
         if let Some(second) = second {
             bench.world.places[4].node.state_ok = false;
-            promote(&mut bench, second, 4, 1, 8);
+            bench.promote(second, 4, 1, 8);
         }
-        promote(&mut bench, cause, 3, 0, epoch);
+        bench.promote(cause, 3, 0, epoch);
         bench.advance(60 * SECOND);
-        assert_eq!(outcome(&bench, "S9"), expected, "{cause:?} {second:?} {epoch} {cut:?}");
+        assert_eq!(bench.outcome("S9"), expected, "{cause:?} {second:?} {epoch} {cut:?}");
     }
 }
 
@@ -268,12 +233,12 @@ fn clocks_explain_an_isolated_master_for_their_own_size() {
         let mut bench = CheckBench::new(3, 1);
         bench.world.cut_off(0);
         bench.world_event(FAULT);
-        promote(&mut bench, PromotionCause::Election, 3, 0, 9);
-        jump(&mut bench, place, by_ms);
+        bench.promote(PromotionCause::Election, 3, 0, 9);
+        bench.jump(place, by_ms);
         bench.advance((7700 + late_ms) * MS);
         bench.crash(0);
         bench.advance(SECOND);
-        assert_eq!(outcome(&bench, "S9"), expected, "{place} {by_ms} {late_ms}");
+        assert_eq!(bench.outcome("S9"), expected, "{place} {by_ms} {late_ms}");
     }
 }
 
@@ -283,13 +248,13 @@ fn a_conflict_that_begins_after_the_limit_is_late_by_that_much() {
         let mut bench = CheckBench::new(3, 1);
         bench.world.cut_off(0);
         bench.world_event(FAULT);
-        jump(&mut bench, 1, by_ms);
+        bench.jump(1, by_ms);
         bench.advance(9 * SECOND);
-        promote(&mut bench, PromotionCause::Election, 3, 0, 9);
+        bench.promote(PromotionCause::Election, 3, 0, 9);
         bench.advance(MS);
         bench.crash(0);
         bench.advance(9 * SECOND);
-        assert_eq!(outcome(&bench, "S9"), expected);
+        assert_eq!(bench.outcome("S9"), expected);
     }
 }
 
@@ -302,7 +267,7 @@ fn a_fallen_epoch_explains_a_collision_that_the_rival_cannot_see() {
         bench.world.places[1].node.set_config_epoch(Epoch(1));
         bench.world.places[0].node.set_epoch(node(1), Epoch(remembered));
         bench.advance(60 * SECOND);
-        assert_eq!(outcome(&bench, "L9"), expected);
+        assert_eq!(bench.outcome("L9"), expected);
     }
 }
 
@@ -337,7 +302,7 @@ fn a_master_beyond_its_announced_offset_needs_a_cause_in_that_pause() {
         bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
         bench.world.places[0].node.offset = Offset(60);
         bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
-        assert_eq!(outcome(&bench, "S20"), expected, "{events:?}");
+        assert_eq!(bench.outcome("S20"), expected, "{events:?}");
     }
 }
 
@@ -354,7 +319,7 @@ fn neither_offset_zero_nor_a_timeout_explains_a_replica_that_did_not_catch_up() 
         bench.advance(MS);
         bench.event(0, Event::ManualFailoverTimedOut);
         bench.event(3, Event::ElectionStarted { epoch: Epoch(9), manual: true });
-        assert_eq!(outcome(&bench, "S20"), expected);
+        assert_eq!(bench.outcome("S20"), expected);
     }
 }
 
@@ -369,7 +334,7 @@ fn a_second_request_explains_a_pause_until_its_own_timeout() {
         }
         bench.event(0, Event::ManualFailoverTimedOut);
         bench.advance(SECOND);
-        assert_eq!(outcome(&bench, "L7"), expected);
+        assert_eq!(bench.outcome("L7"), expected);
     }
 }
 
@@ -378,11 +343,11 @@ fn a_jump_back_prolongs_a_pause_by_its_own_size() {
     for (lasts_s, expected) in [(8, "FD-07"), (9, "?")] {
         let mut bench = CheckBench::new(3, 3);
         bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
-        jump(&mut bench, 0, -3000);
+        bench.jump(0, -3000);
         bench.advance(lasts_s * SECOND);
         bench.event(0, Event::ManualFailoverTimedOut);
         bench.advance(SECOND);
-        assert_eq!(outcome(&bench, "L7"), expected);
+        assert_eq!(bench.outcome("L7"), expected);
     }
 }
 
@@ -391,7 +356,7 @@ fn vacancy(mut bench: CheckBench, story: impl Fn(&mut CheckBench)) -> String {
     bench.crash(0);
     story(&mut bench);
     bench.advance(900 * SECOND);
-    outcome(&bench, "L4")
+    bench.outcome("L4")
 }
 
 fn deny(bench: &mut CheckBench, candidate: u32, why: VoteDenied) {
@@ -415,8 +380,7 @@ fn an_obstacle_of_one_candidate_does_not_explain_its_sibling() {
             deny(bench, 3, VoteDenied::SlotEpoch { slot, owner: Epoch(8), request: Epoch(1) });
         }),
         ("X-1", |bench| {
-            let cause = ReconfigureCause::SlotsTaken;
-            bench.event(3, Event::Reconfigured { master: node(0), was_master: false, cause });
+            bench.event(3, repointed(0, ReconfigureCause::SlotsTaken));
             win(bench, 3, &[]);
             bench.event(3, TOO_OLD);
         }),
@@ -483,7 +447,7 @@ fn old_data_does_not_explain_a_candidate_that_had_its_chance() {
     for noise_at_s in [50, 70] {
         let story = |bench: &mut CheckBench| {
             for second in 0..=70 {
-                (second == noise_at_s).then(|| jump(bench, 4, 1));
+                (second == noise_at_s).then(|| bench.jump(4, 1));
                 (second == 64).then(|| bench.event(3, TOO_OLD));
                 bench.advance(SECOND);
             }
@@ -498,7 +462,7 @@ fn a_clock_jump_explains_a_missing_failover_for_its_own_size() {
         [(3, 60_000, true, "FD-07"), (3, 1, true, "?"), (1, -3_600_000, false, "FD-07"), (1, -1, false, "?")]
     {
         let story = |bench: &mut CheckBench| {
-            jump(bench, place, by_ms);
+            bench.jump(place, by_ms);
             is_too_old.then(|| bench.event(3, TOO_OLD));
         };
         assert_eq!(vacancy(CheckBench::new(3, 3), story).split(' ').next_back(), Some(expected), "{by_ms}");

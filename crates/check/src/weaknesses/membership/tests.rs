@@ -1,9 +1,7 @@
 //! Tests the detectors of membership from both sides.
 
-use rcsim_protocol::Version;
-
 use super::*;
-use crate::testing::{CheckBench, SECOND, node};
+use crate::testing::*;
 
 type History = fn(&mut CheckBench);
 

@@ -7,16 +7,8 @@ use rcsim_observe::reason::BindCause::{
     Claim, Command, Migration, OwnerDemoted, OwnerForgotten, Promotion, Update,
 };
 use rcsim_observe::reason::SlotMark::{Importing, Migrating};
-use rcsim_observe::reason::{
-    BindCause, CloseCause, EpochCause, OpenCause, PromotionCause, ReconfigureCause, SlotMark,
-    SlotMigrationFailure, SlotMigrationStage,
-};
-use rcsim_observe::{Event, Place};
-use rcsim_protocol::{Epoch, Offset, Slot, Version};
 
-use crate::testing::{CheckBench, FakeNode, MS, SECOND, moved_slots, node, promoted, role_seen};
-
-const NOBODY: u32 = u32::MAX;
+use crate::testing::*;
 
 struct Story {
     bench: CheckBench,
@@ -100,17 +92,7 @@ impl Story {
 
     /// Each owner is a node and its epoch. A packet without a higher epoch wins by the flag of SO-3.
     fn moved(&self, from: (u32, u64), to: (u32, u64), cause: BindCause) -> Event {
-        Event::SlotsMoved {
-            from: Some(node(from.0)),
-            to: (to.0 != NOBODY).then_some(node(to.0)),
-            slots: moved_slots([self.slot]),
-            count: 1,
-            first: self.slot,
-            from_epoch: Epoch(from.1),
-            to_epoch: Epoch(to.1),
-            abandoned: to.1 == from.1,
-            cause,
-        }
+        slots_moved(moved_slots([self.slot]), from, to, cause, to.1 == from.1)
     }
 
     fn moves(&mut self, place: u32, from: (u32, u64), to: (u32, u64), cause: BindCause) -> &mut Story {
@@ -133,10 +115,8 @@ impl Story {
     }
 
     fn closes(&mut self, place: u32, mark: SlotMark, cause: CloseCause) -> &mut Story {
-        self.at(
-            place,
-            Event::SlotClosed { slot: Slot::new(self.slot).expect("a slot"), mark, other: node(0), cause },
-        )
+        let slot = Slot::new(self.slot).expect("a slot");
+        self.at(place, Event::SlotClosed { slot, mark, other: node(0), cause })
     }
 
     fn takes_epoch(&mut self, place: u32, epoch: u64, cause: EpochCause) -> &mut Story {
@@ -174,12 +154,8 @@ fn so_3_a_stale_flag_steals_a_slot() {
 fn pk_27_an_update_reverts_a_move_only_after_a_packet_without_slots() {
     let reverts = |it: &mut Story, packet: Event| {
         it.migrates().takes_epoch(0, 9, EpochCause::Bump).at(0, packet);
-        it.at(2, Event::StaleClaim { sender: node(1), owner: node(0), answered: true }).moves(
-            1,
-            (1, 4),
-            (0, 9),
-            Update,
-        );
+        it.at(2, Event::StaleClaim { sender: node(1), owner: node(0), answered: true });
+        it.moves(1, (1, 4), (0, 9), Update);
     };
     let update = Event::StaleClaim { sender: node(2), owner: node(1), answered: true };
     explains_circle(Version::Redis70, "X-37", &|it| reverts(it, update.clone()));
@@ -198,12 +174,8 @@ fn dv_58_a_granted_slot_falls_back_to_its_source() {
             0,
             Event::SlotMigration { mark: Migrating, other: node(1), slots, count: 1, first: it.slot, stage },
         );
-        it.moves(1, (0, 1), (1, 4), Migration).moves(0, (0, 5), (1, 4), Claim).moves(
-            1,
-            (1, 4),
-            (0, 5),
-            Claim,
-        );
+        it.moves(1, (0, 1), (1, 4), Migration).moves(0, (0, 5), (1, 4), Claim);
+        it.moves(1, (1, 4), (0, 5), Claim);
     };
     explains_circle(Version::Valkey90, "X-34", &events);
     let accepts = |it: &mut Story| {
@@ -219,12 +191,8 @@ fn dv_58_a_granted_slot_falls_back_to_its_source() {
 fn mig_8_an_assignment_by_hand_fails() {
     explains_circle(Version::Redis70, "SL-04", &|it| _ = it.moves(0, (0, 1), (1, 2), Command));
     explains_circle(Version::Redis70, "SL-04", &|it| {
-        it.moves(1, (0, 1), (1, 2), Command).moves(0, (0, 5), (1, 2), Command).moves(
-            1,
-            (1, 2),
-            (0, 5),
-            Claim,
-        );
+        it.moves(1, (0, 1), (1, 2), Command).moves(0, (0, 5), (1, 2), Command);
+        it.moves(1, (1, 2), (0, 5), Claim);
     });
     explains_circle(Version::Redis8, "SL-04", &|it| {
         it.moves(0, (0, 1), (1, 2), Command)
@@ -362,8 +330,7 @@ fn ep_6_a_dead_owner_keeps_a_slot_at_its_rivals_epoch() {
         it.believes(1, 1).takes_epoch(1, 7, EpochCause::Election).at(0, Event::Crashed);
     };
     let wins = |it: &mut Story| {
-        let (master, cause) = (node(0), ReconfigureCause::Command);
-        it.at(1, Event::Reconfigured { master, was_master: false, cause });
+        it.at(1, repointed(0, ReconfigureCause::Command));
         it.at(1, Event::ElectionWon { epoch: Epoch(7 + u64::from(it.slot)), votes: 2, needed: 2 });
     };
     let ties = |it: &mut Story| _ = it.takes_epoch(0, 7 + u64::from(it.slot), EpochCause::Bump);
@@ -423,15 +390,8 @@ fn mig_10_one_end_of_a_migration_loses_its_mark() {
 #[test]
 fn bt_7_keys_that_came_back_open_a_slot() {
     let events = |it: &mut Story| {
-        it.at(
-            1,
-            Event::SlotOpened {
-                slot: Slot::FIRST,
-                mark: Importing,
-                other: node(0),
-                cause: OpenCause::KeysFound,
-            },
-        );
+        let (slot, cause) = (Slot::FIRST, OpenCause::KeysFound);
+        it.at(1, Event::SlotOpened { slot, mark: Importing, other: node(0), cause });
         it.view(1).importing.insert(Slot::FIRST, node(0));
     };
     assert_eq!([Version::Redis70, Version::Valkey91].map(|it| tell(it, 0, "L11", &events)), ["BT-7", "?"]);
@@ -497,10 +457,8 @@ fn so_11_keys_stay_at_the_successor_of_their_former_owner() {
 fn rp_28_a_replica_brings_keys_from_another_shard_until_it_synchronises() {
     for (version, name) in [(Version::Redis70, "EL-03"), (Version::Valkey91, "X-25")] {
         explains_in(version, name, &["S12"], &|it| {
-            let (master, cause) = (node(1), ReconfigureCause::Migration);
-            it.has_key(4).at(4, Event::Reconfigured { master, was_master: false, cause });
-            it.only_once(4, Event::StateOk, Event::ReplicationUp { master, full: true, offset: Offset(9) })
-                .fails_over(1);
+            it.has_key(4).at(4, repointed(1, ReconfigureCause::Migration));
+            it.only_once(4, Event::StateOk, full_sync(1, 9)).fails_over(1);
         });
     }
 }
