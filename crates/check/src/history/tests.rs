@@ -7,6 +7,7 @@ use rcsim_observe::Unchecked;
 
 use super::object::Act;
 use super::*;
+use crate::testing::*;
 
 fn call(times: (u64, u64), act: Act) -> ObjectCall {
     ObjectCall { invoked_ns: times.0, told_ns: Some(times.1), act }

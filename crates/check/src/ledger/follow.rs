@@ -363,6 +363,9 @@ impl<'a> Copies<'a> {
             }
             Handover::Promotion(promotion) => undone(promotion.replaced).unwrap_or(LossCause::Unknown),
             Handover::UnvotedEpoch(ref raised) => {
+                if let Some(command) = self.assignment(number, (from, to)) {
+                    return Fate::by(LossCause::Migration, command);
+                }
                 return Fate::by(undone(None).unwrap_or(LossCause::EpochWithoutConsent), raised);
             }
             Handover::Restart => undone(None).unwrap_or(LossCause::FullResync),
@@ -370,6 +373,14 @@ impl<'a> Copies<'a> {
             Handover::Outranked | Handover::Unexplained => undone(None).unwrap_or(LossCause::Unknown),
         };
         Fate::by(cause, event)
+    }
+
+    /// The command by which a node last got the slot, if it took it from `from`: the claim that a new epoch makes count.
+    fn assignment(&self, number: usize, (from, to): (Place, Place)) -> Option<&Arc<Record>> {
+        let mut earlier = self.steps.iter().rev().filter(|(it, step)| *it < number && step.place == to);
+        let (_, last) = earlier.find(|(_, step)| matches!(step.kind, StepKind::Handover { .. }))?;
+        matches!(last.kind, StepKind::Handover { from: it, how: Handover::Command { .. }, .. } if it == from)
+            .then_some(&last.record)
     }
 
     /// The cause if a node takes the slot that has moved away from its shard since it, or the master that it replaces,

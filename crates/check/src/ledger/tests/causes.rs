@@ -1,7 +1,5 @@
 //! Each allowed cause from both sides: with its evidence it is given, and in the same circumstances without it S10 fails.
 
-use rcsim_observe::{KeyWrite, RecordedWrite};
-
 use super::*;
 
 /// Runs a story that loses one write, first as Redis may and then with a bug, and checks the two causes.
@@ -119,6 +117,28 @@ fn ep_3_an_epoch_from_later_in_the_turn_is_judged_by_its_own_cause() {
         let cause = if is_bug { EpochCause::Update } else { EpochCause::Bump };
         let gain = slots_moved(moved_slots([6000]), (1, 1), (0, 10), BindCause::Claim, false);
         desk.turn(4 * SECOND, Some(Place(0)), [gain, Event::ConfigEpochChanged { epoch: Epoch(10), cause }]);
+        desk
+    });
+}
+
+#[test]
+fn mig_8_an_assignment_that_a_later_bump_makes_count_leaves_the_keys_behind() {
+    both_sides(["migration", "unknown"], |is_bug| {
+        let raise = |desk: &mut LedgerBench, at_ns, place: u32, epoch, cause| {
+            desk.world.places[place as usize].node.set_config_epoch(epoch);
+            desk.event(at_ns, place, Event::ConfigEpochChanged { epoch, cause });
+        };
+        let mut desk = written(LedgerBench::new(), false);
+        desk.holds(0, "1");
+        raise(&mut desk, 3 * SECOND, 0, Epoch(10), EpochCause::Bump);
+        desk.assign(4 * SECOND, BindCause::Command);
+        raise(
+            &mut desk,
+            5 * SECOND,
+            1,
+            Epoch(11),
+            if is_bug { EpochCause::Update } else { EpochCause::Bump },
+        );
         desk
     });
 }

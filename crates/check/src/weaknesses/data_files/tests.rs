@@ -1,6 +1,5 @@
 //! Each cause explains the writes that it reached, and no others.
 
-use rcsim_observe::{KeyState, KeyWrite, RecordedWrite};
 use rcsim_protocol::settings::AppendFsync::{Always, EverySec, No};
 
 use super::*;

@@ -107,15 +107,15 @@ mod tests {
 
     #[test]
     fn a_move_explains_foreign_data_until_a_sync_and_in_valkey_only_without_an_unfair_offset() {
-        let moved = repointed(0, ReconfigureCause::Command);
+        let switch = repointed(0, ReconfigureCause::Command);
         let ran = |offset| Event::ElectionScheduled { delay_ms: 500, rank: 0, offset: Offset(offset) };
         let cases: [(_, &[&Event], _, _); 6] = [
-            (Version::Redis70, &[&moved, &REPOINTED, &ran(9)], true, Some("EL-03")),
-            (Version::Redis70, &[&moved, &full_sync(2, 0)], true, None),
-            (Version::Valkey81, &[&moved, &REPOINTED, &ran(9)], true, None),
-            (Version::Valkey81, &[&moved, &REPOINTED, &ran(9)], false, Some("X-25")),
-            (Version::Valkey81, &[&moved, &REPOINTED, &ran(0)], true, Some("X-25")),
-            (Version::Valkey81, &[&moved, &ran(9)], true, Some("X-25")),
+            (Version::Redis70, &[&switch, &REPOINTED, &ran(9)], true, Some("EL-03")),
+            (Version::Redis70, &[&switch, &full_sync(2, 0)], true, None),
+            (Version::Valkey81, &[&switch, &REPOINTED, &ran(9)], true, None),
+            (Version::Valkey81, &[&switch, &REPOINTED, &ran(9)], false, Some("X-25")),
+            (Version::Valkey81, &[&switch, &REPOINTED, &ran(0)], true, Some("X-25")),
+            (Version::Valkey81, &[&switch, &ran(9)], true, Some("X-25")),
         ];
         for (index, (version, events, has_rival, expected)) in cases.into_iter().enumerate() {
             let mut bench = CheckBench::of_version(3, 3, version);
