@@ -77,7 +77,6 @@ impl Claims {
             node: node.me(),
             is_master,
             epoch: myself.config_epoch,
-
             slots: myself.slots,
             since_ns: world.now_ns(),
         };

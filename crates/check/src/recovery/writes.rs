@@ -37,6 +37,20 @@ pub(super) struct ByOthers<'a> {
     was_changed: bool,
 }
 
+impl<'a> Write<'a> {
+    /// `None` if the operation changed nothing that can be lost.
+    fn new(
+        key: &'a str,
+        kind: &'a OperationKind,
+        outcome: &OperationOutcome,
+        (invoked_ns, told_ns): (u64, u64),
+    ) -> Option<Write<'a>> {
+        let (slot, change) = (key_slot(key.as_bytes()), ValueChange::of(kind, outcome)?);
+        let by_others = ByOthers::default();
+        Some(Write { key, slot, kind, change, invoked_ns, told_ns, is_torn: false, by_others })
+    }
+}
+
 impl fmt::Display for Write<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {} = {}", self.kind.name(), self.key, self.change.value)
@@ -62,7 +76,6 @@ pub(super) fn compare<'a>(
     let keys = load_keys(life, operations.clone(), scene);
     let (changes, mut comparison) = (OtherChanges::of(life, scene), Comparison::default());
     let clock_ns = scene.now_ns.saturating_add(life.clock_skew_ns(scene));
-
     // Later versions delete the keys of foreign slots right after the load (BT-7).
     let is_shown =
         |slot| !node.version().has(Change::ForeignKeysAreDeleted) || node.owner(slot) == Some(node.me());
@@ -77,18 +90,8 @@ pub(super) fn compare<'a>(
         }
         let (first_missing, mut is_there) = (comparison.missing.len(), false);
         for (key, kind, outcome) in parts(operation).filter(|part| is_open || part.2.is_ok()) {
-            let slot = key_slot(key.as_bytes());
-            let Some(change) = ValueChange::of(kind, outcome).filter(|_| is_shown(slot)) else { continue };
-            let mut write = Write {
-                key,
-                slot,
-                kind,
-                change,
-                invoked_ns,
-                told_ns,
-                is_torn: false,
-                by_others: ByOthers::default(),
-            };
+            let write = Write::new(key, kind, outcome, (invoked_ns, told_ns));
+            let Some(mut write) = write.filter(|it| is_shown(it.slot)) else { continue };
             write.by_others = changes.since(&write, life, scene);
             match keys[&**key].has(&write, clock_ns) {
                 Some(false) => comparison.missing.push(write),
