@@ -2,7 +2,8 @@
 //!
 //! A mark explains a violation if the server at fault has the weakness, and the mark has not ended, shares a node, slot,
 //! key or epoch with the violation, contradicts it in none of the last three, and is large enough. If the violation is a
-//! state and the mark will end, the state is checked again at that end.
+//! state and the mark will end, the state is checked again at that end. If the run cannot wait that long, the
+//! invariant is not judged.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +13,10 @@ use rcsim_protocol::{SharedSort, Slot, SlotSet};
 
 use crate::bugs::bug;
 use crate::catalogue::InvariantInfo;
-use crate::facts::time_limits::SECOND_NS;
+use crate::facts::time_limits::LONGEST_WAIT_NS;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 use crate::weaknesses::{Mark, detectors};
-
-/// No run waits longer than this for the end of a mark, such as a clock that was set back by a day.
-const LONGEST_WAIT_NS: u64 = 600 * SECOND_NS;
 
 /// The findings of a run and their causes. A violation at the same places with the same explanation is reported once,
 /// because a lasting one would fill the report.
@@ -28,6 +26,7 @@ pub(crate) struct Attributor {
     attributions: Vec<Attribution>,
     reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, String)>,
     waiting: Vec<Waiting>,
+    received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
     doubts: LiteMap<&'static str, String>,
     /// The same for doubts that come from a guessed event of a server binary.
@@ -46,7 +45,7 @@ struct Waiting {
 
 impl Findings for Attributor {
     fn report(&mut self, scene: Scene<'_>, violation: Violation) {
-        if self.is_observed(&violation, scene) {
+        if self.admit(&violation, scene) {
             self.attribute(violation, scene);
         }
     }
@@ -54,7 +53,7 @@ impl Findings for Attributor {
     fn report_slots(&mut self, scene: Scene<'_>, mut slots: SlotSet, violation: &dyn Fn(Slot) -> Violation) {
         while let Some(slot) = { slots.iter().next() } {
             let violation = violation(slot).of_slot(slot);
-            if !self.is_observed(&violation, scene) {
+            if !self.admit(&violation, scene) {
                 return;
             }
             let Some(explained) = self.attribute(violation, scene) else { return };
@@ -64,6 +63,11 @@ impl Findings for Attributor {
 
     fn not_judged(&mut self, invariant: &'static InvariantInfo, reason: String) {
         self.doubts.entry(invariant.id).or_insert(reason);
+        self.received += 1;
+    }
+
+    fn count(&self) -> u64 {
+        self.received
     }
 }
 
@@ -125,8 +129,9 @@ impl Attributor {
         }
     }
 
-    /// Whether the run has shown all that the violation rests on.
-    fn is_observed(&mut self, violation: &Violation, scene: Scene<'_>) -> bool {
+    /// Counts a violation, and returns whether the run has shown all that it rests on.
+    fn admit(&mut self, violation: &Violation, scene: Scene<'_>) -> bool {
+        self.received += 1;
         let (invariant, blind_spots) = (violation.invariant, &scene.facts.blind_spots);
         let among = (!invariant.is_about_all_members()).then_some(violation.places.as_slice());
         if among.is_none() && scene.world.has_real_members()
@@ -147,11 +152,19 @@ impl Attributor {
     fn attribute(&mut self, violation: Violation, scene: Scene<'_>) -> Option<SlotSet> {
         let found = explain(&violation, scene);
         let slots = found.as_ref().and_then(|(_, mark)| mark.slots.clone());
-        match found.as_ref().and_then(|(_, mark)| end_ns(mark, &violation, scene.now_ns)).zip(found.clone()) {
-            Some((due_ns, (explanation, mark))) => {
+        let due_ns = found.as_ref().and_then(|(_, mark)| end_ns(mark, &violation, scene.now_ns));
+        match (found, due_ns) {
+            (Some((explanation, mark)), Some(due_ns)) if due_ns - scene.now_ns <= LONGEST_WAIT_NS => {
                 self.waiting.push(Waiting { violation, explanation, mark, noticed_ns: scene.now_ns, due_ns });
             }
-            None => self.add(violation, found, scene.now_ns, scene),
+            (found, due_ns) => {
+                if due_ns.is_some() {
+                    let reason =
+                        "a known cause delays it by more than ten minutes, and no run waits that long";
+                    self.not_judged(violation.invariant, reason.to_owned());
+                }
+                self.add(violation, found, scene.now_ns, scene);
+            }
         }
         slots
     }
@@ -167,7 +180,10 @@ impl Attributor {
         places.shared_sort();
         places.dedup();
         let attribution = found.map(|(explanation, mark)| {
-            Attribution::new(invariant.id, explanation, at_ns, places.clone(), mark.cause)
+            let mut attribution =
+                Attribution::new(invariant.id, explanation, at_ns, places.clone(), mark.cause);
+            attribution.has_cause = mark.has_cause;
+            attribution
         });
         let known_as = match attribution.as_ref().map(|it| it.explanation) {
             None => None,
@@ -224,11 +240,10 @@ fn is_in_version(explanation: Explanation, mark: &Mark, scene: Scene<'_>) -> boo
     bug(id).zip(series).is_some_and(|(bug, series)| bug.is_in(series))
 }
 
-/// The first moment at which a mark no longer explains a state, if the run can wait for it.
+/// The first moment at which a mark no longer explains a state, if there is one.
 fn end_ns(mark: &Mark, violation: &Violation, now_ns: u64) -> Option<u64> {
     violation.persists.as_ref()?;
     let used_up_ns =
         mark.size_ns.zip(violation.miss).map(|(size, miss)| now_ns.saturating_add(size - miss.by_ns));
-    let end_ns = used_up_ns.into_iter().chain(mark.until_ns).min()?;
-    (end_ns - now_ns <= LONGEST_WAIT_NS).then(|| end_ns + 1)
+    Some(used_up_ns.into_iter().chain(mark.until_ns).min()?.saturating_add(1))
 }

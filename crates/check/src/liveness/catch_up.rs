@@ -8,7 +8,7 @@ use rcsim_protocol::Offset;
 
 use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
-use crate::facts::time_limits::SECOND_NS;
+use crate::facts::time_limits::{LONGEST_WAIT_NS, SECOND_NS};
 use crate::invariant::once::{Once, convergence_bound, settling};
 use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
 
@@ -25,8 +25,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::SyncAborted],
 };
 
-/// No run waits longer for a replica, whatever its `repl-timeout`.
-const LONGEST_WAIT_NS: u64 = 600 * SECOND_NS;
 /// The round trips from a connection attempt to the first command of the stream (RP-9), with two to spare.
 const HANDSHAKE_TRIPS: u64 = 8;
 
@@ -137,11 +135,9 @@ fn reachable_master(replica: Place, scene: Scene<'_>) -> Option<(Place, &dyn Nod
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::Event;
-    use rcsim_observe::reason::ReplicationDown;
 
     use super::*;
-    use crate::testing::{CheckBench, FakeWorld, SECOND};
+    use crate::testing::*;
 
     /// The findings and whether L13 has a result, after `change` has hit the first shard 30 s into a lag.
     fn after(change: fn(&mut FakeWorld), aborted_syncs: usize) -> (usize, bool) {
@@ -151,8 +147,7 @@ mod tests {
         change(&mut bench.world);
         (0..aborted_syncs)
             .for_each(|_| bench.event(3, Event::SyncAborted { why: ReplicationDown::Lost, received: 0 }));
-        bench.advance(44 * SECOND);
-        assert_eq!(bench.broken("L13"), 0, "the limit is 75 s");
+        assert_eq!(bench.broken_after(44 * SECOND, "L13"), 0, "the limit is 75 s");
         bench.advance(2 * SECOND);
         let is_doubted = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "L13");
         (bench.broken("L13"), !is_doubted && !bench.unjudged("L13"))

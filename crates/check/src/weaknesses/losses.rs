@@ -5,7 +5,8 @@ use rcsim_observe::{Event, LossCause, Place, Record};
 use rcsim_protocol::Slot;
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
-use crate::facts::slot_history::is_claim;
+use crate::facts::slot_history::Move;
+use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::ledger::LostWrite;
 
 /// An exemption for each cause, from the event that the ledger has found.
@@ -61,6 +62,13 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
         refused_key,
     ),
     weakness(
+        "X-42",
+        &["S10"],
+        "a process died before it had to sync the write, and the host lost power after the next one had loaded it; \
+         until a later write is due on the disk, the file is rewritten, or 30 s have passed",
+        never_synced,
+    ),
+    weakness(
         "SL-01",
         &["S10"],
         "a master gave the slot to a claim that was not newer than its own, and deleted the key; until its next full sync",
@@ -69,8 +77,22 @@ pub(super) const DETECTORS: &[Detector] = detectors!(
 );
 
 fn allowed(violation: &Violation, cause: LossCause) -> Option<Mark> {
+    let LostWrite { loss, fate, .. } = violation.detail::<LostWrite>().filter(|it| it.fate.cause == cause)?;
+    let mark = fate.event.as_deref().map(Mark::of).unwrap_or_else(|| {
+        let event = Event::KeysChanged { slot: violation.slot, gone: 0, ends: false };
+        let effect = Record { at_ns: loss.noticed_ns, place: Some(loss.owner), event };
+        Mark { has_cause: false, ..Mark::of(&effect) }
+    });
+    Some(mark.for_slot(violation.slot?))
+}
+
+fn never_synced(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let fate = &violation.detail::<LostWrite>()?.fate;
-    Some(Mark::of(fate.event.as_ref().filter(|_| fate.cause == cause)?).for_slot(violation.slot?))
+    let (place, killed_ns) = (fate.event.as_ref()?.place?, fate.left_unsynced_ns?);
+    let mut later = scene.records_since(place, killed_ns).rev();
+    let load = later.find(|it| matches!(it.event, Event::DataLoaded { .. }))?;
+    let power_loss = later.find(|it| it.event == Event::PoweredOff)?;
+    (power_loss.at_ns <= killed_ns + WRITE_BACK_NS).then_some(Mark::of(load).for_slot(violation.slot?))
 }
 
 fn swallowed_by_transaction(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -132,16 +154,10 @@ fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 /// Whether a master gives its own slot to a claim that is not newer, because the slot is marked as abandoned (SO-3).
 fn is_theft(record: &Record, slot: Slot, scene: Scene<'_>) -> bool {
-    let Event::SlotsMoved {
-        from: Some(from), ref slots, abandoned: true, from_epoch, to_epoch, cause, ..
-    } = record.event
-    else {
-        return false;
-    };
-    is_claim(cause)
-        && to_epoch <= from_epoch
-        && slots.contains(slot)
-        && scene.world.place_of(from) == record.place
+    matches!(&record.event, Event::SlotsMoved { slots, .. } if slots.contains(slot))
+        && Move::of(record, scene).is_some_and(|it| {
+            it.loser.is_some() && it.is_by_packet() && it.abandoned && it.to_epoch <= it.from_epoch
+        })
 }
 
 /// When a node last copied all data of a master before the loss was noticed, in ns; 0 if it never did.
@@ -152,13 +168,10 @@ fn last_full_sync_ns(place: Place, scene: Scene<'_>) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::reason::{DataSource, PromotionCause, SlotMigrationStage};
-    use rcsim_protocol::settings::AppendFsync;
-    use rcsim_protocol::{Offset, Version, key_slot};
 
     use super::*;
     use crate::ledger::tests::{KEY, LedgerBench};
-    use crate::testing::{SECOND, moved, node};
+    use crate::testing::*;
 
     fn known_as(mut desk: LedgerBench) -> Vec<Option<&'static str>> {
         desk.end(60 * SECOND);
@@ -168,9 +181,7 @@ mod tests {
     #[test]
     fn w_ao_15_explains_only_the_writes_after_the_torn_transaction() {
         let run = |written_s: u64| {
-            let mut desk = LedgerBench::with(|it| {
-                (it.settings.appendonly, it.settings.appendfsync) = (true, AppendFsync::Always)
-            });
+            let mut desk = LedgerBench::logging(AppendFsync::Always);
             for at_s in [1, 3, 7, 9] {
                 if at_s == written_s {
                     desk.set(at_s * SECOND, 1);
@@ -178,16 +189,37 @@ mod tests {
                 } else if at_s % 6 == 3 {
                     desk.world.values.retain(|_, _| at_s < 9);
                     desk.restart(at_s * SECOND, Event::Crashed);
-                    desk.event(
-                        (at_s + 1) * SECOND,
-                        0,
-                        Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 9 },
-                    );
+                    let loaded = Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 9 };
+                    desk.event((at_s + 1) * SECOND, 0, loaded);
                 }
             }
             known_as(desk)
         };
         assert_eq!([7, 1].map(run), [[Some("AO-15")], [None]]);
+    }
+
+    #[test]
+    fn w_x_42_explains_only_a_loaded_write_that_nothing_has_synced() {
+        // The write is that of second 2. The process ends, and the next one may write another key.
+        for (end, end_s, written_s, off_s, expected) in [
+            (Event::Crashed, 3, None, 20, Some("X-42")),
+            (Event::Crashed, 3, Some(19), 20, Some("X-42")),
+            (Event::Crashed, 3, Some(10), 20, None),
+            (Event::Crashed, 3, None, 40, None),
+            (Event::Crashed, 5, None, 20, None),
+            (Event::PoweredOff, 3, None, 20, None),
+            (Event::Exited { why: ExitCause::Shutdown }, 3, None, 20, None),
+        ] {
+            let mut desk = LedgerBench::logging(AppendFsync::EverySec);
+            desk.set(2 * SECOND, 1);
+            desk.holds(0, "1");
+            desk.restart(end_s * SECOND, end);
+            desk.event((end_s + 1) * SECOND, 0, Event::DataLoaded { from: DataSource::Log, keys: 1, cut: 0 });
+            written_s.inspect(|at_s| desk.set_other_key(at_s * SECOND));
+            desk.world.values.retain(|(_, key), _| key != KEY.as_bytes());
+            desk.restart(off_s * SECOND, Event::PoweredOff);
+            assert_eq!(known_as(desk), [expected], "{end_s} {written_s:?} {off_s}");
+        }
     }
 
     #[test]
@@ -218,11 +250,7 @@ mod tests {
             desk.event(2 * SECOND, 0, Event::KeyArrived { slot: key_slot(KEY.as_bytes()) });
             desk.replicate();
             if has_synced {
-                desk.event(
-                    3 * SECOND,
-                    3,
-                    Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) },
-                );
+                desk.event(3 * SECOND, 3, full_sync(0, 1));
             }
             desk.promoted(4 * SECOND, PromotionCause::Election);
             known_as(desk)
@@ -256,11 +284,7 @@ mod tests {
             let mut desk = LedgerBench::new();
             desk.event(SECOND, robbed, moved(robbed, 1, 1, true));
             if has_synced {
-                desk.event(
-                    2 * SECOND,
-                    3,
-                    Event::ReplicationUp { master: node(0), full: true, offset: Offset::ZERO },
-                );
+                desk.event(2 * SECOND, 3, full_sync(0, 0));
             }
             desk.set(3 * SECOND, 1);
             desk.holds(0, "1");

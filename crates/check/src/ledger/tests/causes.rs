@@ -1,11 +1,5 @@
 //! Each allowed cause from both sides: with its evidence it is given, and in the same circumstances without it S10 fails.
 
-use rcsim_observe::reason::{
-    CloseCause, DamageCause, DataSource, ExitCause, SlotMigrationFailure, SlotMigrationStage,
-};
-use rcsim_observe::{KeyWrite, RecordedWrite};
-use rcsim_protocol::settings::AppendFsync;
-
 use super::*;
 
 /// Runs a story that loses one write, first as Redis may and then with a bug, and checks the two causes.
@@ -20,13 +14,9 @@ fn both_sides(causes: [&str; 2], story: impl Fn(bool) -> LedgerBench) {
     }
 }
 
-fn slot() -> Slot {
-    key_slot(KEY.as_bytes())
-}
-
 fn isolate(desk: &mut LedgerBench, at_ns: u64, place: u32) {
     desk.world.cut_off(place);
-    desk.record(Record { at_ns, place: None, event: Event::FaultStarted { fault: 0 } });
+    desk.turn(at_ns, None, [Event::FaultStarted { fault: 0 }]);
 }
 
 /// A write at 2 s that the replica has received, if it is a bug that it lacks it.
@@ -36,15 +26,6 @@ fn written(mut desk: LedgerBench, is_received: bool) -> LedgerBench {
         desk.replicate();
     }
     desk
-}
-
-fn logging(policy: AppendFsync) -> LedgerBench {
-    LedgerBench::with(|node| (node.settings.appendonly, node.settings.appendfsync) = (true, policy))
-}
-
-fn open_import(desk: &mut LedgerBench, at_ns: u64) {
-    let (mark, cause) = (SlotMark::Importing, OpenCause::Command);
-    desk.event(at_ns, 1, Event::SlotOpened { slot: slot(), mark, other: node(0), cause });
 }
 
 #[test]
@@ -92,14 +73,10 @@ fn only_the_replaced_master_has_last_words() {
 #[test]
 fn w_el_03_a_replica_from_another_shard_may_lack_the_write_until_it_has_synced() {
     both_sides(["foreign-successor", "unknown"], |is_bug| {
-        let (mut desk, master) = (written(LedgerBench::new(), true), node(0));
-        desk.event(
-            3 * SECOND,
-            3,
-            Event::Reconfigured { master, was_master: false, cause: ReconfigureCause::Migration },
-        );
+        let mut desk = written(LedgerBench::new(), true);
+        desk.event(3 * SECOND, 3, repointed(0, ReconfigureCause::Migration));
         if is_bug {
-            desk.event(4 * SECOND, 3, Event::ReplicationUp { master, full: true, offset: Offset(1) });
+            desk.event(4 * SECOND, 3, full_sync(0, 1));
         }
         desk.promoted(8 * SECOND, PromotionCause::Election);
         desk
@@ -114,6 +91,54 @@ fn mf_8_a_plain_failover_may_lose_only_what_came_after_the_master_gave_it_up() {
         desk.event(SECOND, u32::from(is_bug), Event::ManualFailoverTimedOut);
         let mut desk = written(desk, false);
         desk.promoted(3 * SECOND, PromotionCause::ManualFailover);
+        desk
+    });
+}
+
+#[test]
+fn mf_2_a_request_can_meet_an_older_pause_for_the_configured_timeout() {
+    both_sides(["replication-window", "manual-failover"], |is_bug| {
+        let timeout_ms = if is_bug { 1000 } else { 9000 };
+        let mut desk = LedgerBench::with(|it| it.settings.cluster_manual_failover_timeout = timeout_ms);
+        desk.event(SECOND, 0, Event::ManualFailoverTimedOut);
+        let mut desk = written(desk, false);
+        desk.failed_over(8 * SECOND, (3, 0), ManualFailoverKind::Default, 9);
+        desk
+    });
+}
+
+#[test]
+fn ep_3_an_epoch_from_later_in_the_turn_is_judged_by_its_own_cause() {
+    both_sides(["epoch-without-consent", "unknown"], |is_bug| {
+        let mut desk = LedgerBench::new();
+        desk.promoted(SECOND, PromotionCause::Election);
+        desk.set_at(2 * SECOND, 3, 1);
+        desk.world.places[0].node.set_config_epoch(Epoch(10));
+        let cause = if is_bug { EpochCause::Update } else { EpochCause::Bump };
+        let gain = slots_moved(moved_slots([6000]), (1, 1), (0, 10), BindCause::Claim, false);
+        desk.turn(4 * SECOND, Some(Place(0)), [gain, Event::ConfigEpochChanged { epoch: Epoch(10), cause }]);
+        desk
+    });
+}
+
+#[test]
+fn mig_8_an_assignment_that_a_later_bump_makes_count_leaves_the_keys_behind() {
+    both_sides(["migration", "unknown"], |is_bug| {
+        let raise = |desk: &mut LedgerBench, at_ns, place: u32, epoch, cause| {
+            desk.world.places[place as usize].node.set_config_epoch(epoch);
+            desk.event(at_ns, place, Event::ConfigEpochChanged { epoch, cause });
+        };
+        let mut desk = written(LedgerBench::new(), false);
+        desk.holds(0, "1");
+        raise(&mut desk, 3 * SECOND, 0, Epoch(10), EpochCause::Bump);
+        desk.assign(4 * SECOND, BindCause::Command);
+        raise(
+            &mut desk,
+            5 * SECOND,
+            1,
+            Epoch(11),
+            if is_bug { EpochCause::Update } else { EpochCause::Bump },
+        );
         desk
     });
 }
@@ -137,14 +162,34 @@ fn ao_10_the_policy_explains_only_what_it_need_not_have_kept() {
     // The policy, the end, and its time in s: once as allowed, once not.
     let cases = [
         [(EverySec, Event::PoweredOff, 3), (Always, Event::PoweredOff, 3)],
-        [(EverySec, Event::PoweredOff, 6), (EverySec, Event::PoweredOff, 7)],
+        [(EverySec, Event::PoweredOff, 4), (EverySec, Event::PoweredOff, 5)],
         [(No, Event::PoweredOff, 50), (No, Event::Crashed, 50)],
     ];
     for sides in cases {
         both_sides(["aof-policy", "unknown"], |is_bug| {
             let (policy, end, at_s) = sides[usize::from(is_bug)].clone();
-            let mut desk = written(logging(policy), false);
+            let mut desk = written(LedgerBench::logging(policy), false);
             desk.restart(at_s * SECOND, end);
+            desk
+        });
+    }
+}
+
+#[test]
+fn ao_6_a_pause_a_stall_or_a_jump_back_puts_the_fsync_off_by_its_own_length() {
+    let holds: [fn(&mut LedgerBench, u64); 3] = [
+        |desk, seconds| {
+            desk.event(3 * SECOND, 0, Event::Paused);
+            desk.event((3 + seconds) * SECOND, 0, Event::Resumed);
+        },
+        |desk, seconds| desk.world.places[0].stalled_until_ns = (2 + seconds) * SECOND,
+        |desk, seconds| desk.event(3 * SECOND, 0, Event::ClockJumped { by_ms: -1000 * seconds as i64 }),
+    ];
+    for hold in holds {
+        both_sides(["aof-policy", "unknown"], |is_bug| {
+            let mut desk = written(LedgerBench::logging(AppendFsync::EverySec), false);
+            hold(&mut desk, if is_bug { 5 } else { 6 });
+            desk.restart(10 * SECOND, Event::PoweredOff);
             desk
         });
     }
@@ -153,7 +198,7 @@ fn ao_10_the_policy_explains_only_what_it_need_not_have_kept() {
 #[test]
 fn a_fault_of_the_disk_explains_only_the_writes_before_its_end() {
     both_sides(["aof-policy", "unknown"], |is_bug| {
-        let mut desk = written(logging(AppendFsync::Always), false);
+        let mut desk = written(LedgerBench::logging(AppendFsync::Always), false);
         desk.world.places[0].disk_lied_until_ns = if is_bug { SECOND } else { 3 * SECOND };
         desk.restart(9 * SECOND, Event::PoweredOff);
         desk
@@ -183,8 +228,7 @@ fn a_dead_owner_may_leave_no_copy_unless_its_disk_had_to_keep_one() {
             }
             [3, 0].into_iter().for_each(|place| desk.event(10 * SECOND, place, Event::Crashed));
             if is_refused && !is_bug {
-                let event = Event::Started { node: node(0), fresh: false };
-                desk.record(Record { at_ns: 11 * SECOND, place: Some(Place(0)), event });
+                desk.turn(11 * SECOND, Some(Place(0)), [Event::Started { node: node(0), fresh: false }]);
                 desk.event(11 * SECOND, 0, Event::DataDamaged { why: DamageCause::Snapshot });
                 desk.event(11 * SECOND, 0, Event::Exited { why: ExitCause::DataCorrupt });
             }
@@ -202,7 +246,7 @@ fn lw_8_a_full_sync_may_remove_the_write_only_if_the_master_may_lack_it() {
             desk.restart(3 * SECOND, Event::Crashed);
         }
         desk.event(5 * SECOND, 0, Event::FullResync { offset: Offset(1) });
-        desk.event(5 * SECOND, 3, Event::ReplicationUp { master: node(0), full: true, offset: Offset(1) });
+        desk.event(5 * SECOND, 3, full_sync(0, 1));
         desk.promoted(8 * SECOND, PromotionCause::Election);
         desk
     });
@@ -212,18 +256,9 @@ fn lw_8_a_full_sync_may_remove_the_write_only_if_the_master_may_lack_it() {
 fn a_command_explains_only_the_keys_that_it_has_changed() {
     both_sides(["deleted", "unknown"], |is_bug| {
         let (mut desk, at_ns) = (written(LedgerBench::new(), false), 3 * SECOND);
-        let key = if is_bug { "{la2}other" } else { KEY }.as_bytes().into();
-        let write = KeyWrite {
-            database: 0,
-            key,
-            command: "del",
-            before: None,
-            after: None,
-            clock_ms: 0,
-            earlier_replies: 0,
-        };
-        desk.ledger.announce_edit(&RecordedWrite { write, place: Place(0), at_ns, connection: None });
-        desk.event(at_ns, 0, Event::KeysChanged { slot: Some(slot()), gone: 1, ends: false });
+        let key = if is_bug { "{la2}other" } else { KEY };
+        desk.ledger.announce_edit(&operator_write("del", key, None, at_ns));
+        desk.event(at_ns, 0, Event::KeysChanged { slot: Some(Slot::FIRST), gone: 1, ends: false });
         desk
     });
     both_sides(["deleted", "unknown"], |is_bug| {
@@ -238,19 +273,16 @@ fn a_move_explains_only_a_takeover_by_the_shard_that_the_slot_came_from() {
     both_sides(["migration", "unknown"], |is_bug| {
         let (mut desk, taker) = (LedgerBench::new(), if is_bug { 2 } else { 0 });
         desk.assign(SECOND, BindCause::Command);
-        desk.event(SECOND, 0, crate::testing::moved(0, 1, 9, false));
+        desk.event(SECOND, 0, moved(0, 1, 9, false));
         desk.set_at(2 * SECOND, 1, 1);
-        let view = &mut desk.world.places[taker as usize].node;
-        view.owners[0] = Some(node(taker));
-        view.peers.get_mut(&node(taker)).expect("itself").slots.insert(slot());
-        view.set_config_epoch(Epoch(10));
-        desk.event(3 * SECOND, taker, crate::testing::moved(1, taker, 10, false));
+        desk.claim_slot(taker, Epoch(10));
+        desk.event(3 * SECOND, taker, moved(1, taker, 10, false));
         desk
     });
 }
 
 #[test]
-fn a_late_write_is_counted() {
+fn a_late_write_is_counted_and_blames_no_fault() {
     let mut desk = LedgerBench::new();
     isolate(&mut desk, SECOND, 2);
     desk.acknowledge(SECOND, 0, OperationKind::Set(1), OperationOutcome::Unknown);
@@ -258,15 +290,17 @@ fn a_late_write_is_counted() {
     desk.holds(0, "1");
     assert_eq!(desk.end(9 * SECOND), [(2, "late-write")]);
     assert_eq!(desk.judge(), (vec![], 1));
+    desk.checks.judge_losses(&desk.ledger, &desk.world);
+    assert!(!desk.checks.attributions()[0].has_cause);
 }
 
 #[test]
 fn mg_5_an_assigned_slot_may_lack_only_the_keys_that_are_still_at_the_source() {
     both_sides(["migration", "clean-migration"], |is_bug| {
         let mut desk = written(LedgerBench::new(), false);
-        open_import(&mut desk, 3 * SECOND);
+        desk.open_import(3 * SECOND);
         // Neither another key that is left behind nor a fault explains this one.
-        desk.world.places[0].node.keys.insert(slot(), 1);
+        desk.world.places[0].node.keys.insert(Slot::FIRST, 1);
         desk.event(4 * SECOND, 1, Event::Resumed);
         if !is_bug {
             desk.holds(0, "1");
@@ -281,14 +315,18 @@ fn mig_4_an_unfinished_migration_explains_only_the_keys_that_are_at_its_target()
     for (cause, is_abandoned) in [("abandoned-move", true), ("migration", false)] {
         both_sides([cause, "unknown"], |is_bug| {
             let mut desk = LedgerBench::new();
-            open_import(&mut desk, SECOND);
+            desk.open_import(SECOND);
             desk.set_at(2 * SECOND, 1, 1);
             if !is_bug {
                 desk.holds(1, "1");
             }
             if is_abandoned {
                 let (mark, cause) = (SlotMark::Importing, CloseCause::Stable);
-                desk.event(3 * SECOND, 1, Event::SlotClosed { slot: slot(), mark, other: node(0), cause });
+                desk.event(
+                    3 * SECOND,
+                    1,
+                    Event::SlotClosed { slot: Slot::FIRST, mark, other: node(0), cause },
+                );
             }
             desk
         });
@@ -304,11 +342,8 @@ fn dv_59_an_atomic_migration_may_lose_only_what_its_source_took_after_giving_it_
             desk.set(2 * SECOND, 1);
         }
         let (mark, slots, why) = (SlotMark::Migrating, moved_slots([0]), SlotMigrationFailure::Cancelled);
-        desk.event(
-            3 * SECOND,
-            0,
-            Event::SlotMigrationFailed { mark, other: node(1), slots, count: 1, first: 0, why },
-        );
+        let failure = Event::SlotMigrationFailed { mark, other: node(1), slots, count: 1, first: 0, why };
+        desk.event(3 * SECOND, 0, failure);
         if !is_bug {
             desk.set(4 * SECOND, 1);
         }

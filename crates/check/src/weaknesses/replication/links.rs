@@ -94,10 +94,9 @@ fn ends<'a>(violation: &Violation, scene: Scene<'a>) -> Option<(Lag, &'a dyn Nod
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::{AddressIx, Offset, Version};
 
     use super::*;
-    use crate::testing::{CheckBench, FakeWorld, SECOND, node};
+    use crate::testing::*;
 
     /// The explanation for the first replica, whose link stays down after these events.
     fn explain(change: fn(&mut FakeWorld), events: &[(u32, &Event)]) -> Option<&'static str> {
@@ -131,6 +130,17 @@ mod tests {
         }
         assert_eq!(explain(|world| deny(world, "old"), &[]), Some("replication-denied"));
         assert_eq!(explain(|world| deny(world, "secret"), &[]), None);
+    }
+
+    #[test]
+    fn too_many_clients_are_exempt_only_if_the_master_has_a_lowered_limit() {
+        fn fill(world: &mut FakeWorld, limited: usize) {
+            world.places[limited].node.settings.maxclients = 5;
+            world.places[3].node.master_refusal = Some("ERR max number of clients reached");
+        }
+        assert_eq!(explain(|world| fill(world, 0), &[]), Some("replication-denied"));
+        assert_eq!(explain(|world| fill(world, 3), &[]), None);
+        assert_eq!(explain(|world| world.places[0].node.settings.maxclients = 5, &[]), None);
     }
 
     #[test]
