@@ -20,6 +20,10 @@ pub struct OpenMode {
     pub is_exclusive: bool,
     /// O_TRUNC.
     pub truncates: bool,
+    /// O_WRONLY or O_RDWR.
+    pub writes: bool,
+    /// O_DIRECTORY.
+    pub needs_directory: bool,
 }
 
 /// An operation on the disk. Paths are absolute, and contain neither `.` nor `..`.
@@ -112,6 +116,8 @@ pub enum FileError {
     Exists,
     /// EISDIR.
     IsDirectory,
+    /// ENOTDIR.
+    NotDirectory,
     /// ENOTEMPTY.
     NotEmpty,
     /// ENOSPC.

@@ -18,4 +18,4 @@ pub use process::{
     Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, Task, Wait,
 };
 pub use query::Query;
-pub use socket::{SocketError, SocketId};
+pub use socket::{SocketError, SocketId, Tuning};

@@ -3,7 +3,9 @@
 use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 
-use crate::{BinaryError, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId};
+use crate::{
+    BinaryError, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId, Tuning,
+};
 
 /// An executable file of Redis or Valkey.
 pub trait Binary: Debug + Send + Sync {
@@ -41,6 +43,8 @@ pub struct Launch {
     pub arguments: Vec<String>,
     /// The seed of all random bytes that the process reads, and of its process ID.
     pub seed: u64,
+    /// The settings of the kernel.
+    pub tuning: Tuning,
     /// Whether to keep all inputs, which [`BinaryProcess::replay`] needs.
     pub keeps_inputs: bool,
     /// Whether the outputs include [`Output::Step`]. This does not change the run.
@@ -65,6 +69,11 @@ pub trait BinaryProcess: Debug + Send + Sync {
 
     /// The number of bytes that have arrived on a connection and that the server has not read.
     fn unread_bytes(&self, socket: SocketId) -> u64;
+
+    /// The number of connections that still fit into the queue of a listening port; `None` if there is no limit.
+    fn backlog_room(&self, _port: u16) -> Option<u32> {
+        None
+    }
 
     /// Creates a second process in the same state, by replaying all inputs. If that is impossible, for example without
     /// [`Launch::keeps_inputs`], the new process fails in its first [`BinaryProcess::run`].
@@ -128,7 +137,7 @@ pub enum Input {
     EndOfStream(SocketId),
     /// The connection could not be opened, or is broken.
     Failed(SocketId, SocketError),
-    /// After [`Output::SendBufferFull`]: the send buffer has room for this many bytes.
+    /// The send buffer has room for this many bytes.
     SendBufferRoom(SocketId, u64),
     /// The answer to [`Output::File`].
     FileAnswer(RequestId, Result<FileAnswer, FileError>),
@@ -164,6 +173,8 @@ pub enum Output {
     SendBufferFull(SocketId),
     /// The server has read this many of the bytes that had arrived.
     Read(SocketId, u64),
+    /// Precedes the [`Output::Close`] of a connection that ends with RST instead of FIN.
+    Reset(SocketId),
     /// Closes a connection.
     Close(SocketId),
     /// Uses the disk; the task is blocked until the answer.

@@ -19,3 +19,20 @@ pub enum SocketError {
     /// ETIMEDOUT.
     TimedOut,
 }
+
+/// The settings of the kernel that concern sockets. The default is a machine with plenty of everything.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Tuning {
+    /// The bytes that a connection accepts before it asks the host for room (`tcp_wmem`).
+    pub send_buffer: u64,
+    /// The limit on the backlog that `listen` is given (`somaxconn`).
+    pub longest_backlog: u32,
+    /// If set, the kernel is short of memory, and this seed decides which writes it takes only in part.
+    pub short_write_seed: Option<u64>,
+}
+
+impl Default for Tuning {
+    fn default() -> Self {
+        Self { send_buffer: 4 << 20, longest_backlog: 4096, short_write_seed: None }
+    }
+}

@@ -14,8 +14,9 @@
 //! An fsync of the directory only affects names. A completed fsync makes the contents of the file at its *start*
 //! durable, and all earlier changes of names (as journalling file systems do). A rename may survive although the
 //! file's contents were not synced: write, fsync, then rename. Only what takes the place of another file is written
-//! before its name, as ext4 does by default, unless the disk lies. After a failed fsync the pages count as clean, as in
-//! Linux, so the next fsync succeeds without writing them (only the tail is written when the file grows again).
+//! before its name, as ext4 does by default, unless the disk lies; see also [`Disk::rename_without_writing`]. After a
+//! failed fsync the pages count as clean, as in Linux, so the next fsync succeeds without writing them (only the tail is
+//! written when the file grows again).
 //!
 //! Operations that take time return the time of their completion. An fsync takes effect only when the world calls
 //! [`Disk::complete`] at that time. Random numbers depend on (host, kind, time, position), so an additional operation
@@ -285,8 +286,23 @@ impl Disk {
             let sync = file.start_sync();
             file.finish_sync(sync);
         }
+        self.rename_without_writing(now, from, to)
+    }
+
+    /// Renames the file as XFS does, and ext4 with `noauto_da_alloc`: even if it replaces a file, its new name may reach
+    /// the disk before its contents.
+    ///
+    /// # Errors
+    /// [`FileError::NoSuchFile`] if there is none called `from`.
+    pub fn rename_without_writing(&mut self, now: Nanos, from: &str, to: &str) -> Result<Nanos, FileError> {
+        self.inode(from)?;
         self.change_names(now, NameChange::Rename(from.to_owned(), to.to_owned()));
         Ok(self.write_done(now))
+    }
+
+    /// Whether the file has contents that no fsync has covered.
+    pub fn is_dirty(&self, name: &str) -> bool {
+        self.inode(name).is_ok_and(|file| self.files[&file].is_dirty())
     }
 
     /// Removes the file.

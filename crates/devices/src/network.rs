@@ -93,6 +93,8 @@ pub struct Network<P> {
     backlogs: BTreeMap<(u32, End), SendQueue<P>>,
     rules: Rules,
     keepalive: BTreeMap<u16, Span>,
+    /// The number of connections that a port still takes, for the ports that have a limit.
+    backlog_room: BTreeMap<(HostIx, u16), u32>,
     latency: Oracle,
     loss: Oracle,
     /// What was recorded for a packet capture; `None` if there is none.
@@ -108,6 +110,7 @@ impl<P: Clone> Network<P> {
             backlogs: BTreeMap::new(),
             rules: Rules::new(path, hosts),
             keepalive: BTreeMap::new(),
+            backlog_room: BTreeMap::new(),
             latency: streams.oracle("network latency", &[]),
             loss: streams.oracle("network loss", &[]),
             capture: None,
@@ -142,6 +145,12 @@ impl<P: Clone> Network<P> {
         let ports = &mut self.hosts[host.index()].listening;
         ports.retain(|known| *known != port);
         ports.extend(listening.then_some(port));
+        self.backlog_room.remove(&(host, port));
+    }
+
+    /// Lets a listening port take this number of further connections. Requests beyond it get no answer.
+    pub fn set_backlog_room(&mut self, host: HostIx, port: u16, room: u32) {
+        self.backlog_room.insert((host, port), room);
     }
 
     /// Enables keepalive for accepted connections of this port: after `interval` without data, three probes are sent,

@@ -65,6 +65,7 @@ fn print_version(executable: &Arc<Executable>) -> Result<String, BinaryError> {
         ip: Ipv4Addr::LOCALHOST.into(),
         arguments: vec!["--version".to_owned()],
         seed: 0,
+        tuning: Default::default(),
         keeps_inputs: false,
         reports_steps: false,
     };

@@ -248,6 +248,12 @@ impl Shortcut {
     pub const SOCKET: u32 = 16;
     /// [`Shortcut::peer`] is valid.
     pub const HAS_PEER: u32 = 32;
+    /// No other descriptor refers to the socket, and it has no status flag but the one in [`Shortcut::NONBLOCKING`].
+    pub const PRIVATE: u32 = 64;
+    /// The socket has O_NONBLOCK.
+    pub const NONBLOCKING: u32 = 128;
+    /// The socket is for IPv4, and neither connects nor listens.
+    pub const UNUSED: u32 = 256;
 }
 
 /// The fixed part of a call.

@@ -21,6 +21,7 @@ mod linux;
 mod memory;
 pub mod names;
 mod queries;
+mod query_heap;
 mod real_clocks;
 mod shortcuts;
 pub mod start;

@@ -29,6 +29,7 @@ pub enum Payload {
     /// A real client has closed its side of the connection, and may still read.
     EndOfInput,
     /// The original bytes from one server binary to another: one cluster bus packet, or any part of another stream.
+    /// No bytes mean that the end of the stream, which follows, is a reset.
     Bytes(Box<[u8]>, MessageClass),
 }
 

@@ -1,6 +1,6 @@
 //! Runs with real server binaries in virtual time.
 //!
-//! These tests are ignored, because they need servers. `RCSIM_BINARIES` has their paths, separated by colons:
+//! Except for `kernel`, these tests are ignored, because they need servers. `RCSIM_BINARIES` has their paths, separated by colons:
 //!
 //! ```text
 //! RCSIM_BINARIES=/usr/bin/redis-server cargo test --workspace -- --ignored binary_
@@ -10,6 +10,8 @@ mod cluster;
 mod data;
 mod host;
 mod judge;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod kernel;
 mod setup;
 
 use std::path::PathBuf;

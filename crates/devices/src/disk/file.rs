@@ -77,6 +77,10 @@ impl CachedFile {
         &self.cached
     }
 
+    pub(super) fn is_dirty(&self) -> bool {
+        !self.dirty.is_empty()
+    }
+
     pub(super) fn durable_part(&self) -> &[u8] {
         &self.durable
     }

@@ -38,6 +38,14 @@ impl<P: Clone> Network<P> {
             return None;
         }
         let accepted = self.is_listening(target, port) && !self.rules.refuses(source, target);
+        match self.backlog_room.get_mut(&(target, port)).filter(|_| accepted) {
+            Some(0) => {
+                self.await_syn_timer(conn, attempt, schedule);
+                return None;
+            }
+            Some(room) => *room -= 1,
+            None => {}
+        }
         self.record(schedule.now(), conn, End::Acceptor, || match accepted {
             true => TcpAction::SynAck,
             false => TcpAction::Reset,

@@ -9,6 +9,7 @@ mod call;
 mod descriptors;
 mod dispatch;
 mod files;
+mod inodes;
 mod machine;
 mod mailbox;
 mod pipes;
@@ -25,6 +26,7 @@ use rcsim_binary::{Clock, Input, Launch, LoopStep, Output, SocketId};
 use call::Stores;
 pub(super) use call::{Call, Calls};
 use descriptors::OpenFiles;
+use inodes::Inodes;
 use machine::Machine;
 use polling::EventLoop;
 use processes::ProcessTable;
@@ -37,6 +39,7 @@ pub(super) struct Kernel {
     processes: ProcessTable,
     threads: Threads,
     open_files: OpenFiles,
+    inodes: Inodes,
     network: Network,
     event_loop: EventLoop,
     /// The memory writes of the call that returns next.
@@ -56,7 +59,8 @@ impl Kernel {
             processes: ProcessTable::new(server_id, open_files.standard_descriptors()),
             threads: Threads::new(server_id, program),
             open_files,
-            network: Network::new(launch.ip),
+            inodes: Inodes::default(),
+            network: Network::new(launch.ip, launch.tuning),
             event_loop: EventLoop::default(),
             stores: Stores::default(),
             outputs: Vec::new(),

@@ -123,6 +123,10 @@ impl BinaryProcess for Server {
         self.lock().kernel.unread_bytes(socket)
     }
 
+    fn backlog_room(&self, port: u16) -> Option<u32> {
+        self.lock().kernel.backlog_room(port)
+    }
+
     fn replay(&self) -> Box<dyn BinaryProcess> {
         match self.try_replay() {
             Ok(copy) => Box::new(copy),

@@ -3,6 +3,7 @@
 mod disk;
 mod host;
 mod programs;
+mod query_heap;
 mod refusals;
 mod servers;
 mod stray_writes;

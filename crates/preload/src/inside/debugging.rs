@@ -66,6 +66,12 @@ pub(super) fn publish_library_path() {
     }
 }
 
+/// The load address of the program, and the address of its dynamic section.
+pub(super) fn program() -> (usize, usize) {
+    // SAFETY: the program is the first object in the loader's list.
+    unsafe { ((*_r_debug.first).base, (*_r_debug.first).dynamic_section) }
+}
+
 struct Trace<'a> {
     addresses: &'a mut [usize],
     length: usize,

@@ -44,6 +44,8 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
         NANOSLEEP => [sized(0, TIME), NONE],
         CLOCK_NANOSLEEP => [sized(2, TIME), NONE],
         SETITIMER => [sized(1, 2 * TIME), NONE],
+        SETRLIMIT => [sized(1, 16), NONE],
+        PRLIMIT => [sized(2, 16), NONE],
         RT_SIGACTION => [sized(1, 32), NONE],
         RT_SIGPROCMASK => [sized(1, 8), NONE],
         PRCTL if first == PR_SET_NAME => [string(1), NONE],

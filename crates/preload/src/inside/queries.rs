@@ -8,7 +8,7 @@ use core::mem::transmute_copy;
 use core::ptr::{null, null_mut};
 
 use super::baton::{self, with_mailbox};
-use super::{Global, decimal, forward, linux, memory, threads};
+use super::{Global, decimal, forward, linux, memory, query_heap, threads};
 use crate::channel::{Function, query, request};
 
 const LAST_HASH_SLOT: u16 = 16383;
@@ -23,6 +23,7 @@ static HAS_ANSWER: Global<bool> = Global::new(false);
 pub(super) fn prepare(entry_point: u64) {
     ENTRY_POINT.set(entry_point);
     STACK_TOP.set(memory::map_stack());
+    query_heap::install();
 }
 
 pub(super) fn is_running() -> bool {
@@ -33,6 +34,7 @@ pub(super) fn is_running() -> bool {
 pub(super) fn answer(query: u64) -> bool {
     threads::use_storage_of(threads::MAIN);
     RUNNING.set(query);
+    query_heap::begin_query();
     HAS_ANSWER.set(false);
     // SAFETY: `errno` is valid, and no other query uses the stack. A function expects rsp 8 bytes below a multiple of 16.
     unsafe {

@@ -31,7 +31,16 @@ pub(super) unsafe fn predict(number: i64, arguments: &[u64; 6]) -> Option<i64> {
             (linux::EPOLL_CTL, _) => change_watch(mailbox, arguments),
             // SAFETY: as above.
             (linux::GETPEERNAME, _) => unsafe { peer_address(shortcut(mailbox, arguments[0])?, arguments) },
+            // SO_SNDBUF changes the room for writes, and a value of less than 4 bytes is an error.
+            (linux::SETSOCKOPT, _)
+                if arguments[1..3] == [1, 7] || arguments[3] == 0 || (arguments[4] as u32) < 4 =>
+            {
+                None
+            }
             (linux::SETSOCKOPT, _) => socket(mailbox, arguments[0]).map(|_| 0),
+            (linux::FCNTL, _) => status_flags(shortcut(mailbox, arguments[0])?, arguments),
+            // SAFETY: as above.
+            (linux::CONNECT, _) => unsafe { connect(shortcut(mailbox, arguments[0])?, arguments) },
             (linux::CLOSE, _) => socket(mailbox, arguments[0]).map(take).map(|_| 0),
             _ => None,
         }?;
@@ -62,6 +71,44 @@ unsafe fn peer_address(shortcut: &Shortcut, &[_, buffer, length, ..]: &[u64; 6])
         *length = needed;
     }
     Some(0)
+}
+
+/// F_GETFL and F_SETFL, with which a server makes each socket non-blocking.
+fn status_flags(shortcut: &mut Shortcut, &[_, command, flags, ..]: &[u64; 6]) -> Option<i64> {
+    const F_GETFL: u32 = 3;
+    const F_SETFL: u32 = 4;
+    const O_RDWR: u32 = 2;
+    const O_NONBLOCK: u32 = 0o4000;
+    match command as u32 {
+        _ if shortcut.flags & Shortcut::PRIVATE == 0 => None,
+        F_GETFL if shortcut.flags & Shortcut::NONBLOCKING == 0 => Some(O_RDWR.into()),
+        F_GETFL => Some((O_RDWR | O_NONBLOCK).into()),
+        F_SETFL if flags as u32 == O_RDWR | O_NONBLOCK => {
+            shortcut.flags |= Shortcut::NONBLOCKING;
+            Some(0)
+        }
+        _ => None,
+    }
+}
+
+/// A server connects to each node that is down ten times a second.
+///
+/// # Safety
+/// The arguments must be valid for `connect`.
+unsafe fn connect(shortcut: &mut Shortcut, &[_, address, length, ..]: &[u64; 6]) -> Option<i64> {
+    const NEEDED: u32 = Shortcut::PRIVATE | Shortcut::NONBLOCKING | Shortcut::UNUSED;
+    const AF_INET: u16 = 2;
+    const EINPROGRESS: i64 = 115;
+    let is_whole = address != 0 && length as u32 as usize == shortcut.peer.len();
+    // SAFETY: an address begins with its family.
+    if shortcut.flags & NEEDED != NEEDED
+        || !is_whole
+        || unsafe { (address as *const u16).read_unaligned() } != AF_INET
+    {
+        return None;
+    }
+    shortcut.flags &= !Shortcut::UNUSED;
+    Some(-EINPROGRESS)
 }
 
 fn write(shortcut: &mut Shortcut, length: u32) -> Option<i64> {

@@ -21,11 +21,13 @@ fn loopback(family: i32) -> IpAddr {
     if family == AF_INET6 { Ipv6Addr::LOCALHOST.into() } else { Ipv4Addr::LOCALHOST.into() }
 }
 
-pub(super) fn decode(bytes: &[u8]) -> Outcome<SocketAddr> {
+/// The address that a socket of a family is given.
+pub(super) fn decode_for(family: i32, bytes: &[u8]) -> Outcome<SocketAddr> {
     let port = u16::from_be_bytes(field(bytes, 2));
     match u16::from_ne_bytes(field(bytes, 0)).into() {
-        AF_INET => Ok((field::<4>(bytes, 4), port).into()),
-        AF_INET6 => Ok((field::<16>(bytes, 8), port).into()),
+        _ if bytes.len() < if family == AF_INET6 { 24 } else { 16 } => fail(libc::EINVAL),
+        AF_INET if family == AF_INET => Ok((field::<4>(bytes, 4), port).into()),
+        AF_INET6 if family == AF_INET6 => Ok((field::<16>(bytes, 8), port).into()),
         _ => fail(libc::EAFNOSUPPORT),
     }
 }

@@ -1,5 +1,6 @@
 //! Descriptor tables, the open files that they share, and the calls that work on any descriptor.
 
+use std::collections::BTreeSet;
 use std::ops::{Index, IndexMut};
 
 use rcsim_binary::Output;
@@ -13,7 +14,7 @@ use super::polling::Poller;
 use super::pseudo_files::PseudoFile;
 use super::sockets::Socket;
 
-/// The limit on descriptors that a server sees.
+/// The limit on descriptors with which a server starts.
 pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
 
 /// Identifies an open file, in the sense of POSIX: the thing that duplicated and inherited descriptors share.
@@ -36,6 +37,9 @@ pub(super) enum Object {
 pub(super) struct OpenFile {
     pub(super) object: Object,
     pub(super) is_nonblocking: bool,
+    pub(super) appends: bool,
+    /// O_RDONLY, O_WRONLY or O_RDWR.
+    access: i32,
     /// The position in the order in which epoll reports ready files; `None` while the file is not known to be ready.
     pub(super) ready_rank: Option<u64>,
     references: usize,
@@ -49,24 +53,68 @@ pub(super) struct OpenFiles {
 
 /// The descriptors of one process.
 #[derive(Clone, Default)]
-pub(super) struct Descriptors(Vec<Option<Handle>>);
+pub(super) struct Descriptors {
+    handles: Vec<Option<Handle>>,
+    /// Those with FD_CLOEXEC. Nothing is ever executed, so the flag has no effect.
+    closed_on_exec: BTreeSet<usize>,
+}
+
+impl OpenFile {
+    pub(super) fn is_readable(&self) -> bool {
+        self.access != libc::O_WRONLY
+    }
+
+    pub(super) fn is_writable(&self) -> bool {
+        self.access != libc::O_RDONLY
+    }
+
+    pub(super) fn is_shared(&self) -> bool {
+        self.references > 1
+    }
+
+    fn status_flags(&self) -> i32 {
+        /// O_LARGEFILE, which Linux sets on every file, and the C library defines as 0.
+        const LARGE_FILE: i32 = 0o100_000;
+        let only_if = |condition: bool, flag: i32| if condition { flag } else { 0 };
+        self.access
+            | only_if(self.is_nonblocking, libc::O_NONBLOCK)
+            | only_if(self.appends, libc::O_APPEND)
+            | only_if(matches!(self.object, Object::File(_) | Object::Pseudo(_)), LARGE_FILE)
+    }
+}
 
 impl OpenFiles {
     /// Opens descriptors 0, 1 and 2.
     pub(super) fn standard_descriptors(&mut self) -> Descriptors {
         let objects = [Object::Pseudo(PseudoFile::Null), Object::Log, Object::Log];
-        Descriptors(objects.into_iter().map(|object| Some(self.insert(object, false))).collect())
+        let handles = objects.into_iter().map(|object| Some(self.insert(object, libc::O_RDWR))).collect();
+        Descriptors { handles, ..Descriptors::default() }
     }
 
-    /// Opens a file with one reference.
-    pub(super) fn insert(&mut self, object: Object, is_nonblocking: bool) -> Handle {
-        let file = OpenFile { object, is_nonblocking, ready_rank: None, references: 1 };
-        Handle(fill_first_gap(&mut self.all, 0, file))
+    /// Opens a file with one reference. `flags` are those of `open`.
+    pub(super) fn insert(&mut self, object: Object, flags: i32) -> Handle {
+        let access = match object {
+            Object::File(_) | Object::Pseudo(_) => flags & libc::O_ACCMODE,
+            Object::PipeReader(_) => libc::O_RDONLY,
+            Object::PipeWriter(_) | Object::Log => libc::O_WRONLY,
+            Object::Socket(_) | Object::EventCounter(_) | Object::Poller(_) => libc::O_RDWR,
+        };
+        let (is_nonblocking, appends) = (flags & libc::O_NONBLOCK != 0, flags & libc::O_APPEND != 0);
+        let file = OpenFile { object, is_nonblocking, appends, access, ready_rank: None, references: 1 };
+        let index = first_gap(&self.all, 0);
+        put(&mut self.all, index, file);
+        Handle(index)
     }
 
     pub(super) fn inherit(&mut self, descriptors: &Descriptors) -> Descriptors {
-        descriptors.0.iter().flatten().for_each(|&handle| self[handle].references += 1);
+        descriptors.handles.iter().flatten().for_each(|&handle| self[handle].references += 1);
         descriptors.clone()
+    }
+
+    /// The open files of all processes, except one.
+    pub(super) fn others(&self, except: Handle) -> impl Iterator<Item = &Object> {
+        let others = self.all.iter().enumerate().filter(move |(index, _)| *index != except.0);
+        others.filter_map(|(_, file)| Some(&file.as_ref()?.object))
     }
 
     /// Notes that a file may have become ready, so that epoll reports files in the order of their events.
@@ -97,41 +145,64 @@ impl IndexMut<Handle> for OpenFiles {
 
 impl Descriptors {
     pub(super) fn as_slice(&self) -> &[Option<Handle>] {
-        &self.0
+        &self.handles
     }
 
     pub(super) fn into_handles(self) -> impl Iterator<Item = Handle> {
-        self.0.into_iter().flatten()
+        self.handles.into_iter().flatten()
+    }
+
+    fn set_close_on_exec(&mut self, descriptor: usize, is_set: bool) {
+        if is_set {
+            self.closed_on_exec.insert(descriptor);
+        } else {
+            self.closed_on_exec.remove(&descriptor);
+        }
     }
 }
 
-fn fill_first_gap<T>(table: &mut Vec<Option<T>>, lowest: usize, entry: T) -> usize {
-    let index = (lowest..).find(|&index| table.get(index).is_none_or(Option::is_none)).unwrap_or(lowest);
+fn first_gap<T>(table: &[Option<T>], lowest: usize) -> usize {
+    (lowest..).find(|&index| table.get(index).is_none_or(Option::is_none)).unwrap_or(lowest)
+}
+
+fn put<T>(table: &mut Vec<Option<T>>, index: usize, entry: T) {
     table.resize_with(table.len().max(index + 1), || None);
     table[index] = Some(entry);
-    index
 }
 
 impl Kernel {
     pub(super) fn handle(&self, descriptor: i32) -> Outcome<Handle> {
-        self.process()
-            .descriptors
-            .0
-            .get(descriptor as usize)
-            .copied()
-            .flatten()
-            .ok_or(Stop::Errno(libc::EBADF))
+        let handles = &self.process().descriptors.handles;
+        handles.get(descriptor as usize).copied().flatten().ok_or(Stop::Errno(libc::EBADF))
     }
 
-    /// Gives the lowest free descriptor to an existing reference.
-    pub(super) fn install(&mut self, handle: Handle) -> i64 {
-        fill_first_gap(&mut self.process_mut().descriptors.0, 0, handle) as i64
+    /// The first unused descriptor from a number on.
+    pub(super) fn free_descriptor(&self, lowest: usize) -> Outcome<usize> {
+        let descriptor = first_gap(&self.process().descriptors.handles, lowest);
+        if (descriptor as u64) < self.process().descriptor_limit() {
+            Ok(descriptor)
+        } else {
+            fail(libc::EMFILE)
+        }
     }
 
-    /// Opens an object; `flags` may contain O_NONBLOCK.
+    /// Gives an unused descriptor to an existing reference; `flags` may contain O_CLOEXEC.
+    pub(super) fn install(&mut self, descriptor: usize, handle: Handle, flags: i32) -> i64 {
+        let descriptors = &mut self.process_mut().descriptors;
+        put(&mut descriptors.handles, descriptor, handle);
+        descriptors.set_close_on_exec(descriptor, flags & libc::O_CLOEXEC != 0);
+        descriptor as i64
+    }
+
+    /// Opens an object with the flags of `open`, which the calls for other objects share.
     pub(super) fn open_object(&mut self, object: Object, flags: i32) -> Outcome {
-        let handle = self.open_files.insert(object, flags & libc::O_NONBLOCK != 0);
-        Ok(self.install(handle))
+        let descriptor = self.free_descriptor(0).inspect_err(|_| {
+            if let Object::File(file) = &object {
+                self.tell_disk(file.close_request());
+            }
+        })?;
+        let handle = self.open_files.insert(object, flags);
+        Ok(self.install(descriptor, handle, flags))
     }
 
     pub(super) fn close(&mut self, descriptor: i32) -> Outcome {
@@ -139,7 +210,7 @@ impl Kernel {
             return Ok(0);
         }
         let handle = self.handle(descriptor)?;
-        self.process_mut().descriptors.0[descriptor as usize] = None;
+        self.process_mut().descriptors.handles[descriptor as usize] = None;
         self.report_close(handle);
         match self.drop_reference(handle) {
             Some(Object::File(file)) => self.ask_disk(file.close_request()).map(|_| 0),
@@ -181,39 +252,53 @@ impl Kernel {
         }
     }
 
-    pub(super) fn duplicate(&mut self, descriptor: i32, lowest: i32) -> Outcome {
+    pub(super) fn duplicate(&mut self, descriptor: i32, lowest: i32, flags: i32) -> Outcome {
         let handle = self.handle(descriptor)?;
-        if lowest as u64 >= DESCRIPTOR_LIMIT {
+        if lowest as u64 >= self.process().descriptor_limit() {
             return fail(libc::EINVAL);
         }
+        let copy = self.free_descriptor(lowest as usize)?;
         self.open_files[handle].references += 1;
-        Ok(fill_first_gap(&mut self.process_mut().descriptors.0, lowest as usize, handle) as i64)
+        Ok(self.install(copy, handle, flags))
     }
 
-    pub(super) fn duplicate_to(&mut self, descriptor: i32, target: i32) -> Outcome {
+    pub(super) fn duplicate_to(&mut self, descriptor: i32, target: i32, flags: i32) -> Outcome {
         self.handle(descriptor)?;
         if descriptor == target {
             return Ok(target.into());
         }
-        if let Some(old) = self.process_mut().descriptors.0.get_mut(target as usize).and_then(Option::take) {
+        if target as u64 >= self.process().descriptor_limit() {
+            return fail(libc::EBADF);
+        }
+        if let Some(old) =
+            self.process_mut().descriptors.handles.get_mut(target as usize).and_then(Option::take)
+        {
             self.release(old);
         }
-        self.duplicate(descriptor, target)
+        self.duplicate(descriptor, target, flags)
     }
 
     pub(super) fn fcntl(&mut self, call: &Call<'_>) -> Outcome {
-        let handle = self.handle(call.int(0))?;
-        let file = &mut self.open_files[handle];
-        match (call.int(1), &mut file.object) {
-            // Nothing is ever executed, so FD_CLOEXEC has no effect.
-            (libc::F_GETFD, _) => Ok(libc::FD_CLOEXEC.into()),
-            (libc::F_SETFD, _) => Ok(0),
-            (libc::F_GETFL, _) => {
-                Ok((libc::O_RDWR | if file.is_nonblocking { libc::O_NONBLOCK } else { 0 }).into())
+        let (descriptor, argument) = (call.int(0), call.int(2));
+        let handle = self.handle(descriptor)?;
+        match call.int(1) {
+            libc::F_GETFD => {
+                Ok(self.process().descriptors.closed_on_exec.contains(&(descriptor as usize)).into())
             }
-            (libc::F_SETFL, _) => self.set_nonblocking(handle, call.int(2) & libc::O_NONBLOCK != 0),
-            (libc::F_DUPFD | libc::F_DUPFD_CLOEXEC, _) => self.duplicate(call.int(0), call.int(2)),
-            (command, _) => Err(Stop::unsimulated(format!("fcntl (command {command})"))),
+            libc::F_SETFD => {
+                self.process_mut()
+                    .descriptors
+                    .set_close_on_exec(descriptor as usize, argument & libc::FD_CLOEXEC != 0);
+                Ok(0)
+            }
+            libc::F_GETFL => Ok(self.open_files[handle].status_flags().into()),
+            libc::F_SETFL => {
+                self.open_files[handle].appends = argument & libc::O_APPEND != 0;
+                self.set_nonblocking(handle, argument & libc::O_NONBLOCK != 0)
+            }
+            libc::F_DUPFD => self.duplicate(descriptor, argument, 0),
+            libc::F_DUPFD_CLOEXEC => self.duplicate(descriptor, argument, libc::O_CLOEXEC),
+            command => Err(Stop::unsimulated(format!("fcntl (command {command})"))),
         }
     }
 
@@ -222,6 +307,15 @@ impl Kernel {
         match u64::from(call.arguments[1] as u32) {
             libc::TCGETS | libc::TIOCGWINSZ => fail(libc::ENOTTY),
             libc::FIONBIO => self.set_nonblocking(handle, field(call.inputs[0], 0) != [0; 4]),
+            libc::FIONREAD => {
+                let unread = match &self.open_files[handle].object {
+                    Object::Socket(socket) => socket.connection().map_or(0, |it| it.unread().len()),
+                    Object::PipeReader(pipe) => pipe.unread_bytes(),
+                    _ => return Err(Stop::unsimulated("ioctl (FIONREAD of a file)")),
+                };
+                self.stores.put_int(call.arguments[2], unread as i32);
+                Ok(0)
+            }
             request => Err(Stop::unsimulated(format!("ioctl (request {request:#x})"))),
         }
     }
@@ -233,35 +327,65 @@ impl Kernel {
 
     pub(super) fn read(&mut self, descriptor: i32, address: u64, length: u64) -> Outcome {
         let handle = self.handle(descriptor)?;
+        if !self.open_files[handle].is_readable() {
+            return fail(libc::EBADF);
+        }
         let length = LARGEST_TRANSFER.min(length as usize);
         let outcome = match &mut self.open_files[handle].object {
             Object::Socket(socket) => socket.read(address, length, &mut self.stores, &mut self.outputs),
             Object::PipeReader(pipe) => pipe.read(address, length, &mut self.stores),
-            Object::EventCounter(counter) => counter.read(address, &mut self.stores),
+            Object::EventCounter(counter) => counter.read(address, length, &mut self.stores),
             Object::Pseudo(file) => file.read(address, length, &mut self.machine, &mut self.stores),
             Object::File(_) => self.read_file(handle, address, length, None),
-            Object::Log | Object::PipeWriter(_) | Object::Poller(_) => fail(libc::EBADF),
+            Object::Log | Object::PipeWriter(_) | Object::Poller(_) => fail(libc::EINVAL),
         };
         self.report_if_lost(handle, &outcome);
         self.block_if_necessary(handle, outcome, libc::SO_RCVTIMEO)
     }
 
-    pub(super) fn write(&mut self, descriptor: i32, bytes: &[u8]) -> Outcome {
-        let handle = self.handle(descriptor)?;
-        let outcome = match &mut self.open_files[handle].object {
+    /// `write`, and `send` with its flags. A blocking write returns when all bytes are taken.
+    pub(super) fn write(&mut self, descriptor: i32, bytes: &[u8], flags: i32) -> Outcome {
+        let (handle, earlier) = (self.handle(descriptor)?, self.threads.current().written);
+        let file = &self.open_files[handle];
+        let takes_all =
+            !file.is_nonblocking && matches!(file.object, Object::Socket(_) | Object::PipeWriter(_));
+        let outcome = match self.write_what_fits(handle, &bytes[earlier..]) {
+            Ok(length) if takes_all && earlier + (length as usize) < bytes.len() => {
+                self.threads.current_mut().written += length as usize;
+                fail(libc::EAGAIN)
+            }
+            Ok(length) => return Ok(earlier as i64 + length),
+            failure => failure,
+        };
+        self.report_if_lost(handle, &outcome);
+        if outcome == fail(libc::EPIPE) && flags & libc::MSG_NOSIGNAL == 0 {
+            self.kill_thread(self.threads.current().id, libc::SIGPIPE)?;
+        }
+        match (self.block_if_necessary(handle, outcome, libc::SO_SNDTIMEO), self.threads.current().written) {
+            (Err(Stop::Errno(_)), written @ 1..) => Ok(written as i64),
+            (outcome, _) => outcome,
+        }
+    }
+
+    fn write_what_fits(&mut self, handle: Handle, bytes: &[u8]) -> Outcome {
+        let file = &mut self.open_files[handle];
+        if !file.is_writable() {
+            return fail(libc::EBADF);
+        }
+        match &mut file.object {
             Object::Log => {
                 self.outputs.push(Output::Log(bytes.to_vec()));
                 Ok(bytes.len() as i64)
             }
-            Object::Socket(socket) => socket.write(bytes, &mut self.outputs),
+            Object::Socket(socket) => {
+                socket.write(bytes, self.network.pick_short_write(bytes.len()), &mut self.outputs)
+            }
             &mut Object::PipeWriter(reader) => self.write_pipe(reader, bytes),
             Object::EventCounter(counter) => counter.write(bytes),
             Object::Pseudo(_) => Ok(bytes.len() as i64),
             Object::File(_) => self.write_file(handle, bytes, None),
-            Object::PipeReader(_) | Object::Poller(_) => fail(libc::EBADF),
-        };
-        self.report_if_lost(handle, &outcome);
-        self.block_if_necessary(handle, outcome, libc::SO_SNDTIMEO)
+            Object::PipeReader(_) | Object::Poller(_) => fail(libc::EINVAL),
+        }
     }
 
     /// Turns EAGAIN into waiting, unless the file is non-blocking or the timeout in the socket option has expired.

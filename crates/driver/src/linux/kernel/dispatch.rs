@@ -4,13 +4,12 @@
 #![allow(non_upper_case_globals)]
 
 use libc::*;
-use rcsim_binary::{BinaryError, FileRequest, LoopStep};
+use rcsim_binary::{BinaryError, LoopStep};
 use rcsim_preload::channel::{LARGEST_TRANSFER, Order, request};
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, timespec_ns, timeval_ns};
-use super::descriptors::Object;
-use super::files::check_position;
+use super::call::{Blocker, Call, Outcome, Stop, fail, timespec_ns, timeval_ns};
+use super::descriptors::{Object, OpenFile};
 use super::polling::{Poller, milliseconds};
 
 /// The time that `sched_yield` lets pass, so that other threads run.
@@ -51,18 +50,23 @@ impl Kernel {
         let descriptor = call.int(0);
         Some(match call.number {
             SYS_read => self.read(descriptor, second, third),
-            SYS_write => self.write(descriptor, input),
+            SYS_write => self.write(descriptor, input, 0),
             SYS_recvfrom if fourth == 0 => self.read(descriptor, second, third),
-            SYS_sendto if call.int(3) & !MSG_NOSIGNAL == 0 => self.write(descriptor, input),
+            SYS_sendto if call.int(3) & !MSG_NOSIGNAL == 0 => self.write(descriptor, input, call.int(3)),
             SYS_close => self.close(descriptor),
-            SYS_dup => self.duplicate(descriptor, 0),
-            SYS_dup2 | SYS_dup3 => self.duplicate_to(descriptor, call.int(1)),
+            SYS_dup => self.duplicate(descriptor, 0, 0),
+            SYS_dup2 => self.duplicate_to(descriptor, call.int(1), 0),
+            SYS_dup3 if descriptor == call.int(1) => fail(EINVAL),
+            SYS_dup3 => self.duplicate_to(descriptor, call.int(1), call.int(2)),
             SYS_fcntl => self.fcntl(call),
             SYS_ioctl => self.ioctl(call),
             SYS_pipe => self.create_pipe(first, 0),
             SYS_pipe2 => self.create_pipe(first, call.int(1)),
             SYS_eventfd2 => self.create_event_counter(first as u32, call.int(1)),
-            SYS_epoll_create | SYS_epoll_create1 => self.open_object(Object::Poller(Poller::default()), 0),
+            SYS_epoll_create if call.int(0) <= 0 => fail(EINVAL),
+            SYS_epoll_create => self.open_object(Object::Poller(Poller::default()), 0),
+            SYS_epoll_create1 if call.int(0) & !EPOLL_CLOEXEC != 0 => fail(EINVAL),
+            SYS_epoll_create1 => self.open_object(Object::Poller(Poller::default()), call.int(0)),
             SYS_epoll_ctl => self.epoll_ctl(call),
             SYS_epoll_wait => self.epoll_wait(call),
             SYS_poll => self.poll(first, input, milliseconds(call.int(2))),
@@ -94,7 +98,7 @@ impl Kernel {
                 Ok(0)
             }
             SYS_futex => self.futex(call),
-            SYS_nanosleep => self.sleep(Blocker::Sleep, timespec_ns(call.inputs[0])),
+            SYS_nanosleep => self.nanosleep(call.inputs[0], 0),
             SYS_clock_nanosleep => self.clock_nanosleep(call),
             SYS_sched_yield => self.sleep(Blocker::Work, Some(YIELD_NS)),
             SYS_pause => self.sleep(Blocker::Sleep, None),
@@ -109,6 +113,10 @@ impl Kernel {
             SYS_exit => self.exit_thread(call.int(0)),
             SYS_exit_group => self.exit_process(call.int(0)),
             SYS_wait4 => self.wait_for_child(call),
+            SYS_getrlimit => self.exchange_limits(call.int(0), &[], second),
+            SYS_setrlimit => self.exchange_limits(call.int(0), call.inputs[0], 0),
+            SYS_prlimit64 => self.exchange_limits(call.int(1), call.inputs[0], call.arguments[3]),
+            SYS_umask => Ok(std::mem::replace(&mut self.process_mut().umask, first as u32 & 0o777).into()),
             SYS_prctl => self.prctl(call),
             SYS_rt_sigaction => self.sigaction(call),
             SYS_rt_sigprocmask => self.sigprocmask(call),
@@ -141,19 +149,21 @@ impl Kernel {
         let ([first, second, third, fourth, ..], [input, _]) = (call.arguments, call.inputs);
         let descriptor = call.int(0);
         Some(match call.number {
-            SYS_open => self.open(AT_FDCWD, input, call.int(1)),
-            SYS_openat => self.open(descriptor, input, call.int(2)),
-            SYS_pread64 => self.handle(descriptor).and_then(|handle| {
-                self.read_file(handle, second, LARGEST_TRANSFER.min(third as usize), Some(fourth))
-            }),
-            SYS_pwrite64 => {
-                self.handle(descriptor).and_then(|handle| self.write_file(handle, input, Some(fourth)))
+            SYS_open => self.open(AT_FDCWD, input, call.int(1), third as u32),
+            SYS_openat => self.open(descriptor, input, call.int(2), fourth as u32),
+            SYS_pread64 => {
+                self.positioned_file(descriptor, fourth, OpenFile::is_readable).and_then(|handle| {
+                    self.read_file(handle, second, LARGEST_TRANSFER.min(third as usize), Some(fourth))
+                })
             }
+            SYS_pwrite64 => self
+                .positioned_file(descriptor, fourth, OpenFile::is_writable)
+                .and_then(|handle| self.write_file(handle, input, Some(fourth))),
             SYS_lseek => self.seek(call),
-            SYS_fsync | SYS_fdatasync => self.change_file(descriptor, |file| FileRequest::Sync { file }),
-            SYS_ftruncate => check_position(second).and_then(|length| {
-                self.change_file(descriptor, |file| FileRequest::Truncate { file, length })
-            }),
+            SYS_fsync | SYS_fdatasync => self.sync_file(descriptor),
+            SYS_ftruncate => self.truncate_file(descriptor, second),
+            SYS_flock => self.flock(call),
+            SYS_fchmod => self.fchmod(descriptor, second as u32),
             SYS_truncate => self.truncate_path(input, second),
             SYS_fstat => self.fstat(descriptor, second),
             SYS_newfstatat if input.is_empty() && call.int(3) & AT_EMPTY_PATH != 0 => {
@@ -167,13 +177,11 @@ impl Kernel {
             SYS_faccessat => self.stat(descriptor, input, 0),
             SYS_rename => self.rename([AT_FDCWD; 2], call.inputs),
             SYS_renameat => self.rename([descriptor, call.int(2)], call.inputs),
-            SYS_unlink => self.change_path(AT_FDCWD, input, |path| FileRequest::Unlink { path }),
-            SYS_unlinkat if third == 0 => {
-                self.change_path(descriptor, input, |path| FileRequest::Unlink { path })
-            }
-            SYS_mkdir => self.change_path(AT_FDCWD, input, |path| FileRequest::MakeDirectory { path }),
-            SYS_mkdirat => self.change_path(descriptor, input, |path| FileRequest::MakeDirectory { path }),
-            SYS_rmdir => self.change_path(AT_FDCWD, input, |path| FileRequest::RemoveDirectory { path }),
+            SYS_unlink => self.remove(AT_FDCWD, input, 0),
+            SYS_unlinkat => self.remove(descriptor, input, call.int(2)),
+            SYS_mkdir => self.make_directory(AT_FDCWD, input, second as u32),
+            SYS_mkdirat => self.make_directory(descriptor, input, third as u32),
+            SYS_rmdir => self.remove(AT_FDCWD, input, AT_REMOVEDIR),
             SYS_getdents64 => self.read_directory(call),
             SYS_chdir => self.change_directory(input),
             SYS_getcwd => self.getcwd(first, second),

@@ -7,19 +7,29 @@ use rcsim_binary::{
 };
 
 use super::Kernel;
-use super::call::{Call, Outcome, Stop, Stores, fail};
-use super::descriptors::{Handle, Object};
+use super::call::{Call, Outcome, SECOND_NS, Stop, Stores, fail};
+use super::descriptors::{Handle, Object, OpenFile};
+use super::inodes::{Attributes, Inode};
+use super::machine::USER_ID;
 use super::pseudo_files::{self, PseudoFile};
 use super::scheduler::Answer;
 
 /// The disk keeps files in memory and has no holes, so a garbage offset or length would exhaust the machine's memory.
 const FARTHEST_POSITION: u64 = 1 << 30;
 
+/// The longest name of a file, in bytes.
+const LONGEST_NAME: usize = 255;
+
+const NOT_ON_DISK: Attributes = Attributes { number: 1, links: 1, permissions: None, modified_ns: 0 };
+
 pub(super) struct DiskFile {
     id: FileId,
     path: String,
-    offset: u64,
-    appends: bool,
+    pub(super) inode: Inode,
+    /// `None` at the end of the file, after a write with O_APPEND.
+    offset: Option<u64>,
+    /// LOCK_SH or LOCK_EX.
+    pub(super) lock: Option<i32>,
     /// The names in a directory that the process has yet to read.
     listing: Option<VecDeque<String>>,
 }
@@ -65,18 +75,19 @@ impl Kernel {
         };
         Some(join(base, &path))
             .filter(|path| path.len() < libc::PATH_MAX as usize)
+            .filter(|path| path.split('/').all(|name| name.len() <= LONGEST_NAME))
             .ok_or(Stop::Errno(libc::ENAMETOOLONG))
     }
 
-    fn disk_file(&mut self, handle: Handle) -> Outcome<&mut DiskFile> {
+    pub(super) fn disk_file(&mut self, handle: Handle) -> Outcome<&mut DiskFile> {
         match &mut self.open_files[handle].object {
             Object::File(file) => Ok(file),
             _ => fail(libc::EINVAL),
         }
     }
 
-    pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32) -> Outcome {
-        let path = self.path(directory, path)?;
+    pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32, permissions: u32) -> Outcome {
+        let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
         if path.ends_with(".so") || path.contains(".so.") {
             return Err(Stop::Refused(BinaryError::Unsupported(format!(
                 "the server tried to load a library at run time ({path}); modules are not simulated, so run it without \
@@ -91,12 +102,35 @@ impl Kernel {
             creates: has(libc::O_CREAT),
             is_exclusive: has(libc::O_EXCL),
             truncates: has(libc::O_TRUNC),
+            writes: has(libc::O_ACCMODE),
+            needs_directory: needs_directory || has(libc::O_DIRECTORY),
         };
         let FileAnswer::Opened(id) = self.ask_disk(FileRequest::Open { path: path.clone(), mode })? else {
             return fail(libc::EIO);
         };
-        let file = DiskFile { id, path, offset: 0, appends: has(libc::O_APPEND), listing: None };
+        let permissions = mode.creates.then_some(permissions & !self.process().umask);
+        let inode = self.inodes.at(&path, permissions, self.clock.wall_ns);
+        if mode.truncates {
+            self.inodes.note_change(inode, self.clock.wall_ns);
+        }
+        let file = DiskFile { id, path, inode, offset: Some(0), lock: None, listing: None };
         self.open_object(Object::File(file), flags)
+    }
+
+    /// The file of `pread` or `pwrite`.
+    pub(super) fn positioned_file(
+        &self,
+        descriptor: i32,
+        position: u64,
+        is_allowed: fn(&OpenFile) -> bool,
+    ) -> Outcome<Handle> {
+        let handle = self.handle(descriptor)?;
+        match &self.open_files[handle] {
+            _ if (position as i64) < 0 => fail(libc::EINVAL),
+            file @ OpenFile { object: Object::File(_), .. } if is_allowed(file) => Ok(handle),
+            OpenFile { object: Object::File(_), .. } => fail(libc::EBADF),
+            _ => fail(libc::ESPIPE),
+        }
     }
 
     /// Reads at a position, or else at the file's offset.
@@ -108,11 +142,8 @@ impl Kernel {
         position: Option<u64>,
     ) -> Outcome {
         let file = self.disk_file(handle)?;
-        let request = FileRequest::Read {
-            file: file.id,
-            offset: position.unwrap_or(file.offset),
-            length: length as u64,
-        };
+        let Some(offset) = position.or(file.offset) else { return Ok(0) };
+        let request = FileRequest::Read { file: file.id, offset, length: length as u64 };
         let FileAnswer::Bytes(bytes) = self.ask_disk(request)? else { return fail(libc::EIO) };
         self.stores.put(address, &bytes);
         self.advance(handle, bytes.len(), position)
@@ -121,77 +152,105 @@ impl Kernel {
     /// Writes at a position, or else at the file's offset.
     pub(super) fn write_file(&mut self, handle: Handle, bytes: &[u8], position: Option<u64>) -> Outcome {
         position.map(check_position).transpose()?;
-        let file = self.disk_file(handle)?;
-        let offset = (!file.appends).then_some(position.unwrap_or(file.offset));
-        let request = FileRequest::Write { file: file.id, offset, bytes: bytes.to_vec() };
-        self.ask_disk(request)?;
+        let appends = self.open_files[handle].appends;
+        let DiskFile { id: file, inode, offset, .. } = *self.disk_file(handle)?;
+        if bytes.is_empty() {
+            return Ok(0);
+        }
+        let offset = position.or(offset).filter(|_| !appends);
+        self.ask_disk(FileRequest::Write { file, offset, bytes: bytes.to_vec() })?;
+        self.inodes.note_change(inode, self.clock.wall_ns);
+        if appends && position.is_none() {
+            self.disk_file(handle)?.offset = None;
+        }
         self.advance(handle, bytes.len(), position)
     }
 
     fn advance(&mut self, handle: Handle, length: usize, position: Option<u64>) -> Outcome {
-        if position.is_none() {
-            self.disk_file(handle)?.offset += length as u64;
+        if let (None, Some(offset)) = (position, &mut self.disk_file(handle)?.offset) {
+            *offset += length as u64;
         }
         Ok(length as i64)
     }
 
     pub(super) fn seek(&mut self, call: &Call<'_>) -> Outcome {
         let handle = self.handle(call.int(0))?;
-        let base = match call.int(2) {
-            libc::SEEK_SET => 0,
-            libc::SEEK_CUR => *self.offset_mut(handle)?,
-            libc::SEEK_END => {
+        let current = match &self.open_files[handle].object {
+            Object::File(file) => file.offset,
+            Object::Pseudo(PseudoFile::Text { offset, .. }) => Some(*offset),
+            Object::Pseudo(PseudoFile::Null) => return Ok(0),
+            _ => return fail(libc::ESPIPE),
+        };
+        let base = match (call.int(2), current) {
+            (libc::SEEK_SET, _) => 0,
+            (libc::SEEK_CUR, Some(offset)) => offset,
+            (libc::SEEK_CUR | libc::SEEK_END, _) => {
                 let file = self.disk_file(handle)?.id;
                 self.ask_status(FileRequest::FileStatus { file })?.1
             }
             _ => return fail(libc::EINVAL),
         };
-        let offset = base.checked_add_signed(call.arguments[1] as i64).ok_or(Stop::Errno(libc::EINVAL))?;
-        check_position(offset.saturating_sub(base))?;
-        *self.offset_mut(handle)? = offset;
-        Ok(offset as i64)
-    }
-
-    fn offset_mut(&mut self, handle: Handle) -> Outcome<&mut u64> {
+        let target = base.checked_add_signed(call.arguments[1] as i64).ok_or(Stop::Errno(libc::EINVAL))?;
+        check_position(target.saturating_sub(base))?;
         match &mut self.open_files[handle].object {
-            Object::File(DiskFile { offset, .. }) | Object::Pseudo(PseudoFile::Text { offset, .. }) => {
-                Ok(offset)
-            }
-            _ => fail(libc::ESPIPE),
+            Object::Pseudo(PseudoFile::Text { offset, .. }) => *offset = target,
+            // `rewinddir` seeks to the start.
+            Object::File(file) => (file.offset, file.listing) = (Some(target), None),
+            _ => {}
         }
+        Ok(target as i64)
     }
 
-    /// A request about an open file that has no result.
-    pub(super) fn change_file(
-        &mut self,
-        descriptor: i32,
-        request: impl FnOnce(FileId) -> FileRequest,
-    ) -> Outcome {
+    pub(super) fn sync_file(&mut self, descriptor: i32) -> Outcome {
         let file = self.disk_file(self.handle(descriptor)?)?.id;
-        self.ask_disk(request(file)).map(|_| 0)
+        self.ask_disk(FileRequest::Sync { file }).map(|_| 0)
     }
 
-    /// A request about a path that has no result.
-    pub(super) fn change_path(
-        &mut self,
-        directory: i32,
-        path: &[u8],
-        request: impl FnOnce(String) -> FileRequest,
-    ) -> Outcome {
+    pub(super) fn truncate_file(&mut self, descriptor: i32, length: u64) -> Outcome {
+        let (length, handle) = (check_position(length)?, self.handle(descriptor)?);
+        let DiskFile { id: file, inode, .. } = *self.disk_file(handle)?;
+        if !self.open_files[handle].is_writable() {
+            return fail(libc::EINVAL);
+        }
+        self.ask_disk(FileRequest::Truncate { file, length })?;
+        self.inodes.note_change(inode, self.clock.wall_ns);
+        Ok(0)
+    }
+
+    pub(super) fn make_directory(&mut self, directory: i32, path: &[u8], permissions: u32) -> Outcome {
         let path = self.path(directory, path)?;
-        self.ask_disk(request(path)).map(|_| 0)
+        self.ask_disk(FileRequest::MakeDirectory { path: path.clone() })?;
+        self.inodes.at(&path, Some(permissions & !self.process().umask), self.clock.wall_ns);
+        Ok(0)
+    }
+
+    /// `unlinkat`.
+    pub(super) fn remove(&mut self, directory: i32, path: &[u8], flags: i32) -> Outcome {
+        let path = self.path(directory, path)?;
+        self.ask_disk(match flags {
+            0 => FileRequest::Unlink { path: path.clone() },
+            libc::AT_REMOVEDIR => FileRequest::RemoveDirectory { path: path.clone() },
+            _ => return fail(libc::EINVAL),
+        })?;
+        self.inodes.unlink(&path);
+        Ok(0)
     }
 
     pub(super) fn rename(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
-        let to = self.path(directories[1], to)?;
-        self.change_path(directories[0], from, |from| FileRequest::Rename { from, to })
+        let (from, to) = (self.path(directories[0], from)?, self.path(directories[1], to)?);
+        if to.strip_prefix(&from).is_some_and(|rest| rest.starts_with('/')) {
+            return fail(libc::EINVAL);
+        }
+        self.ask_disk(FileRequest::Rename { from: from.clone(), to: to.clone() })?;
+        self.inodes.rename(&from, &to);
+        Ok(0)
     }
 
     /// `truncate`, which takes two requests: the host keeps the file open between them.
     pub(super) fn truncate_path(&mut self, path: &[u8], length: u64) -> Outcome {
         let (path, length) = (self.path(libc::AT_FDCWD, path)?, check_position(length)?);
         if let FileAnswer::Opened(file) =
-            self.ask_disk(FileRequest::Open { path, mode: OpenMode::default() })?
+            self.ask_disk(FileRequest::Open { path, mode: OpenMode { writes: true, ..OpenMode::default() } })?
         {
             let blocked = self.ask_disk(FileRequest::Truncate { file, length });
             self.tell_disk(FileRequest::Close { file });
@@ -209,22 +268,29 @@ impl Kernel {
     }
 
     pub(super) fn fstat(&mut self, descriptor: i32, address: u64) -> Outcome {
-        let status = match &self.open_files[self.handle(descriptor)?].object {
-            Object::File(file) => self.ask_status(FileRequest::FileStatus { file: file.id })?,
-            object => (file_type(object), 0),
+        let (status, attributes) = match &self.open_files[self.handle(descriptor)?].object {
+            &Object::File(DiskFile { id: file, inode, .. }) => {
+                (self.ask_status(FileRequest::FileStatus { file })?, self.inodes.attributes(inode))
+            }
+            object => ((file_type(object), 0), NOT_ON_DISK),
         };
-        store_status(status, address, &mut self.stores)
+        store_status(status, attributes, address, &mut self.stores)
     }
 
     /// `stat`; with a null address, `access`.
     pub(super) fn stat(&mut self, directory: i32, path: &[u8], address: u64) -> Outcome {
-        let path = self.path(directory, path)?;
-        let status = if pseudo_files::owns(&path) {
-            (file_type(&self.open_pseudo_file(&path)?), 0)
+        let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
+        let (status, attributes) = if pseudo_files::owns(&path) {
+            ((file_type(&self.open_pseudo_file(&path)?), 0), NOT_ON_DISK)
         } else {
-            self.ask_status(FileRequest::PathStatus { path })?
+            let status = self.ask_status(FileRequest::PathStatus { path: path.clone() })?;
+            let inode = self.inodes.at(&path, None, self.clock.wall_ns);
+            (status, self.inodes.attributes(inode))
         };
-        store_status(status, address, &mut self.stores)
+        if needs_directory && status.0 != libc::S_IFDIR {
+            return fail(libc::ENOTDIR);
+        }
+        store_status(status, attributes, address, &mut self.stores)
     }
 
     pub(super) fn change_directory(&mut self, path: &[u8]) -> Outcome {
@@ -251,7 +317,8 @@ impl Kernel {
             let FileAnswer::Names(names) = self.ask_disk(FileRequest::List { path: path.clone() })? else {
                 return fail(libc::EIO);
             };
-            self.disk_file(handle)?.listing = Some(names.into());
+            self.disk_file(handle)?.listing =
+                Some([".", ".."].map(str::to_owned).into_iter().chain(names).collect());
         }
         let (Object::File(DiskFile { listing: Some(names), .. })
         | Object::Pseudo(PseudoFile::Directory(names))) = &mut self.open_files[handle].object
@@ -271,7 +338,7 @@ impl Kernel {
 }
 
 /// Refuses an offset or a length that the server has passed, if it is too large.
-pub(super) fn check_position(position: u64) -> Outcome<u64> {
+fn check_position(position: u64) -> Outcome<u64> {
     match position {
         ..=FARTHEST_POSITION => Ok(position),
         _ if (position as i64) < 0 => fail(libc::EINVAL),
@@ -309,6 +376,7 @@ fn errno_of(error: FileError) -> i32 {
         FileError::NotFound => libc::ENOENT,
         FileError::Exists => libc::EEXIST,
         FileError::IsDirectory => libc::EISDIR,
+        FileError::NotDirectory => libc::ENOTDIR,
         FileError::NotEmpty => libc::ENOTEMPTY,
         FileError::NoSpace => libc::ENOSPC,
         FileError::ReadOnly => libc::EROFS,
@@ -316,13 +384,32 @@ fn errno_of(error: FileError) -> i32 {
     }
 }
 
-/// Writes a `stat` whose owner and times are 0.
-fn store_status((file_type, length): (u32, u64), address: u64, stores: &mut Stores) -> Outcome {
+/// Writes a `stat`. Its three times are all that of the last change.
+fn store_status(
+    (file_type, length): (u32, u64),
+    attributes: Attributes,
+    address: u64,
+    stores: &mut Stores,
+) -> Outcome {
     const BLOCK_SIZE: u64 = 4096;
-    let (device, inode, links) = (1, 1, 1);
-    let mode = u64::from(file_type | if file_type == libc::S_IFDIR { 0o755 } else { 0o644 });
+    let Attributes { number, links, permissions, modified_ns } = attributes;
+    let (device, owner) = (1, USER_ID as u64);
+    let mode =
+        u64::from(file_type | permissions.unwrap_or(if file_type == libc::S_IFDIR { 0o755 } else { 0o644 }));
+    let time = [modified_ns as u64 / SECOND_NS, modified_ns as u64 % SECOND_NS];
     let mut words = [0; size_of::<libc::stat>() / 8];
-    words[..9].copy_from_slice(&[device, inode, links, mode, 0, 0, length, BLOCK_SIZE, length.div_ceil(512)]);
+    words[..9].copy_from_slice(&[
+        device,
+        number,
+        links,
+        owner << 32 | mode,
+        owner,
+        0,
+        length,
+        BLOCK_SIZE,
+        length.div_ceil(512),
+    ]);
+    words[9..15].copy_from_slice([time; 3].as_flattened());
     stores.put_words(address, words);
     Ok(0)
 }

@@ -9,7 +9,7 @@ use super::call::{Call, Outcome, Stores, fail};
 use super::descriptors::DESCRIPTOR_LIMIT;
 
 pub(super) const MEMORY: u64 = 16 << 30;
-const USER_ID: i64 = 1000;
+pub(super) const USER_ID: i64 = 1000;
 
 pub(super) struct Machine {
     host_name: String,
@@ -35,7 +35,7 @@ impl Machine {
 
     /// Executes a call whose result never changes; `None` for any other call.
     pub(super) fn answer(&self, call: &Call<'_>, stores: &mut Stores) -> Option<Outcome> {
-        let [first, second, third, fourth, ..] = call.arguments;
+        let [first, second, third, ..] = call.arguments;
         match call.number {
             libc::SYS_uname => stores.put(first, &self.system_names()),
             libc::SYS_sysinfo => {
@@ -44,28 +44,22 @@ impl Machine {
                     .put_words(first, [0, 0, 0, 0, MEMORY, MEMORY, 0, 0, 0, 0, processes, 0, 0, memory_unit]);
             }
             libc::SYS_getrusage => stores.put(second, &[0; size_of::<libc::rusage>()]),
-            libc::SYS_getrlimit => stores.put_words(second, [resource_limit(first as u32); 2]),
-            libc::SYS_prlimit64 => stores.put_words(fourth, [resource_limit(second as u32); 2]),
             libc::SYS_clock_getres => stores.put_words(second, [0, 1]),
             libc::SYS_getcpu => [first, second].into_iter().for_each(|address| stores.put_int(address, 0)),
             libc::SYS_sched_getaffinity => {
                 stores.put_words(third, [1]);
                 return Some(Ok(8));
             }
-            libc::SYS_umask => return Some(Ok(0o022)),
             libc::SYS_getuid | libc::SYS_geteuid | libc::SYS_getgid | libc::SYS_getegid => {
                 return Some(Ok(USER_ID));
             }
-            // Limits, priorities, permissions, locks and advice have no effect on one process that has a disk to itself.
-            libc::SYS_setrlimit
-            | libc::SYS_sched_setaffinity
+            // Priorities, permissions and advice have no effect on one process that has a disk to itself.
+            libc::SYS_sched_setaffinity
             | libc::SYS_setpriority
             | libc::SYS_set_robust_list
             | libc::SYS_chmod
-            | libc::SYS_fchmod
             | libc::SYS_fchmodat
             | libc::SYS_chown
-            | libc::SYS_flock
             | libc::SYS_fadvise64
             | libc::SYS_sync_file_range => {}
             // There are no symbolic links.
@@ -87,7 +81,8 @@ impl Machine {
     }
 }
 
-fn resource_limit(resource: u32) -> u64 {
+/// The soft and hard limit with which a server starts.
+pub(super) fn resource_limit(resource: u32) -> u64 {
     match resource {
         libc::RLIMIT_NOFILE => DESCRIPTOR_LIMIT,
         libc::RLIMIT_STACK => STACK_LIMIT,

@@ -4,8 +4,9 @@ use std::net::SocketAddr;
 
 use rcsim_preload::channel::{Order, SHORTCUTS, Shortcut};
 
-use super::descriptors::Object;
+use super::descriptors::{Object, OpenFile};
 use super::scheduler::Turn;
+use super::sockets::Socket;
 use super::{Kernel, address};
 use crate::linux::letter::Letter;
 
@@ -46,11 +47,11 @@ impl Kernel {
         });
         letter.poller = poller.map_or(u64::MAX, |(descriptor, _)| descriptor as u64);
         for handle in handles.iter().take(SHORTCUTS) {
-            let (flags, write_room) = match handle.map(|handle| &self.open_files[handle].object) {
-                Some(Object::Log) => (0, u32::MAX),
-                Some(Object::Socket(socket)) => {
-                    let room = socket.connection().map_or(0, |connection| connection.writable_bytes());
-                    (Shortcut::SOCKET | Shortcut::UNWATCHED, u32::try_from(room).unwrap_or(u32::MAX))
+            let (flags, write_room) = match handle.map(|handle| &self.open_files[handle]) {
+                Some(OpenFile { object: Object::Log, .. }) => (0, u32::MAX),
+                Some(file @ OpenFile { object: Object::Socket(socket), .. }) => {
+                    let room = socket.connection().map_or(0, |it| self.network.certain_room(it));
+                    (socket_flags(file, socket), u32::try_from(room).unwrap_or(u32::MAX))
                 }
                 _ => (0, 0),
             };
@@ -89,4 +90,13 @@ impl Kernel {
             }
         }
     }
+}
+
+fn socket_flags(file: &OpenFile, socket: &Socket) -> u32 {
+    let only_if = |condition: bool, flag: u32| if condition { flag } else { 0 };
+    Shortcut::SOCKET
+        | Shortcut::UNWATCHED
+        | only_if(!file.is_shared() && !file.appends, Shortcut::PRIVATE)
+        | only_if(file.is_nonblocking, Shortcut::NONBLOCKING)
+        | only_if(socket.is_unused_ipv4(), Shortcut::UNUSED)
 }

@@ -30,6 +30,10 @@ impl Pipe {
         (if self.bytes.is_empty() { 0 } else { EPOLLIN }) | if self.is_writer_closed { EPOLLHUP } else { 0 }
     }
 
+    pub(super) fn unread_bytes(&self) -> usize {
+        self.bytes.len()
+    }
+
     fn room(&self) -> usize {
         CAPACITY - self.bytes.len()
     }
@@ -54,7 +58,10 @@ pub(super) fn move_bytes(
 pub(super) struct EventCounter(u64);
 
 impl EventCounter {
-    pub(super) fn read(&mut self, address: u64, stores: &mut Stores) -> Outcome {
+    pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> Outcome {
+        if length < 8 {
+            return fail(libc::EINVAL);
+        }
         if self.0 == 0 {
             return fail(libc::EAGAIN);
         }
@@ -63,6 +70,9 @@ impl EventCounter {
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> Outcome {
+        if bytes.len() < 8 || word(bytes, 0) == u64::MAX {
+            return fail(libc::EINVAL);
+        }
         self.0 = self.0.saturating_add(word(bytes, 0));
         Ok(8)
     }
@@ -74,6 +84,7 @@ impl EventCounter {
 
 impl Kernel {
     pub(super) fn create_pipe(&mut self, address: u64, flags: i32) -> Outcome {
+        self.free_descriptor(self.free_descriptor(0)? + 1)?;
         let reader = self.open_object(Object::PipeReader(Pipe::default()), flags)? as i32;
         let writer = self.open_object(Object::PipeWriter(Some(self.handle(reader)?)), flags)? as i32;
         self.stores.put(address, [reader, writer].map(i32::to_ne_bytes).as_flattened());
@@ -87,8 +98,11 @@ impl Kernel {
         self.open_object(Object::EventCounter(EventCounter(value.into())), flags)
     }
 
-    /// Unlike Linux, a blocking write returns as soon as some bytes are written; servers repeat short writes.
+    /// Takes as many bytes as fit.
     pub(super) fn write_pipe(&mut self, reader: Option<Handle>, bytes: &[u8]) -> Outcome {
+        if bytes.is_empty() {
+            return Ok(0);
+        }
         let reader = reader.ok_or(Stop::Errno(libc::EPIPE))?;
         let pipe = self.pipe_mut(reader);
         if pipe.room() < bytes.len().min(PIPE_BUF) {

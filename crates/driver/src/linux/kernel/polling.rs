@@ -110,6 +110,12 @@ impl Kernel {
         if watch.events & (libc::EPOLLET | libc::EPOLLONESHOT) != 0 {
             return Err(Stop::unsimulated("epoll_ctl (with EPOLLET or EPOLLONESHOT)"));
         }
+        if matches!(self.open_files[handle].object, Object::File(_)) {
+            return fail(libc::EPERM);
+        }
+        if handle == self.handle(call.int(0))? {
+            return fail(libc::EINVAL);
+        }
         let watches = &mut self.poller_mut(call.int(0))?.watches;
         match (call.int(1), watches.iter().position(|it| (it.descriptor, it.handle) == (descriptor, handle)))
         {
@@ -131,6 +137,9 @@ impl Kernel {
     }
 
     pub(super) fn epoll_wait(&mut self, call: &Call<'_>) -> Outcome {
+        if call.int(2) <= 0 {
+            return fail(libc::EINVAL);
+        }
         let (now, timeout_ms) = (self.now(), call.int(3));
         let is_main = self.threads.current().task() == Task::MainThread;
         let timeout_ns =

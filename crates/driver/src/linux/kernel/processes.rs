@@ -4,10 +4,13 @@ use rcsim_binary::{DATA_DIRECTORY, Exit, Output};
 use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail};
+use super::call::{Blocker, Call, Outcome, Stop, fail, word};
 use super::descriptors::Descriptors;
-use super::machine::MEMORY;
+use super::machine::{MEMORY, resource_limit};
 use super::signals::ProcessSignals;
+
+/// The number of resources that have a limit.
+const RESOURCES: usize = 16;
 
 pub(super) struct Process {
     pub(super) id: i32,
@@ -15,6 +18,15 @@ pub(super) struct Process {
     pub(super) descriptors: Descriptors,
     pub(super) directory: String,
     pub(super) signals: ProcessSignals,
+    pub(super) umask: u32,
+    /// The soft and the hard limit of each resource. Only that on descriptors has an effect.
+    limits: [[u64; 2]; RESOURCES],
+}
+
+impl Process {
+    pub(super) fn descriptor_limit(&self) -> u64 {
+        self.limits[libc::RLIMIT_NOFILE as usize][0]
+    }
 }
 
 /// A child that has ended, and that its parent has not waited for.
@@ -36,7 +48,9 @@ pub(super) struct ProcessTable {
 impl ProcessTable {
     pub(super) fn new(server_id: i32, descriptors: Descriptors) -> Self {
         let (directory, signals) = (DATA_DIRECTORY.to_owned(), ProcessSignals::default());
-        let server = Process { id: server_id, parent_id: 1, descriptors, directory, signals };
+        let limits = std::array::from_fn(|resource| [resource_limit(resource as u32); 2]);
+        let server =
+            Process { id: server_id, parent_id: 1, descriptors, directory, signals, umask: 0o022, limits };
         Self { server_id, live: vec![Some(server)], zombies: Vec::new(), ended_slots: Vec::new() }
     }
 
@@ -131,6 +145,8 @@ impl Kernel {
             descriptors: self.open_files.inherit(&parent.descriptors),
             directory: parent.directory.clone(),
             signals: parent.signals.inherit(),
+            umask: parent.umask,
+            limits: parent.limits,
         });
         Ok((slot, id))
     }
@@ -170,9 +186,11 @@ impl Kernel {
             Exit::Signal(signal) => signal,
             Exit::Spinning => libc::SIGKILL,
         };
-        self.processes.zombies.push(Zombie { id, parent_id, status });
         self.processes.ended_slots.push(slot);
         if let Some(parent) = self.processes.slot_of(parent_id) {
+            if self.processes.get(parent).signals.waits_for_children() {
+                self.processes.zombies.push(Zombie { id, parent_id, status });
+            }
             self.signal_process(parent, libc::SIGCHLD, id);
         }
     }
@@ -192,6 +210,20 @@ impl Kernel {
         } else {
             Err(Stop::Blocked(Blocker::Transfer, None))
         }
+    }
+
+    /// Stores the limits of a resource at an address, and replaces them unless `new` is empty.
+    pub(super) fn exchange_limits(&mut self, resource: i32, new: &[u8], address: u64) -> Outcome {
+        let limits = self.process_mut().limits.get_mut(resource as usize).ok_or(Stop::Errno(libc::EINVAL))?;
+        let old = *limits;
+        match [0, 1].map(|index| word(new, index)) {
+            _ if new.is_empty() => {}
+            [soft, hard] if soft > hard => return fail(libc::EINVAL),
+            [_, hard] if hard > old[1] => return fail(libc::EPERM),
+            new => *limits = new,
+        }
+        self.stores.put_words(address, old);
+        Ok(0)
     }
 
     pub(super) fn prctl(&mut self, call: &Call<'_>) -> Outcome {

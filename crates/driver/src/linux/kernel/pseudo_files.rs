@@ -13,7 +13,6 @@ const TEXTS: &[(&str, &str)] = &[
     // Without the flag `constant_tsc`, servers ask the kernel for the time instead of the processor.
     ("/proc/cpuinfo", "processor\t: 0\nmodel name\t: simulated\nflags\t\t: fpu\n\n"),
     ("/proc/self/oom_score_adj", "0\n"),
-    ("/proc/sys/net/core/somaxconn", "4096\n"),
     ("/proc/sys/vm/overcommit_memory", "1\n"),
     ("/sys/devices/system/clocksource/clocksource0/current_clocksource", "tsc\n"),
     ("/sys/devices/system/cpu/online", "0\n"),
@@ -78,6 +77,9 @@ impl Kernel {
             "/dev/stdout" | "/dev/stderr" => return Ok(Object::Log),
             "/dev/null" => PseudoFile::Null,
             "/dev/random" | "/dev/urandom" => PseudoFile::Random,
+            "/proc/sys/net/core/somaxconn" => {
+                text(format!("{}\n", self.network.tuning.longest_backlog).as_bytes())
+            }
             "/proc/self/stat" => text(PROCESS_STATUS),
             // A crash report lists the threads, and reads their masks to find those that can print their stack.
             "/proc/self/task" => PseudoFile::Directory(threads.map(|thread| thread.id.to_string()).collect()),

@@ -35,6 +35,8 @@ pub(super) struct Thread {
     pub(super) signals: ThreadSignals,
     /// The futex that is woken when the thread ends.
     pub(super) exit_futex: u64,
+    /// The bytes that its blocked write has passed on so far.
+    pub(super) written: usize,
     state: State,
     /// The encoded call in which the thread is blocked.
     call: Vec<u8>,
@@ -94,6 +96,7 @@ impl Thread {
             name,
             signals,
             exit_futex: 0,
+            written: 0,
             state,
             call: Vec::new(),
             deadline: None,
@@ -110,7 +113,7 @@ impl Thread {
     }
 
     fn finish_call(&mut self, result: i64) {
-        (self.state, self.deadline, self.answer) = (State::Ready(result), None, None);
+        (self.state, self.deadline, self.answer, self.written) = (State::Ready(result), None, None, 0);
     }
 }
 
@@ -307,12 +310,13 @@ impl Kernel {
         let mut position = 0;
         while position < self.threads.all.len() {
             self.threads.current = position;
+            let written = self.threads.current().written;
             self.try_to_wake()?;
-            match self.threads.all.get(self.threads.current).map(|thread| thread.state) {
-                Some(State::New | State::Ready(_)) => return Ok(true),
-                Some(_) => position = self.threads.current + 1,
-                // The call has ended the thread, which may have unblocked an older one.
-                None => position = 0,
+            match self.threads.all.get(self.threads.current) {
+                Some(Thread { state: State::New | State::Ready(_), .. }) => return Ok(true),
+                Some(thread) if thread.written == written => position = self.threads.current + 1,
+                // The call has written to a pipe or ended the thread, which may have unblocked an older one.
+                _ => position = 0,
             }
         }
         self.threads.leave_current();
@@ -358,8 +362,11 @@ impl Kernel {
             self.store_remaining_sleep(&call, until.unwrap_or_default());
         }
         let can_restart = matches!(blocker, Blocker::Transfer | Blocker::Futex(..)) && until.is_none();
-        let result =
-            if can_restart && self.next_signal_restarts() { Order::RESTART } else { (-libc::EINTR).into() };
+        let result = match self.threads.current().written {
+            0 if can_restart && self.next_signal_restarts() => Order::RESTART,
+            0 => (-libc::EINTR).into(),
+            written => written as i64,
+        };
         self.threads.current_mut().finish_call(result);
     }
 

@@ -1,6 +1,6 @@
 //! Signal handlers, masks and the alarm timer. No real signal is involved: the library calls the handler.
 
-use libc::{SIG_DFL, SIG_IGN, SIGKILL};
+use libc::{SIG_DFL, SIG_IGN, SIGKILL, SIGSTOP};
 use rcsim_binary::Exit;
 use rcsim_preload::channel::Delivery;
 
@@ -74,6 +74,12 @@ impl ProcessSignals {
         Self { actions: self.actions, ..Self::default() }
     }
 
+    /// Whether children that have ended stay until the process waits for them.
+    pub(super) fn waits_for_children(&self) -> bool {
+        let action = self.actions[libc::SIGCHLD as usize];
+        action.handler != SIG_IGN as u64 && !action.has_flag(libc::SA_NOCLDWAIT)
+    }
+
     /// Whether the handler of a signal such as SIGSEGV has been called.
     pub(super) fn has_crashed(&self) -> bool {
         self.has_crashed
@@ -90,7 +96,7 @@ impl ThreadSignals {
     }
 
     pub(super) fn set_mask(&mut self, mask: u64) {
-        self.mask = mask & !bit(SIGKILL);
+        self.mask = mask & !bit(SIGKILL) & !bit(SIGSTOP);
     }
 
     pub(super) fn has_deliverable(&self) -> bool {
@@ -105,7 +111,9 @@ impl ThreadSignals {
 impl Kernel {
     pub(super) fn sigaction(&mut self, call: &Call<'_>) -> Outcome {
         let (signal, input) = (call.int(0), call.inputs[0]);
-        if !(1..=SIGNALS as i32).contains(&signal) || signal == SIGKILL && !input.is_empty() {
+        if !(1..=SIGNALS as i32).contains(&signal)
+            || [SIGKILL, SIGSTOP].contains(&signal) && !input.is_empty()
+        {
             return fail(libc::EINVAL);
         }
         let action = &mut self.process_mut().signals.actions[signal as usize];
@@ -254,7 +262,7 @@ impl Kernel {
 
 fn check_signal(signal: i32) -> Outcome<()> {
     match signal {
-        libc::SIGSTOP | libc::SIGTSTP => Err(Stop::unsimulated("kill (with a signal that stops a process)")),
+        SIGSTOP | libc::SIGTSTP => Err(Stop::unsimulated("kill (with a signal that stops a process)")),
         _ if (0..=SIGNALS as i32).contains(&signal) => Ok(()),
         _ => fail(libc::EINVAL),
     }

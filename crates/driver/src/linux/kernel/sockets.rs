@@ -1,22 +1,33 @@
 //! TCP sockets. The host carries the bytes; a Unix socket can be created, but nothing ever connects to it.
 
+mod options;
+mod ports;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 
-use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP, SOL_SOCKET};
-use rcsim_binary::{LoopStep, Output, SocketError, SocketId, Task};
+use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT, EPOLLRDHUP};
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use rcsim_binary::{LoopStep, Output, SocketError, SocketId, Task, Tuning};
 
-use super::call::{Blocker, Call, Outcome, Stop, Stores, fail, timeval_ns};
+use super::call::{Call, Outcome, Stop, Stores, fail};
 use super::descriptors::{Handle, Object};
 use super::pipes::move_bytes;
 use super::{Kernel, address};
+use options::Options;
+use ports::Listener;
 
-/// The bytes that a new connection accepts before it asks the host for room: the default maximum of Linux (`tcp_wmem`).
-const FIRST_SEND_ROOM: u64 = 4 << 20;
+/// The payload of a TCP segment on Ethernet, in bytes. Even without memory, Linux takes one segment of a write.
+const SEGMENT: usize = 1448;
+/// With [`Tuning::short_write_seed`], one in this many writes of more than a segment is short.
+const SHORT_WRITE_ONE_IN: u32 = 8;
 
 /// The sockets that the host knows of.
 pub(super) struct Network {
     own_ip: IpAddr,
+    pub(super) tuning: Tuning,
+    short_writes: Option<ChaCha8Rng>,
     connections: BTreeMap<SocketId, Handle>,
     /// Listening sockets that other hosts can reach, by port.
     listeners: BTreeMap<u16, Handle>,
@@ -27,13 +38,12 @@ pub(super) struct Socket {
     family: i32,
     local: SocketAddr,
     role: Role,
-    receive_timeout_ns: Option<u64>,
-    send_timeout_ns: Option<u64>,
+    options: Options,
 }
 
 enum Role {
     Unused,
-    Listener { is_reachable: bool, backlog: VecDeque<Handle> },
+    Listener(Listener),
     Connection(Connection),
 }
 
@@ -43,6 +53,9 @@ pub(super) struct Connection {
     phase: Phase,
     unread: VecDeque<u8>,
     has_received_end: bool,
+    /// Whether `connect` has yet to return how the attempt has ended.
+    owes_connect_result: bool,
+    send_buffer: u64,
     send_room: u64,
     /// The `errno` that the next call reports.
     error: Option<i32>,
@@ -58,15 +71,44 @@ enum Phase {
 }
 
 impl Network {
-    pub(super) fn new(own_ip: IpAddr) -> Self {
-        Self { own_ip, connections: BTreeMap::new(), listeners: BTreeMap::new(), opened: 0 }
+    pub(super) fn new(own_ip: IpAddr, tuning: Tuning) -> Self {
+        let short_writes = tuning.short_write_seed.map(ChaCha8Rng::seed_from_u64);
+        Self {
+            own_ip,
+            tuning,
+            short_writes,
+            connections: BTreeMap::new(),
+            listeners: BTreeMap::new(),
+            opened: 0,
+        }
+    }
+
+    /// The number of bytes that are certain to be taken whole, however the server divides them into writes.
+    pub(super) fn certain_room(&self, connection: &Connection) -> u64 {
+        connection.writable_bytes().min(if self.short_writes.is_some() { SEGMENT as u64 } else { u64::MAX })
+    }
+
+    /// The number of bytes after which the kernel runs out of memory, if it does so in a write of this length.
+    pub(super) fn pick_short_write(&mut self, length: usize) -> Option<u64> {
+        let random = self.short_writes.as_mut().filter(|_| length > SEGMENT)?;
+        let is_short = random.next_u32().is_multiple_of(SHORT_WRITE_ONE_IN);
+        is_short.then(|| SEGMENT as u64 + random.next_u64() % (length - SEGMENT) as u64)
     }
 }
 
 impl Connection {
-    fn new(id: SocketId, remote: SocketAddr, phase: Phase) -> Self {
-        let unread = VecDeque::new();
-        Self { id, remote, phase, unread, has_received_end: false, send_room: FIRST_SEND_ROOM, error: None }
+    fn new(id: SocketId, remote: SocketAddr, phase: Phase, send_buffer: u64) -> Self {
+        Self {
+            id,
+            remote,
+            phase,
+            unread: VecDeque::new(),
+            has_received_end: false,
+            owes_connect_result: phase == Phase::Connecting,
+            send_buffer,
+            send_room: send_buffer,
+            error: None,
+        }
     }
 
     pub(super) fn receive(&mut self, bytes: Vec<u8>) {
@@ -82,7 +124,9 @@ impl Connection {
     }
 
     pub(super) fn fail(&mut self, error: SocketError) {
-        self.phase = Phase::Broken;
+        if std::mem::replace(&mut self.phase, Phase::Broken) == Phase::Broken {
+            return;
+        }
         self.error = Some(match error {
             SocketError::Refused => libc::ECONNREFUSED,
             SocketError::Reset if self.has_received_end => libc::EPIPE,
@@ -92,7 +136,12 @@ impl Connection {
     }
 
     pub(super) fn set_send_room(&mut self, room: u64) {
-        self.send_room = room;
+        self.send_room = room.min(self.send_buffer);
+    }
+
+    fn resize_send_buffer(&mut self, size: u64) {
+        self.send_buffer = size;
+        self.set_send_room(self.send_room);
     }
 
     pub(super) fn unread(&self) -> &VecDeque<u8> {
@@ -105,7 +154,7 @@ impl Connection {
     }
 
     /// The number of bytes that a write accepts now.
-    pub(super) fn writable_bytes(&self) -> u64 {
+    fn writable_bytes(&self) -> u64 {
         if self.phase == Phase::Established { self.send_room } else { 0 }
     }
 
@@ -131,10 +180,6 @@ impl Connection {
 }
 
 impl Socket {
-    fn new(local: SocketAddr, family: i32, role: Role) -> Self {
-        Self { family, local, role, receive_timeout_ns: None, send_timeout_ns: None }
-    }
-
     pub(super) fn connection(&self) -> Option<&Connection> {
         if let Role::Connection(connection) = &self.role { Some(connection) } else { None }
     }
@@ -143,15 +188,23 @@ impl Socket {
         if let Role::Connection(connection) = &mut self.role { Ok(connection) } else { fail(libc::ENOTCONN) }
     }
 
+    pub(super) fn is_unused_ipv4(&self) -> bool {
+        self.family == libc::AF_INET && matches!(self.role, Role::Unused)
+    }
+
     pub(super) fn timeout_ns(&self, option: i32) -> Option<u64> {
-        if option == libc::SO_RCVTIMEO { self.receive_timeout_ns } else { self.send_timeout_ns }
+        if option == libc::SO_RCVTIMEO {
+            self.options.receive_timeout_ns
+        } else {
+            self.options.send_timeout_ns
+        }
     }
 
     pub(super) fn readiness(&self) -> i32 {
         match &self.role {
             Role::Unused => EPOLLOUT | EPOLLHUP,
-            Role::Listener { backlog, .. } if backlog.is_empty() => 0,
-            Role::Listener { .. } => EPOLLIN,
+            Role::Listener(listener) if listener.has_connection() => EPOLLIN,
+            Role::Listener(_) => 0,
             Role::Connection(connection) => connection.readiness(),
         }
     }
@@ -181,11 +234,14 @@ impl Socket {
         }
     }
 
-    /// Unlike Linux, a blocking write returns as soon as some bytes are written; servers repeat short writes.
-    pub(super) fn write(&mut self, bytes: &[u8], outputs: &mut Vec<Output>) -> Outcome {
-        let connection = self.connection_mut()?;
+    /// Takes as many bytes as fit. `memory` is a further limit, after which the buffer counts as full.
+    pub(super) fn write(&mut self, bytes: &[u8], memory: Option<u64>, outputs: &mut Vec<Output>) -> Outcome {
+        let connection = self.connection_mut().or(fail(libc::EPIPE))?;
         if matches!(connection.phase, Phase::Broken | Phase::ShutDown) {
             return fail(connection.error.take().unwrap_or(libc::EPIPE));
+        }
+        if let Some(memory) = memory.filter(|_| connection.phase == Phase::Established) {
+            connection.send_room = connection.send_room.min(memory);
         }
         let length = connection.writable_bytes().min(bytes.len() as u64);
         if length == 0 {
@@ -224,20 +280,6 @@ impl Kernel {
         {
             socket.local = local;
         }
-    }
-
-    pub(super) fn queue_connection(&mut self, id: SocketId, local: SocketAddr, remote: SocketAddr) {
-        let Some(&listener) = self.network.listeners.get(&local.port()) else {
-            return self.outputs.push(Output::Close(id));
-        };
-        let role = Role::Connection(Connection::new(id, remote, Phase::Established));
-        let socket = Socket::new(local, address::family_of(local.ip()), role);
-        let handle = self.open_files.insert(Object::Socket(socket), false);
-        self.network.connections.insert(id, handle);
-        if let Ok(Socket { role: Role::Listener { backlog, .. }, .. }) = self.socket_mut(listener) {
-            backlog.push_back(handle);
-        }
-        self.open_files.mark_ready(listener);
     }
 }
 
@@ -278,7 +320,10 @@ impl Kernel {
             (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, 0 | libc::IPPROTO_TCP)
             | (libc::AF_UNIX, ..) => {
                 let local = SocketAddr::new(address::unspecified(family), 0);
-                self.open_object(Object::Socket(Socket::new(local, family, Role::Unused)), flags)
+                self.open_object(
+                    Object::Socket(Socket { family, local, role: Role::Unused, options: Options::default() }),
+                    flags,
+                )
             }
             (_, kind, protocol) => {
                 Err(Stop::unsimulated(format!("socket (family {family}, type {kind}, protocol {protocol})")))
@@ -286,78 +331,46 @@ impl Kernel {
         }
     }
 
-    pub(super) fn bind(&mut self, call: &Call<'_>) -> Outcome {
-        let own_ip = self.network.own_ip;
-        let socket = self.socket_of(call)?;
-        if socket.family != libc::AF_UNIX {
-            let local = address::decode(call.inputs[0])?;
-            if !local.ip().is_unspecified() && !local.ip().is_loopback() && local.ip() != own_ip {
-                return fail(libc::EADDRNOTAVAIL);
-            }
-            socket.local = local;
-        }
-        Ok(0)
-    }
-
-    pub(super) fn listen(&mut self, call: &Call<'_>) -> Outcome {
-        let (own_ip, handle) = (self.network.own_ip, self.handle(call.int(0))?);
-        let Socket { family, local, role: Role::Unused, .. } = *self.socket_mut(handle)? else {
-            return Ok(0);
-        };
-        let is_reachable =
-            family == address::family_of(own_ip) && (local.ip().is_unspecified() || local.ip() == own_ip);
-        if is_reachable {
-            if self.network.listeners.contains_key(&local.port()) {
-                return fail(libc::EADDRINUSE);
-            }
-            self.network.listeners.insert(local.port(), handle);
-            self.outputs.push(Output::Listen { port: local.port(), is_open: true });
-        }
-        self.socket_mut(handle)?.role = Role::Listener { is_reachable, backlog: VecDeque::new() };
-        Ok(0)
-    }
-
-    pub(super) fn accept(&mut self, call: &Call<'_>, flags: i32) -> Outcome {
-        let listener = self.handle(call.int(0))?;
-        let Role::Listener { backlog, .. } = &mut self.socket_mut(listener)?.role else {
-            return fail(libc::EINVAL);
-        };
-        let Some(handle) = backlog.pop_front() else {
-            return self.block_if_necessary(listener, fail(libc::EAGAIN), libc::SO_RCVTIMEO);
-        };
-        let Connection { id, remote, .. } = *self.socket_mut(handle)?.connection_mut()?;
-        self.report(LoopStep::Accepted(id));
-        address::store(remote, call, &mut self.stores);
-        let file = &mut self.open_files[handle];
-        (file.is_nonblocking, file.ready_rank) = (flags & libc::SOCK_NONBLOCK != 0, None);
-        Ok(self.install(handle))
-    }
-
     pub(super) fn connect(&mut self, call: &Call<'_>) -> Outcome {
         let (handle, id) = (self.handle(call.int(0))?, SocketId::Opened(self.network.opened));
+        let default_send_buffer = self.network.tuning.send_buffer;
         let socket = self.socket_mut(handle)?;
-        match &mut socket.role {
+        let progress = match &mut socket.role {
             Role::Unused if socket.family == libc::AF_UNIX => return fail(libc::ENOENT),
             Role::Unused => {
-                let remote = address::decode(call.inputs[0])?;
-                socket.role = Role::Connection(Connection::new(id, remote, Phase::Connecting));
+                let remote = address::decode_for(socket.family, call.inputs[0])?;
+                let send_buffer = socket.options.send_buffer.unwrap_or(default_send_buffer);
+                socket.role = Role::Connection(Connection::new(id, remote, Phase::Connecting, send_buffer));
                 self.network.opened += 1;
                 self.network.connections.insert(id, handle);
                 self.outputs.push(Output::Connect(id, remote));
+                libc::EINPROGRESS
             }
-            Role::Connection(connection) if connection.phase == Phase::Connecting => {}
-            Role::Connection(connection) => return connection.error.take().map_or(Ok(0), fail),
-            Role::Listener { .. } => return fail(libc::EISCONN),
+            Role::Connection(connection) if connection.phase == Phase::Connecting => libc::EALREADY,
+            Role::Connection(connection) if connection.owes_connect_result => {
+                connection.owes_connect_result = false;
+                if connection.phase == Phase::Established {
+                    return Ok(0);
+                }
+                // After a failure the socket can try again.
+                let (id, errno) = (connection.id, connection.error.unwrap_or(libc::ECONNABORTED));
+                socket.role = Role::Unused;
+                self.close_connection(id, false);
+                return fail(errno);
+            }
+            Role::Connection(_) | Role::Listener(_) => return fail(libc::EISCONN),
+        };
+        match self.block_if_necessary(handle, fail(libc::EAGAIN), libc::SO_SNDTIMEO) {
+            Err(Stop::Errno(_)) => fail(progress),
+            blocked => blocked,
         }
-        if self.open_files[handle].is_nonblocking {
-            return fail(libc::EINPROGRESS);
-        }
-        Err(Stop::Blocked(Blocker::Transfer, None))
     }
 
     pub(super) fn shutdown(&mut self, call: &Call<'_>) -> Outcome {
-        if call.int(1) != libc::SHUT_RDWR {
-            return Err(Stop::unsimulated("shutdown (of one direction)"));
+        match call.int(1) {
+            libc::SHUT_RDWR => {}
+            libc::SHUT_RD | libc::SHUT_WR => return Err(Stop::unsimulated("shutdown (of one direction)")),
+            _ => return fail(libc::EINVAL),
         }
         let connection = self.socket_of(call)?.connection_mut()?;
         if matches!(connection.phase, Phase::Broken | Phase::ShutDown) {
@@ -365,26 +378,24 @@ impl Kernel {
         }
         connection.phase = Phase::ShutDown;
         let id = connection.id;
-        self.close_connection(id);
+        self.close_connection(id, false);
         Ok(0)
     }
 
     pub(super) fn destroy_socket(&mut self, socket: Socket) {
         match socket.role {
             Role::Unused => {}
-            Role::Connection(connection) => self.close_connection(connection.id),
-            Role::Listener { is_reachable, backlog } => {
-                if is_reachable {
-                    self.network.listeners.remove(&socket.local.port());
-                    self.outputs.push(Output::Listen { port: socket.local.port(), is_open: false });
-                }
-                backlog.into_iter().for_each(|handle| self.release(handle));
+            Role::Connection(connection) => {
+                let is_abortive = socket.options.resets_on_close || !connection.unread.is_empty();
+                self.close_connection(connection.id, is_abortive && connection.phase == Phase::Established);
             }
+            Role::Listener(listener) => self.close_listener(listener, socket.local.port()),
         }
     }
 
-    fn close_connection(&mut self, id: SocketId) {
+    fn close_connection(&mut self, id: SocketId, is_reset: bool) {
         if self.network.connections.remove(&id).is_some() {
+            self.outputs.extend(is_reset.then_some(Output::Reset(id)));
             self.outputs.push(Output::Close(id));
         }
     }
@@ -397,35 +408,6 @@ impl Kernel {
     pub(super) fn getpeername(&mut self, call: &Call<'_>) -> Outcome {
         let peer = self.socket_of(call)?.connection_mut()?.peer().ok_or(Stop::Errno(libc::ENOTCONN))?;
         address::store(peer, call, &mut self.stores);
-        Ok(0)
-    }
-
-    /// Options other than the timeouts, such as TCP_NODELAY and keep-alive, are accepted and have no effect.
-    pub(super) fn setsockopt(&mut self, call: &Call<'_>) -> Outcome {
-        let socket = self.socket_of(call)?;
-        let timeout_ns = || timeval_ns(call.inputs[0]).filter(|&ns| ns > 0);
-        match (call.int(1), call.int(2)) {
-            (SOL_SOCKET, libc::SO_RCVTIMEO) => socket.receive_timeout_ns = timeout_ns(),
-            (SOL_SOCKET, libc::SO_SNDTIMEO) => socket.send_timeout_ns = timeout_ns(),
-            _ => {}
-        }
-        Ok(0)
-    }
-
-    pub(super) fn getsockopt(&mut self, call: &Call<'_>) -> Outcome {
-        let socket = self.socket_of(call)?;
-        let (level, option) = (call.int(1), call.int(2));
-        if (level, option) != (SOL_SOCKET, libc::SO_ERROR) {
-            return Err(Stop::unsimulated(format!("getsockopt (level {level}, option {option})")));
-        }
-        let mut value = 0;
-        if let Ok(connection) = socket.connection_mut() {
-            let id = connection.id;
-            value = connection.error.take().unwrap_or(0);
-            self.report(if value == 0 { LoopStep::Connected(id) } else { LoopStep::Lost(id) });
-        }
-        self.stores.put_int(call.arguments[3], value);
-        self.stores.put_int(call.arguments[4], size_of::<i32>() as i32);
         Ok(0)
     }
 }

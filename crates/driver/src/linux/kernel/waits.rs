@@ -1,7 +1,7 @@
 //! Clocks, sleeps and futexes.
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, SECOND_NS, Stop, fail, field, timespec_ns};
+use super::call::{Blocker, Call, Outcome, SECOND_NS, Stop, fail, field, timespec_ns, word};
 
 impl Kernel {
     /// The clocks of processor time show the monotonic time, so that a loop which waits for them ends.
@@ -11,6 +11,10 @@ impl Kernel {
     }
 
     pub(super) fn clock_gettime(&mut self, clock: i32, address: u64) -> Outcome {
+        // Negative numbers are the clocks of threads and processes.
+        if clock > libc::CLOCK_TAI {
+            return fail(libc::EINVAL);
+        }
         let ns = self.read_clock(clock);
         self.stores.put_words(address, [ns / SECOND_NS, ns % SECOND_NS]);
         Ok(0)
@@ -33,9 +37,17 @@ impl Kernel {
         self.block_for(blocker, duration_ns).map(|()| 0)
     }
 
+    /// Sleeps until a clock that shows `start_ns` now shows `time`.
+    pub(super) fn nanosleep(&mut self, time: &[u8], start_ns: u64) -> Outcome {
+        if (word(time, 0) as i64) < 0 || word(time, 1) >= SECOND_NS {
+            return fail(libc::EINVAL);
+        }
+        self.sleep(Blocker::Sleep, timespec_ns(time).map(|end| end.saturating_sub(start_ns)))
+    }
+
     pub(super) fn clock_nanosleep(&mut self, call: &Call<'_>) -> Outcome {
         let start = if call.int(1) & libc::TIMER_ABSTIME == 0 { 0 } else { self.read_clock(call.int(0)) };
-        self.sleep(Blocker::Sleep, timespec_ns(call.inputs[0]).map(|end| end.saturating_sub(start)))
+        self.nanosleep(call.inputs[0], start)
     }
 
     pub(super) fn store_remaining_sleep(&mut self, call: &Call<'_>, deadline: u64) {

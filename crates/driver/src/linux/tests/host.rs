@@ -46,6 +46,7 @@ pub(super) fn launch(host: usize, arguments: &str) -> Launch {
         ip: ip_of(host),
         arguments,
         seed: host as u64,
+        tuning: Default::default(),
         keeps_inputs: true,
         reports_steps: false,
     }
@@ -145,7 +146,7 @@ impl Hosts {
             Output::Fork { request, .. } => self.push(host, Input::Forked(request)),
             Output::Log(bytes) => self.all[host].log += &String::from_utf8_lossy(&bytes),
             Output::Exit(exit) => self.all[host].exit = Some(exit),
-            Output::Listen { .. } | Output::Read(..) | Output::Step(_) => {}
+            Output::Listen { .. } | Output::Read(..) | Output::Reset(_) | Output::Step(_) => {}
         }
     }
 

@@ -8,21 +8,16 @@ use rcsim_devices::{ConnId, Delivery, End, Ended, HostIx, What};
 use rcsim_engine::Span;
 use rcsim_inspect::InspectedServer;
 use rcsim_node::ConnectionId;
-use rcsim_node::replication::SOCKET_ROOM;
 use rcsim_protocol::Command;
 
+use super::quirks::{Quirk, Quirks};
 use super::replies::{Replies, Unreadable};
+use super::send_buffers::Route;
 use super::translator::Translator;
-use crate::event::{BinaryWakeup, Wakeup};
-use crate::host::{HostContext, ServerProcess};
-use crate::io::{SocketUse, WireEncoder, ephemeral_port};
+use crate::host::HostContext;
+use crate::io::{SocketUse, WireEncoder, ephemeral_port, host_of};
 use crate::payload::Payload;
 
-/// The time after which a full send buffer is first checked. The bytes that filled it have arrived by then on a usual
-/// network, so that a peer that does not read is noticed.
-const FIRST_POLL_DELAY: Span = Span::from_millis(1);
-/// The interval of the further checks.
-const POLL_INTERVAL: Span = Span::from_millis(10);
 /// The source port of all console connections.
 const CONSOLE_PORT: u16 = 61_000;
 
@@ -37,6 +32,7 @@ pub(super) struct Connections {
     queued_console_commands: Vec<(ConnectionId, Vec<Command>)>,
     /// The port on which the server accepts clients; `None` until it listens.
     client_port: Option<u16>,
+    listening_ports: Vec<u16>,
     accepted_count: u32,
     /// Encodes the messages of models, clients and programs for the binary.
     encoder: WireEncoder,
@@ -49,6 +45,34 @@ struct Connection {
     end: End,
     /// `None` until the TCP handshake has completed.
     translator: Option<Translator>,
+    peer: Peer,
+}
+
+/// What is known about the other end of a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Peer {
+    /// A server that has sent something since it was last sent anything.
+    HasAnswered,
+    /// A server that may have unread bytes, with which a close is a reset.
+    MayLag,
+    /// A client, which may close with a reset at any time (SO_LINGER).
+    Client,
+    /// It has closed its end with a reset, which arrives next.
+    Resets,
+    /// It has closed its end, and answers further bytes with a reset.
+    HasClosed,
+}
+
+impl Connection {
+    /// The input with which the server learns that the other end was closed.
+    fn finish(&mut self, socket: SocketId, quirks: &mut Quirks, cx: &mut HostContext<'_>) -> Input {
+        let is_reset = match std::mem::replace(&mut self.peer, Peer::HasClosed) {
+            Peer::Resets => true,
+            Peer::MayLag | Peer::Client => quirks.picks_reset(cx),
+            Peer::HasAnswered | Peer::HasClosed => false,
+        };
+        if is_reset { Input::Failed(socket, SocketError::Reset) } else { Input::EndOfStream(socket) }
+    }
 }
 
 impl Connections {
@@ -59,55 +83,86 @@ impl Connections {
             .filter_map(move |end| self.sockets.get(&(conn, end)).copied())
     }
 
+    pub(super) fn route_of(&self, socket: SocketId) -> Route {
+        self.by_socket.get(&socket).map(|connection| (connection.conn, connection.end))
+    }
+
     // ---- input ------------------------------------------------------------------------------------------------
 
-    /// Passes network input to the server's kernel. Input for a socket that the server has closed is dropped.
-    pub(super) fn pass_network_input(
+    /// Converts a delivery to input for the server's kernel; `None` if it concerns a socket that the server has closed,
+    /// or if it needs no further input.
+    pub(super) fn take_delivery(
         &mut self,
         Delivery { conn, end, what, .. }: Delivery<Payload>,
         server: &mut InspectedServer,
+        quirks: &mut Quirks,
         cx: &mut HostContext<'_>,
-    ) -> Result<(), BinaryError> {
-        let input = match (what, self.sockets.get(&(conn, end)).copied()) {
-            (What::Accepted { port, from }, _) => return self.accept(conn, port, from, server, cx),
-            (_, None) => return Ok(()),
-            (What::Connected, Some(socket)) => {
-                let translator = Some(Translator::for_connection(conn, end, cx)?);
-                self.by_socket.insert(socket, Connection { conn, end, translator });
+    ) -> Result<Option<Input>, BinaryError> {
+        if let What::Accepted { port, from } = what {
+            return self.accept(conn, (port, from), server, quirks, cx).map(|()| None);
+        }
+        let Some(&socket) = self.sockets.get(&(conn, end)) else { return Ok(None) };
+        let connection = self.by_socket.get_mut(&socket).expect("both tables have each connection");
+        Ok(Some(match what {
+            What::Accepted { .. } | What::Connected => {
+                connection.translator = Some(Translator::for_connection(conn, end, cx)?);
                 Input::Connected { socket, local: SocketAddr::new(cx.own_ip(), ephemeral_port(conn)) }
             }
-            (What::Message(Payload::EndOfInput), Some(socket)) => Input::EndOfStream(socket),
-            (What::Message(payload), Some(socket)) => {
+            What::Message(Payload::EndOfInput) => Input::EndOfStream(socket),
+            What::Message(Payload::Bytes(bytes, _)) if bytes.is_empty() => {
+                connection.peer = Peer::Resets;
+                return Ok(None);
+            }
+            What::Message(payload) => {
+                if connection.peer == Peer::MayLag {
+                    connection.peer = Peer::HasAnswered;
+                }
                 Input::Data(socket, self.bytes_of_message(socket, (conn, end), payload, cx))
             }
-            (What::Closed(why) | What::ConnectFailed(why), Some(socket)) => match why {
-                Ended::Finished => Input::EndOfStream(socket),
+            What::Closed(why) | What::ConnectFailed(why) => match why {
+                Ended::Finished => connection.finish(socket, quirks, cx),
                 Ended::Reset => Input::Failed(socket, SocketError::Reset),
                 Ended::Refused => Input::Failed(socket, SocketError::Refused),
                 Ended::TimedOut => Input::Failed(socket, SocketError::TimedOut),
             },
-        };
-        server.push(input);
-        Ok(())
+        }))
     }
 
     fn accept(
         &mut self,
         conn: ConnId,
-        port: u16,
-        from: HostIx,
+        (port, from): (u16, HostIx),
         server: &mut InspectedServer,
-        cx: &HostContext<'_>,
+        quirks: &mut Quirks,
+        cx: &mut HostContext<'_>,
     ) -> Result<(), BinaryError> {
         let (socket, end) = (self.next_accepted_socket(), End::Acceptor);
         let translator = Some(Translator::for_connection(conn, end, cx)?);
-        self.add(socket, Connection { conn, end, translator });
+        let peer =
+            if cx.io.node_at_end(conn, End::Opener).is_some() { Peer::HasAnswered } else { Peer::Client };
+        self.add(socket, Connection { conn, end, translator, peer });
+        // As with `tcp_abort_on_overflow`.
+        if quirks.has(Quirk::ShortBacklog) && server.process().backlog_room(port) == Some(0) {
+            quirks.note(Quirk::ShortBacklog, cx);
+            self.announce_reset(socket, cx);
+            self.close(socket, cx);
+            return Ok(());
+        }
         let remote = SocketAddr::new(cx.io.addresses.ip(from), ephemeral_port(conn));
         server.push(Input::Accepted { socket, local: SocketAddr::new(cx.own_ip(), port), remote });
         if cx.io.directory.role(from).has_no_client_history() {
             server.record_writes_of(socket);
         }
         Ok(())
+    }
+
+    /// Tells the network how many more connections each port can queue. It ignores further requests, as Linux does.
+    pub(super) fn publish_backlog_room(&self, server: &InspectedServer, cx: &mut HostContext<'_>) {
+        for &port in &self.listening_ports {
+            if let Some(room) = server.process().backlog_room(port) {
+                cx.io.network.set_backlog_room(host_of(cx.place()), port, room);
+            }
+        }
     }
 
     fn bytes_of_message(
@@ -138,6 +193,8 @@ impl Connections {
 
     pub(super) fn set_listening(&mut self, port: u16, is_open: bool, cx: &mut HostContext<'_>) {
         cx.set_listening(port, is_open);
+        self.listening_ports.retain(|known| *known != port);
+        self.listening_ports.extend(is_open.then_some(port));
         if !is_open {
             self.client_port.take_if(|client_port| *client_port == port);
         } else if port != cx.io.addresses.ports(cx.place()).bus {
@@ -151,12 +208,15 @@ impl Connections {
     /// Opens a connection. If no host has the address, nothing answers, and the server runs into its own timeout.
     pub(super) fn connect(&mut self, socket: SocketId, to: SocketAddr, cx: &mut HostContext<'_>) {
         if let Some(conn) = cx.connect(to, SocketUse::ClientSide(0)) {
-            self.add(socket, Connection { conn, end: End::Opener, translator: None });
+            self.add(
+                socket,
+                Connection { conn, end: End::Opener, translator: None, peer: Peer::HasAnswered },
+            );
         }
     }
 
     /// Sends bytes that the server has written. Returns the end of the stream if the client closes the connection: the
-    /// console after its reply, and any client after invalid RESP.
+    /// console after its reply, and any client after invalid RESP. Returns a reset if the other end is closed already.
     pub(super) fn send(
         &mut self,
         socket: SocketId,
@@ -164,15 +224,28 @@ impl Connections {
         server: &InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Input>, BinaryError> {
-        let Some(Connection { conn, end, translator: Some(translator) }) = self.by_socket.get_mut(&socket)
+        let Some(Connection { conn, end, translator: Some(translator), peer }) =
+            self.by_socket.get_mut(&socket)
         else {
             return self.answer_console(socket, &bytes, server, cx);
         };
+        match peer {
+            Peer::HasClosed => return Ok(Some(Input::Failed(socket, SocketError::Reset))),
+            Peer::HasAnswered => *peer = Peer::MayLag,
+            Peer::MayLag | Peer::Client | Peer::Resets => {}
+        }
         let Some(invalid_reply) = translator.send(bytes, *conn, *end, cx)? else { return Ok(None) };
         cx.record(server.node_view(), invalid_reply);
         // Clients never get raw bytes, so the end of the connection arrives in place of the invalid ones.
         self.close(socket, cx);
         Ok(Some(Input::EndOfStream(socket)))
+    }
+
+    pub(super) fn announce_reset(&self, socket: SocketId, cx: &mut HostContext<'_>) {
+        if let Some(Connection { conn, end, translator: Some(translator), .. }) = self.by_socket.get(&socket)
+        {
+            translator.announce_reset(*conn, *end, cx);
+        }
     }
 
     pub(super) fn close(&mut self, socket: SocketId, cx: &mut HostContext<'_>) {
@@ -182,21 +255,6 @@ impl Connections {
             self.encoder.forget_connection(conn);
             cx.close(conn, end);
         }
-    }
-
-    /// Returns the room in a full send buffer once the buffer is half empty; until then polls again.
-    pub(super) fn poll_send_buffer(
-        &self,
-        socket: SocketId,
-        sender: &dyn ServerProcess,
-        cx: &mut HostContext<'_>,
-    ) -> Option<Input> {
-        let buffered = self.by_socket.get(&socket).map_or(0, |it| cx.buffered_bytes(sender, it.conn, it.end));
-        if buffered > SOCKET_ROOM / 2 {
-            cx.wake_after(POLL_INTERVAL, Wakeup::Binary(BinaryWakeup::SendBuffer(socket)));
-            return None;
-        }
-        Some(Input::SendBufferRoom(socket, SOCKET_ROOM - buffered))
     }
 
     // ---- the console ------------------------------------------------------------------------------------------
@@ -265,9 +323,4 @@ impl Connections {
         self.accepted_count += 1;
         SocketId::Accepted(self.accepted_count)
     }
-}
-
-/// Schedules the first check of a send buffer that the server has filled.
-pub(super) fn wait_for_send_buffer(socket: SocketId, cx: &mut HostContext<'_>) {
-    cx.wake_after(FIRST_POLL_DELAY, Wakeup::Binary(BinaryWakeup::SendBuffer(socket)));
 }

@@ -5,12 +5,13 @@
 
 use litemap::LiteMap;
 use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, Input, RequestId, Task};
-use rcsim_devices::{FsyncAnswer, FsyncOp, FsyncOutcome};
+use rcsim_devices::{Disk, FsyncAnswer, FsyncOp, FsyncOutcome};
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Fsync, FsyncCaller};
 
 use super::data_costs;
-use super::files::Files;
+use super::files::{self, Files};
+use super::quirks::Quirks;
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::host::HostContext;
 use crate::servers::CONFIG_FILE;
@@ -61,6 +62,7 @@ impl DiskRequests {
         id: RequestId,
         task: Task,
         request: FileRequest,
+        quirks: &mut Quirks,
         cx: &mut HostContext<'_>,
     ) -> DiskProgress {
         let (now, uses_disk) = (cx.now(), self.files.writes_to_data_disk(&request, cx.machine));
@@ -83,7 +85,7 @@ impl DiskRequests {
                 return done(id, task, Ok(FileAnswer::Done));
             }
             request if uses_disk && cx.machine.disk.write_stalls() => (Stage::Stalled(request), None),
-            request => match self.execute(&request, cx) {
+            request => match self.execute(&request, quirks, cx) {
                 Ok((answer, at)) if at > now => (Stage::Executed(answer), Some(at)),
                 result => return done(id, task, result.map(|(answer, _)| answer)),
             },
@@ -96,10 +98,15 @@ impl DiskRequests {
     }
 
     /// Continues a request whose wakeup is due.
-    pub(super) fn advance(&mut self, id: RequestId, cx: &mut HostContext<'_>) -> DiskProgress {
+    pub(super) fn advance(
+        &mut self,
+        id: RequestId,
+        quirks: &mut Quirks,
+        cx: &mut HostContext<'_>,
+    ) -> DiskProgress {
         let Some((task, stage)) = self.pending.remove(&id) else { return DiskProgress::Unanswered };
         match stage {
-            Stage::Stalled(request) => self.start(id, task, request, cx),
+            Stage::Stalled(request) => self.start(id, task, request, quirks, cx),
             Stage::Executed(answer) => done(id, task, Ok(answer)),
             Stage::Syncing { op, file, since } => {
                 record_fsync(task, file, since, cx);
@@ -145,10 +152,18 @@ impl DiskRequests {
     fn execute(
         &mut self,
         request: &FileRequest,
+        quirks: &mut Quirks,
         cx: &mut HostContext<'_>,
     ) -> Result<(FileAnswer, Nanos), FileError> {
         let now = cx.now();
-        let result = self.files.execute(request, cx.machine, now);
+        let result = match (request, files::quirk_of_rename(request, cx.machine)) {
+            (FileRequest::Rename { from, to }, Some(quirk)) if quirks.has(quirk) => {
+                quirks.note(quirk, cx);
+                let done = self.files.rename(from, to, Disk::rename_without_writing, cx.machine, now);
+                done.map(|at| (FileAnswer::Done, at))
+            }
+            _ => self.files.execute(request, cx.machine, now),
+        };
         if let FileRequest::Truncate { file, .. } = request
             && let Some(index) = self.closing.iter().position(|closed| closed == file)
         {

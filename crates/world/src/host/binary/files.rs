@@ -1,7 +1,7 @@
 //! The file system of a binary: paths, directories and open files, on top of the flat names of the host's disks.
 //!
 //! A file in the data directory has the same name on the disk as the model's file, so a host can restart as the model or
-//! as a binary. The disk knows no directories: a directory exists if it contains a file, or if this process created it.
+//! as a binary. The disk knows no directories: a directory exists if it contains a file, or if this process created or emptied it.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,7 @@ use rcsim_devices::{self as devices, Disk, FsyncAnswer};
 use rcsim_engine::Nanos;
 use rcsim_protocol::Gather;
 
+use super::quirks::Quirk;
 use crate::host::Machine;
 use crate::servers::CONFIG_FILE;
 
@@ -19,22 +20,27 @@ use crate::servers::CONFIG_FILE;
 pub(super) struct Files {
     open: LiteMap<FileId, OpenFile>,
     opened_count: u32,
-    /// The paths of the directories that this process has created.
+    /// The paths of the directories that exist even without a file.
     directories: BTreeSet<String>,
+    /// The contents of the files that were removed or replaced while they were open, each under its first opening.
+    unlinked: LiteMap<FileId, Vec<u8>>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 enum OpenFile {
     /// A file, with its current path.
     Linked(String),
-    /// The content of a file that was removed or replaced while it was open.
-    Unlinked(Vec<u8>),
+    /// A file without a name, with its key in [`Files::unlinked`].
+    Unlinked(FileId),
     /// A directory, with its path.
     Directory(String),
 }
 
 /// The answer to a request, and the time at which the disk has completed the request.
 type Completion = Result<(FileAnswer, Nanos), FileError>;
+
+/// A way in which a disk renames a file.
+type Rename = fn(&mut Disk, Nanos, &str, &str) -> Result<Nanos, devices::FileError>;
 
 impl Files {
     /// Executes any request but [`FileRequest::Sync`].
@@ -48,7 +54,9 @@ impl Files {
             FileRequest::Truncate { file, length } => {
                 return self.truncate(*file, *length as usize, machine, now).map(done_at);
             }
-            FileRequest::Rename { from, to } => return self.rename(from, to, machine, now).map(done_at),
+            FileRequest::Rename { from, to } => {
+                return self.rename(from, to, Disk::rename, machine, now).map(done_at);
+            }
             FileRequest::Unlink { path } => return self.unlink(path, machine, now).map(done_at),
             FileRequest::Read { file, offset, length } => {
                 let rest = self.content(*file, machine)?.get(*offset as usize..).unwrap_or_default();
@@ -57,7 +65,11 @@ impl Files {
             FileRequest::FileStatus { file } => status(self.content(*file, machine))?,
             FileRequest::PathStatus { path } => status(self.content_at(path, machine))?,
             FileRequest::Close { file } => {
-                self.open.remove(file);
+                if let Some(OpenFile::Unlinked(key)) = self.open.remove(file)
+                    && !self.open.values().any(|other| *other == OpenFile::Unlinked(key))
+                {
+                    self.unlinked.remove(&key);
+                }
                 FileAnswer::Done
             }
             FileRequest::MakeDirectory { path } => self.make_directory(path, machine)?,
@@ -104,7 +116,7 @@ impl Files {
     pub(super) fn content<'a>(&'a self, file: FileId, machine: &'a Machine) -> Result<&'a [u8], FileError> {
         match self.open.get(&file).ok_or(FileError::Io)? {
             OpenFile::Linked(path) => read(path, machine).ok_or(FileError::Io),
-            OpenFile::Unlinked(content) => Ok(content),
+            OpenFile::Unlinked(key) => self.unlinked.get(key).map(Vec::as_slice).ok_or(FileError::Io),
             OpenFile::Directory(_) => Err(FileError::IsDirectory),
         }
     }
@@ -112,17 +124,21 @@ impl Files {
     // ---- files ------------------------------------------------------------------------------------------------
 
     fn content_at<'a>(&self, path: &str, machine: &'a Machine) -> Result<&'a [u8], FileError> {
-        read(path, machine).ok_or_else(|| match self.is_directory(path, machine) {
-            true => FileError::IsDirectory,
-            false => FileError::NotFound,
+        read(path, machine).ok_or_else(|| match self.check_directory(path, machine) {
+            Ok(()) => FileError::IsDirectory,
+            Err(error) => error,
         })
     }
 
     fn open(&mut self, path: &str, mode: OpenMode, machine: &mut Machine, now: Nanos) -> Completion {
         let must_create = match self.content_at(path, machine) {
             Ok(_) if mode.creates && mode.is_exclusive => return Err(FileError::Exists),
+            Ok(_) if mode.needs_directory => return Err(FileError::NotDirectory),
             Ok(_) => mode.truncates,
-            Err(FileError::IsDirectory) if !mode.creates && !mode.truncates => {
+            Err(FileError::IsDirectory) if mode.creates && mode.is_exclusive => {
+                return Err(FileError::Exists);
+            }
+            Err(FileError::IsDirectory) if !mode.creates && !mode.truncates && !mode.writes => {
                 return Ok((self.add_open_file(OpenFile::Directory(path.to_owned())), now));
             }
             Err(FileError::NotFound) if mode.creates && self.is_directory(parent_of(path), machine) => true,
@@ -152,7 +168,8 @@ impl Files {
             Some(OpenFile::Linked(path)) => {
                 writable_disk(path, machine)?.write_at(now, name_on_disk(path), start, bytes).map_err(errno)
             }
-            Some(OpenFile::Unlinked(content)) => {
+            Some(OpenFile::Unlinked(key)) => {
+                let content = self.unlinked.get_mut(key).ok_or(FileError::Io)?;
                 content.resize(content.len().max(start + bytes.len()), 0);
                 content[start..start + bytes.len()].copy_from_slice(bytes);
                 Ok(now)
@@ -172,51 +189,62 @@ impl Files {
             OpenFile::Linked(path) => {
                 writable_disk(path, machine)?.truncate(now, name_on_disk(path), length).map_err(errno)
             }
-            OpenFile::Unlinked(content) => {
-                content.resize(length, 0);
+            OpenFile::Unlinked(key) => {
+                self.unlinked.get_mut(key).ok_or(FileError::Io)?.resize(length, 0);
                 Ok(now)
             }
             OpenFile::Directory(_) => Err(FileError::IsDirectory),
         }
     }
 
-    fn rename(
+    pub(super) fn rename(
         &mut self,
         from: &str,
         to: &str,
+        rename: Rename,
         machine: &mut Machine,
         now: Nanos,
     ) -> Result<Nanos, FileError> {
-        self.content_at(from, machine)?;
-        if is_config_path(from) != is_config_path(to) || !self.is_directory(parent_of(to), machine) {
+        self.check_directory(parent_of(to), machine)?;
+        if is_config_path(from) != is_config_path(to) {
             return Err(FileError::NotFound);
         }
-        if from == to {
-            return Ok(now);
+        match (self.content_at(from, machine).err(), self.content_at(to, machine).err()) {
+            (None | Some(FileError::IsDirectory), _) if from == to => return Ok(now),
+            (None, None | Some(FileError::NotFound)) => {}
+            (Some(FileError::IsDirectory), None) => return Err(FileError::NotDirectory),
+            (Some(FileError::IsDirectory), _) => return self.rename_directory(from, to, machine, now),
+            (Some(error), _) | (None, Some(error)) => return Err(error),
         }
         writable_disk(to, machine)?;
-        self.detach_open_files(to, machine);
+        self.give_up_name(to, machine);
+        self.directories.insert(parent_of(from).to_owned());
         for (_, file) in self.open.iter_mut() {
             if matches!(file, OpenFile::Linked(path) if path == from) {
                 *file = OpenFile::Linked(to.to_owned());
             }
         }
-        writable_disk(to, machine)?.rename(now, name_on_disk(from), name_on_disk(to)).map_err(errno)
+        rename(writable_disk(to, machine)?, now, name_on_disk(from), name_on_disk(to)).map_err(errno)
     }
 
     fn unlink(&mut self, path: &str, machine: &mut Machine, now: Nanos) -> Result<Nanos, FileError> {
         self.content_at(path, machine)?;
         writable_disk(path, machine)?;
-        self.detach_open_files(path, machine);
+        self.give_up_name(path, machine);
+        self.directories.insert(parent_of(path).to_owned());
         writable_disk(path, machine)?.unlink(now, name_on_disk(path)).map_err(errno)
     }
 
-    /// Gives the open files of a path their own copy of the content, because the path is about to lose its file.
-    fn detach_open_files(&mut self, path: &str, machine: &Machine) {
-        for (_, file) in self.open.iter_mut() {
+    /// Gives the open files of a path a shared copy of the content, because the path is about to lose its file.
+    fn give_up_name(&mut self, path: &str, machine: &Machine) {
+        let mut first = None;
+        for (id, file) in self.open.iter_mut() {
             if matches!(file, OpenFile::Linked(other) if other == path) {
-                *file = OpenFile::Unlinked(read(path, machine).unwrap_or_default().to_vec());
+                *file = OpenFile::Unlinked(*first.get_or_insert(*id));
             }
+        }
+        if let Some(key) = first {
+            self.unlinked.insert(key, read(path, machine).unwrap_or_default().to_vec());
         }
     }
 
@@ -228,6 +256,37 @@ impl Files {
             || !self.names_in(path, machine).is_empty()
     }
 
+    /// Fails as Linux does if a path leads to no directory.
+    fn check_directory(&self, path: &str, machine: &Machine) -> Result<(), FileError> {
+        if self.is_directory(path, machine) {
+            Ok(())
+        } else if read(path, machine).is_some() {
+            Err(FileError::NotDirectory)
+        } else {
+            self.check_directory(parent_of(path), machine).and(Err(FileError::NotFound))
+        }
+    }
+
+    /// The disk has only files, so they move one by one, and a power loss can come between two of them.
+    fn rename_directory(
+        &mut self,
+        from: &str,
+        to: &str,
+        machine: &mut Machine,
+        now: Nanos,
+    ) -> Result<Nanos, FileError> {
+        if !self.names_in(to, machine).is_empty() {
+            return Err(FileError::NotEmpty);
+        }
+        let (names, mut done) = (self.names_in(from, machine), now);
+        self.directories.insert(to.to_owned());
+        for name in names {
+            done =
+                self.rename(&format!("{from}/{name}"), &format!("{to}/{name}"), Disk::rename, machine, now)?;
+        }
+        self.remove_directory(from, machine).map(|_| done)
+    }
+
     fn names_in(&self, directory: &str, machine: &Machine) -> BTreeSet<String> {
         let in_data = |name: &str| match name.starts_with('/') {
             true => name.to_owned(),
@@ -235,22 +294,19 @@ impl Files {
         };
         let prefix = format!("{}/", directory.trim_end_matches('/'));
         let paths = disk_of(directory, machine).names().map(in_data).chain(self.directories.iter().cloned());
-        paths.filter_map(|path| Some(path.strip_prefix(&prefix)?.split('/').next()?.to_owned())).gather()
+        let names = paths.filter_map(|path| Some(path.strip_prefix(&prefix)?.split('/').next()?.to_owned()));
+        names.filter(|name| !name.is_empty()).gather()
     }
 
     fn list(&self, path: &str, machine: &Machine) -> Result<Vec<String>, FileError> {
-        match self.is_directory(path, machine) {
-            true => Ok(self.names_in(path, machine).into_iter().collect()),
-            false => Err(FileError::NotFound),
-        }
+        self.check_directory(path, machine)?;
+        Ok(self.names_in(path, machine).into_iter().collect())
     }
 
     fn make_directory(&mut self, path: &str, machine: &Machine) -> Result<FileAnswer, FileError> {
+        self.check_directory(parent_of(path), machine)?;
         if self.content_at(path, machine) != Err(FileError::NotFound) {
             return Err(FileError::Exists);
-        }
-        if !self.is_directory(parent_of(path), machine) {
-            return Err(FileError::NotFound);
         }
         self.directories.insert(path.to_owned());
         Ok(FileAnswer::Done)
@@ -261,8 +317,17 @@ impl Files {
             return Err(FileError::NotEmpty);
         }
         self.directories.remove(path);
+        self.directories.insert(parent_of(path).to_owned());
         Ok(FileAnswer::Done)
     }
+}
+
+/// The quirk that matters to a request, if it puts a file that was not synced in the place of another one.
+pub(super) fn quirk_of_rename(request: &FileRequest, machine: &Machine) -> Option<Quirk> {
+    let FileRequest::Rename { from, to } = request else { return None };
+    let is_nodes_conf = name_on_disk(to) == name_on_disk(&machine.settings.cluster_config_file);
+    let quirk = if is_nodes_conf { Quirk::UnsyncedNodesConf } else { Quirk::UnsyncedRenames };
+    (machine.disk.is_dirty(name_on_disk(from)) && read(to, machine).is_some()).then_some(quirk)
 }
 
 fn status(content: Result<&[u8], FileError>) -> Result<FileAnswer, FileError> {

@@ -5,7 +5,9 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `connections` | listening ports, TCP connections, send buffers, and the console |
+//! | `connections` | listening ports, TCP connections, and the console |
+//! | `send_buffers` | the room that sockets have for writes |
+//! | `quirks` | the rare behaviours of Linux that the seed has chosen |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
 //! | `replies` | decodes the replies to a client, and recognises invalid RESP |
 //! | `files` | paths, directories and open files on the host's disk |
@@ -17,11 +19,13 @@ mod connections;
 mod data_costs;
 mod disk_requests;
 mod files;
+mod quirks;
 mod replies;
+mod send_buffers;
 mod timer;
 mod translator;
 
-use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, Wait};
+use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, SocketId, Tuning, Wait};
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
@@ -39,13 +43,17 @@ use crate::io::host_of;
 use crate::payload::Payload;
 use connections::Connections;
 use disk_requests::{DiskProgress, DiskRequests};
+use quirks::{Quirk, Quirks};
+use send_buffers::SendBuffers;
 use timer::Timer;
 
 /// A process of a server binary, and the state that the host's kernel keeps for it.
 #[derive(Clone, Debug)]
 pub(crate) struct HostedBinary {
     server: InspectedServer,
+    quirks: Quirks,
     connections: Connections,
+    send_buffers: SendBuffers,
     disk_requests: DiskRequests,
     timer: Timer,
     /// The duration of an event loop iteration that the server was last given.
@@ -59,10 +67,13 @@ pub(crate) struct HostedBinary {
 impl ServerProcess for HostedBinary {
     fn receive(&mut self, delivery: Delivery<Payload>, cx: &mut HostContext<'_>) {
         cx.machine.inputs_while_paused += u64::from(cx.machine.is_paused());
-        match self.connections.pass_network_input(delivery, &mut self.server, cx) {
-            Ok(()) => self.run_until_blocked(cx),
-            Err(error) => end_run_with_error(&error, cx),
+        match self.connections.take_delivery(delivery, &mut self.server, &mut self.quirks, cx) {
+            Ok(Some(Input::Data(socket, bytes))) => self.pass_bytes(socket, bytes, cx),
+            Ok(Some(input)) => self.server.push(input),
+            Ok(None) => {}
+            Err(error) => return end_run_with_error(&error, cx),
         }
+        self.run_until_blocked(cx);
     }
 
     #[inline(never)]
@@ -81,10 +92,12 @@ impl ServerProcess for HostedBinary {
                 Some(Input::Forked(request))
             }
             BinaryWakeup::Disk(request) => {
-                let progress = self.disk_requests.advance(request, cx);
+                let progress = self.disk_requests.advance(request, &mut self.quirks, cx);
                 self.answer_of_disk(progress, cx)
             }
-            BinaryWakeup::SendBuffer(socket) => self.connections.poll_send_buffer(socket, &*self, cx),
+            BinaryWakeup::SendBuffer(socket) => {
+                self.send_buffers.poll(socket, self.connections.route_of(socket), &*self, cx)
+            }
         };
         if let Some(input) = input {
             self.server.push(input);
@@ -135,6 +148,7 @@ impl ServerProcess for HostedBinary {
 
     fn shift_time_back(&mut self, by: Span) {
         self.timer.shift_time_back(by);
+        self.send_buffers.shift_time_back(by);
         self.disk_requests.shift_time_back(by);
         self.blocked_since = self.blocked_since.map(|since| since - by);
     }
@@ -143,7 +157,8 @@ impl ServerProcess for HostedBinary {
 impl HostedBinary {
     /// Starts a process of the binary. Returns `None` if the process ends before it blocks for the first time.
     pub(super) fn boot(binary: &dyn Binary, cx: &mut HostContext<'_>) -> Option<Box<HostedBinary>> {
-        let process = match binary.start(describe_launch(cx)) {
+        let quirks = Quirks::choose(cx);
+        let process = match binary.start(describe_launch(quirks.tuning(), cx)) {
             Ok(process) => process,
             Err(error) => {
                 end_run_with_error(&error, cx);
@@ -162,8 +177,10 @@ impl HostedBinary {
         };
         let mut hosted = Box::new(HostedBinary {
             server: InspectedServer::new(process, start),
-            connections: Connections::default(),
+            send_buffers: SendBuffers::new(quirks.tuning()),
             disk_requests: DiskRequests::default(),
+            quirks,
+            connections: Connections::default(),
             timer: Timer::default(),
             iteration_duration: Span::ZERO,
             blocked_since: None,
@@ -176,6 +193,18 @@ impl HostedBinary {
     /// The real process ID, for attaching a debugger.
     pub(super) fn real_process_id(&self) -> u32 {
         self.server.process().real_process_id()
+    }
+
+    /// Passes bytes to the server's kernel. If they are split, the server runs between the two parts.
+    fn pass_bytes(&mut self, socket: SocketId, mut bytes: Vec<u8>, cx: &mut HostContext<'_>) {
+        if let Some(length) = self.quirks.split_point(bytes.len(), cx) {
+            self.server.push(Input::Data(socket, bytes.drain(..length).collect()));
+            self.run_until_blocked(cx);
+            if !cx.machine.has_process() || self.connections.route_of(socket).is_none() {
+                return;
+            }
+        }
+        self.server.push(Input::Data(socket, bytes));
     }
 
     fn on_timer(&mut self, cx: &mut HostContext<'_>) {
@@ -205,6 +234,10 @@ impl HostedBinary {
     /// Returns `None` if the server has ended, or if it has to run again because an output was answered at once.
     fn run_once(&mut self, cx: &mut HostContext<'_>) -> Result<Option<Wait>, BinaryError> {
         self.update_iteration_duration(cx);
+        for (socket, room) in self.send_buffers.drained(&*self, cx) {
+            self.send_buffers.forget(socket);
+            self.server.push(Input::SendBufferRoom(socket, room));
+        }
         let mut steps = std::mem::take(&mut self.steps);
         let wait = self.server.run(self.timer.read_clocks(cx), &mut cx.io.registry, &mut steps);
         let (mut has_answers, mut has_exited) = (false, false);
@@ -238,12 +271,23 @@ impl HostedBinary {
         match output {
             Output::Listen { port, is_open } => self.connections.set_listening(port, is_open, cx),
             Output::Connect(socket, to) => self.connections.connect(socket, to, cx),
-            Output::Send(socket, bytes) => return self.connections.send(socket, bytes, &self.server, cx),
-            Output::SendBufferFull(socket) => connections::wait_for_send_buffer(socket, cx),
+            Output::Send(socket, bytes) => {
+                self.send_buffers.note_write(socket, self.connections.route_of(socket), cx.now());
+                return self.connections.send(socket, bytes, &self.server, cx);
+            }
+            Output::SendBufferFull(socket) => {
+                self.quirks.note(Quirk::ShortWrites, cx);
+                self.quirks.note(Quirk::SmallSendBuffers, cx);
+                self.send_buffers.wait_for_room(socket, cx);
+            }
             Output::Read(..) | Output::Step(_) => {}
-            Output::Close(socket) => self.connections.close(socket, cx),
+            Output::Reset(socket) => self.connections.announce_reset(socket, cx),
+            Output::Close(socket) => {
+                self.send_buffers.forget(socket);
+                self.connections.close(socket, cx);
+            }
             Output::File(request, task, operation) => {
-                let progress = self.disk_requests.start(request, task, operation, cx);
+                let progress = self.disk_requests.start(request, task, operation, &mut self.quirks, cx);
                 return Ok(self.answer_of_disk(progress, cx));
             }
             Output::Resolve(request, name) => {
@@ -278,6 +322,9 @@ impl HostedBinary {
             self.blocked_since.get_or_insert(cx.now());
         }
         self.timer.set_deadline(wait.until_ns, cx);
+        if !self.quirks.has(Quirk::ShortBacklog) {
+            self.connections.publish_backlog_room(&self.server, cx);
+        }
     }
 
     /// Notes that the main thread is not blocked any more. A long block is recorded as a stall.
@@ -305,7 +352,7 @@ fn provide_config_file(cx: &mut HostContext<'_>) {
 }
 
 /// Collects everything that the host's next process depends on.
-fn describe_launch(cx: &HostContext<'_>) -> Launch {
+fn describe_launch(tuning: Tuning, cx: &HostContext<'_>) -> Launch {
     let (io, place) = (&*cx.io, cx.place());
     let host_name = io.directory.name(host_of(place));
     let mut arguments = io.binaries.arguments(place);
@@ -315,6 +362,7 @@ fn describe_launch(cx: &HostContext<'_>) -> Launch {
         ip: cx.own_ip(),
         arguments,
         seed: io.streams.oracle("server binary", &[host_name]).draw(0, cx.machine.incarnation.into()),
+        tuning,
         keeps_inputs: io.binaries.keeps_inputs(),
         reports_steps: false,
     }

@@ -1,0 +1,110 @@
+//! The facts about files that the host's disk does not keep: identity, mode, time of the last change, and locks.
+//!
+//! They last as long as the server. A file of an earlier process gets them when this one first sees it.
+
+use std::collections::BTreeMap;
+
+use super::Kernel;
+use super::call::{Blocker, Call, Outcome, Stop, fail};
+use super::descriptors::Object;
+
+/// The bits of a mode that are not the file type.
+const PERMISSIONS: u32 = 0o7777;
+
+/// Identifies a file under any name. It is never used twice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Inode(usize);
+
+#[derive(Clone, Copy)]
+pub(super) struct Attributes {
+    pub(super) number: u64,
+    pub(super) links: u64,
+    /// `None` for the usual ones of the file type.
+    pub(super) permissions: Option<u32>,
+    /// CLOCK_REALTIME in ns.
+    pub(super) modified_ns: i64,
+}
+
+#[derive(Default)]
+pub(super) struct Inodes {
+    by_path: BTreeMap<String, Inode>,
+    all: Vec<Attributes>,
+}
+
+impl Inodes {
+    /// The file at a path that exists. The other arguments describe it if it is new.
+    pub(super) fn at(&mut self, path: &str, permissions: Option<u32>, wall_ns: i64) -> Inode {
+        if let Some(inode) = self.by_path.get(path) {
+            return *inode;
+        }
+        let (inode, permissions) = (Inode(self.all.len()), permissions.map(|mode| mode & PERMISSIONS));
+        self.all.push(Attributes { number: inode.0 as u64 + 1, links: 1, permissions, modified_ns: wall_ns });
+        self.by_path.insert(path.to_owned(), inode);
+        inode
+    }
+
+    pub(super) fn attributes(&self, inode: Inode) -> Attributes {
+        self.all[inode.0]
+    }
+
+    pub(super) fn note_change(&mut self, inode: Inode, wall_ns: i64) {
+        self.all[inode.0].modified_ns = wall_ns;
+    }
+
+    pub(super) fn unlink(&mut self, path: &str) {
+        if let Some(inode) = self.by_path.remove(path) {
+            self.all[inode.0].links = 0;
+        }
+    }
+
+    /// Moves a file, or a directory with its content.
+    pub(super) fn rename(&mut self, from: &str, to: &str) {
+        if from == to {
+            return;
+        }
+        self.unlink(to);
+        let new_path = |path: &String| {
+            let rest = path.strip_prefix(from).filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
+            Some((path.clone(), format!("{to}{rest}")))
+        };
+        for (old, new) in self.by_path.keys().filter_map(new_path).collect::<Vec<_>>() {
+            let inode = self.by_path.remove(&old);
+            self.by_path.extend(inode.map(|inode| (new, inode)));
+        }
+    }
+}
+
+impl Kernel {
+    pub(super) fn fchmod(&mut self, descriptor: i32, mode: u32) -> Outcome {
+        if let Object::File(file) = &self.open_files[self.handle(descriptor)?].object {
+            self.inodes.all[file.inode.0].permissions = Some(mode & PERMISSIONS);
+        }
+        Ok(0)
+    }
+
+    /// A lock belongs to the open file, so duplicated and inherited descriptors share it.
+    pub(super) fn flock(&mut self, call: &Call<'_>) -> Outcome {
+        let (handle, operation) = (self.handle(call.int(0))?, call.int(1) & !libc::LOCK_NB);
+        if ![libc::LOCK_SH, libc::LOCK_EX, libc::LOCK_UN].contains(&operation) {
+            return fail(libc::EINVAL);
+        }
+        let Ok(file) = self.disk_file(handle) else { return Ok(0) };
+        // Linux gives up the old lock before it waits for one of the other kind.
+        file.lock = None;
+        let inode = file.inode;
+        let is_in_the_way = |other: &Object| {
+            matches!(other, Object::File(other) if other.inode == inode
+                && other.lock.is_some_and(|held| held == libc::LOCK_EX || operation == libc::LOCK_EX))
+        };
+        if operation == libc::LOCK_UN {
+            Ok(0)
+        } else if !self.open_files.others(handle).any(is_in_the_way) {
+            self.disk_file(handle)?.lock = Some(operation);
+            Ok(0)
+        } else if call.int(1) & libc::LOCK_NB != 0 {
+            fail(libc::EAGAIN)
+        } else {
+            Err(Stop::Blocked(Blocker::Transfer, None))
+        }
+    }
+}

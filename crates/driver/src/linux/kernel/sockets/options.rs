@@ -1,0 +1,112 @@
+//! Socket options. Only the timeouts, the send buffer, SO_LINGER and SO_REUSEADDR have an effect.
+
+use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
+use rcsim_binary::LoopStep;
+
+use super::{Role, Socket};
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, field, timeval_ns};
+
+/// The least and the most that SO_SNDBUF can be, in bytes: `SOCK_MIN_SNDBUF`, and twice the default `wmem_max`.
+const SEND_BUFFER_RANGE: (u64, u64) = (4608, 425_984);
+
+/// The options whose value is only kept: the level, the name, and the default of Linux.
+const NUMBERS: [(i32, i32, i32); 7] = [
+    (SOL_SOCKET, libc::SO_REUSEADDR, 0),
+    (SOL_SOCKET, libc::SO_KEEPALIVE, 0),
+    (IPPROTO_TCP, libc::TCP_NODELAY, 0),
+    (IPPROTO_IPV6, libc::IPV6_V6ONLY, 0),
+    (IPPROTO_TCP, libc::TCP_KEEPIDLE, 7200),
+    (IPPROTO_TCP, libc::TCP_KEEPINTVL, 75),
+    (IPPROTO_TCP, libc::TCP_KEEPCNT, 9),
+];
+
+/// An accepted connection inherits these from its listener.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Options {
+    pub(super) receive_timeout_ns: Option<u64>,
+    pub(super) send_timeout_ns: Option<u64>,
+    /// SO_SNDBUF in bytes, if it was set.
+    pub(super) send_buffer: Option<u64>,
+    /// SO_LINGER with a time of 0.
+    pub(super) resets_on_close: bool,
+    /// The values that were set, in the order of [`NUMBERS`].
+    numbers: [Option<i32>; NUMBERS.len()],
+}
+
+impl Options {
+    pub(super) fn reuses_address(&self) -> bool {
+        self.number(SOL_SOCKET, libc::SO_REUSEADDR) == Some(1)
+    }
+
+    fn number(&self, level: i32, name: i32) -> Option<i32> {
+        position_of(level, name).map(|index| self.numbers[index].unwrap_or(NUMBERS[index].2))
+    }
+}
+
+fn position_of(level: i32, name: i32) -> Option<usize> {
+    NUMBERS.iter().position(|option| (option.0, option.1) == (level, name))
+}
+
+impl Kernel {
+    /// The library predicts that this succeeds, unless the value is too short or the option is SO_SNDBUF.
+    pub(in crate::linux::kernel) fn setsockopt(&mut self, call: &Call<'_>) -> Outcome {
+        let (Socket { options, role, .. }, value) = (self.socket_of(call)?, call.inputs[0]);
+        if value.len() < size_of::<i32>() {
+            return fail(libc::EINVAL);
+        }
+        let number = i32::from_ne_bytes(field(value, 0));
+        let timeout_ns = || timeval_ns(value).filter(|&ns| ns > 0);
+        match (call.int(1), call.int(2)) {
+            (SOL_SOCKET, libc::SO_RCVTIMEO) => options.receive_timeout_ns = timeout_ns(),
+            (SOL_SOCKET, libc::SO_SNDTIMEO) => options.send_timeout_ns = timeout_ns(),
+            (SOL_SOCKET, libc::SO_LINGER) => {
+                options.resets_on_close = number != 0 && field(value, 4) == [0; 4]
+            }
+            (SOL_SOCKET, libc::SO_SNDBUF) => {
+                let size = (2 * u64::from(number as u32)).clamp(SEND_BUFFER_RANGE.0, SEND_BUFFER_RANGE.1);
+                options.send_buffer = Some(size);
+                if let Role::Connection(connection) = role {
+                    connection.resize_send_buffer(size);
+                }
+            }
+            (level, name) => {
+                if let Some(index) = position_of(level, name) {
+                    let is_switch = NUMBERS[index].2 == 0;
+                    options.numbers[index] = Some(if is_switch { (number != 0).into() } else { number });
+                }
+            }
+        }
+        Ok(0)
+    }
+
+    pub(in crate::linux::kernel) fn getsockopt(&mut self, call: &Call<'_>) -> Outcome {
+        let default_send_buffer = self.network.tuning.send_buffer;
+        let socket = self.socket_of(call)?;
+        let number = match (call.int(1), call.int(2)) {
+            (SOL_SOCKET, libc::SO_ERROR) => self.take_socket_error(call)?,
+            (SOL_SOCKET, libc::SO_TYPE) => libc::SOCK_STREAM,
+            (SOL_SOCKET, libc::SO_DOMAIN) => socket.family,
+            (SOL_SOCKET, libc::SO_ACCEPTCONN) => matches!(socket.role, Role::Listener(_)).into(),
+            (SOL_SOCKET, libc::SO_SNDBUF) => socket.options.send_buffer.unwrap_or(default_send_buffer) as i32,
+            (SOL_SOCKET, name @ (libc::SO_RCVTIMEO | libc::SO_SNDTIMEO)) => {
+                let ns = socket.timeout_ns(name).unwrap_or(0);
+                self.stores.put_words(call.arguments[3], [ns / SECOND_NS, ns % SECOND_NS / 1000]);
+                self.stores.put_int(call.arguments[4], size_of::<libc::timeval>() as i32);
+                return Ok(0);
+            }
+            (level, name) => (socket.options.number(level, name))
+                .ok_or_else(|| Stop::unsimulated(format!("getsockopt (level {level}, option {name})")))?,
+        };
+        self.stores.put_int(call.arguments[3], number);
+        self.stores.put_int(call.arguments[4], size_of::<i32>() as i32);
+        Ok(0)
+    }
+
+    fn take_socket_error(&mut self, call: &Call<'_>) -> Outcome<i32> {
+        let Ok(connection) = self.socket_of(call)?.connection_mut() else { return Ok(0) };
+        let (id, error) = (connection.id, connection.error.take());
+        self.report(if error.is_none() { LoopStep::Connected(id) } else { LoopStep::Lost(id) });
+        Ok(error.unwrap_or(0))
+    }
+}
