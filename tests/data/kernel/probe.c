@@ -370,6 +370,7 @@ static void pipes_and_polling(void) {
     ASK(fcntl(poller, F_GETFD));
     ASK(fcntl(dup(poller), F_GETFD));
     ASK(dup3(poller, poller, 0));
+    ASK(read(ends[0], buffer, sizeof buffer));
     close(ends[0]);
     ASK(events(ends[1]));
     ASK(write(ends[1], "x", 1));

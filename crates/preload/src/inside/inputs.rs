@@ -29,7 +29,7 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
     match number {
         WRITE | PWRITE | SENDTO => [sized(1, third), NONE],
         CONNECT | BIND => [sized(1, u64::from(third as u32)), NONE],
-        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK => [string(0), NONE],
+        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK | CHMOD => [string(0), NONE],
         OPENAT | MKDIRAT | NEWFSTATAT | UNLINKAT | FACCESSAT => [string(1), NONE],
         RENAME | request::RESOLVE => [string(0), string(1)],
         RENAMEAT => [string(1), string(3)],

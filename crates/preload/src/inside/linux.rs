@@ -45,6 +45,7 @@ pub(super) const RENAME: i64 = 82;
 pub(super) const MKDIR: i64 = 83;
 pub(super) const RMDIR: i64 = 84;
 pub(super) const UNLINK: i64 = 87;
+pub(super) const CHMOD: i64 = 90;
 pub(super) const GETTIMEOFDAY: i64 = 96;
 pub(super) const GETRLIMIT: i64 = 97;
 pub(super) const GETPPID: i64 = 110;

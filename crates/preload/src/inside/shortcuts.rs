@@ -31,12 +31,8 @@ pub(super) unsafe fn predict(number: i64, arguments: &[u64; 6]) -> Option<i64> {
             (linux::EPOLL_CTL, _) => change_watch(mailbox, arguments),
             // SAFETY: as above.
             (linux::GETPEERNAME, _) => unsafe { peer_address(shortcut(mailbox, arguments[0])?, arguments) },
-            // SO_SNDBUF changes the room for writes, and a value of less than 4 bytes is an error.
-            (linux::SETSOCKOPT, _)
-                if arguments[1..3] == [1, 7] || arguments[3] == 0 || (arguments[4] as u32) < 4 =>
-            {
-                None
-            }
+            // SAFETY: as above.
+            (linux::SETSOCKOPT, _) if !unsafe { is_plain_option(arguments) } => None,
             (linux::SETSOCKOPT, _) => socket(mailbox, arguments[0]).map(|_| 0),
             (linux::FCNTL, _) => status_flags(shortcut(mailbox, arguments[0])?, arguments),
             // SAFETY: as above.
@@ -71,6 +67,28 @@ unsafe fn peer_address(shortcut: &Shortcut, &[_, buffer, length, ..]: &[u64; 6])
         *length = needed;
     }
     Some(0)
+}
+
+/// Whether an option is one that servers set on each connection, with a value that Linux accepts.
+///
+/// # Safety
+/// The arguments must be valid for `setsockopt`.
+unsafe fn is_plain_option(&[_, level, name, value, length, _]: &[u64; 6]) -> bool {
+    const SOL_SOCKET: u32 = 1;
+    const SO_SNDBUF: u32 = 7;
+    const IPPROTO_TCP: u32 = 6;
+    const TCP_KEEPCNT: u32 = 6;
+    if value == 0 || (length as u32) < 4 {
+        return false;
+    }
+    // SAFETY: the value has at least 4 bytes.
+    match (level as u32, name as u32, unsafe { (value as *const i32).read_unaligned() }) {
+        // It changes the room for writes.
+        (SOL_SOCKET, SO_SNDBUF, _) => false,
+        (IPPROTO_TCP, TCP_KEEPCNT, count) => (1..=127).contains(&count),
+        (IPPROTO_TCP, _, number) => (1..=32_767).contains(&number),
+        _ => true,
+    }
 }
 
 /// F_GETFL and F_SETFL, with which a server makes each socket non-blocking.

@@ -163,6 +163,8 @@ impl Kernel {
             SYS_fsync | SYS_fdatasync => self.sync_file(descriptor),
             SYS_ftruncate => self.truncate_file(descriptor, second),
             SYS_flock => self.flock(call),
+            SYS_fadvise64 | SYS_sync_file_range => self.handle(descriptor).map(|_| 0),
+            SYS_chmod => self.chmod(input, second as u32),
             SYS_fchmod => self.fchmod(descriptor, second as u32),
             SYS_truncate => self.truncate_path(input, second),
             SYS_fstat => self.fstat(descriptor, second),

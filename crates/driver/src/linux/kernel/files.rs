@@ -212,6 +212,11 @@ impl Kernel {
         if !self.open_files[handle].is_writable() {
             return fail(libc::EINVAL);
         }
+        // The offset stays at the old end.
+        if self.disk_file(handle)?.offset.is_none() {
+            let end = self.ask_status(FileRequest::FileStatus { file })?.1;
+            self.disk_file(handle)?.offset = Some(end);
+        }
         self.ask_disk(FileRequest::Truncate { file, length })?;
         self.inodes.note_change(inode, self.clock.wall_ns);
         Ok(0)

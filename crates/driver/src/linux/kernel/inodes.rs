@@ -75,6 +75,14 @@ impl Inodes {
 }
 
 impl Kernel {
+    pub(super) fn chmod(&mut self, path: &[u8], mode: u32) -> Outcome {
+        self.stat(libc::AT_FDCWD, path, 0)?;
+        let path = self.path(libc::AT_FDCWD, path)?;
+        let inode = self.inodes.at(&path, None, self.clock.wall_ns);
+        self.inodes.all[inode.0].permissions = Some(mode & PERMISSIONS);
+        Ok(0)
+    }
+
     pub(super) fn fchmod(&mut self, descriptor: i32, mode: u32) -> Outcome {
         if let Object::File(file) = &self.open_files[self.handle(descriptor)?].object {
             self.inodes.all[file.inode.0].permissions = Some(mode & PERMISSIONS);

@@ -53,15 +53,12 @@ impl Machine {
             libc::SYS_getuid | libc::SYS_geteuid | libc::SYS_getgid | libc::SYS_getegid => {
                 return Some(Ok(USER_ID));
             }
-            // Priorities, permissions and advice have no effect on one process that has a disk to itself.
+            // Priorities and permissions have no effect on one process that has a disk to itself.
             libc::SYS_sched_setaffinity
             | libc::SYS_setpriority
             | libc::SYS_set_robust_list
-            | libc::SYS_chmod
             | libc::SYS_fchmodat
-            | libc::SYS_chown
-            | libc::SYS_fadvise64
-            | libc::SYS_sync_file_range => {}
+            | libc::SYS_chown => {}
             // There are no symbolic links.
             libc::SYS_readlink | libc::SYS_readlinkat | libc::SYS_statfs => return Some(fail(libc::ENOENT)),
             // The C library falls back to older calls.

@@ -235,6 +235,9 @@ impl Kernel {
             return Err(Stop::unsimulated("setitimer (other than setting ITIMER_REAL)"));
         }
         let (interval, delay) = call.inputs[0].split_at_checked(16).unwrap_or_default();
+        if [interval, delay].iter().any(|time| word(time, 1) >= 1_000_000) {
+            return fail(libc::EINVAL);
+        }
         let (now, interval_ns) = (self.now(), timeval_ns(interval).unwrap_or(0));
         let delay_ns = timeval_ns(delay).filter(|&ns| ns > 0);
         self.process_mut().signals.alarm =

@@ -277,6 +277,7 @@ impl Kernel {
         self.update_connection(id, |connection| connection.phase = Phase::Established);
         if let Some(&handle) = self.network.connections.get(&id)
             && let Ok(socket) = self.socket_mut(handle)
+            && socket.local.port() == 0
         {
             socket.local = local;
         }
@@ -333,7 +334,7 @@ impl Kernel {
 
     pub(super) fn connect(&mut self, call: &Call<'_>) -> Outcome {
         let (handle, id) = (self.handle(call.int(0))?, SocketId::Opened(self.network.opened));
-        let default_send_buffer = self.network.tuning.send_buffer;
+        let (own_ip, default_send_buffer) = (self.network.own_ip, self.network.tuning.send_buffer);
         let socket = self.socket_mut(handle)?;
         let progress = match &mut socket.role {
             Role::Unused if socket.family == libc::AF_UNIX => return fail(libc::ENOENT),
@@ -341,6 +342,9 @@ impl Kernel {
                 let remote = address::decode_for(socket.family, call.inputs[0])?;
                 let send_buffer = socket.options.send_buffer.unwrap_or(default_send_buffer);
                 socket.role = Role::Connection(Connection::new(id, remote, Phase::Connecting, send_buffer));
+                if socket.local.ip().is_unspecified() && socket.family == address::family_of(own_ip) {
+                    socket.local.set_ip(own_ip);
+                }
                 self.network.opened += 1;
                 self.network.connections.insert(id, handle);
                 self.outputs.push(Output::Connect(id, remote));

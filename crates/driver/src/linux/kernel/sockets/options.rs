@@ -49,7 +49,7 @@ fn position_of(level: i32, name: i32) -> Option<usize> {
 }
 
 impl Kernel {
-    /// The library predicts that this succeeds, unless the value is too short or the option is SO_SNDBUF.
+    /// The library predicts that this succeeds, unless `is_plain_option` there says otherwise.
     pub(in crate::linux::kernel) fn setsockopt(&mut self, call: &Call<'_>) -> Outcome {
         let (Socket { options, role, .. }, value) = (self.socket_of(call)?, call.inputs[0]);
         if value.len() < size_of::<i32>() {
@@ -70,6 +70,10 @@ impl Kernel {
                     connection.resize_send_buffer(size);
                 }
             }
+            (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) if !(1..=32_767).contains(&number) => {
+                return fail(libc::EINVAL);
+            }
+            (IPPROTO_TCP, libc::TCP_KEEPCNT) if !(1..=127).contains(&number) => return fail(libc::EINVAL),
             (level, name) => {
                 if let Some(index) = position_of(level, name) {
                     let is_switch = NUMBERS[index].2 == 0;
