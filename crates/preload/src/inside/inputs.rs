@@ -29,7 +29,7 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
     match number {
         WRITE | PWRITE | SENDTO => [sized(1, third), NONE],
         CONNECT | BIND => [sized(1, u64::from(third as u32)), NONE],
-        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK => [string(0), NONE],
+        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK | CHMOD => [string(0), NONE],
         OPENAT | MKDIRAT | NEWFSTATAT | UNLINKAT | FACCESSAT => [string(1), NONE],
         RENAME | request::RESOLVE => [string(0), string(1)],
         RENAMEAT => [string(1), string(3)],
@@ -44,6 +44,8 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
         NANOSLEEP => [sized(0, TIME), NONE],
         CLOCK_NANOSLEEP => [sized(2, TIME), NONE],
         SETITIMER => [sized(1, 2 * TIME), NONE],
+        SETRLIMIT => [sized(1, 16), NONE],
+        PRLIMIT => [sized(2, 16), NONE],
         RT_SIGACTION => [sized(1, 32), NONE],
         RT_SIGPROCMASK => [sized(1, 8), NONE],
         PRCTL if first == PR_SET_NAME => [string(1), NONE],
