@@ -6,12 +6,14 @@
 //! The same [`Launch`], inputs and clock readings always give the same outputs. The crate `driver` implements the
 //! traits with processes of the operating system; this crate has no I/O, so the world can use it on every platform.
 
+mod coverage;
 mod error;
 mod file;
 mod process;
 mod query;
 mod socket;
 
+pub use coverage::Coverage;
 pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
 pub use process::{

@@ -3,7 +3,9 @@
 use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 
-use crate::{BinaryError, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId};
+use crate::{
+    BinaryError, Coverage, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId,
+};
 
 /// An executable file of Redis or Valkey.
 pub trait Binary: Debug + Send + Sync {
@@ -15,6 +17,11 @@ pub trait Binary: Debug + Send + Sync {
     /// # Errors
     /// The operating system cannot start the process.
     fn start(&self, launch: Launch) -> Result<Box<dyn BinaryProcess>, BinaryError>;
+
+    /// The counters, if this is a build with `--coverage`.
+    fn coverage(&self) -> Option<&dyn Coverage> {
+        None
+    }
 }
 
 /// Identifies a binary in reports.

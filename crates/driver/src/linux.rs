@@ -1,5 +1,6 @@
 //! A server binary on Linux.
 
+mod coverage;
 mod executable;
 mod kernel;
 mod letter;
@@ -15,7 +16,9 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
 
-use rcsim_binary::{Binary, BinaryError, BinaryProcess, Clock, FileError, Identity, Input, Launch, Output};
+use rcsim_binary::{
+    Binary, BinaryError, BinaryProcess, Clock, Coverage, FileError, Identity, Input, Launch, Output,
+};
 
 use executable::Executable;
 use server::Server;
@@ -34,6 +37,7 @@ impl ServerBinary {
         let (executable, sha256) = Executable::open(path).map_err(refuse)?;
         let executable = Arc::new(executable);
         let text = print_version(&executable).map_err(|error| refuse(error.to_string()))?;
+        executable.counters.clear();
         let (product, release) = parse_version(&text).ok_or_else(|| {
             let first_line = text.lines().next().unwrap_or_default();
             refuse(format!(
@@ -52,9 +56,16 @@ impl Binary for ServerBinary {
     }
 
     fn start(&self, launch: Launch) -> Result<Box<dyn BinaryProcess>, BinaryError> {
+        if self.executable.counters.is_save_due() {
+            self.executable.save()?;
+        }
         // The same file also serves as redis-check-rdb and redis-sentinel, depending on this name.
         let program = format!("{}-server", self.identity.product.to_lowercase());
         Ok(Box::new(Server::start(&self.executable, &program, launch)?))
+    }
+
+    fn coverage(&self) -> Option<&dyn Coverage> {
+        self.executable.counters.exist().then_some(&*self.executable)
     }
 }
 

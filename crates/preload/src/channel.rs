@@ -30,6 +30,8 @@ pub const SHORTCUTS: usize = 1024;
 pub const LARGEST_TRANSFER: usize = 4 << 20;
 /// The size of each byte area. Pages that are never used take no memory.
 pub const AREA: usize = 2 * LARGEST_TRANSFER;
+/// The maximum number of [`Span`]s with coverage counters.
+pub const COUNTER_SPANS: usize = 8192;
 /// The value of a futex word that passes the baton.
 pub const BATON: u32 = 1;
 
@@ -88,6 +90,29 @@ pub struct Mailbox {
     pub read_ahead: Area,
     /// The argument of a query, and then its answer.
     pub text: Area,
+    /// The places of the counters of a build with `--coverage`. The driver writes them before the process starts.
+    pub counter_spans: CounterSpans,
+    /// A copy of those counters, one span after the other.
+    pub counts: Area,
+}
+
+/// A list of [`Span`]s.
+#[repr(C)]
+pub struct CounterSpans {
+    /// The number of valid entries.
+    pub count: usize,
+    /// The entries.
+    pub spans: [Span; COUNTER_SPANS],
+}
+
+/// A part of the program's data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(C)]
+pub struct Span {
+    /// Its address minus the address of the entry point.
+    pub offset: i64,
+    /// Its length in bytes.
+    pub length: usize,
 }
 
 /// A byte buffer with a fixed capacity.
@@ -130,12 +155,13 @@ impl Area {
 pub struct Setup {
     /// The real process ID of the driver.
     pub driver_id: u64,
-
-    /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not export it.
+    /// Not 0 if the process is no server, and only saves [`Mailbox::counts`] in real files.
+    pub saves_counts: u64,
+    /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not have it.
     pub functions: [i64; Function::COUNT],
 }
 
-/// An exported function of the server that the library calls.
+/// A function of the server that the library calls or replaces.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 // `SYMBOLS` has the symbol of each variant.
 #[allow(missing_docs)]
@@ -155,14 +181,16 @@ pub enum Function {
     CountKeys,
     IsActionPaused,
     AreClientsPaused,
+    RegisterCounters,
+    Main,
 }
 
 impl Function {
     /// The number of variants.
     pub const COUNT: usize = Self::SYMBOLS.len();
 
-    /// The symbols under which servers export each function.
-    pub const SYMBOLS: [(Self, &[&str]); 15] = [
+    /// The symbols of each function.
+    pub const SYMBOLS: [(Self, &[&str]); 17] = [
         (Self::DescribeNodes, &["clusterGenNodesDescription"]),
         (Self::FreeString, &["sdsfree"]),
         (Self::ListNodes, &["RM_GetClusterNodesList", "VM_GetClusterNodesList"]),
@@ -178,7 +206,14 @@ impl Function {
         (Self::CountKeys, &["countKeysInSlot"]),
         (Self::IsActionPaused, &["isPausedActions"]),
         (Self::AreClientsPaused, &["areClientsPaused"]),
+        (Self::RegisterCounters, &["__gcov_init", "llvm_gcov_init"]),
+        (Self::Main, &["main"]),
     ];
+
+    /// The function that has a symbol.
+    pub fn named(symbol: &str) -> Option<Self> {
+        Self::SYMBOLS.iter().find(|(_, symbols)| symbols.contains(&symbol)).map(|(function, _)| *function)
+    }
 }
 
 /// The next step of a process.

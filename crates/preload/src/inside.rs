@@ -13,6 +13,7 @@
 
 mod baton;
 mod clock;
+mod counters;
 pub mod debugging;
 pub mod exports;
 mod forward;

@@ -9,8 +9,11 @@ use std::time::Duration;
 use elf::endian::AnyEndian;
 use elf::file::Class;
 use elf::{ElfStream, abi};
-use rcsim_preload::channel::Function;
+use rcsim_binary::Coverage;
+use rcsim_preload::channel::{Function, Span};
 use sha2::{Digest, Sha256};
+
+use super::coverage::Counters;
 
 /// The processor time after which a process that makes no system call is ended.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
@@ -24,6 +27,7 @@ pub(super) struct Executable {
     pub(super) file: File,
     /// The address of each [`Function`], relative to the entry point.
     pub(super) functions: [i64; Function::COUNT],
+    pub(super) counters: Counters,
     pub(super) spin_limit: Duration,
 }
 
@@ -39,9 +43,19 @@ impl Executable {
         let mut elf = Elf::open_stream(&file)
             .map_err(|_| "it is not a Linux executable; give the path of redis-server or valkey-server")?;
         check_linking(&elf, &file)?;
-        let functions = find_functions(&mut elf);
+        let mut functions = find_functions(&mut elf);
+        let counters = find_counters(&mut elf, &mut functions)?;
         let sha256 = hash(&file).map_err(|error| error.to_string())?;
-        Ok((Self { file, functions, spin_limit: SPIN_LIMIT }, sha256))
+        Ok((Self { file, functions, counters, spin_limit: SPIN_LIMIT }, sha256))
+    }
+}
+
+impl Drop for Executable {
+    fn drop(&mut self) {
+        // Nobody is left to take the error. A program that saves its own counters prints its errors too.
+        if let Err(error) = self.save() {
+            eprintln!("warning: {}", error.to_string().escape_debug());
+        }
     }
 }
 
@@ -94,9 +108,36 @@ fn find_functions(elf: &mut Elf<'_>) -> [i64; Function::COUNT] {
     let Ok(Some((symbols, names))) = elf.dynamic_symbol_table() else { return offsets };
     for symbol in symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC && !it.is_undefined()) {
         let name = names.get(symbol.st_name as usize).unwrap_or_default();
-        if let Some((function, _)) = Function::SYMBOLS.iter().find(|(_, symbols)| symbols.contains(&name)) {
-            offsets[*function as usize] = symbol.st_value.wrapping_sub(entry_point) as i64;
+        if let Some(function) = Function::named(name) {
+            offsets[function as usize] = symbol.st_value.wrapping_sub(entry_point) as i64;
         }
     }
     offsets
+}
+
+/// Finds the counters of a build with `--coverage`, and the functions that it needs. None of them is exported.
+fn find_counters(
+    elf: &mut Elf<'_>,
+    functions: &mut [i64; Function::COUNT],
+) -> Result<Counters, &'static str> {
+    let entry_point = elf.ehdr.e_entry;
+    let Ok(Some((symbols, names))) = elf.symbol_table() else { return Counters::find(Vec::new()) };
+    let mut variables = Vec::new();
+    for symbol in symbols.iter().filter(|it| !it.is_undefined()) {
+        let name = names.get(symbol.st_name as usize).unwrap_or_default();
+        let offset = symbol.st_value.wrapping_sub(entry_point) as i64;
+        match (symbol.st_symtype(), Function::named(name)) {
+            (abi::STT_OBJECT, _) => variables.push((Span { offset, length: symbol.st_size as usize }, name)),
+            (abi::STT_FUNC, Some(function @ (Function::RegisterCounters | Function::Main))) => {
+                functions[function as usize] = offset;
+            }
+            _ => {}
+        }
+    }
+    let counters = Counters::find(variables)?;
+    // Saving would otherwise run the whole program outside the simulation.
+    if counters.exist() && functions[Function::Main as usize] == 0 {
+        return Err("it has coverage counters, but no symbol `main`; use a build that is not stripped");
+    }
+    Ok(counters)
 }

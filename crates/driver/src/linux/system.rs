@@ -9,12 +9,15 @@ mod real;
 mod shared_memory;
 mod spawn;
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read, Seek};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use rcsim_binary::BinaryError;
+use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 use rcsim_preload::channel::{BATON, SLOTS, Setup};
 
 use super::executable::Executable;
@@ -41,7 +44,9 @@ pub(super) struct Processes {
     /// The real standard error, to which only the dynamic loader and the library write.
     errors: File,
     placement: Placement,
-    spin_limit: Duration,
+    executable: Arc<Executable>,
+    /// By slot: whether the process has coverage counters of its own. A child has its parent's until its first turn.
+    has_counts: [bool; SLOTS],
 }
 
 /// The reason why a process did not return the baton. It cannot run any further.
@@ -66,15 +71,14 @@ pub(super) fn overwritten(symptom: &str) -> BinaryError {
 impl Processes {
     /// Starts the server, which holds the baton until its library is ready.
     pub(super) fn start(
-        executable: &Executable,
+        executable: &Arc<Executable>,
         arguments: Vec<String>,
         virtual_id: i32,
     ) -> io::Result<Self> {
-        let (mut memory, channel) = SharedMemory::create()?;
-        memory.write_setup(Setup { driver_id: std::process::id().into(), functions: executable.functions });
+        let (mut memory, channel) = create_channel(executable, false)?;
         memory.write_letter(&Letter { process_id: virtual_id, ..Letter::default() });
         let errors = shared_memory::create_file(c"rcsim-errors")?;
-        let id = spawn::spawn(&executable.file, &channel, &errors, arguments)?;
+        let id = spawn::spawn(&executable.file, &channel, &errors, arguments, &[])?;
         Ok(Self {
             memory,
             family: Family::new(Linux, ProcessId::new(id).expect("a new process has an ID above 1")),
@@ -82,7 +86,8 @@ impl Processes {
             calls: Vec::new(),
             errors,
             placement: Placement::default(),
-            spin_limit: executable.spin_limit,
+            executable: Arc::clone(executable),
+            has_counts: [false; SLOTS],
         })
     }
 
@@ -113,6 +118,7 @@ impl Processes {
             return Err(Loss::Failed(overwritten("the process ID of a forked child is wrong")));
         };
         self.placement.share_core_with(slot, id);
+        self.has_counts[slot] = slot != SNAPSHOT_SLOT && self.executable.counters.exist();
         self.memory.write_letter(letter);
         let word = &self.memory.batons().processes[slot];
         word.store(BATON, Ordering::Release);
@@ -124,6 +130,7 @@ impl Processes {
     pub(super) fn wait(&mut self, slot: usize) -> Result<(), Loss> {
         let outcome = self.watch(slot);
         if outcome.is_err() {
+            self.collect_counts(slot);
             self.family.kill(slot);
         }
         self.memory.read_calls(&mut self.calls);
@@ -136,6 +143,7 @@ impl Processes {
             return self.kill_all();
         }
         self.identify(slot);
+        self.collect_counts(slot);
         self.family.remove(slot);
         self.placement.forget(slot);
         let batons = self.memory.batons();
@@ -154,6 +162,7 @@ impl Processes {
         if self.family.id(0).is_none() {
             return;
         }
+        (0..SLOTS).for_each(|slot| self.collect_counts(slot));
         // A dead server forks no more.
         self.family.kill(0);
         for slot in 1..SLOTS {
@@ -166,6 +175,16 @@ impl Processes {
         }
         self.family.remove(0);
         self.placement = Placement::default();
+    }
+
+    /// Must precede the end of a process. One that Linux has ended has no memory any more.
+    fn collect_counts(&mut self, slot: usize) {
+        if std::mem::take(&mut self.has_counts[slot])
+            && self.family.state(slot) == Some(ChildState::Alive)
+            && let Some(id) = self.family.id(slot)
+        {
+            self.executable.counters.collect(id.get());
+        }
     }
 
     /// The ID of the process in a slot that should have one. A new child is adopted first.
@@ -196,24 +215,20 @@ impl Processes {
             }
             // Unlike real time, processor time stands still on a loaded machine and under a debugger.
             let usage = real::processor_time(id);
-            if usage.saturating_sub(*first_usage.get_or_insert(usage)) > self.spin_limit {
+            if usage.saturating_sub(*first_usage.get_or_insert(usage)) > self.executable.spin_limit {
                 return Err(Loss::Spinning);
             }
             // The library sleeps only after it has returned the baton.
             let is_asleep = std::mem::replace(&mut last_usage, usage) == usage && real::is_asleep(id);
             sleep = if is_asleep { sleep + CHECK_INTERVAL } else { Duration::ZERO };
-            if sleep > self.spin_limit {
+            if sleep > self.executable.spin_limit {
                 return Err(Loss::Failed(overwritten("the server and rcsim wait for each other")));
             }
         }
     }
 
     fn explain_death(&mut self, end: Option<ChildState>) -> Loss {
-        let mut bytes = Vec::new();
-        // Without the text the status is still reported.
-        let _ =
-            self.errors.rewind().and_then(|()| (&self.errors).take(LONGEST_QUOTE).read_to_end(&mut bytes));
-        let text = String::from_utf8_lossy(&bytes);
+        let text = read_errors(&self.errors, LONGEST_QUOTE);
         Loss::Failed(BinaryError::System(match end {
             Some(ChildState::Signalled(libc::SIGSEGV)) => return Loss::StackOverflow,
             Some(ChildState::Signalled(libc::SIGSYS)) => {
@@ -243,6 +258,44 @@ impl Drop for Processes {
     fn drop(&mut self) {
         self.kill_all();
     }
+}
+
+/// Lets a process of the program save coverage counts without running `main`, and returns what it has printed.
+pub(super) fn save_counts(
+    executable: &Executable,
+    counts: &[u64],
+    variables: &[(&str, OsString)],
+) -> io::Result<String> {
+    let (mut memory, channel) = create_channel(executable, true)?;
+    memory.write_counts(counts);
+    let errors = shared_memory::create_file(c"rcsim-errors")?;
+    let id = spawn::spawn(&executable.file, &channel, &errors, vec!["rcsim-coverage".to_owned()], variables)?;
+    match real::wait_for_end(ProcessId::new(id).expect("a new process has an ID above 1"), 0) {
+        Some(ChildState::Exited(0)) => Ok(read_errors(&errors, u64::MAX)),
+        _ => Err(io::Error::other(format!(
+            "the process that writes it has failed, and printed {:?}",
+            read_errors(&errors, LONGEST_QUOTE)
+        ))),
+    }
+}
+
+fn create_channel(executable: &Executable, saves_counts: bool) -> io::Result<(SharedMemory, File)> {
+    let (mut memory, channel) = SharedMemory::create()?;
+    memory.write_setup(Setup {
+        driver_id: std::process::id().into(),
+        saves_counts: saves_counts.into(),
+        functions: executable.functions,
+    });
+    memory.write_counter_spans(&executable.counters.spans);
+    Ok((memory, channel))
+}
+
+/// The beginning of what a process has written to its real standard error.
+fn read_errors(mut errors: &File, limit: u64) -> String {
+    let mut bytes = Vec::new();
+    // Without the text the status is still reported.
+    let _ = errors.rewind().and_then(|()| errors.take(limit).read_to_end(&mut bytes));
+    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 fn futex(word: &AtomicU32, operation: i32, value: u32) {

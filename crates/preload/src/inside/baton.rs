@@ -27,7 +27,11 @@ pub(super) fn connect() {
     }
     CHANNEL.set(address as *mut Channel);
     DRIVER_ID.set(with_mailbox(|mailbox| mailbox.setup.driver_id));
-    die_with_driver();
+}
+
+/// Leaves the simulation: from now on, all calls go to Linux.
+pub(super) fn disconnect() {
+    CHANNEL.set(null_mut());
 }
 
 pub(super) fn is_connected() -> bool {
@@ -81,7 +85,7 @@ pub(super) fn fork(slot: usize) -> bool {
     result == 0
 }
 
-fn die_with_driver() {
+pub(super) fn die_with_driver() {
     const SIGKILL: u64 = 9;
     linux::set_attribute(linux::PR_SET_PDEATHSIG, SIGKILL);
     // SAFETY: the call has no arguments.

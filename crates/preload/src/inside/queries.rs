@@ -8,7 +8,7 @@ use core::mem::transmute_copy;
 use core::ptr::{null, null_mut};
 
 use super::baton::{self, with_mailbox};
-use super::{Global, decimal, forward, linux, memory, threads};
+use super::{Global, counters, decimal, forward, linux, memory, threads};
 use crate::channel::{Function, query, request};
 
 const LAST_HASH_SLOT: u16 = 16383;
@@ -20,8 +20,21 @@ static CALLER_STACK: Global<u64> = Global::new(0);
 static RUNNING: Global<u64> = Global::new(0);
 static HAS_ANSWER: Global<bool> = Global::new(false);
 
-pub(super) fn prepare(entry_point: u64) {
-    ENTRY_POINT.set(entry_point);
+pub(super) fn set_entry_point(address: u64) {
+    ENTRY_POINT.set(address);
+}
+
+/// The address at an offset from the program's entry point.
+pub(super) fn address(offset: i64) -> u64 {
+    ENTRY_POINT.get().wrapping_add_signed(offset)
+}
+
+pub(super) fn address_of(function: Function) -> Option<u64> {
+    let offset = with_mailbox(|mailbox| mailbox.setup.functions[function as usize]);
+    (offset != 0).then(|| address(offset))
+}
+
+pub(super) fn prepare() {
     STACK_TOP.set(memory::map_stack());
 }
 
@@ -34,12 +47,20 @@ pub(super) fn answer(query: u64) -> bool {
     threads::use_storage_of(threads::MAIN);
     RUNNING.set(query);
     HAS_ANSWER.set(false);
+    // Queries are no coverage. The node flags are read in every iteration, which is too often to copy all counters.
+    let is_uncounted = query != query::NODE_FLAGS;
+    if is_uncounted {
+        counters::remember();
+    }
     // SAFETY: `errno` is valid, and no other query uses the stack. A function expects rsp 8 bytes below a multiple of 16.
     unsafe {
         let errno = *linux::errno();
         let stack = threads::prepare_stack(STACK_TOP.get() - 8, run as *const () as u64);
         threads::switch_stack(CALLER_STACK.as_ptr(), stack);
         *linux::errno() = errno;
+    }
+    if is_uncounted {
+        counters::restore();
     }
     RUNNING.set(0);
     threads::use_storage_of(threads::current());
@@ -80,9 +101,8 @@ pub(super) fn used_memory() -> u64 {
 /// # Safety
 /// `F` must be a function pointer with the signature of the function.
 unsafe fn function<F>(function: Function) -> Option<F> {
-    let offset = with_mailbox(|mailbox| mailbox.setup.functions[function as usize]);
     // SAFETY: the caller vouches for the type.
-    (offset != 0).then(|| unsafe { transmute_copy(&ENTRY_POINT.get().wrapping_add_signed(offset)) })
+    address_of(function).map(|address| unsafe { transmute_copy(&address) })
 }
 
 fn clear_answer() {

@@ -4,7 +4,7 @@ use core::ffi::c_char;
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
-use super::{debugging, forward, queries, real_clocks, threads, trap};
+use super::{counters, debugging, forward, queries, real_clocks, threads, trap};
 use crate::channel::{CHANNEL_DESCRIPTOR, STACK_LIMIT, request};
 
 #[cfg(preloaded)]
@@ -26,6 +26,16 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     // SAFETY: the caller vouches for both arrays.
     unsafe { restart_with_usual_stack_limit(arguments, environment) };
     baton::connect();
+    // SAFETY: the environment is the one on the initial stack.
+    let [entry_point, vdso] =
+        [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
+    queries::set_entry_point(entry_point);
+    if with_mailbox(|mailbox| mailbox.setup.saves_counts != 0) {
+        counters::prepare_to_save();
+        return baton::disconnect();
+    }
+    baton::die_with_driver();
+    counters::hide();
     // Any process of the same user may attach a debugger.
     linux::set_attribute(PR_SET_PTRACER, u64::MAX);
     // SAFETY: there is always a program name.
@@ -40,10 +50,7 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     debugging::publish_library_path();
     threads::register_main();
     replace_real_thread_state();
-    // SAFETY: the environment is the one on the initial stack.
-    let [entry_point, vdso] =
-        [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
-    queries::prepare(entry_point);
+    queries::prepare();
     real_clocks::forbid(vdso);
     trap::install();
     forward::request(request::START, 0);

@@ -7,7 +7,7 @@ use core::ptr::null_mut;
 use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{clock, memory, queries, real_clocks, threads};
+use super::{clock, counters, memory, queries, real_clocks, threads};
 use crate::channel::request;
 
 const SIGSYS: i32 = 31;
@@ -173,6 +173,7 @@ unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
             unsafe { (arguments[3] as *mut u32).write(id) };
         }
         clock::end_iteration();
+        counters::clear();
         return 0;
     }
     id.into()

@@ -36,7 +36,7 @@ impl OperatingSystem for Linux {
 }
 
 /// `None` if the process is not a child.
-fn wait_for_end(id: ProcessId, options: i32) -> Option<ChildState> {
+pub(super) fn wait_for_end(id: ProcessId, options: i32) -> Option<ChildState> {
     // SAFETY: zeros are a valid `siginfo_t`, and `waitid` either leaves them or fills in the fields of SIGCHLD.
     let (code, status) = unsafe {
         let mut info: libc::siginfo_t = zeroed();

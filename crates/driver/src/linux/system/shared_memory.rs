@@ -10,7 +10,9 @@ use std::mem::transmute;
 use std::os::fd::{AsRawFd, FromRawFd};
 use std::ptr::null_mut;
 
-use rcsim_preload::channel::{AREA, Area, Batons, Channel, Mailbox, SHORTCUTS, Setup, Shortcut};
+use rcsim_preload::channel::{
+    AREA, Area, Batons, COUNTER_SPANS, Channel, Mailbox, SHORTCUTS, Setup, Shortcut, Span,
+};
 
 use crate::linux::letter::Letter;
 
@@ -51,6 +53,24 @@ impl SharedMemory {
     pub(super) fn write_setup(&mut self, setup: Setup) {
         // SAFETY: the field is mapped.
         unsafe { (&raw mut (*self.mailbox()).setup).write_volatile(setup) };
+    }
+
+    pub(super) fn write_counter_spans(&mut self, spans: &[Span]) {
+        assert!(spans.len() <= COUNTER_SPANS, "{} spans do not fit into {COUNTER_SPANS}", spans.len());
+        // SAFETY: the field is mapped, and has room for the spans.
+        unsafe {
+            let list = &raw mut (*self.mailbox()).counter_spans;
+            (&raw mut (*list).count).write_volatile(spans.len());
+            for (index, &span) in spans.iter().enumerate() {
+                (&raw mut (*list).spans).cast::<Span>().add(index).write_volatile(span);
+            }
+        }
+    }
+
+    pub(super) fn write_counts(&mut self, counts: &[u64]) {
+        let bytes: Vec<u8> = counts.iter().flat_map(|count| count.to_ne_bytes()).collect();
+        // SAFETY: the area is mapped.
+        unsafe { write_area(&raw mut (*self.mailbox()).counts, &bytes) };
     }
 
     /// Prepares the mailbox for the next turn, and removes the calls of the last one.

@@ -3,11 +3,12 @@
 //! Linux kills a server when its parent *thread* ends, and a simulation may outlive the thread that created it. So one
 //! thread that never ends is the parent of all servers.
 
-use std::ffi::{CString, c_char};
+use std::ffi::{CString, OsString, c_char};
 use std::fs::File;
 use std::io::{self, Write};
 use std::mem::MaybeUninit;
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
+use std::os::unix::ffi::OsStrExt;
 use std::ptr::null_mut;
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Mutex, PoisonError};
@@ -20,6 +21,8 @@ struct Job {
     /// Each descriptor, with the number that it has in the new process.
     descriptors: Vec<(OwnedFd, i32)>,
     arguments: Vec<CString>,
+    /// Added to the environment.
+    variables: Vec<CString>,
     result: Sender<io::Result<u32>>,
 }
 
@@ -31,14 +34,17 @@ pub(super) fn spawn(
     channel: &File,
     errors: &File,
     arguments: Vec<String>,
+    variables: &[(&str, OsString)],
 ) -> io::Result<u32> {
     let places =
         [(errors, 1), (errors, 2), (executable, EXECUTABLE_DESCRIPTOR), (channel, CHANNEL_DESCRIPTOR)];
     let descriptors = places.into_iter().map(|(file, number)| Ok((duplicate(file)?, number)));
+    let variables = variables.iter().map(|(name, value)| [name.as_bytes(), b"=", value.as_bytes()].concat());
     let (result, receiver) = mpsc::channel();
     let job = Job {
         descriptors: descriptors.collect::<io::Result<_>>()?,
         arguments: arguments.into_iter().map(CString::new).collect::<Result<_, _>>()?,
+        variables: variables.map(CString::new).collect::<Result<_, _>>()?,
         result,
     };
     let mut parent = PARENT_THREAD.lock().unwrap_or_else(PoisonError::into_inner);
@@ -85,7 +91,8 @@ fn execute(job: &Job, library: &OwnedFd) -> io::Result<u32> {
         // The default is a path that depends on where the server is installed.
         "OPENSSL_CONF=/dev/null".to_owned(),
     ];
-    let environment = environment.into_iter().map(CString::new).collect::<Result<Vec<_>, _>>()?;
+    let mut environment = environment.into_iter().map(CString::new).collect::<Result<Vec<_>, _>>()?;
+    environment.extend_from_slice(&job.variables);
     let pointers = |strings: &[CString]| -> Vec<*mut c_char> {
         strings.iter().map(|string| string.as_ptr().cast_mut()).chain([null_mut()]).collect()
     };

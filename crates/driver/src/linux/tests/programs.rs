@@ -67,8 +67,9 @@ pub(super) fn compile(definitions: &str, body: &str, flags: &[&str]) -> Temporar
 }
 
 pub(super) fn start_with(program: &Path, launch: Launch) -> Hosts {
-    let (executable, _) = Executable::open(program).unwrap();
-    let executable = Arc::new(Executable { spin_limit: Duration::from_millis(200), ..executable });
+    let (mut executable, _) = Executable::open(program).unwrap();
+    executable.spin_limit = Duration::from_millis(200);
+    let executable = Arc::new(executable);
     let mut hosts = Hosts::default();
     hosts.add(Box::new(Server::start(&executable, "program", launch).unwrap()));
     hosts
