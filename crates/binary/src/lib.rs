@@ -13,11 +13,11 @@ mod process;
 mod query;
 mod socket;
 
-pub use coverage::Coverage;
+pub use coverage::{CodeLine, Coverage, SourceFile};
 pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
 pub use process::{
-    Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, Task, Wait,
+    Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, SANITIZER_END, Task, Wait,
 };
 pub use query::Query;
 pub use socket::{SocketError, SocketId};

@@ -7,6 +7,9 @@ use crate::{
     BinaryError, Coverage, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId,
 };
 
+/// The beginning of the last line in the log of a server that was ended, with SIGABRT, after the report of a sanitizer.
+pub const SANITIZER_END: &str = "rcsim ends the server after this report";
+
 /// An executable file of Redis or Valkey.
 pub trait Binary: Debug + Send + Sync {
     /// The release and the hash of the file.

@@ -8,6 +8,7 @@
 //! * `kernel` answers those calls. It is safe, deterministic code without I/O.
 //! * `system` uses the real operating system: it starts, continues, watches and kills processes. All unsafe code is there.
 //! * `server` connects the two, and `executable` checks a file before it is started.
+//! * `coverage`, `gcov` and `sanitizer` serve builds with `--coverage` and `-fsanitize`.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod linux;

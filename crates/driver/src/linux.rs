@@ -2,9 +2,11 @@
 
 mod coverage;
 mod executable;
+mod gcov;
 mod kernel;
 mod letter;
 mod queries;
+mod sanitizer;
 mod server;
 // Processes, shared memory and futexes have no safe interface.
 #[allow(unsafe_code)]

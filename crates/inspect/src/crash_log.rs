@@ -8,6 +8,7 @@ use rcsim_observe::CrashReport;
 use rcsim_observe::reason::ExitCause;
 
 use crate::log_line::LogLine;
+use crate::sanitizer_log::SanitizerLog;
 
 /// The functions that write a crash report, which are on its stack above the place of the crash.
 const REPORTING_FUNCTIONS: [&str; 7] = [
@@ -20,10 +21,13 @@ const REPORTING_FUNCTIONS: [&str; 7] = [
     "_serverPanic",
 ];
 
+const SIGABRT: i32 = 6;
+
 /// The crash report of one process, as far as it has been written.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CrashLog {
     report: Option<ParsedReport>,
+    sanitizer: SanitizerLog,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -56,6 +60,9 @@ enum Failure {
 impl CrashLog {
     /// Reads the next line of the log.
     pub(crate) fn read_line(&mut self, line: &LogLine<'_>) {
+        if line.role == 0 {
+            self.sanitizer.read_line(line.text);
+        }
         if line.text.starts_with("=== ") && line.text.contains(" BUG REPORT START") {
             self.report = Some(ParsedReport::default());
         } else if let Some(report) = &mut self.report {
@@ -71,6 +78,11 @@ impl CrashLog {
     /// The cause of the exit; `None` if the server did not crash. A crash that was ordered, or that is the server's
     /// documented reaction to its disk, has no report.
     pub(crate) fn finish(&self, exit: Exit) -> Option<(ExitCause, Option<CrashReport>)> {
+        // Writing a crash report reads memory freely, so a sanitizer may object to it.
+        let is_first_report = exit == Exit::Signal(SIGABRT) && self.report.is_none();
+        if let Some(report) = self.sanitizer.finish().filter(|_| is_first_report) {
+            return Some((ExitCause::Signal, Some(report)));
+        }
         let empty = ParsedReport::default();
         let report = self.report.as_ref().unwrap_or(&empty);
         let (cause, signature) = match (&report.failure, exit) {
@@ -216,7 +228,7 @@ fn own_function(frame: &str) -> Option<String> {
 fn signal_name(number: i32) -> String {
     match number {
         4 => "SIGILL".to_owned(),
-        6 => "SIGABRT".to_owned(),
+        SIGABRT => "SIGABRT".to_owned(),
         7 => "SIGBUS".to_owned(),
         8 => "SIGFPE".to_owned(),
         11 => "SIGSEGV".to_owned(),

@@ -8,6 +8,7 @@ mod context;
 mod crash_log;
 mod data;
 mod log_line;
+mod sanitizer_log;
 mod server;
 
 pub use server::{CommandKeys, InspectedServer, Start, Step};

@@ -20,6 +20,21 @@ pub const CHANNEL_DESCRIPTOR: i32 = 5;
 /// The size of each stack in bytes: the default of Linux.
 pub const STACK_LIMIT: u64 = 8 << 20;
 
+/// The memory of the simulated machine in bytes.
+pub const MEMORY: u64 = 16 << 30;
+
+/// The number of variables at the end of the environment that are meant for the dynamic loader only.
+pub const LOADER_VARIABLES: usize = 2;
+
+/// The name of the program in the stacks that a sanitizer prints.
+pub const SANITIZER_PROGRAM: &str = "server";
+/// The environment that sanitizers see. The check for leaks would need a tracer process, and servers expect a null
+/// pointer from an allocation that is too large.
+pub const SANITIZER_OPTIONS: &str = "\
+    ASAN_OPTIONS=verify_asan_link_order=0:detect_leaks=0:allocator_may_return_null=1:symbolize=0:color=never:\
+    use_sigaltstack=0:allocator_release_to_os_interval_ms=-1:quarantine_size_mb=64\0\
+    UBSAN_OPTIONS=print_stacktrace=1:print_summary=1:report_error_type=1:symbolize=0:color=never:use_sigaltstack=0\0";
+
 /// The maximum number of processes that share a channel; each has a slot, and the server has slot 0.
 pub const SLOTS: usize = 16;
 /// The maximum number of threads in a process.
@@ -105,11 +120,11 @@ pub struct CounterSpans {
     pub spans: [Span; COUNTER_SPANS],
 }
 
-/// A part of the program's data.
+/// A part of the program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(C)]
 pub struct Span {
-    /// Its address minus the address of the entry point.
+    /// Its address; in the channel, minus the address of the entry point.
     pub offset: i64,
     /// Its length in bytes.
     pub length: usize,
@@ -148,6 +163,19 @@ impl Area {
         self.bytes[self.length..][..bytes.len()].copy_from_slice(bytes);
         self.length += bytes.len();
     }
+
+    /// Appends all parts or none: AddressSanitizer may object to one, and then appends its report instead.
+    ///
+    /// # Panics
+    /// They do not fit.
+    pub fn push_all<'a>(&mut self, parts: impl IntoIterator<Item = &'a [u8]>) {
+        let mut end = self.length;
+        for part in parts {
+            self.bytes[end..][..part.len()].copy_from_slice(part);
+            end += part.len();
+        }
+        self.length = end;
+    }
 }
 
 /// Facts that do not change while a server runs.
@@ -157,8 +185,24 @@ pub struct Setup {
     pub driver_id: u64,
     /// Not 0 if the process is no server, and only saves [`Mailbox::counts`] in real files.
     pub saves_counts: u64,
+    /// The sanitizers that the program is built with.
+    pub sanitizers: Sanitizers,
     /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not have it.
     pub functions: [i64; Function::COUNT],
+}
+
+/// One of the constants of this type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(transparent)]
+pub struct Sanitizers(u64);
+
+impl Sanitizers {
+    /// An ordinary build.
+    pub const NONE: Self = Self(0);
+    /// UBSan.
+    pub const UNDEFINED_ONLY: Self = Self(1);
+    /// AddressSanitizer, with or without UBSan.
+    pub const ADDRESS: Self = Self(2);
 }
 
 /// A function of the server that the library calls or replaces.

@@ -23,6 +23,7 @@ mod memory;
 pub mod names;
 mod queries;
 mod real_clocks;
+mod sanitizer;
 mod shortcuts;
 pub mod start;
 mod threads;

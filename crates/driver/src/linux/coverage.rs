@@ -9,10 +9,11 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use rcsim_binary::{BinaryError, Coverage};
+use rcsim_binary::{BinaryError, Coverage, SourceFile};
 use rcsim_preload::channel::{AREA, COUNTER_SPANS, Span};
 
 use super::executable::Executable;
+use super::gcov::{self, PrivateFolder};
 use super::system;
 
 /// The beginnings of the symbols of counters, with GCC and with Clang.
@@ -157,6 +158,18 @@ impl Coverage for Executable {
 
     fn never_save(&self) {
         self.counters.lock().is_never_saved = true;
+    }
+
+    fn source_files(&self) -> Result<Vec<SourceFile>, BinaryError> {
+        let mut sums = self.counters.lock();
+        sums.check()?;
+        let counts = sums.total.clone();
+        drop(sums);
+        let read = |folder: PrivateFolder| {
+            write_files(self, &counts, &[("GCOV_PREFIX", folder.0.clone().into())])?;
+            gcov::read(&folder.0)
+        };
+        PrivateFolder::create().and_then(read).map_err(BinaryError::Unsupported)
     }
 }
 

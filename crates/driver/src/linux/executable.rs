@@ -1,5 +1,6 @@
 //! Checks that a file can be simulated, and finds the functions that queries call.
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek};
 use std::os::unix::fs::{FileExt, MetadataExt};
@@ -14,6 +15,7 @@ use rcsim_preload::channel::{Function, Span};
 use sha2::{Digest, Sha256};
 
 use super::coverage::Counters;
+use super::sanitizer::Sanitizer;
 
 /// The processor time after which a process that makes no system call is ended.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
@@ -28,6 +30,9 @@ pub(super) struct Executable {
     /// The address of each [`Function`], relative to the entry point.
     pub(super) functions: [i64; Function::COUNT],
     pub(super) counters: Counters,
+    pub(super) sanitizer: Sanitizer,
+    /// The value of LD_LIBRARY_PATH, which may be empty.
+    pub(super) library_path: OsString,
     pub(super) spin_limit: Duration,
 }
 
@@ -45,8 +50,10 @@ impl Executable {
         check_linking(&elf, &file)?;
         let mut functions = find_functions(&mut elf);
         let counters = find_counters(&mut elf, &mut functions)?;
+        let sanitizer = Sanitizer::find(all_functions(&mut elf))?;
+        let library_path = std::env::var_os("LD_LIBRARY_PATH").unwrap_or_default();
         let sha256 = hash(&file).map_err(|error| error.to_string())?;
-        Ok((Self { file, functions, counters, spin_limit: SPIN_LIMIT }, sha256))
+        Ok((Self { file, functions, counters, sanitizer, library_path, spin_limit: SPIN_LIMIT }, sha256))
     }
 }
 
@@ -113,6 +120,18 @@ fn find_functions(elf: &mut Elf<'_>) -> [i64; Function::COUNT] {
         }
     }
     offsets
+}
+
+/// Every function that the program has or imports, at its address in the file.
+fn all_functions(elf: &mut Elf<'_>) -> Vec<(Span, String)> {
+    let is_stripped = !matches!(elf.symbol_table(), Ok(Some(_)));
+    let table = if is_stripped { elf.dynamic_symbol_table() } else { elf.symbol_table() };
+    let Ok(Some((symbols, names))) = table else { return Vec::new() };
+    let functions = symbols.iter().filter(|it| it.st_symtype() == abi::STT_FUNC).map(|symbol| {
+        let name = names.get(symbol.st_name as usize).unwrap_or_default();
+        (Span { offset: symbol.st_value as i64, length: symbol.st_size as usize }, name.to_owned())
+    });
+    functions.collect()
 }
 
 /// Finds the counters of a build with `--coverage`, and the functions that it needs. None of them is exported.

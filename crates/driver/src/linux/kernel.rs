@@ -109,6 +109,11 @@ impl Kernel {
         }
     }
 
+    /// Writes to the server's log.
+    pub(super) fn log(&mut self, text: String) {
+        self.outputs.push(Output::Log(text.into_bytes()));
+    }
+
     pub(super) fn move_outputs_to(&mut self, outputs: &mut Vec<Output>) {
         outputs.append(&mut self.outputs);
     }

@@ -5,6 +5,7 @@ use rcsim_preload::channel::{Order, query, request};
 
 use super::kernel::{Call, Calls, Kernel};
 use super::letter::Letter;
+use super::sanitizer::REPORTED;
 use super::system::{Loss, Processes, overwritten};
 
 /// The most system calls in a query. The watchdog does not see a loop that makes calls, as one over a corrupt list may.
@@ -65,19 +66,34 @@ impl Queries {
         processes: &mut Processes,
         letter: &mut Letter,
     ) -> Result<Option<Vec<u8>>, BinaryError> {
-        processes.set_text(&question.argument);
-        letter.wants_node_flags |= question.kind == query::NODE_FLAGS;
-        let order = Order { query: question.kind, ..Order::default() };
-        let has_answer = converse(0, order, kernel, processes, letter, |_| None).map_err(|loss| match loss {
-            Loss::Failed(error) => error,
-            Loss::Spinning | Loss::StackOverflow => BinaryError::System(
+        self.try_to_ask(question, kernel, processes, letter).or_else(|loss| match loss {
+            // A sanitizer reports each error only once, so the server cannot go on as if nothing had happened.
+            Loss::Reported => {
+                kernel.end_process(0, REPORTED);
+                Ok(None)
+            }
+            Loss::Failed(error) => Err(error),
+            Loss::Spinning | Loss::StackOverflow => Err(BinaryError::System(
                 "the server crashed or hung in a query; unless it has overwritten its own memory, please report this \
                  with its version"
                     .into(),
-            ),
-        })?;
+            )),
+        })
+    }
+
+    fn try_to_ask(
+        &mut self,
+        question: Question,
+        kernel: &mut Kernel,
+        processes: &mut Processes,
+        letter: &mut Letter,
+    ) -> Result<Option<Vec<u8>>, Loss> {
+        processes.set_text(&question.argument);
+        letter.wants_node_flags |= question.kind == query::NODE_FLAGS;
+        let order = Order { query: question.kind, ..Order::default() };
+        let has_answer = converse(0, order, kernel, processes, letter, |_| None)?;
         if question.kind == query::SNAPSHOT {
-            return Ok(has_answer.then(|| collect_snapshot(kernel, processes, letter)).flatten());
+            return if has_answer { collect_snapshot(kernel, processes, letter) } else { Ok(None) };
         }
         let answer = has_answer.then(|| processes.text());
         // Some fields of INFO depend on the time, or on background threads.
@@ -89,7 +105,11 @@ impl Queries {
 }
 
 /// Lets the forked copy write its RDB file, and kills it.
-fn collect_snapshot(kernel: &mut Kernel, processes: &mut Processes, letter: &mut Letter) -> Option<Vec<u8>> {
+fn collect_snapshot(
+    kernel: &mut Kernel,
+    processes: &mut Processes,
+    letter: &mut Letter,
+) -> Result<Option<Vec<u8>>, Loss> {
     const SNAPSHOT_DESCRIPTOR: i64 = 1000;
     const OTHER_DESCRIPTOR: i64 = 1001;
     let mut snapshot = Vec::new();
@@ -112,7 +132,11 @@ fn collect_snapshot(kernel: &mut Kernel, processes: &mut Processes, letter: &mut
         })
     });
     processes.kill(query::SNAPSHOT_SLOT);
-    (is_saved.ok()? && snapshot.len() <= LARGEST_SNAPSHOT).then_some(snapshot)
+    match is_saved {
+        Ok(is_saved) => Ok((is_saved && snapshot.len() <= LARGEST_SNAPSHOT).then_some(snapshot)),
+        Err(Loss::Spinning | Loss::StackOverflow) => Ok(None),
+        Err(loss) => Err(loss),
+    }
 }
 
 /// Gives an order to a process, and answers its calls until the query ends. `intercept` may answer before the kernel.
@@ -127,8 +151,14 @@ fn converse(
     for _ in 0..if slot == query::SNAPSHOT_SLOT { CALLS_PER_SNAPSHOT } else { CALLS_PER_QUERY } {
         kernel.write_letter_for_query(order, letter);
         processes.resume(slot, letter)?;
-        // A query takes no shortcuts, so there is exactly one call.
-        let call = Calls::new(processes.calls()).next().filter(|_| Calls::are_complete(processes.calls()));
+        // A query takes no shortcuts, so there is exactly one call besides those of a sanitizer.
+        let (sanitizer, mut calls) = (processes.sanitizer(), Calls::new(processes.calls()).peekable());
+        while let Some(call) = calls.next_if(|call| sanitizer.writes(call)) {
+            if sanitizer.follow(&call, (slot, true), kernel).map_err(Loss::Failed)? {
+                return Err(Loss::Reported);
+            }
+        }
+        let call = calls.next().filter(|_| Calls::are_complete(processes.calls()));
         let call = call.ok_or_else(|| Loss::Failed(overwritten("a system call of a query is malformed")))?;
         if call.number == request::ANSWER {
             return Ok(call.arguments[0] != 0);

@@ -10,6 +10,7 @@ use super::executable::Executable;
 use super::kernel::{Calls, Kernel};
 use super::letter::Letter;
 use super::queries::{Queries, Question};
+use super::sanitizer::REPORTED;
 use super::system::{Loss, Processes, overwritten};
 
 pub(super) struct Server {
@@ -49,8 +50,7 @@ impl Server {
     ) -> Result<Self, BinaryError> {
         let kernel = Kernel::new(&launch, program);
         let arguments = [program.to_owned()].into_iter().chain(launch.arguments.iter().cloned()).collect();
-        let processes = Processes::start(executable, arguments, kernel.server_id())
-            .map_err(|error| BinaryError::System(format!("cannot start the server's process: {error}")))?;
+        let processes = Processes::start(executable, arguments, kernel.server_id())?;
         let history = launch.keeps_inputs.then(Vec::new);
         let state = State {
             kernel,
@@ -177,8 +177,14 @@ impl State {
         if outcome.is_ok() && !Calls::are_complete(self.processes.calls()) {
             return Err(overwritten("a system call is malformed, or its buffer is not readable"));
         }
+        let (sanitizer, mut outcome) = (self.processes.sanitizer(), outcome);
         for call in Calls::new(self.processes.calls()) {
-            if call.number == request::NODE_FLAGS && call.predicted != CallHeader::WAITS {
+            if sanitizer.writes(&call) {
+                if sanitizer.follow(&call, (slot, false), &mut self.kernel)? {
+                    outcome = Err(Loss::Reported);
+                    break;
+                }
+            } else if call.number == request::NODE_FLAGS && call.predicted != CallHeader::WAITS {
                 self.queries.keep_node_flags((call.arguments[0] != 0).then(|| self.processes.text()));
             } else if outcome.is_ok() || call.predicted != CallHeader::WAITS {
                 self.kernel.execute(&call)?;
@@ -188,6 +194,7 @@ impl State {
             Ok(()) => {}
             Err(Loss::Spinning) => self.kernel.end_process(0, Exit::Spinning),
             Err(Loss::StackOverflow) => self.kernel.end_process(slot, Exit::Signal(libc::SIGSEGV)),
+            Err(Loss::Reported) => self.kernel.end_process(0, REPORTED),
             Err(Loss::Failed(error)) => return Err(error),
         }
         Ok(())

@@ -5,6 +5,7 @@
 
 mod affinity;
 mod family;
+mod limits;
 mod real;
 mod shared_memory;
 mod spawn;
@@ -18,10 +19,11 @@ use std::time::Duration;
 
 use rcsim_binary::BinaryError;
 use rcsim_preload::channel::query::SNAPSHOT_SLOT;
-use rcsim_preload::channel::{BATON, SLOTS, Setup};
+use rcsim_preload::channel::{BATON, SANITIZER_OPTIONS, SLOTS, Setup};
 
 use super::executable::Executable;
 use super::letter::Letter;
+use super::sanitizer::Sanitizer;
 use affinity::Placement;
 use family::{ChildState, Family, ProcessId};
 use real::Linux;
@@ -56,6 +58,8 @@ pub(super) enum Loss {
     Spinning,
     /// Its stack overflowed, so that no signal handler could run.
     StackOverflow,
+    /// Its sanitizer has reported an error.
+    Reported,
     /// Something outside the simulation ended it, or it has overwritten the shared memory.
     Failed(BinaryError),
 }
@@ -74,11 +78,16 @@ impl Processes {
         executable: &Arc<Executable>,
         arguments: Vec<String>,
         virtual_id: i32,
-    ) -> io::Result<Self> {
+    ) -> Result<Self, BinaryError> {
+        Self::spawn(executable, arguments, virtual_id)
+            .map_err(|error| BinaryError::System(limits::explain_start(&error)))
+    }
+
+    fn spawn(executable: &Arc<Executable>, arguments: Vec<String>, virtual_id: i32) -> io::Result<Self> {
         let (mut memory, channel) = create_channel(executable, false)?;
         memory.write_letter(&Letter { process_id: virtual_id, ..Letter::default() });
         let errors = shared_memory::create_file(c"rcsim-errors")?;
-        let id = spawn::spawn(&executable.file, &channel, &errors, arguments, &[])?;
+        let id = spawn::spawn(executable, &channel, &errors, arguments, &[])?;
         Ok(Self {
             memory,
             family: Family::new(Linux, ProcessId::new(id).expect("a new process has an ID above 1")),
@@ -89,6 +98,10 @@ impl Processes {
             executable: Arc::clone(executable),
             has_counts: [false; SLOTS],
         })
+    }
+
+    pub(super) fn sanitizer(&self) -> &Sanitizer {
+        &self.executable.sanitizer
     }
 
     /// The calls that the last process has made. They may be garbage.
@@ -230,15 +243,19 @@ impl Processes {
     fn explain_death(&mut self, end: Option<ChildState>) -> Loss {
         let text = read_errors(&self.errors, LONGEST_QUOTE);
         Loss::Failed(BinaryError::System(match end {
-            Some(ChildState::Signalled(libc::SIGSEGV)) => return Loss::StackOverflow,
+            Some(ChildState::Signalled(libc::SIGSEGV)) => match limits::explain_stack_overflow() {
+                Some(error) => error,
+                None => return Loss::StackOverflow,
+            },
             Some(ChildState::Signalled(libc::SIGSYS)) => {
-                "Linux ended the server's process, because it made a system call that bypassed the simulation; use a \
-                 build without a sanitizer, or look for an invalid pointer in the server"
+                "Linux ended the server's process, because it made a system call that bypassed the simulation; \
+                 look for an invalid pointer in the server"
                     .to_owned()
             }
-            Some(ChildState::Signalled(signal)) => format!(
-                "the server's process was ended from outside the simulation, by signal {signal}; check that the machine \
-                 has enough memory"
+            Some(ChildState::Signalled(signal)) => limits::explain_signal(signal),
+            Some(ChildState::Exited(127)) if text.contains("cannot open shared object file: No such file") => format!(
+                "the server's process cannot run: {}; install the library, or name its folder in LD_LIBRARY_PATH",
+                text.trim_end()
             ),
             // The dynamic loader and the library fail with this status.
             Some(ChildState::Exited(127)) => format!("the server's process cannot run: {}", text.trim_end()),
@@ -269,7 +286,10 @@ pub(super) fn save_counts(
     let (mut memory, channel) = create_channel(executable, true)?;
     memory.write_counts(counts);
     let errors = shared_memory::create_file(c"rcsim-errors")?;
-    let id = spawn::spawn(&executable.file, &channel, &errors, vec!["rcsim-coverage".to_owned()], variables)?;
+    let options = SANITIZER_OPTIONS.split('\0').filter_map(|variable| variable.split_once('='));
+    let variables: Vec<_> =
+        options.map(|(name, value)| (name, value.into())).chain(variables.to_vec()).collect();
+    let id = spawn::spawn(executable, &channel, &errors, vec!["rcsim-coverage".to_owned()], &variables)?;
     match real::wait_for_end(ProcessId::new(id).expect("a new process has an ID above 1"), 0) {
         Some(ChildState::Exited(0)) => Ok(read_errors(&errors, u64::MAX)),
         _ => Err(io::Error::other(format!(
@@ -284,6 +304,7 @@ fn create_channel(executable: &Executable, saves_counts: bool) -> io::Result<(Sh
     memory.write_setup(Setup {
         driver_id: std::process::id().into(),
         saves_counts: saves_counts.into(),
+        sanitizers: executable.sanitizer.kinds,
         functions: executable.functions,
     });
     memory.write_counter_spans(&executable.counters.spans);

@@ -1,5 +1,6 @@
 //! Tests that run real processes on a minimal host.
 
+mod builds;
 mod disk;
 mod host;
 mod programs;

@@ -23,7 +23,7 @@ pub(super) fn connect() {
     // SAFETY: the kernel chooses a free address.
     let address = unsafe { system_call(linux::MMAP, arguments) };
     if address < 0 {
-        linux::fail("cannot map the memory that is shared with rcsim");
+        linux::fail(super::memory::NO_MEMORY);
     }
     CHANNEL.set(address as *mut Channel);
     DRIVER_ID.set(with_mailbox(|mailbox| mailbox.setup.driver_id));
@@ -75,7 +75,10 @@ pub(super) fn fork(slot: usize) -> bool {
     // SAFETY: the child gets a copy of the memory, and Linux writes its ID to an atomic.
     let result = unsafe { system_call(linux::CLONE, [FORK_FLAGS, 0, real_id]) };
     if result < 0 {
-        linux::fail("the operating system refused to fork the server");
+        linux::fail(
+            "the machine refuses it a fork; raise `ulimit -u` or the container's limit of processes, free some memory, or \
+             use fewer --jobs",
+        );
     }
     if result == 0 {
         SLOT.set(slot);

@@ -5,7 +5,7 @@ use core::{mem, slice};
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, Context, SignalInfo};
-use super::{inputs, queries, shortcuts, threads};
+use super::{inputs, queries, sanitizer, shortcuts, threads};
 use crate::channel::{Area, CallHeader, Delivery, LARGEST_TRANSFER, Order, request};
 
 /// The arguments that Linux gives to a signal handler; null if no real signal is being handled.
@@ -30,7 +30,9 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
         return unsafe { linux::system_call(number, arguments) };
     }
     // SAFETY: as above.
-    if let Some(result) = unsafe { shortcuts::predict(number, &arguments) } {
+    if let Some(result) =
+        unsafe { sanitizer::answer(number, &arguments).or_else(|| shortcuts::predict(number, &arguments)) }
+    {
         return result;
     }
     loop {
@@ -64,20 +66,40 @@ pub(super) unsafe fn append(calls: &mut Area, number: i64, arguments: &[u64; 6],
         // SAFETY: the caller vouches for the arguments.
         let mut remaining = unsafe { write_length(number, arguments) }.min(LARGEST_TRANSFER as u64);
         let input_lengths = [remaining as usize, 0];
-        calls.push(&CallHeader { number: linux::WRITE, input_lengths, ..header }.encode());
+        let header = CallHeader { number: linux::WRITE, input_lengths, ..header }.encode();
         // SAFETY: as above.
-        for &[address, length] in unsafe { vectors(arguments) } {
+        let parts = unsafe { vectors(arguments) }.iter().map(|&[address, length]| {
             // SAFETY: as above.
             let part = unsafe { inputs::bytes(address, length.min(remaining)) };
-            calls.push(part);
             remaining -= part.len() as u64;
-        }
+            part
+        });
+        calls.push_all([&header[..]].into_iter().chain(parts));
     } else {
         // SAFETY: as above.
         let inputs = unsafe { inputs::of_call(number, arguments) };
-        calls.push(&CallHeader { input_lengths: inputs.map(<[u8]>::len), ..header }.encode());
-        inputs.iter().for_each(|input| calls.push(input));
+        let header = CallHeader { input_lengths: inputs.map(<[u8]>::len), ..header }.encode();
+        calls.push_all([&header[..], inputs[0], inputs[1]]);
     }
+}
+
+/// The bytes that calls without waiting may still take. The largest call that waits must fit after them.
+pub(super) fn spare_room(calls: &Area) -> Option<u64> {
+    calls.room().checked_sub(LARGEST_TRANSFER + 4 * CallHeader::SIZE).map(|room| room as u64)
+}
+
+/// Appends a `write` that always succeeds, and returns its result; `None` if there is no room.
+///
+/// # Safety
+/// The arguments must be valid for `write`.
+pub(super) unsafe fn append_without_waiting(arguments: &[u64; 6]) -> Option<i64> {
+    with_mailbox(|mailbox| {
+        let length =
+            spare_room(&mailbox.calls).filter(|&room| arguments[2] <= room).map(|_| arguments[2] as i64)?;
+        // SAFETY: the caller vouches for the arguments.
+        unsafe { append(&mut mailbox.calls, linux::WRITE, arguments, length) };
+        Some(length)
+    })
 }
 
 /// The number of bytes that `write` or `writev` is given.

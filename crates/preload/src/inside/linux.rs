@@ -7,6 +7,7 @@ pub(super) const WRITE: i64 = 1;
 pub(super) const OPEN: i64 = 2;
 pub(super) const CLOSE: i64 = 3;
 pub(super) const STAT: i64 = 4;
+pub(super) const FSTAT: i64 = 5;
 pub(super) const LSTAT: i64 = 6;
 pub(super) const POLL: i64 = 7;
 pub(super) const MMAP: i64 = 9;
@@ -44,6 +45,7 @@ pub(super) const RENAME: i64 = 82;
 pub(super) const MKDIR: i64 = 83;
 pub(super) const RMDIR: i64 = 84;
 pub(super) const UNLINK: i64 = 87;
+pub(super) const READLINK: i64 = 89;
 pub(super) const GETTIMEOFDAY: i64 = 96;
 pub(super) const GETRLIMIT: i64 = 97;
 pub(super) const GETPPID: i64 = 110;
@@ -74,8 +76,11 @@ pub(super) const CLOSE_RANGE: i64 = 436;
 
 pub(super) const PR_SET_PDEATHSIG: u64 = 1;
 
+pub(super) const ENOENT: i64 = 2;
 pub(super) const EAGAIN: i64 = 11;
+pub(super) const ENOMEM: i64 = 12;
 pub(super) const EEXIST: i64 = 17;
+pub(super) const EINVAL: i64 = 22;
 
 /// The registers that a signal has interrupted: the beginning of `ucontext_t`.
 #[repr(C)]

@@ -8,7 +8,7 @@ use core::mem::transmute_copy;
 use core::ptr::{null, null_mut};
 
 use super::baton::{self, with_mailbox};
-use super::{Global, counters, decimal, forward, linux, memory, threads};
+use super::{Global, counters, decimal, forward, linux, memory, sanitizer, threads};
 use crate::channel::{Function, query, request};
 
 const LAST_HASH_SLOT: u16 = 16383;
@@ -67,8 +67,13 @@ pub(super) fn answer(query: u64) -> bool {
     HAS_ANSWER.get()
 }
 
-/// Leaves the running query.
+/// Leaves the running query in the middle of a function.
 pub(super) fn abandon() -> ! {
+    sanitizer::forget_stack(STACK_TOP.get());
+    leave()
+}
+
+fn leave() -> ! {
     let mut unused = 0;
     // SAFETY: `answer` has saved this stack pointer, and waits there.
     unsafe { threads::switch_stack(&raw mut unused, CALLER_STACK.get()) };
@@ -89,7 +94,7 @@ extern "C" fn run() -> ! {
         }
     };
     HAS_ANSWER.set(answer.is_some());
-    abandon()
+    leave()
 }
 
 /// The memory that the server has allocated, in bytes; 0 if it does not tell.

@@ -4,9 +4,9 @@ use core::mem::take;
 use core::ptr::copy_nonoverlapping;
 
 use super::baton::with_mailbox;
-use super::forward::{append, write_length};
+use super::forward::{append, spare_room, write_length};
 use super::{linux, queries};
-use crate::channel::{CallHeader, LARGEST_TRANSFER, Mailbox, Shortcut};
+use crate::channel::{Mailbox, Shortcut};
 
 /// The result of a call, if a shortcut determines it.
 ///
@@ -20,12 +20,9 @@ pub(super) unsafe fn predict(number: i64, arguments: &[u64; 6]) -> Option<i64> {
         // SAFETY: the caller vouches for the arguments.
         let length = matches!(number, linux::WRITE | linux::WRITEV)
             .then(|| unsafe { write_length(number, arguments) });
-        // The largest call that waits must still fit after this one.
-        let room = mailbox.calls.room().checked_sub(LARGEST_TRANSFER + 4 * CallHeader::SIZE)?;
+        let room = spare_room(&mailbox.calls)?;
         let result = match (number, length) {
-            (_, Some(length)) if length <= room as u64 => {
-                write(shortcut(mailbox, arguments[0])?, length as u32)
-            }
+            (_, Some(length)) if length <= room => write(shortcut(mailbox, arguments[0])?, length as u32),
             // SAFETY: as above.
             (linux::READ, _) => unsafe { read(mailbox, arguments) },
             (linux::EPOLL_CTL, _) => change_watch(mailbox, arguments),

@@ -4,8 +4,10 @@ use core::ffi::c_char;
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
-use super::{counters, debugging, forward, queries, real_clocks, threads, trap};
-use crate::channel::{CHANNEL_DESCRIPTOR, STACK_LIMIT, request};
+use super::{counters, debugging, forward, queries, real_clocks, sanitizer, threads, trap};
+use crate::channel::{CHANNEL_DESCRIPTOR, LOADER_VARIABLES, STACK_LIMIT, request};
+
+const AT_EXECFN: u64 = 31;
 
 #[cfg(preloaded)]
 #[used]
@@ -27,8 +29,8 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     unsafe { restart_with_usual_stack_limit(arguments, environment) };
     baton::connect();
     // SAFETY: the environment is the one on the initial stack.
-    let [entry_point, vdso] =
-        [AT_ENTRY, AT_SYSINFO_EHDR].map(|key| unsafe { auxiliary_value(environment, key) });
+    let [entry_point, vdso, path] =
+        [AT_ENTRY, AT_SYSINFO_EHDR, AT_EXECFN].map(|key| unsafe { auxiliary_value(environment, key) });
     queries::set_entry_point(entry_point);
     if with_mailbox(|mailbox| mailbox.setup.saves_counts != 0) {
         counters::prepare_to_save();
@@ -36,6 +38,12 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     }
     baton::die_with_driver();
     counters::hide();
+    sanitizer::prepare(path);
+    // A server copies its environment to the heap, where the length of LD_LIBRARY_PATH would move everything else.
+    // SAFETY: the array is writable, and the driver has put these variables at its end.
+    unsafe {
+        environment.cast_mut().add(count_variables(environment) - LOADER_VARIABLES).write(core::ptr::null())
+    };
     // Any process of the same user may attach a debugger.
     linux::set_attribute(PR_SET_PTRACER, u64::MAX);
     // SAFETY: there is always a program name.
@@ -63,7 +71,6 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
 /// The arguments must be valid for `execve`.
 unsafe fn restart_with_usual_stack_limit(arguments: *const *const c_char, environment: *const *const c_char) {
     const RLIMIT_STACK: u64 = 3;
-    const AT_EXECFN: u64 = 31;
     let mut limits = [STACK_LIMIT; 2];
     // SAFETY: the array has the layout of `rlimit`, and the caller vouches for the rest.
     unsafe {
@@ -101,6 +108,13 @@ fn replace_real_thread_state() {
     }
 }
 
+/// # Safety
+/// `environment` must end with a null pointer.
+unsafe fn count_variables(environment: *const *const c_char) -> usize {
+    // SAFETY: the caller vouches for the array.
+    (0..).take_while(|&index| !unsafe { *environment.add(index) }.is_null()).count()
+}
+
 /// An entry of the auxiliary vector, or 0.
 ///
 /// # Safety
@@ -108,8 +122,7 @@ fn replace_real_thread_state() {
 unsafe fn auxiliary_value(environment: *const *const c_char, key: u64) -> u64 {
     // SAFETY: a null pointer ends the environment, and the key 0 ends the vector.
     unsafe {
-        let variables = (0..).take_while(|&index| !(*environment.add(index)).is_null()).count();
-        let vector = environment.add(variables + 1).cast::<[u64; 2]>();
+        let vector = environment.add(count_variables(environment) + 1).cast::<[u64; 2]>();
         let mut entries = (0..).map(|index| *vector.add(index)).take_while(|entry| entry[0] != 0);
         entries.find(|entry| entry[0] == key).map_or(0, |entry| entry[1])
     }

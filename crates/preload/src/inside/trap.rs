@@ -36,7 +36,8 @@ fn set_handler(signal: i32, handler: extern "C" fn(i32, *mut SignalInfo, *mut Co
     /// `sigaction`: the handler, 16 words of mask, the flags, and the restorer.
     type Action = [u64; 19];
     unsafe extern "C" {
-        fn sigaction(signal: i32, action: *const Action, old: *mut Action) -> i32;
+        // Sanitizers replace `sigaction`, and are not ready yet.
+        fn __sigaction(signal: i32, action: *const Action, old: *mut Action) -> i32;
     }
     const SA_SIGINFO: u64 = 4;
     // Handlers nest, and switch to other threads.
@@ -44,7 +45,7 @@ fn set_handler(signal: i32, handler: extern "C" fn(i32, *mut SignalInfo, *mut Co
     let mut action = [0; _];
     (action[0], action[17]) = (handler as *const () as u64, SA_SIGINFO | SA_NODEFER);
     // SAFETY: the action is valid.
-    unsafe { sigaction(signal, &raw const action, null_mut()) };
+    unsafe { __sigaction(signal, &raw const action, null_mut()) };
 }
 
 /// An instruction of a classic BPF program: the operation, two relative jumps, and a constant.

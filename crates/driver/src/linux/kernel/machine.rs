@@ -8,7 +8,7 @@ use rcsim_preload::channel::{LARGEST_TRANSFER, STACK_LIMIT};
 use super::call::{Call, Outcome, Stores, fail};
 use super::descriptors::DESCRIPTOR_LIMIT;
 
-pub(super) const MEMORY: u64 = 16 << 30;
+pub(super) const MEMORY: u64 = rcsim_preload::channel::MEMORY;
 const USER_ID: i64 = 1000;
 
 pub(super) struct Machine {

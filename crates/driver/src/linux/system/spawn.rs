@@ -1,4 +1,4 @@
-//! Starts a server's process, with nothing in its arguments or environment that depends on the machine.
+//! Starts a server's process, with nothing that depends on the machine in the arguments or the environment that it sees.
 //!
 //! Linux kills a server when its parent *thread* ends, and a simulation may outlive the thread that created it. So one
 //! thread that never ends is the parent of all servers.
@@ -13,9 +13,15 @@ use std::ptr::null_mut;
 use std::sync::mpsc::{self, Sender};
 use std::sync::{Mutex, PoisonError};
 
-use rcsim_preload::channel::{CHANNEL_DESCRIPTOR, EXECUTABLE_DESCRIPTOR, LIBRARY_DESCRIPTOR};
+use rcsim_preload::channel::{
+    CHANNEL_DESCRIPTOR, EXECUTABLE_DESCRIPTOR, LIBRARY_DESCRIPTOR, LOADER_VARIABLES,
+};
 
 use super::shared_memory::create_file;
+use crate::linux::executable::Executable;
+
+/// LD_LIBRARY_PATH is padded to this many bytes, so that it does not move the stack.
+const LIBRARY_PATH_ROOM: usize = 4096;
 
 struct Job {
     /// Each descriptor, with the number that it has in the new process.
@@ -30,16 +36,22 @@ static PARENT_THREAD: Mutex<Option<Sender<Job>>> = Mutex::new(None);
 
 /// Returns the ID of the new process.
 pub(super) fn spawn(
-    executable: &File,
+    executable: &Executable,
     channel: &File,
     errors: &File,
     arguments: Vec<String>,
     variables: &[(&str, OsString)],
 ) -> io::Result<u32> {
     let places =
-        [(errors, 1), (errors, 2), (executable, EXECUTABLE_DESCRIPTOR), (channel, CHANNEL_DESCRIPTOR)];
+        [(errors, 1), (errors, 2), (&executable.file, EXECUTABLE_DESCRIPTOR), (channel, CHANNEL_DESCRIPTOR)];
     let descriptors = places.into_iter().map(|(file, number)| Ok((duplicate(file)?, number)));
-    let variables = variables.iter().map(|(name, value)| [name.as_bytes(), b"=", value.as_bytes()].concat());
+    let padding = " ".repeat(LIBRARY_PATH_ROOM.saturating_sub(executable.library_path.len()));
+    let for_loader: [_; LOADER_VARIABLES] =
+        [("LD_LIBRARY_PATH", executable.library_path.clone()), ("RCSIM_PADDING", padding.into())];
+    let variables = variables
+        .iter()
+        .chain(&for_loader)
+        .map(|(name, value)| [name.as_bytes(), b"=", value.as_bytes()].concat());
     let (result, receiver) = mpsc::channel();
     let job = Job {
         descriptors: descriptors.collect::<io::Result<_>>()?,

@@ -1,0 +1,50 @@
+//! The limits of the real machine. Reaching one is an error of the run, and never a crash of the server.
+
+use std::io;
+
+/// The error of starting a process, with the limit that it may mean.
+pub(super) fn explain_start(error: &io::Error) -> String {
+    let next_step = match error.raw_os_error() {
+        Some(libc::EMFILE | libc::ENFILE) => "; raise `ulimit -n`, or use fewer --jobs",
+        Some(libc::EAGAIN) => {
+            "; raise `ulimit -u` or the container's limit of processes, or use fewer --jobs"
+        }
+        Some(libc::ENOMEM) => "; raise `ulimit -v`, free some memory, or use fewer --jobs",
+        _ => "",
+    };
+    format!("cannot start the server's process: {error}{next_step}")
+}
+
+/// The error for a server that a signal of the real machine has ended.
+pub(super) fn explain_signal(signal: i32) -> String {
+    let cause = match signal {
+        libc::SIGXCPU => "; raise `ulimit -t`",
+        libc::SIGKILL => {
+            "; Linux does that when the machine or the container is out of memory (see `dmesg`), or at `ulimit -t`; \
+             raise the limit, or use fewer --jobs"
+        }
+        _ => "",
+    };
+    format!("the server's process was ended from outside the simulation, by signal {signal}{cause}")
+}
+
+/// The error for a stack that could not grow, if a limit of the machine may be the cause.
+pub(super) fn explain_stack_overflow() -> Option<String> {
+    let limit_of = |resource| {
+        let mut limit = libc::rlimit { rlim_cur: libc::RLIM_INFINITY, rlim_max: libc::RLIM_INFINITY };
+        // SAFETY: the pointer is valid.
+        unsafe { libc::getrlimit(resource, &raw mut limit) };
+        limit
+    };
+    let option = if limit_of(libc::RLIMIT_AS).rlim_cur != libc::RLIM_INFINITY {
+        "-v"
+    } else if limit_of(libc::RLIMIT_STACK).rlim_max < rcsim_preload::channel::STACK_LIMIT {
+        "-Hs"
+    } else {
+        return None;
+    };
+    Some(format!(
+        "the server's stack could not grow, either through its own fault or because of `ulimit {option}`; run it again \
+         without that limit"
+    ))
+}
