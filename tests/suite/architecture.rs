@@ -55,7 +55,11 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows("binary", &[], &["thiserror"]),
     arrows("preload", &[], &[]),
-    arrows("driver", &["binary", "preload"], &["elf", "libc", "rand", "rand_chacha", "sha2", "syscalls"]),
+    arrows(
+        "driver",
+        &["binary", "preload"],
+        &["elf", "libc", "rand", "rand_chacha", "serde_json", "sha2", "syscalls"],
+    ),
     arrows("inspect", &["protocol", "observe", "formats", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
     arrows(
@@ -82,7 +86,7 @@ const HOUSE: &[Arrows] = &[
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
-        &["election", "engine", "protocol", "observe", "scenario", "report", "runner"],
+        &["binary", "election", "engine", "protocol", "observe", "scenario", "report", "runner"],
         &["serde_json", "thiserror"],
     ),
     arrows(

@@ -15,6 +15,7 @@ use rcsim_scenario::Scenario;
 
 use crate::arguments::{ExploreArguments, ExploreFormat, MergeArguments, ServerArguments};
 use crate::exit::{CommandError, Exit};
+use crate::patch::{self, SweepCoverage};
 use crate::progress::ProgressDisplay;
 use crate::servers::OpenBinaries;
 use crate::terminal::{Ansi, Terminal};
@@ -25,14 +26,18 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     if arguments.exhaustive {
         return exhaustive::search(arguments, terminal);
     }
-    let (description, servers, mut folder) = prepare(arguments, terminal)?;
+    let binaries = OpenBinaries::open(&arguments.servers)?;
+    let mut coverage = SweepCoverage::check(arguments, &binaries)?;
+    let (description, servers, mut folder) = prepare(arguments, binaries, terminal)?;
+    coverage.begin(folder.as_ref())?;
     let sweep = description.sweep().map_err(because)?;
     let interrupted = interrupt::flag();
     let jobs = arguments.parallel.jobs();
     let budget = arguments.budget.map(|budget| Duration::from_nanos(budget.as_nanos()));
     let control = Control { jobs, budget, interrupted };
     let mut meter = ProgressDisplay::new(sweep.seeds.count(), terminal);
-    let swept = match sweep.run(&servers, &control, folder.as_mut(), &mut |progress| meter.show(progress)) {
+    let mut swept = match sweep.run(&servers, &control, folder.as_mut(), &mut |progress| meter.show(progress))
+    {
         Err(SweepError::Run(run)) => {
             let folder = folder.as_ref().map(Folder::path);
             let again = reproduction::of_seed(&description, &arguments.servers, folder, run.seed);
@@ -41,6 +46,7 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
         swept => swept.map_err(because)?,
     };
     meter.finish(&swept, jobs);
+    coverage.finish(&mut swept, folder.as_ref())?;
     let file = arguments.scenario.clone().filter(|name| Path::new(name).is_file());
     finish((&description, &swept), &arguments.servers, folder, (arguments.format, file), terminal)
 }
@@ -56,8 +62,9 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         true => servers = ServerArguments::placeholders(&first.binaries),
         false => check_same_binaries(&arguments.parts[0], &first.binaries, &OpenBinaries::open(&servers)?)?,
     }
-    let (folder, description, swept) =
+    let (folder, description, mut swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;
+    patch::merge(&arguments.parts, &folder, &mut swept)?;
     finish((&description, &swept), &servers, Some(folder), (arguments.format, None), terminal)
 }
 
@@ -92,9 +99,9 @@ fn finish(
 /// The definition of the sweep, its servers, and its folder, which is new or existing.
 fn prepare(
     arguments: &ExploreArguments,
+    binaries: OpenBinaries,
     terminal: &Terminal,
 ) -> Result<(SweepDefinition, Servers, Option<Folder>), CommandError> {
-    let binaries = OpenBinaries::open(&arguments.servers)?;
     if let Some(path) = &arguments.resume {
         // Check this before the folder is changed.
         let (_, stored) = Folder::open_to_read(path).map_err(because)?;

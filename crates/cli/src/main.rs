@@ -8,7 +8,7 @@
 //! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
-//! | [`servers`], [`log_folder`], [`debugger`] | server binaries: `--server`, `--logs` and `--debug-at` |
+//! | [`servers`], [`log_folder`], [`debugger`], [`patch`] | server binaries: `--server`, `--logs`, `--debug-at` and `--patch` |
 //! | [`checks`] | results for continuous integration |
 //! | [`faults`] | the documentation of all faults |
 //! | [`terminal`] | all output of the command |
@@ -60,6 +60,7 @@ mod logs;
 mod lookup;
 mod model_check;
 mod observers;
+mod patch;
 mod plan;
 mod progress;
 mod reproduction;

@@ -60,6 +60,17 @@ impl OpenBinaries {
         Ok(servers)
     }
 
+    /// The different binaries that are built with `--coverage`.
+    pub(crate) fn with_coverage(&self) -> Vec<Arc<dyn Binary>> {
+        let mut found: Vec<Arc<dyn Binary>> = Vec::new();
+        for (_, binary) in &self.0 {
+            if binary.coverage().is_some() && !found.iter().any(|other| Arc::ptr_eq(other, binary)) {
+                found.push(Arc::clone(binary));
+            }
+        }
+        found
+    }
+
     /// The releases and hashes, for the files of sweeps and comparisons.
     pub(crate) fn records(&self) -> Vec<BinaryRecord> {
         BinaryRecord::sorted(

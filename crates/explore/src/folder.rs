@@ -8,6 +8,7 @@
 //! | `failures/seed-N.json` | the scenario of a seed that did not pass, for `rcsim run` |
 //! | `summary.json` | the output of `--format json` |
 //! | `rcsim-VERSION/` | results of an earlier version of rcsim, which started the sweep |
+//! | `patch.json` | with `--patch`: the lines of the patch, and which of them have run |
 //! | `lock` | an empty file, locked by the process that writes to the folder |
 //!
 //! Each line is written when its run has finished, so a sweep that was killed can be resumed. The folder of a
@@ -396,7 +397,7 @@ fn read(path: &Path) -> Result<String, FolderError> {
 }
 
 /// Writes a file atomically, with a final line feed.
-fn write(path: &Path, text: &str) -> Result<(), FolderError> {
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), FolderError> {
     let new = path.with_extension("new");
     let end = if text.is_empty() || text.ends_with('\n') { "" } else { "\n" };
     let written = fs::write(&new, format!("{text}{end}")).and_then(|()| fs::rename(&new, path));

@@ -56,6 +56,7 @@ pub fn human(
         sections.push(page.limits_of_binaries());
         sections.push(page.coverage(level > Some(Interest::Story)));
     }
+    sections.extend(swept.tally.patch.iter().map(|it| page.section("the patch", it.lines(swept.tally.runs))));
     sections.push(page.verdict());
     joined(sections)
 }

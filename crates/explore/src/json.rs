@@ -47,6 +47,9 @@ pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u6
         object["unjudged"] = tally.unjudged.iter().map(|(id, runs)| (id.clone(), seen(*runs))).collect();
         object["notes"] = tally.notes.keys().cloned().collect();
     }
+    if let Some(patch) = &tally.patch {
+        object["patch"] = patch.to_json();
+    }
     object
 }
 

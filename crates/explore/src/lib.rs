@@ -9,6 +9,7 @@
 //! | [`signature`] | identifies findings with the same cause |
 //! | [`outcome`] | the result of one run in a sweep, and its line in a file |
 //! | [`coverage`] | which events happened, and in which state of the node |
+//! | [`PatchCoverage`] | which lines of a patch have run in a server binary |
 //! | [`damage`] | lost writes and damage at the end, which verdicts do not show |
 //! | [`judged`] | the invariants that runs did not judge, and their exemptions |
 //! | [`tally`] | collects the results of many runs |
@@ -45,6 +46,7 @@ mod lock;
 pub mod merge;
 pub mod model_check;
 pub mod outcome;
+mod patch;
 pub mod pin;
 pub mod seeds;
 pub mod shown_bugs;
@@ -66,6 +68,7 @@ pub use failed_run::FailedRun;
 pub use folder::{Folder, FolderError};
 pub use merge::merge;
 pub use outcome::{RunConclusion, SeedResult, Weight};
+pub use patch::{PatchCoverage, PatchError};
 pub use seeds::{Seeds, SeedsError, Shard, ShardError};
 pub use shrink::{ScenarioSize, Shrink, ShrinkStop, Shrunk};
 pub use signature::{Cause, Signature, signatures};

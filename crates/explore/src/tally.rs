@@ -43,6 +43,8 @@ pub struct Tally {
     pub unjudged: BTreeMap<String, Runs>,
     /// The notes about the server binaries, each with the runs that had it.
     pub notes: BTreeMap<String, Runs>,
+    /// The lines of a patch that have run. The caller of the sweep adds this, because no single run knows it.
+    pub patch: Option<crate::PatchCoverage>,
 }
 
 /// The findings with the same signature.

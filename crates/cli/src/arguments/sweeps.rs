@@ -141,6 +141,10 @@ pub(crate) struct ExploreArguments {
     /// Start no more runs after this real time, such as 10m
     #[arg(long, value_name = "TIME", value_parser = span, env = "RCSIM_BUDGET")]
     pub(crate) budget: Option<Span>,
+    /// Report which lines of this unified diff never ran in a --server that is built with --coverage; `-` is standard
+    /// input
+    #[arg(long, value_name = "FILE", conflicts_with = "exhaustive")]
+    pub(crate) patch: Option<PathBuf>,
     /// Swarm testing: each seed uses a random subset of the scenario's random fault types
     #[arg(long, conflicts_with = "resume")]
     pub(crate) swarm: bool,

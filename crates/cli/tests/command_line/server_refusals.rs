@@ -31,6 +31,7 @@ fn a_wrong_value_gets_the_next_step() {
     assert_refused(&run("./no/such server"), "./no/such server");
     assert_refused(&["run", "lessons/hello", "--logs", "logs"], "--server");
     assert_refused(&["run", "lessons/hello", "--debug-at", "1s"], "--server");
+    assert_refused(&["explore", "--patch", "Cargo.toml"], "no --server has coverage counters");
 }
 
 #[test]
