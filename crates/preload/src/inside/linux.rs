@@ -49,6 +49,7 @@ pub(super) const READLINK: i64 = 89;
 pub(super) const GETTIMEOFDAY: i64 = 96;
 pub(super) const GETRLIMIT: i64 = 97;
 pub(super) const GETPPID: i64 = 110;
+pub(super) const SIGALTSTACK: i64 = 131;
 pub(super) const PRCTL: i64 = 157;
 pub(super) const ARCH_PRCTL: i64 = 158;
 pub(super) const SETRLIMIT: i64 = 160;

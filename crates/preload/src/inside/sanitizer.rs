@@ -55,6 +55,12 @@ pub(super) unsafe fn answer(number: i64, arguments: &[u64; 6]) -> Option<i64> {
             }
             (linux::FSTAT | linux::NEWFSTATAT, DESCRIPTOR) => Some(-linux::EINVAL),
             (linux::CLOSE, DESCRIPTOR) => Some(0),
+            // AddressSanitizer asks before each call of a function that does not return.
+            (linux::SIGALTSTACK, _) if first == 0 && second != 0 => {
+                const SS_DISABLE: u64 = 2;
+                (second as *mut [u64; 3]).write([0, SS_DISABLE, 0]);
+                Some(0)
+            }
             (linux::WRITE, 2) => forward::append_without_waiting(arguments),
             _ => None,
         }

@@ -89,7 +89,7 @@ fn any_report_of_a_sanitizer_ends_the_server_and_names_its_functions() {
         char *freed;
         static int peek(void) { return *freed; }
         int isPausedActions(void) { return peek(); }
-        void *rest(void *unused) { return 0; }"#;
+        void *rest(void *unused) { pthread_exit(0); }"#;
     let body = r#"
         struct epoll_event event;
         pthread_t thread;
