@@ -4,8 +4,11 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    BinaryError, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId, Tuning,
+    BinaryError, Coverage, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId, Tuning,
 };
+
+/// The beginning of the last line in the log of a server that was ended, with SIGABRT, after the report of a sanitizer.
+pub const SANITIZER_END: &str = "rcsim ends the server after this report";
 
 /// An executable file of Redis or Valkey.
 pub trait Binary: Debug + Send + Sync {
@@ -17,6 +20,11 @@ pub trait Binary: Debug + Send + Sync {
     /// # Errors
     /// The operating system cannot start the process.
     fn start(&self, launch: Launch) -> Result<Box<dyn BinaryProcess>, BinaryError>;
+
+    /// The counters, if this is a build with `--coverage`.
+    fn coverage(&self) -> Option<&dyn Coverage> {
+        None
+    }
 }
 
 /// Identifies a binary in reports.

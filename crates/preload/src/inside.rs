@@ -13,6 +13,7 @@
 
 mod baton;
 mod clock;
+mod counters;
 pub mod debugging;
 pub mod exports;
 mod forward;
@@ -23,6 +24,7 @@ pub mod names;
 mod queries;
 mod query_heap;
 mod real_clocks;
+mod sanitizer;
 mod shortcuts;
 pub mod start;
 mod threads;

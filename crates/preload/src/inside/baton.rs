@@ -23,11 +23,15 @@ pub(super) fn connect() {
     // SAFETY: the kernel chooses a free address.
     let address = unsafe { system_call(linux::MMAP, arguments) };
     if address < 0 {
-        linux::fail("cannot map the memory that is shared with rcsim");
+        linux::fail(super::memory::NO_MEMORY);
     }
     CHANNEL.set(address as *mut Channel);
     DRIVER_ID.set(with_mailbox(|mailbox| mailbox.setup.driver_id));
-    die_with_driver();
+}
+
+/// Leaves the simulation: from now on, all calls go to Linux.
+pub(super) fn disconnect() {
+    CHANNEL.set(null_mut());
 }
 
 pub(super) fn is_connected() -> bool {
@@ -71,7 +75,10 @@ pub(super) fn fork(slot: usize) -> bool {
     // SAFETY: the child gets a copy of the memory, and Linux writes its ID to an atomic.
     let result = unsafe { system_call(linux::CLONE, [FORK_FLAGS, 0, real_id]) };
     if result < 0 {
-        linux::fail("the operating system refused to fork the server");
+        linux::fail(
+            "the machine refuses it a fork; raise `ulimit -u` or the container's limit of processes, free some memory, or \
+             use fewer --jobs",
+        );
     }
     if result == 0 {
         SLOT.set(slot);
@@ -81,7 +88,7 @@ pub(super) fn fork(slot: usize) -> bool {
     result == 0
 }
 
-fn die_with_driver() {
+pub(super) fn die_with_driver() {
     const SIGKILL: u64 = 9;
     linux::set_attribute(linux::PR_SET_PDEATHSIG, SIGKILL);
     // SAFETY: the call has no arguments.
