@@ -141,6 +141,8 @@ pub enum Input {
     IterationDuration(u64),
     /// SIGTERM.
     Terminate,
+    /// SIGKILL for the forked children of the server.
+    KillChildren,
     /// SIGCONT after a pause, which interrupts `epoll_wait`. A paused process is simply not run.
     Continue,
 }

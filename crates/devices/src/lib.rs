@@ -26,7 +26,7 @@ pub use disk::{
 };
 pub use hosts::{HostIx, HostSet};
 pub use network::{
-    ConnId, Degradation, Delivery, End, Ended, Label, MessageClass, Network, NetworkEvent, Path, RuleEffects,
+    ConnId, Degradation, Delivery, End, Ended, Label, MessageClass, Network, NetworkEvent, Path, RuleAim, RuleEffects,
     RuleId, Sent, TcpAction, TcpEvent, What,
 };
 pub use reachability::Reachability;

@@ -41,7 +41,7 @@ use self::connection::{ConnectionState, Connections, Phase};
 pub use self::network_event::{Delivery, Ended, MessageClass, NetworkEvent, Sent, What};
 use self::network_event::{Parcel, Signal, StreamPacket};
 use self::rules::Rules;
-pub use self::rules::{Degradation, Path, RuleEffects, RuleId};
+pub use self::rules::{Degradation, Path, RuleAim, RuleEffects, RuleId};
 use crate::hosts::HostIx;
 use crate::reachability::Reachability;
 
@@ -225,11 +225,29 @@ impl<P: Clone> Network<P> {
         schedule: &mut Schedule<E>,
     ) -> Sent {
         let (source, target) = self.hosts_of(conn, from);
-        if self.rules.drops(source, target, parcel.class) {
+        let sent = if self.rules.take_aim(source, target, parcel.class, parcel.bytes.into()) {
+            // The reset takes the place of the message in the stream, so nothing behind it is delivered.
+            self.dispatch(conn, from, Parcel::empty(StreamPacket::Reset), schedule);
+            Sent::Dropped
+        } else if self.rules.drops(source, target, parcel.class) {
+            Sent::Dropped
+        } else {
+            self.dispatch(conn, from, parcel, schedule)
+        };
+        if sent == Sent::Dropped {
             self.rules.last_drops.insert((source, target), schedule.now());
-            return Sent::Dropped;
         }
-        self.dispatch(conn, from, parcel, schedule)
+        while let Some(rule) = self.rules.take_spent() {
+            schedule.at(schedule.now(), NetworkEvent(Signal::Spent(rule)).into());
+        }
+        sent
+    }
+
+    /// The number of bytes of this class that an end can send before a rule's aim is reached. A sender that can split
+    /// its message should do so there.
+    pub fn bytes_before_aim(&self, conn: ConnId, from: End, class: MessageClass) -> Option<u64> {
+        let connection = self.connections.get(conn)?;
+        self.rules.bytes_before_aim(connection.host(from), connection.host(from.other()), class)
     }
 
     /// The bytes in the sender's buffer: blocked or waiting for bandwidth.

@@ -35,6 +35,8 @@ pub enum Input {
     /// The answer to a [disk request](crate::Effect::Disk). An answer for a thread or a child has no effects, so it may
     /// be delivered even while the process is blocked.
     Disk(DiskAnswer),
+    /// The child of a diskless sync was killed from outside.
+    StreamingChildKilled,
     /// The forked child has finished its current part of the snapshot.
     Child {
         /// The number of the forked child.

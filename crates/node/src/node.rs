@@ -155,6 +155,11 @@ impl Node {
         self.server.busy_script_client()
     }
 
+    /// Whether a forked child is producing a snapshot for a diskless sync.
+    pub fn has_streaming_child(&self) -> bool {
+        self.data.has_streaming_child()
+    }
+
     /// Whether the node accepts no bus connections yet, because it is loading its data at startup (BT-3). New links and
     /// their messages must wait.
     #[inline]

@@ -129,6 +129,10 @@ impl Node {
             Input::Script => scripts::continue_script(self, None, cx),
             Input::Disk(answer) => self.handle_disk_answer(answer, cx),
             Input::Child { child, work } => self.data.handle_child_progress(child, work, cx),
+            Input::StreamingChildKilled => {
+                let (data, host) = &mut self.split_replica();
+                data.lose_streaming_child(host, cx);
+            }
             Input::Loaded { load } => {
                 self.set_cached_ms(cx.now_ms, cx);
                 if !self.finish_startup_load(load, cx) {

@@ -19,6 +19,7 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
     };
     let list = ledger.targets.join(" ");
     let (verb, rest) = match kind {
+        ActionKind::Crash if ledger.says.is_some() => ("loses", "its forked child (kill -9)".to_owned()),
         ActionKind::Crash => ("is", "killed (kill -9)".to_owned()),
         ActionKind::PowerOff => ("loses", "power".to_owned()),
         ActionKind::Restart => ("is", "restarted".to_owned()),

@@ -4,6 +4,7 @@
 
 mod action;
 mod action_keys;
+mod aim;
 mod client;
 mod cluster;
 mod command;
@@ -28,6 +29,7 @@ mod traffic;
 mod zones;
 
 pub use action::{Action, ActionKind, Address, DiskContents, FsyncFault, ProgramSpec};
+pub use aim::{Aim, MessageAim};
 pub use client::{ClientSpec, Pacing, Profile, ReadsFrom, Spread, Wait, Workload};
 pub use cluster::{
     ClockSpec, Cluster, ConfigFile, Member, MemberRole, NodeOverride, PublishedPort, SlotRange,
@@ -159,10 +161,12 @@ impl Scenario {
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
             for (json, entry) in entries.iter_mut().zip(&self.timeline) {
-                if let (Json::Object(keys), Some(change)) =
-                    (json, self.cluster.restart_changes.get(&entry.id))
-                {
+                let Json::Object(keys) = json else { continue };
+                if let Some(change) = self.cluster.restart_changes.get(&entry.id) {
                     keys.extend(change.write_keys());
+                }
+                if let Some(aim) = self.cluster.aims.get(&entry.id) {
+                    aim.write_into(keys);
                 }
             }
         }

@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_protocol::Version;
 
 use crate::diagnostic::Diagnostics;
-use crate::model::{Anchor, Entry, Member, RestartChange, Span};
+use crate::model::{Aim, Anchor, Entry, Member, RestartChange, Span};
 use crate::source::TreeNode;
 use crate::suggest::nearest;
 
@@ -64,6 +64,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) last_steps: BTreeMap<String, String>,
     /// The further changes of `restart` entries, by id.
     restart_changes: BTreeMap<String, RestartChange>,
+    /// The aims of entries, by id.
+    aims: BTreeMap<String, Aim>,
     /// The names of all clients.
     pub(crate) clients: BTreeSet<String>,
     /// The names of all terminals.
@@ -94,6 +96,7 @@ impl<'a> Reading<'a> {
             entry_ids: BTreeSet::new(),
             last_steps: BTreeMap::new(),
             restart_changes: BTreeMap::new(),
+            aims: BTreeMap::new(),
             clients: BTreeSet::new(),
             terminals: BTreeSet::new(),
             has_replicas: true,

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::diagnostic::{Diagnostics, Severity};
 use crate::limits::LONGEST_DURATION;
-use crate::model::{ActionKind, Entry, RestartChange, Scenario, Span, When};
+use crate::model::{Aim, ActionKind, Entry, RestartChange, Scenario, Span, When};
 use crate::read::Vocabulary;
 
 /// The actions that can be typed as a word and node names, each with its aliases. The name of an action is its key in
@@ -35,6 +35,8 @@ pub struct Addition {
     pub entries: Vec<Entry>,
     /// The further changes of the `restart` entries among them, by id.
     pub restart_changes: BTreeMap<String, RestartChange>,
+    /// The aims of those that have one, by id.
+    pub aims: BTreeMap<String, Aim>,
 }
 
 /// Parses a line to a timeline entry without a time: `crash n1 n2`, `pause n1 for 10s`, `partition n1`,
@@ -126,7 +128,7 @@ impl Scenario {
         let mut added =
             self.read_addition(&entry, self.until.max(at.saturating_add(Span::from_secs(1))), vocabulary)?;
         match added.entries.pop() {
-            Some(entry) if added.entries.is_empty() && added.restart_changes.is_empty() => Ok(entry),
+            Some(entry) if added.entries.is_empty() && added.restart_changes.is_empty() && added.aims.is_empty() => Ok(entry),
             _ => {
                 Err("only a single, simple action is possible here; put this one into a scenario file"
                     .to_owned())
@@ -168,7 +170,9 @@ impl Scenario {
         let mut whole = read.map_err(|wrong| first_error(&wrong))?;
         let mut restart_changes = whole.cluster.restart_changes;
         restart_changes.retain(|id, _| !self.cluster.restart_changes.contains_key(id));
-        Ok(Addition { entries: whole.timeline.split_off(self.timeline.len()), restart_changes })
+        let mut aims = whole.cluster.aims;
+        aims.retain(|id, _| !self.cluster.aims.contains_key(id));
+        Ok(Addition { entries: whole.timeline.split_off(self.timeline.len()), restart_changes, aims })
     }
 }
 

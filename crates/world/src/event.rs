@@ -131,6 +131,8 @@ pub enum BinaryWakeup {
 pub enum FinishedWork {
     /// The forked child with this number has produced a part of a snapshot.
     Child(u32, Work),
+    /// The child of a diskless sync was killed.
+    ChildKilled,
     /// The process has loaded a data set; the number identifies the load.
     Load(u32),
     /// The full send buffer of a replica's connection may have room again.

@@ -3,6 +3,7 @@
 use rcsim_engine::Nanos;
 
 use super::connection::{ConnId, End, Label};
+use super::rules::RuleId;
 use crate::hosts::HostIx;
 
 /// The class of a message, for rules that only affect some messages. The world assigns the numbers.
@@ -31,7 +32,12 @@ impl<P> NetworkEvent<P> {
         }
     }
 
-    /// Takes that message out.
+    /// The rule with an aim whose last hit this event reports.
+    pub fn spent_rule(&self) -> Option<RuleId> {
+        if let Signal::Spent(rule) = self.0 { Some(rule) } else { None }
+    }
+
+    /// Takes the message out.
     #[inline(always)]
     pub fn into_message(self) -> Option<P> {
         match self.0 {
@@ -57,6 +63,8 @@ pub(super) enum Signal<P> {
     Reset { conn: ConnId, to: End },
     /// The keepalive probes of the acceptor were not answered.
     Keepalive { conn: ConnId },
+    /// A rule with an aim has hit its last message.
+    Spent(RuleId),
 }
 
 /// A packet of the ordered stream.
@@ -68,6 +76,8 @@ pub(super) enum StreamPacket<P> {
     Data(P),
     /// The end of the stream.
     Fin,
+    /// A reset that a rule has put in the place of a message.
+    Reset,
 }
 
 /// A packet with the properties that affect its transport.
@@ -140,7 +150,7 @@ pub enum Sent {
     InTransit(Nanos),
     /// The message is kept at the sender, because the path or an earlier message is blocked.
     Held,
-    /// A rule dropped the message; the connection is not affected.
+    /// A rule dropped the message, or replaced it by a reset.
     Dropped,
     /// This end is not open.
     NotOpen,

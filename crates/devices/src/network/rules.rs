@@ -47,6 +47,27 @@ pub struct Degradation {
     pub drop: Vec<MessageClass>,
     /// Connection requests are refused.
     pub refuse: bool,
+    /// Narrows a rule with a `count` down to later messages. The network reports when such a rule is spent.
+    pub aim: Option<RuleAim>,
+}
+
+/// The traffic that passes before a rule hits anything, and what a hit does besides.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct RuleAim {
+    /// Messages of the rule's classes.
+    pub skip: u64,
+    /// Their bytes, after those messages. The message that has the next byte is hit.
+    pub skip_bytes: u64,
+    /// A message is replaced by a reset of its connection.
+    pub resets: bool,
+}
+
+impl Degradation {
+    /// Whether messages of this class count towards the rule's aim.
+    fn selects(&self, class: MessageClass) -> bool {
+        let is_unlimited = self.only.is_empty() && self.drop.is_empty();
+        class != MessageClass::NONE && (is_unlimited || self.only.contains(&class) || self.drop.contains(&class))
+    }
 }
 
 /// The id of a rule. It remains valid after the end of the rule, to read its counters.
@@ -68,12 +89,14 @@ pub struct RuleEffects {
     pub dropped: u64,
     /// Connection requests that were refused.
     pub refused: u64,
+    /// Connections that were reset at a message.
+    pub reset: u64,
 }
 
 impl RuleEffects {
     /// The sum of all effects. Zero means that the rule had no effect.
     pub fn total(&self) -> u64 {
-        self.cut + self.stalled + self.delayed + self.lost + self.dropped + self.refused
+        self.cut + self.stalled + self.delayed + self.lost + self.dropped + self.refused + self.reset
     }
 }
 
@@ -120,6 +143,8 @@ struct NetworkRule {
     ledger: RuleEffects,
     /// The number of messages that were delayed, lost or dropped.
     hit: u64,
+    /// The traffic that must still pass; `None` once the rule may hit.
+    ahead: Option<RuleAim>,
 }
 
 /// Whether a rule blocks, and its rows.
@@ -132,7 +157,15 @@ impl NetworkRule {
 
     /// Whether the rule may still affect messages.
     fn has_some_left(&self) -> bool {
-        self.degradation.as_ref().and_then(|how| how.count).is_none_or(|count| self.hit < count)
+        self.ahead.is_none() && !self.is_spent()
+    }
+
+    fn is_spent(&self) -> bool {
+        self.degradation.as_ref().and_then(|how| how.count).is_some_and(|count| self.hit >= count)
+    }
+
+    fn selects(&self, from: HostIx, to: HostIx, class: MessageClass) -> bool {
+        self.covers(from, to) && self.degradation.as_ref().is_some_and(|how| how.selects(class))
     }
 
     /// Whether the rule's latency and loss apply to this class.
@@ -161,6 +194,8 @@ pub(super) struct Rules {
     all: Vec<NetworkRule>,
     /// In ascending order.
     in_force: VecDeque<u32>,
+    /// Those of them that have an aim, and have not been reported as spent.
+    aimed: Vec<u32>,
     /// How many rules in force have each shape. Thousands of overlapping faults have few shapes.
     shapes: BTreeMap<Shape, u32>,
     blocked: Vec<HostSet>,
@@ -176,6 +211,7 @@ impl Rules {
             base,
             all: Vec::new(),
             in_force: VecDeque::new(),
+            aimed: Vec::new(),
             shapes: BTreeMap::new(),
             blocked: Vec::new(),
             degradation: Vec::new(),
@@ -215,7 +251,9 @@ impl Rules {
     fn add(&mut self, area: Area, degradation: Option<Degradation>) -> RuleId {
         let id = self.all.len() as u32;
         let rows = rows(&area, self.hosts);
-        self.all.push(NetworkRule { area, degradation, rows, ledger: RuleEffects::default(), hit: 0 });
+        let ahead = degradation.as_ref().and_then(|how| how.aim);
+        self.aimed.extend(ahead.map(|_| id));
+        self.all.push(NetworkRule { area, degradation, rows, ledger: RuleEffects::default(), hit: 0, ahead });
         self.in_force.push_back(id);
         *self.shapes.entry(self.all[id as usize].shape()).or_default() += 1;
         self.rebuild();
@@ -226,6 +264,7 @@ impl Rules {
     pub(super) fn lift(&mut self, rule: RuleId) -> bool {
         let Ok(index) = self.in_force.binary_search(&rule.0) else { return false };
         self.in_force.remove(index);
+        self.aimed.retain(|id| *id != rule.0);
         let shape = self.all[rule.0 as usize].shape();
         if let Some(count @ 2..) = self.shapes.remove(&shape) {
             self.shapes.insert(shape, count - 1);
@@ -305,6 +344,42 @@ impl Rules {
             rule.hit += 1;
         };
         self.degrades(from, to) && self.any_worse(from, to, drops, enter)
+    }
+
+    /// Counts a message towards the aims of all rules. Returns whether one of them replaces it by a reset.
+    pub(super) fn take_aim(&mut self, from: HostIx, to: HostIx, class: MessageClass, bytes: u64) -> bool {
+        let mut resets = false;
+        for id in &self.aimed {
+            let rule = &mut self.all[*id as usize];
+            if !rule.selects(from, to, class) {
+                continue;
+            }
+            match &mut rule.ahead {
+                Some(ahead) if ahead.skip > 0 => ahead.skip -= 1,
+                Some(ahead) if ahead.skip_bytes >= bytes => ahead.skip_bytes -= bytes,
+                ahead => *ahead = None,
+            }
+            let aim = rule.degradation.as_ref().and_then(|how| how.aim);
+            if aim.is_some_and(|aim| aim.resets) && rule.has_some_left() {
+                rule.ledger.reset += 1;
+                rule.hit += 1;
+                resets = true;
+            }
+        }
+        resets
+    }
+
+    /// The fewest bytes of this class after which a rule begins to hit, if any rule still counts bytes.
+    pub(super) fn bytes_before_aim(&self, from: HostIx, to: HostIx, class: MessageClass) -> Option<u64> {
+        let rules = self.aimed.iter().map(|id| &self.all[*id as usize]);
+        let aims = rules.filter(|rule| rule.selects(from, to, class)).filter_map(|rule| rule.ahead);
+        aims.filter(|aim| aim.skip == 0 && aim.skip_bytes > 0).map(|aim| aim.skip_bytes).min()
+    }
+
+    /// A rule with an aim that has hit its last message. Each is returned once.
+    pub(super) fn take_spent(&mut self) -> Option<RuleId> {
+        let index = self.aimed.iter().position(|id| self.all[*id as usize].is_spent())?;
+        Some(RuleId(self.aimed.remove(index)))
     }
 
     /// Whether a rule refuses connections here; counts the effect.

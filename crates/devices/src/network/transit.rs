@@ -34,6 +34,7 @@ impl<P: Clone> Network<P> {
             Signal::Retransmit { conn, from } => self.retransmit(conn, from, schedule),
             Signal::Reset { conn, to } => self.reset_arrives(conn, to, schedule),
             Signal::Keepalive { conn } => self.keepalive_expires(conn),
+            Signal::Spent(_) => None,
         }
     }
 
@@ -64,6 +65,7 @@ impl<P: Clone> Network<P> {
             StreamPacket::Ack => TcpAction::Established,
             StreamPacket::Data(payload) => TcpAction::Send(payload.clone()),
             StreamPacket::Fin => TcpAction::Fin,
+            StreamPacket::Reset => TcpAction::Reset,
         });
         let (source, target) = self.hosts_of(conn, from);
         let cut = self.rules.blocks(source, target);
@@ -151,6 +153,10 @@ impl<P: Clone> Network<P> {
         let what = match (phase, packet) {
             (Phase::Open, StreamPacket::Data(payload)) => What::Message(payload),
             (Phase::Open, StreamPacket::Fin) => What::Closed(Ended::Finished),
+            (Phase::Open, StreamPacket::Reset) => {
+                self.send_reset(conn, from, schedule);
+                return self.reset_arrives(conn, to, schedule);
+            }
             (Phase::Absent, StreamPacket::Ack) if self.is_listening(target, port) => {
                 What::Accepted { port, from: source }
             }

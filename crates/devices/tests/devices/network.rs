@@ -327,3 +327,22 @@ fn a_message_does_not_wait_for_an_earlier_one_after_virtual_time_is_set_back() {
     lab.wait(Span::from_secs(1));
     assert_eq!(lab.log(), [(1, 1, What::Message(1)), (1, 1, What::Message(2))]);
 }
+
+#[test]
+fn an_aimed_reset_follows_the_skipped_bytes_in_order_and_spares_other_connections() {
+    let (mut lab, conn) = pair();
+    let other = lab.act(|network, _| network.establish(A, B, PORT));
+    let aim = Some(rcsim_devices::RuleAim { skip: 1, skip_bytes: 150, resets: true });
+    let how = Degradation { count: Some(1), aim, ..Degradation::default() };
+    let rule = lab.act(|network, _| network.degrade_one_way(&[A], &[B], how));
+    lab.say(conn, End::Opener, 1);
+    lab.say(conn, End::Opener, 2);
+    assert_eq!(lab.act(|network, _| network.bytes_before_aim(conn, End::Opener, MessageClass(0))), Some(50));
+    lab.say(conn, End::Opener, 3);
+    lab.say(conn, End::Opener, 4);
+    lab.say(other, End::Opener, 5);
+    lab.wait(ms(10));
+    let (message, reset) = (|number| (1, 1, What::Message(number)), What::Closed(Ended::Reset));
+    assert_eq!(lab.log(), [message(1), message(2), (1, 1, reset.clone()), message(5), (2, 0, reset)]);
+    assert_eq!(lab.act(|network, _| network.effect(rule)).reset, 1);
+}

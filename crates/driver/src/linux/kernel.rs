@@ -94,6 +94,7 @@ impl Kernel {
             Input::Forked(request) => drop(self.threads.deliver(request, Answer::Forked)),
             Input::IterationDuration(ns) => self.event_loop.set_iteration_duration(ns),
             Input::Terminate => self.signal_from_outside(libc::SIGTERM),
+            Input::KillChildren => self.kill_children(),
             Input::Continue => self.threads.interrupt_polling(),
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! Released variants cannot get new fields, so `restart` with a `version`, and `network` with `messages` or `count`, are
 //! variants of their own. `for` on a fault that ends a process, and the further changes of a restart, are only declared
-//! here: `read/restart.rs` reads them.
+//! here: `read/restart.rs` reads them. Likewise `aim.rs` reads `child`, `skip` and `skip-bytes`.
 
 use rcsim_protocol::Version;
 use rcsim_protocol::bus::MessageKind;
@@ -22,6 +22,8 @@ object! {
     pub(super) struct Crashing = "crash" {
         /// Kills the process, like `kill -9`: connections are reset, and the page cache survives.
         who: Target = required("crash", r#""n1""#).of(NODES_AND_TERMINALS),
+        /// Kills only the forked child that is writing a snapshot or an append-only file, as the OOM killer may.
+        child: bool = with_default("child", "false", "false"),
         away: Option<Span> = away(),
     }
 }
@@ -48,7 +50,7 @@ object! {
 
 /// Converts between an action and its keys, of which the action lacks `away`.
 macro_rules! without_away {
-    ($($keys:ident { $($field:ident),+ } = $variant:ident $fields:tt;)+) => {$(
+    ($($keys:ident { $($field:ident),+ } = $variant:ident $fields:tt $(without $flag:ident)?;)+) => {$(
         impl From<$keys> for Action {
             fn from($keys { $($field),+, .. }: $keys) -> Action {
                 Action::$variant $fields
@@ -58,14 +60,14 @@ macro_rules! without_away {
         impl From<Action> for $keys {
             fn from(action: Action) -> $keys {
                 let Action::$variant $fields = action else { unreachable!("{action:?} has other keys") };
-                $keys { $($field),+, away: None }
+                $keys { $($field),+, away: None $(, $flag: false)? }
             }
         }
     )+};
 }
 
 without_away! {
-    Crashing { who } = Crash(who);
+    Crashing { who } = Crash(who) without child;
     PoweringOff { who } = PowerOff(who);
     Stopping { who, grace } = Stop { who, grace };
 }
@@ -136,7 +138,7 @@ object! {
 object! {
     /// A fault on the network links between two sets of hosts. Link properties that the fault does not set stay unchanged.
     #[derive(Debug)]
-    struct LinkFault = "network fault" where [KeyRule::AtLeastOne(&["latency", "loss", "drop", "refuse", "reset", "bandwidth"])] {
+    struct LinkFault = "network fault" where [KeyRule::AtLeastOne(&["latency", "loss", "drop", "refuse", "reset", "bandwidth"]), KeyRule::Needs("skip", "count"), KeyRule::Needs("skip-bytes", "count")] {
         /// The two ends of the affected links.
         between: (Target, Target) = required("between", r#"["n1", "*"]"#).of(ValueKind::Pair(&ENDS)),
         /// The one-way latency of a TCP segment.
@@ -148,11 +150,18 @@ object! {
         only: Vec<Traffic> = with_default("messages", "[]", r#""fail""#),
         /// The maximum number of messages that are delayed, lost or dropped. By default there is no limit.
         count: Option<u64> = optional("count", "1").of(ValueKind::Whole(1, u64::MAX)),
+        /// With `count`: this many of the selected messages pass first. The fault then ends with the last message that
+        /// it hits, so another entry can act at that moment with `end-of:ID`.
+        skip: Option<u64> = optional("skip", "2").of(ValueKind::Whole(0, u64::MAX)),
+        /// Like `skip`, but counts bytes, after those messages. Between server binaries, a replication link is hit at
+        /// exactly this byte; otherwise the whole message that contains it is hit.
+        skip_bytes: Option<u64> = optional("skip-bytes", "4096").of(ValueKind::Whole(0, u64::MAX)),
         /// Bus messages of these types are dropped.
         drop: Vec<MessageKind> = with_default("drop", "[]", r#""fail""#),
         /// New connections are refused.
         refuse: bool = with_default("refuse", "false", "true"),
-        /// Established connections are reset once, when the fault begins.
+        /// Established connections are reset once, when the fault begins. With `count`, each selected message is
+        /// replaced by a reset of its own connection instead, and the fault ends with the last of them.
         reset: bool = with_default("reset", "false", "true"),
         /// The bandwidth in each direction.
         bandwidth: Option<Bandwidth> = optional("bandwidth", r#""64kB/s""#),
@@ -163,7 +172,7 @@ object! {
 
 impl From<WorseLink> for Action {
     fn from(WorseLink { network, length }: WorseLink) -> Action {
-        let LinkFault { between, latency, loss, only, count, drop, refuse, reset, bandwidth, one_way } =
+        let LinkFault { between, latency, loss, only, count, drop, refuse, reset, bandwidth, one_way, .. } =
             network;
         if only.is_empty() && count.is_none() {
             return Action::Network {
@@ -185,13 +194,14 @@ impl From<WorseLink> for Action {
 impl From<Action> for WorseLink {
     fn from(action: Action) -> WorseLink {
         let (only, count, refuse, reset, bandwidth) = (Vec::new(), None, false, false, None);
+        let (skip, skip_bytes) = (None, None);
         let (network, length) = match action {
             Action::Network { between, latency, loss, drop, refuse, reset, bandwidth, one_way, length } => (
-                LinkFault { between, latency, loss, only, count, drop, refuse, reset, bandwidth, one_way },
+                LinkFault { between, latency, loss, only, count, skip, skip_bytes, drop, refuse, reset, bandwidth, one_way },
                 length,
             ),
             Action::Messages { between, only, count, latency, loss, drop, one_way, length } => (
-                LinkFault { between, latency, loss, only, count, drop, refuse, reset, bandwidth, one_way },
+                LinkFault { between, latency, loss, only, count, skip, skip_bytes, drop, refuse, reset, bandwidth, one_way },
                 length,
             ),
             other => unreachable!("{} has other keys", other.kind().word()),

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use rcsim_protocol::{Gather, RuleSet, SLOT_COUNT, Version};
 
-use super::{LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
+use super::{Aim, LivenessProbe, Ppm, RestartChange, Shift, Span, Zones};
 use crate::keys::{completed, object, optional, required, with_default, words};
 use crate::table::{KeyRule, NAME, ValueKind};
 
@@ -49,6 +49,8 @@ object! {
     } also {
         /// The further changes that `restart` entries make, by the id of the entry.
         pub restart_changes: BTreeMap<String, RestartChange>,
+        /// The aims of the entries that have one, by the id of the entry.
+        pub aims: BTreeMap<String, Aim>,
         /// The scenario's key `end`, for which the released [`Scenario`](super::Scenario) has no field.
         pub end: Option<super::RunEnd>,
     }

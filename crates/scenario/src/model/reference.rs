@@ -60,6 +60,7 @@ impl Scenario {
             }
         };
         let mut changes = std::mem::take(&mut self.cluster.restart_changes);
+        let mut aims = std::mem::take(&mut self.cluster.aims);
         for entry in &mut self.timeline {
             if let When::Following { since, .. } = &mut entry.when {
                 since.iter_mut().for_each(|id| rename(if id.starts_with(END_OF) { END_OF } else { "" }, id));
@@ -70,6 +71,7 @@ impl Scenario {
                 }
             }
             self.cluster.restart_changes.extend(changes.remove(&entry.id).map(|it| (new_id(&entry.id), it)));
+            self.cluster.aims.extend(aims.remove(&entry.id).map(|it| (new_id(&entry.id), it)));
             rename("", &mut entry.id);
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::Reading;
 use crate::code;
 use crate::limits::LONGEST_DELAY;
-use crate::model::{Action, Span, Target};
+use crate::model::{Action, Aim, Entry, Span, Target};
 use crate::source::{TreeData, TreeNode};
 
 impl Reading<'_> {
@@ -54,6 +54,17 @@ impl Reading<'_> {
         }
     }
 
+    /// Reads the keys that narrow the fault of an entry down.
+    pub(super) fn read_aim(&mut self, entry: &Entry, node: &TreeNode) {
+        let Some(aim) = Aim::read(node) else { return };
+        if let Some(length) = node.get("for").filter(|_| aim == Aim::Child) {
+            let message = "a killed child cannot be restarted".to_owned();
+            let error = self.diagnostics.error(code::KEYS_EXCLUDE, length.place, message).at(&length.pointer);
+            error.help("remove \"for\"; the server forks again when it needs to");
+        }
+        self.aims.insert(entry.id.clone(), aim);
+    }
+
     /// The groups of a partition must not overlap.
     fn check_groups(&mut self, groups: &[Vec<Target>], list: &TreeNode) {
         let flat =
@@ -71,18 +82,19 @@ impl Reading<'_> {
         }
     }
 
-    /// What concerns single messages: latency, loss and drop.
+    /// What concerns single messages: latency, loss, drop, and with a count a reset.
     fn check_messages(&mut self, fault: &TreeNode) {
         let key = if fault.get("messages").is_some() { "messages" } else { "count" };
+        let resets = fault.get("count").and(fault.get("reset")).and_then(TreeNode::flag) == Some(true);
         for whole in ["refuse", "reset", "bandwidth"] {
-            let Some(node) = fault.get(whole) else { continue };
+            let Some(node) = fault.get(whole).filter(|_| whole != "reset" || !resets) else { continue };
             let message =
                 format!("\"{whole}\" affects the whole link, but \"{key}\" selects single messages");
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);
             error.help("split this into two timeline entries");
         }
         let slows = ["latency", "loss"].iter().any(|key| fault.get(key).is_some());
-        if let Some(node) = fault.get("messages").filter(|_| !slows) {
+        if let Some(node) = fault.get("messages").filter(|_| !slows && !resets) {
             let message = "\"messages\" selects what \"latency\" and \"loss\" apply to, but neither is given"
                 .to_owned();
             let error = self.diagnostics.error(code::KEYS_EXCLUDE, node.place, message).at(&node.pointer);

@@ -35,6 +35,7 @@ pub(crate) fn scenario(
     let mut scenario = Scenario::read(named.as_ref().unwrap_or(root), &Scenario::KIND, &mut reading)?;
 
     scenario.cluster.restart_changes = std::mem::take(&mut reading.restart_changes);
+    scenario.cluster.aims = std::mem::take(&mut reading.aims);
     scenario.read_end(root);
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);

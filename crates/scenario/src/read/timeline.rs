@@ -93,6 +93,7 @@ impl Reading<'_> {
         if entry.action.kind() == ActionKind::Restart {
             self.read_restart_change(&entry.id, node);
         }
+        self.read_aim(&entry, node);
         let restart = match node.get("for").filter(|_| has_restart(node)) {
             Some(length) => Some(self.restart_after(&entry, length)?),
             None => None,

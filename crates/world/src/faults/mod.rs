@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
-use rcsim_scenario::{Action, Addition, Argument, Entry, Span, Target, When};
+use rcsim_scenario::{Action, Addition, Aim, Argument, Entry, Span, Target, When};
 
 use crate::clients::Clients;
 use crate::event::WorldEvent;
@@ -139,6 +139,7 @@ impl Faults {
         }
         io.scenario.timeline.extend(addition.entries);
         io.scenario.cluster.restart_changes.extend(addition.restart_changes);
+        io.scenario.cluster.aims.extend(addition.aims);
         triggers.add_entries(first, &io.scenario.timeline);
         let is_due = matches!(io.scenario.timeline[first].when, When::At(_));
         triggers.schedule_entries(first + usize::from(is_due), &io.scenario, schedule);
@@ -162,6 +163,14 @@ impl Faults {
         }
     }
 
+    /// Ends the fault of a network rule, if it is still active.
+    pub(crate) fn end_fault_of_rule(&mut self, rule: RuleId, cx: &mut FaultContext<'_>) {
+        let lifts_rule = |step: &Undo| matches!(step, Undo::LiftNetworkRule(other) if *other == rule);
+        if let Some(index) = self.active.iter().copied().find(|it| self.started[*it].undo.iter().any(lifts_rule)) {
+            self.end_fault(index, cx);
+        }
+    }
+
     /// Ends all active faults; killed processes stay down. Returns whether any fault was active.
     pub(crate) fn end_all_faults(&mut self, cx: &mut FaultContext<'_>) -> bool {
         let was_active = self.has_active_fault();
@@ -180,6 +189,7 @@ impl Faults {
     fn perform_action(&mut self, action: &Action, run: EntryRun, cx: &mut FaultContext<'_>) -> Vec<Undo> {
         let cluster = &mut cx.cluster;
         match action {
+            Action::Crash(who) if aim_of(run, cluster.io) == Some(Aim::Child) => process::kill_children(who, run, cluster),
             Action::Crash(who) => process::crash_targets(who, run, cx),
             Action::PowerOff(who) => process::power_off_targets(who, run, cluster),
             Action::Stop { who, .. } => return process::terminate_targets(who, run, cluster),
@@ -301,6 +311,10 @@ impl Undo {
             }
         }
     }
+}
+
+fn aim_of(run: EntryRun, io: &Io) -> Option<Aim> {
+    io.scenario.cluster.aims.get(&io.scenario.timeline[run.entry].id).copied()
 }
 
 /// Resolves the target of a process or machine fault, and records the hosts in the ledger. Real servers are left out

@@ -1,10 +1,10 @@
 //! Faults of the network: partitions, cuts and degraded links. Each function returns the steps that undo its fault.
 
-use rcsim_devices::{Degradation, HostIx, RuleId};
+use rcsim_devices::{Degradation, HostIx, RuleAim, RuleId};
 use rcsim_protocol::bus::MessageKind;
-use rcsim_scenario::{Action, Target, Traffic};
+use rcsim_scenario::{Action, Aim, Target, Traffic};
 
-use super::Undo;
+use super::{Undo, aim_of};
 use crate::payload::message_class;
 use crate::quantities::{duration_sampler, per_million};
 use crate::timeline::ClusterContext;
@@ -42,10 +42,14 @@ pub(super) fn degrade_links(
 ) -> Vec<Undo> {
     let separator = if is_one_way { "->" } else { "<->" };
     let sides = resolve_and_record_sides(&[vec![one.clone()], vec![other.clone()]], separator, run, cx);
+    let mut how = to_degradation(action);
+    if let Some(Aim::Messages(aim)) = aim_of(run, cx.io) {
+        how.aim = Some(RuleAim { skip: aim.skip, skip_bytes: aim.skip_bytes, resets: aim.resets });
+    }
     let (one, other, network) = (&sides[0], &sides[1], &mut cx.io.network);
     let rule = match is_one_way {
-        true => network.degrade_one_way(one, other, to_degradation(action)),
-        false => network.degrade(one, other, to_degradation(action)),
+        true => network.degrade_one_way(one, other, how),
+        false => network.degrade(one, other, how),
     };
     if let Action::Network { reset: true, .. } = action {
         let connections = network.reset_between(one, other, cx.schedule);

@@ -25,6 +25,14 @@ pub(super) fn crash_targets(who: &Target, run: EntryRun, cx: &mut FaultContext<'
     }
 }
 
+/// Sends SIGKILL to the forked children of the target nodes.
+pub(super) fn kill_children(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>) {
+    for place in select_target_nodes(who, run, cx) {
+        let had_child = cx.host(place).kill_child();
+        cx.ledger.count_effect(run.entry, "children", had_child.into());
+    }
+}
+
 /// Sends SIGTERM to the target nodes. The returned steps send SIGKILL after the grace period.
 pub(super) fn terminate_targets(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<Undo> {
     let mut places = select_target_nodes(who, run, cx);

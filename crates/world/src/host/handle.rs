@@ -246,6 +246,13 @@ impl<'a> HostHandle<'a> {
         self.call_process(|process, cx| process.terminate(cx));
     }
 
+    /// Sends SIGKILL to the forked child of the process. Returns `false` if there is none.
+    pub(crate) fn kill_child(&mut self) -> bool {
+        let mut had_child = false;
+        self.call_process(|process, cx| had_child = process.kill_child(cx));
+        had_child
+    }
+
     /// Sends SIGSTOP. Returns `false` if the host has no running process.
     pub(crate) fn pause(&mut self) -> bool {
         if self.cx.machine.state != ProcessState::Running {

@@ -33,6 +33,9 @@ pub(super) trait ServerProcess {
     /// Handles SIGTERM: the process begins to shut down.
     fn terminate(&mut self, cx: &mut HostContext<'_>);
 
+    /// Sends SIGKILL to the process's forked child. Returns whether it had one.
+    fn kill_child(&mut self, cx: &mut HostContext<'_>) -> bool;
+
     /// Continues disk requests after a disk fault has ended. `fsyncs` has the completion time of each stalled fsync.
     fn resume_disk_requests(&mut self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>);
 

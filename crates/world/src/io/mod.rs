@@ -25,7 +25,7 @@ mod socket_use;
 
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim_devices::{ConnId, End, HostIx, Network, Path, Sent};
+use rcsim_devices::{MessageClass, ConnId, End, HostIx, Network, Path, Sent};
 use rcsim_engine::{Nanos, Span, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::{Packet, Place};
@@ -189,8 +189,21 @@ impl Io {
             Payload::Bus(message) if self.journal.packets.is_some() => {
                 self.send_bus_packet(conn, from, message.kind(), Payload::Bus(message), schedule);
             }
+            Payload::Bytes(bytes, _) => self.send_bytes(conn, from, bytes, class, schedule),
             payload => _ = self.network.send(conn, from, bytes, class, payload, schedule),
         }
+    }
+
+    /// Sends bytes of a stream between two binaries, split at the bytes that faults aim at.
+    #[inline(never)]
+    fn send_bytes(&mut self, conn: ConnId, from: End, mut bytes: Box<[u8]>, class: MessageClass, schedule: &mut Schedule) {
+        while let Some(count) = self.network.bytes_before_aim(conn, from, class).filter(|it| *it < bytes.len() as u64) {
+            let (first, rest) = bytes.split_at(count as usize);
+            self.network.send(conn, from, count as u32, class, Payload::Bytes(first.into(), class), schedule);
+            bytes = rest.into();
+        }
+        let payload = Payload::Bytes(bytes, class);
+        self.network.send(conn, from, payload.len(), class, payload, schedule);
     }
 
     /// Sends a cluster bus message. If the caller of the world asked for packets, records it with its expected arrival.

@@ -9,7 +9,7 @@ use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_observe::summary::FaultLedger;
-use rcsim_scenario::{Action, Entry};
+use rcsim_scenario::{Aim, MessageAim, Action, Entry};
 
 use crate::host::Hosts;
 use crate::io::Io;
@@ -122,7 +122,7 @@ impl Ledger {
             targets: effects.targets.clone(),
             started_ns: effects.started_ns.clone(),
             must_fire: entry.must_fire,
-            says: describe_action(&entry.action),
+            says: describe_action(&entry.action, io.scenario.cluster.aims.get(&entry.id).copied()),
             effect: effects.effect_counts_including_devices(hosts, io),
         })
     }
@@ -139,6 +139,7 @@ impl EntryEffects {
             add_to_counter(&mut counts, "lost", effect.lost);
             add_to_counter(&mut counts, "dropped", effect.dropped);
             add_to_counter(&mut counts, "refused", effect.refused);
+            add_to_counter(&mut counts, "connections_reset", effect.reset);
         }
         for (place, fault) in &self.disk_faults {
             add_to_counter(&mut counts, "disk_operations", hosts[*place].machine().disk().effect(*fault));
@@ -155,7 +156,7 @@ fn add_to_counter(counts: &mut BTreeMap<&'static str, u64>, name: &'static str, 
 }
 
 /// Describes an action for reports: its Redis command, its program's command line, or the messages that it affects.
-fn describe_action(action: &Action) -> Option<String> {
+fn describe_action(action: &Action, aim: Option<Aim>) -> Option<String> {
     match action {
         Action::Command { argv, .. } => {
             Some(argv.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
@@ -163,12 +164,14 @@ fn describe_action(action: &Action) -> Option<String> {
         Action::Messages { only, count, drop, .. } => {
             let names = only.iter().map(|traffic| traffic.word()).chain(drop.iter().map(|kind| kind.name()));
             let names = names.map(|name| format!("{name} ")).collect::<String>();
-            Some(match count {
+            let messages = match count {
                 None => format!("{names}messages"),
                 Some(1) => format!("the first {names}message"),
                 Some(count) => format!("the first {count} {names}messages"),
-            })
+            };
+            Some(if let Some(Aim::Messages(aim)) = aim { messages + &describe_aim(aim) } else { messages })
         }
+        Action::Crash(_) if aim == Some(Aim::Child) => Some("its forked child".to_owned()),
         Action::Cli { .. } | Action::Script { .. } => action.program().map(|program| program.title),
         Action::Crash(_)
         | Action::PowerOff(_)
@@ -187,4 +190,15 @@ fn describe_action(action: &Action) -> Option<String> {
         | Action::Slow { .. }
         | Action::Check(_) => None,
     }
+}
+
+/// The words that follow the description of the messages.
+fn describe_aim(aim: MessageAim) -> String {
+    let passed = match (aim.skip, aim.skip_bytes) {
+        (0, 0) => String::new(),
+        (messages, 0) => format!(" after {messages} more"),
+        (0, bytes) => format!(" after {bytes} bytes"),
+        (messages, bytes) => format!(" after {messages} more and {bytes} bytes"),
+    };
+    if aim.resets { passed + ", by a reset" } else { passed }
 }

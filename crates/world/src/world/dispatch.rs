@@ -120,6 +120,10 @@ impl World {
     /// Lets the network handle any of its events, and delivers the result if there is one.
     #[inline(never)]
     fn pass_through_network(&mut self, event: NetworkEvent<Payload>, schedule: &mut Schedule) {
+        if let Some(rule) = event.spent_rule() {
+            let (faults, mut cx) = self.split_into_parts(schedule);
+            return faults.end_fault_of_rule(rule, &mut cx);
+        }
         if let Some(delivery) = self.io.network.pass(event, schedule) {
             self.deliver_to_host(delivery, schedule);
         }

@@ -177,6 +177,10 @@ impl Kernel {
         }
     }
 
+    pub(super) fn kill_children(&mut self) {
+        (1..self.processes.live.len()).for_each(|slot| self.end_process(slot, Exit::Signal(libc::SIGKILL)));
+    }
+
     pub(super) fn wait_for_child(&mut self, call: &Call<'_>) -> Outcome {
         let own_id = self.process().id;
         let is_wanted = |id, parent_id| parent_id == own_id && (call.int(0) <= 0 || call.int(0) == id);

@@ -55,6 +55,22 @@ impl Data {
         if is_live_key {
             return self.reap_full_sync_child(cx.clock);
         }
+        self.abandon_full_sync(host, cx);
+    }
+
+    pub(crate) fn has_streaming_child(&self) -> bool {
+        self.replication.full_sync.as_ref().is_some_and(|sync| sync.snapshot.streamed && !sync.is_done)
+    }
+
+    /// Handles the death of a diskless sync child, unless it has finished meanwhile.
+    pub(crate) fn lose_streaming_child(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
+        if self.has_streaming_child() {
+            self.abandon_full_sync(host, cx);
+        }
+    }
+
+    /// Disconnects the replicas that wait for a snapshot which has failed.
+    fn abandon_full_sync(&mut self, host: &mut dyn DataHost, cx: &mut Context<'_>) {
         self.replication.full_sync = None;
         let waits = |replica: &super::AttachedReplica| replica.state == ReplicaState::WaitsForEnd;
         let replicas = self.replication.replicas.iter();

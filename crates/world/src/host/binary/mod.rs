@@ -21,7 +21,7 @@ mod replies;
 mod timer;
 mod translator;
 
-use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, Wait};
+use rcsim_binary::{Query, Binary, BinaryError, Input, Launch, Output, Wait};
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
@@ -100,6 +100,15 @@ impl ServerProcess for HostedBinary {
     fn terminate(&mut self, cx: &mut HostContext<'_>) {
         self.server.push(Input::Terminate);
         self.run_until_blocked(cx);
+    }
+
+    fn kill_child(&mut self, cx: &mut HostContext<'_>) -> bool {
+        let fields = &["rdb_bgsave_in_progress", "aof_rewrite_in_progress"];
+        let info = self.server.process().query(Query::Info { section: "persistence", fields });
+        let had_child = info.is_some_and(|lines| lines.contains(&b'1'));
+        self.server.push(Input::KillChildren);
+        self.run_until_blocked(cx);
+        had_child
     }
 
     fn resume_disk_requests(&mut self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>) {

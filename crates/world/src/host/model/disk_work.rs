@@ -44,6 +44,8 @@ enum StepState {
     /// The write has not begun, because a fault stalls all writes.
     WriteStalled,
     Syncing(FsyncOp),
+    /// The child that executes the request is dead, which its parent takes for a failed write.
+    Killed,
 }
 
 /// The state of a disk request after it has run as far as it can.
@@ -95,6 +97,16 @@ impl ModelProcess {
     /// Cancels the disk requests of a killed child process; the data that the child has written stays on the disk.
     pub(super) fn cancel_disk_tasks_of_child(&mut self) {
         self.disk_tasks.retain(|_, task| !matches!(task.request.wait, DiskWaiter::Child { .. }));
+    }
+
+    /// Ends the disk request of a child that was killed from outside. Returns `false` if no child has one.
+    pub(super) fn fail_disk_task_of_child(&mut self, cx: &mut HostContext<'_>) -> bool {
+        let mut tasks = self.disk_tasks.iter_mut();
+        let child = tasks.find(|(_, task)| matches!(task.request.wait, DiskWaiter::Child { .. }));
+        let Some((&number, task)) = child else { return false };
+        task.step_state = StepState::Killed;
+        self.advance_background_disk_task(number, cx);
+        true
     }
 
     /// Moves the start times of all fsyncs in progress back by `by`.
@@ -156,7 +168,7 @@ impl ModelProcess {
         let due_at = |task: &DiskTask| match task.step_state {
             StepState::Syncing(op) => fsyncs.iter().find(|(other, _)| *other == op).map(|(_, at)| *at),
             StepState::WriteStalled => Some(now),
-            StepState::NotStarted | StepState::Writing => None,
+            StepState::NotStarted | StepState::Writing | StepState::Killed => None,
         };
         for (number, at) in self.disk_tasks.iter().filter_map(|(number, task)| Some((*number, due_at(task)?)))
         {
@@ -186,6 +198,7 @@ impl ModelProcess {
                         return progress;
                     }
                 }
+                StepState::Killed => return task.fail(DiskError::Io),
                 StepState::Writing => task.step += 1,
                 StepState::Syncing(op) => {
                     task.record_fsync(cx);

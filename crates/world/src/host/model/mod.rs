@@ -139,6 +139,14 @@ impl ServerProcess for ModelProcess {
         self.node.terminate();
     }
 
+    fn kill_child(&mut self, cx: &mut HostContext<'_>) -> bool {
+        let is_streaming = self.node.has_streaming_child();
+        if is_streaming {
+            self.on_work_finished(FinishedWork::ChildKilled, cx);
+        }
+        is_streaming || self.fail_disk_task_of_child(cx)
+    }
+
     fn resume_disk_requests(&mut self, fsyncs: &[(FsyncOp, Nanos)], cx: &mut HostContext<'_>) {
         self.reschedule_stalled_disk_tasks(fsyncs, cx);
     }

@@ -62,6 +62,7 @@ impl ModelProcess {
                 self.run_event_loop(cx);
             }
             FinishedWork::Child(child, work) => self.handle_new_input(Input::Child { child, work }, cx),
+            FinishedWork::ChildKilled => self.handle_new_input(Input::StreamingChildKilled, cx),
             FinishedWork::Load(load) => {
                 self.handle_new_input(Input::Loaded { load }, cx);
                 self.accept_backlog_after_loading(cx);
