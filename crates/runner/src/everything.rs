@@ -19,9 +19,15 @@
 //! | [`episodes`] | the table of all episodes, and their sequence |
 //! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
 //! | [`drills`] | an episode of procedures and faults with known outcomes |
+//! | [`shifts`], [`audit`] | episodes that fill a run with commands and small faults, and the check at their end |
+//! | [`admin`], [`tunables`] | single commands of an operator, and the settings that plans vary |
+//! | [`slips`], [`ambushes`] | additions to any episode: a mistake in its commands, and a fault on one of its messages |
 
 mod actions;
+mod admin;
+mod ambushes;
 mod atomic_moves;
+mod audit;
 mod busy_slots;
 mod dice;
 mod drills;
@@ -32,9 +38,15 @@ mod races;
 mod redirects;
 mod script;
 mod setup;
+mod shifts;
+mod slips;
 mod slot_moves;
+#[cfg(test)]
+mod tests;
 mod themes;
+mod tunables;
 
+use rcsim_protocol::settings::Release;
 use rcsim_scenario::Scenario;
 
 use crate::random_fault::Choices;
@@ -45,8 +57,18 @@ use setup::Setup;
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
 /// versions of its nemesis.
 pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenario {
+    draw_for(template, None, choices)
+}
+
+/// Like [`draw_everything`], for server binaries of this release. It uses settings and commands that the model lacks,
+/// and puts more into each run.
+pub fn draw_for_binaries(template: &Scenario, release: Release, choices: &mut dyn Choices) -> Scenario {
+    draw_for(template, Some(release), choices)
+}
+
+fn draw_for(template: &Scenario, release: Option<Release>, choices: &mut dyn Choices) -> Scenario {
     let mut dice = Dice::new(choices);
-    let (setup, mut scenario) = Setup::draw(template, &mut dice);
+    let (setup, mut scenario) = Setup::draw(template, release, &mut dice);
     scenario.set_end(template.end());
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);

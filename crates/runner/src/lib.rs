@@ -43,7 +43,7 @@ mod story;
 mod verdict;
 
 pub use bench::{BenchCluster, BenchRun};
-pub use everything::draw_everything;
+pub use everything::{draw_everything, draw_for_binaries};
 pub use expectations::{REPLY_ID, expectation_of_finding};
 pub use judged_run::JudgedRun;
 pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson};

@@ -144,6 +144,11 @@ impl LinkFault {
         LinkFault { only: traffic.to_vec(), ..self }
     }
 
+    /// Limits the fault to this many messages.
+    pub(super) fn first(self, count: u64) -> LinkFault {
+        LinkFault { count: Some(count), ..self }
+    }
+
     pub(super) fn one_way(self) -> LinkFault {
         LinkFault { one_way: true, ..self }
     }

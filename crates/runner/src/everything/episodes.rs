@@ -2,7 +2,7 @@
 
 use super::script::Script;
 use super::themes::Sequence;
-use super::{atomic_moves, drills, faults, operations, races, redirects, slot_moves};
+use super::{admin, ambushes, atomic_moves, drills, faults, operations, races, redirects, shifts, slips, slot_moves};
 
 /// A kind of episode.
 #[derive(Clone, Copy)]
@@ -110,6 +110,9 @@ pub(super) const UNHEARD_MOVE: Episode = Episode { add: races::unheard_slot_move
 pub(super) const STALE_CANDIDATE: Episode = Episode { add: races::stale_candidate, causes: HANDOVER };
 pub(super) const INTERRUPTED_SAVE: Episode = Episode { add: races::interrupted_save, causes: RESTART };
 pub(super) const FULL_DISK: Episode = Episode { add: races::restart_after_full_disk, causes: FILES };
+pub(super) const TROUBLED_SYNCS: Episode = Episode { add: shifts::troubled_syncs, causes: &[] };
+pub(super) const TIDY_COMMANDS: Episode = Episode { add: shifts::tidy, causes: &[] };
+pub(super) const RECKLESS_COMMANDS: Episode = Episode { add: shifts::reckless, causes: &[] };
 
 /// Adds the episodes of one scenario.
 pub(super) fn draw(script: &mut Script<'_, '_>) {
@@ -123,12 +126,31 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
     script.start_after(calm_ms);
     for _ in 0..script.dice.between(theme.most_episodes.min(2), theme.most_episodes) {
         let episode = script.dice.pick(&swarm);
-        (episode.add)(script);
+        match script.setup.has_binaries() && theme.sequence != Sequence::Orderly && !theme.is_shift {
+            true => add_varied(script, episode),
+            false => (episode.add)(script),
+        }
         match theme.sequence {
             Sequence::Overlapping => choose_next_start(script, episode, 3 * script.setup.timeout_ms + 1000),
             Sequence::Quick => choose_next_start(script, episode, 5000),
             Sequence::Orderly => script.start_after_all(1000),
         }
+    }
+}
+
+/// Adds an episode, sometimes with a fault on one of its messages, with a slip, or with a query in its wake. Starting a
+/// binary costs so much that its run should try more at once than the model's.
+fn add_varied(script: &mut Script<'_, '_>, episode: Episode) {
+    if script.setup.members() > 1 && script.dice.one_in(4) {
+        ambushes::await_procedure(script, episode.causes);
+    }
+    let first_entry = script.timeline_length();
+    (episode.add)(script);
+    if script.dice.one_in(4) {
+        slips::make_slip(script, first_entry);
+    }
+    if script.dice.one_in(2) {
+        admin::query(script);
     }
 }
 

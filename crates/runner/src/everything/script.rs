@@ -1,7 +1,7 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
 use rcsim_scenario::{
-    Action, Awaited, Entry, Expectation, ReplyPattern, RestartChange, Rollout, RunEnd, Scenario, Span,
+    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, ReplyPattern, RestartChange, Rollout, RunEnd, Scenario, Span,
     Target, When,
 };
 
@@ -37,6 +37,8 @@ pub(super) struct Script<'a, 'd> {
     earliest_ms: u64,
     /// An estimate of the end of all entries so far, in ms.
     end_ms: u64,
+    /// The actions that take back what single commands have changed.
+    repairs: Vec<Action>,
     /// The last word of the next IDs, instead of the name of the action.
     pub(super) label: Option<&'static str>,
 }
@@ -59,6 +61,7 @@ impl<'a, 'd> Script<'a, 'd> {
             now_ms: 0,
             earliest_ms: 0,
             end_ms: 0,
+            repairs: Vec::new(),
             label: None,
         }
     }
@@ -71,7 +74,35 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// Adds a fault that ends by itself; a process that it ends is restarted.
     pub(super) fn add_for(&mut self, action: Action, length_ms: u64) {
-        let mut fault = self.next_entry(action.kind().word(), action);
+        let fault = self.next_entry(action.kind().word(), action);
+        self.push_for(fault, length_ms);
+        self.end_ms = self.end_ms.max(self.now_ms + length_ms);
+    }
+
+    /// Adds a network fault that ends with its last message, or after this time.
+    pub(super) fn add_aimed(&mut self, action: Action, aim: MessageAim, patience_ms: u64) {
+        self.add_for(action, patience_ms);
+        self.aim_last(Aim::Messages(aim));
+    }
+
+    pub(super) fn kill_child(&mut self, node: &str) {
+        self.add(Action::Crash(host(node)));
+        self.aim_last(Aim::Child);
+    }
+
+    fn aim_last(&mut self, aim: Aim) {
+        self.scenario.cluster.aims.extend(self.last_id.clone().map(|id| (id, aim)));
+    }
+
+    /// Adds a fault that begins when the last one ends. The next entry does not wait for it.
+    pub(super) fn add_at_end_of_last(&mut self, action: Action, length_ms: u64) {
+        let last = self.last_id.as_ref().expect("a fault has been added");
+        let (id, when) = (format!("{last}-sequel"), after_all(vec![format!("{END_OF}{last}")]));
+        self.push_for(Entry { id, when, action, must_fire: false }, length_ms);
+        self.end_ms += length_ms;
+    }
+
+    fn push_for(&mut self, mut fault: Entry, length_ms: u64) {
         let mut restart = None;
         match fault.action.length_mut() {
             Some(length) => *length = Some(ms(length_ms)),
@@ -79,7 +110,39 @@ impl<'a, 'd> Script<'a, 'd> {
         }
         self.scenario.timeline.push(fault);
         self.scenario.timeline.extend(restart);
-        self.end_ms = self.end_ms.max(self.now_ms + length_ms);
+    }
+
+    /// Notes an action for [`Script::send_repairs`].
+    pub(super) fn repair_with(&mut self, action: Action) {
+        if !self.repairs.contains(&action) {
+            self.repairs.push(action);
+        }
+    }
+
+    /// Adds the repairs, once all entries so far have ended and a shutdown has had time to save.
+    pub(super) fn send_repairs(&mut self) {
+        let is_lasting = |entry: &&Entry| entry.action.length().is_some() || matches!(entry.action, Action::Restart { .. });
+        let ends = self.scenario.timeline.iter().filter(is_lasting).map(|entry| format!("{END_OF}{}", entry.id));
+        self.next = after_all(ends.chain(self.last_id.clone()).collect());
+        self.now_ms = self.now_ms.max(self.end_ms);
+        self.wait(1000);
+        self.mark();
+        std::mem::take(&mut self.repairs).into_iter().for_each(|action| self.add(action));
+    }
+
+    /// The number of entries, including the steps that some are expanded to.
+    pub(super) fn timeline_length(&self) -> usize {
+        self.scenario.timeline.len()
+    }
+
+    /// The indexes of the commands from this index on, without those that go to the node of an event.
+    pub(super) fn commands_since(&self, first: usize) -> Vec<usize> {
+        let is_command = |index: &usize| matches!(&self.scenario.timeline[*index].action, Action::Command { node, reply: None, .. } if *node != Target::It);
+        (first..self.timeline_length()).filter(is_command).collect()
+    }
+
+    pub(super) fn action_mut(&mut self, index: usize) -> &mut Action {
+        &mut self.scenario.timeline[index].action
     }
 
     /// Adds a restart with further changes.
@@ -126,10 +189,15 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 
     pub(super) fn pause_clients(&mut self, length_ms: u64) {
-        self.add_for(
-            pause(list(self.setup.clients.iter().cloned().map(Target::Client).collect())),
-            length_ms,
-        );
+        if let Some(clients) = self.clients() {
+            self.add_for(pause(clients), length_ms);
+        }
+    }
+
+    /// All clients; `None` if there are none.
+    pub(super) fn clients(&self) -> Option<Target> {
+        let clients = &self.setup.clients;
+        (!clients.is_empty()).then(|| list(clients.iter().cloned().map(Target::Client).collect()))
     }
 
     /// The last action, to add an expectation; `None` if settings or versions of the user might rightly change its result.
@@ -175,6 +243,19 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Runs redis-cli at a terminal of its own, so that it does not wait for earlier programs.
     pub(super) fn redis_cli(&mut self, arguments: &str) {
         self.add(cli(format!("op{}", self.count + 1), arguments, Vec::new()));
+    }
+
+    /// Runs a shell script at a terminal of its own, and returns the id of the entry.
+    pub(super) fn shell(&mut self, source: &str) -> String {
+        let script = rcsim_scenario::Script::new(source).expect("episodes write valid scripts");
+        self.add(Action::Script { script, terminal: format!("op{}", self.count + 1), exit: None, prints: Vec::new() });
+        self.last_id.clone().expect("it has just been added")
+    }
+
+    /// Starts the next entry after the last one, and after the end of another, which takes this long at most.
+    pub(super) fn start_after_end_of(&mut self, id: &str, longest_ms: u64) {
+        self.next = after_all(self.last_id.iter().cloned().chain([format!("{END_OF}{id}")]).collect());
+        self.now_ms += longest_ms;
     }
 
     /// Delays the next entry.
@@ -286,6 +367,16 @@ impl<'a, 'd> Script<'a, 'd> {
         format!("n{}", self.dice.between(1, self.setup.members()))
     }
 
+    /// Any node, also one that was empty at first. Often it is one that the last two entries have named, because
+    /// trouble comes from several things that happen to one node.
+    pub(super) fn any_node(&mut self) -> String {
+        let nodes = self.setup.node_names();
+        let is_named = |node: &&String| self.scenario.timeline.iter().rev().take(2).any(|entry| names(&entry.action, node));
+        let recent = Vec::from_iter(nodes.iter().filter(is_named).cloned());
+        let is_recent = !recent.is_empty() && self.dice.one_in(2);
+        self.dice.pick(if is_recent { &recent } else { &nodes })
+    }
+
     /// A node of the cluster with another name than `node`.
     pub(super) fn peer_of(&mut self, node: &str) -> String {
         let names = (1..=self.setup.members()).map(|number| format!("n{number}"));
@@ -304,4 +395,14 @@ impl<'a, 'd> Script<'a, 'd> {
         self.start_after_all(self.pace_ms() + 2500);
         Scenario { until: ms(self.now_ms), ..self.scenario }
     }
+}
+
+fn after_all(since: Vec<String>) -> When {
+    When::Following { since, awaits: Awaited::Nothing, within: None, after: Span::ZERO }
+}
+
+/// Whether an action has this node as a target or as an argument.
+fn names(action: &Action, node: &str) -> bool {
+    let is_argument = matches!(action, Action::Command { argv, .. } if argv.iter().any(|it| it.node() == Some(node)));
+    is_argument || action.targets().iter().any(|target| matches!(target, Target::Node(name) if name == node))
 }

@@ -1,6 +1,7 @@
 //! The cluster of a drawn scenario: nodes, settings, devices and clients.
 
 use rcsim_protocol::Version;
+use rcsim_protocol::settings::Release;
 use rcsim_scenario::{
     ClientSpec, Cluster, Count, DiskSpec, Distribution, Expectation, NetworkSpec, NodeOverride, ProcessSpec,
     Rate, Ratio, Scenario, Shift, SlotRange, Span,
@@ -9,7 +10,8 @@ use rcsim_scenario::{
 use super::atomic_moves::Dialect;
 use super::busy_slots::BusySlots;
 use super::dice::{Dice, ms};
-use super::themes::{ATOMIC_THEMES, Sequence, THEMES, Theme};
+use super::themes::{ATOMIC_THEMES, BINARY_SHIFTS, Sequence, THEMES, Theme};
+use super::tunables;
 
 /// Settings, how rarely each is changed (once in so many scenarios), and its values.
 const SETTINGS: &[(&str, u32, &[&str])] = &[
@@ -47,6 +49,10 @@ pub(super) struct Setup {
     pub(super) is_standard: bool,
     /// The version of all nodes, unless `versions` has some.
     pub(super) version: Version,
+    /// The release of the server binaries, if the plan is for binaries.
+    binary_release: Option<Release>,
+    /// The names of the settings that the user has chosen.
+    given_settings: Vec<String>,
     /// The drawn settings.
     settings: Vec<(String, String)>,
     /// A replica that follows the master of another shard than its name suggests, and that master.
@@ -65,13 +71,14 @@ pub(super) struct Setup {
 
 impl Setup {
     /// Draws the setup, and returns it with its scenario, which has no timeline yet.
-    pub(super) fn draw(template: &Scenario, dice: &mut Dice<'_>) -> (Setup, Scenario) {
+    pub(super) fn draw(template: &Scenario, binary_release: Option<Release>, dice: &mut Dice<'_>) -> (Setup, Scenario) {
         let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
         let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
         let only_version = [template.cluster.version];
         let atomic_dialect = Dialect::shared_by(if versions.is_empty() { &only_version } else { &versions });
         let atomic_themes = if atomic_dialect.is_some() { ATOMIC_THEMES } else { &[] };
         let mut themes = [THEMES, atomic_themes].concat();
+        themes.extend(BINARY_SHIFTS.iter().filter(|_| binary_release.is_some()));
         let is_standard = template.cluster.settings.is_empty() && versions.is_empty();
         themes.retain(|(_, theme)| is_standard || !theme.needs_standard_setup);
         let theme = dice.pick_weighted(&themes);
@@ -86,6 +93,8 @@ impl Setup {
             is_formed: theme.sequence != Sequence::Overlapping || !dice.one_in(12),
             is_standard,
             version: template.cluster.version,
+            binary_release,
+            given_settings: template.cluster.settings.iter().map(|(name, _)| name.clone()).collect(),
             settings: Vec::new(),
             moved_replica: None,
             busy: BusySlots::USUAL,
@@ -134,7 +143,22 @@ impl Setup {
         (setup, scenario)
     }
 
-    fn setting(&self, name: &str) -> Option<&str> {
+    pub(super) fn has_binaries(&self) -> bool {
+        self.binary_release.is_some()
+    }
+
+    /// The release of the servers.
+    pub(super) fn release(&self) -> Release {
+        self.binary_release.unwrap_or(Release::of(self.version))
+    }
+
+    /// Whether the user has chosen the value of this setting.
+    pub(super) fn is_given(&self, name: &str) -> bool {
+        self.given_settings.iter().any(|given| given == name)
+    }
+
+    /// The value of a drawn setting.
+    pub(super) fn setting(&self, name: &str) -> Option<&str> {
         self.settings.iter().find(|(other, _)| other == name).map(|(_, value)| value.as_str())
     }
 
@@ -160,6 +184,12 @@ impl Setup {
         self.masters * (1 + self.replicas)
     }
 
+    /// The names of the members and of the empty nodes.
+    pub(super) fn node_names(&self) -> Vec<String> {
+        let members = (1..=self.members()).map(|number| format!("n{number}"));
+        members.chain((1..=self.extra).map(|number| format!("e{number}"))).collect()
+    }
+
     /// The time in which every node gets a direct heartbeat from every other, in ms.
     pub(super) fn heartbeat_round_ms(&self) -> u64 {
         (self.timeout_ms / 2).max(1000) + 2000 * (self.members() + self.extra)
@@ -178,7 +208,7 @@ impl Setup {
     /// Sometimes gives one master a replica of another, mostly the busy master.
     fn draw_replicas(&mut self, dice: &mut Dice<'_>) {
         self.busy_replicas = (1..=self.replicas).map(|position| self.name(0, position)).collect();
-        if self.is_irregular() && self.replicas > 0 && dice.one_in(self.theme.uneven_rarity) {
+        if self.is_irregular() && self.replicas > 0 && self.masters > 1 && dice.one_in(self.theme.uneven_rarity) {
             let from = dice.between(0, 2 * (self.masters - 1)).div_ceil(2);
             let (replica, to) = (self.name(from, self.replicas), u64::from(from == 0));
             match to {
@@ -208,6 +238,13 @@ impl Setup {
         for (name, rarity, values) in SETTINGS.iter().chain(AOF_SETTINGS.iter().filter(|_| has_aof)) {
             if dice.one_in(*rarity) {
                 set(name, dice.pick(values));
+            }
+        }
+        if self.has_binaries() || self.theme.is_shift {
+            let varies_methods = self.theme.is_shift || self.theme.sequence != Sequence::Orderly;
+            for (name, value) in tunables::draw_initial(self, dice, varies_methods) {
+                settings.retain(|(other, _)| other != name);
+                settings.push((name.to_owned(), value.to_owned()));
             }
         }
         settings

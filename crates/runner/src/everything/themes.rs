@@ -7,7 +7,7 @@ use rcsim_scenario::Workload::{
 use rcsim_scenario::{Scenario, Workload};
 
 use super::dice::Dice;
-use super::drills;
+use super::{drills, shifts};
 use super::episodes::*;
 
 /// The range from which one scenario is drawn. A repeated value in a list is more likely.
@@ -31,6 +31,8 @@ pub(super) struct Theme {
     /// The greatest number of episodes in one scenario.
     pub(super) most_episodes: u64,
     pub(super) sequence: Sequence,
+    /// Whether one of the [`shifts`] fills the run.
+    pub(super) is_shift: bool,
     /// The workloads of its clients.
     pub(super) workloads: &'static [Workload],
     /// Their rates, in operations per second.
@@ -86,6 +88,7 @@ const FAILOVERS: Theme = Theme {
     ],
     most_episodes: 12,
     sequence: Sequence::Overlapping,
+    is_shift: false,
     workloads: &[
         Registers,
         Counters,
@@ -402,6 +405,47 @@ const MIXED: Theme = Theme {
     ..FAILOVERS
 };
 
+/// With fewer than three masters there is no automatic failover, and a run is cheap.
+const SYNC_SHIFT: Theme = Theme {
+    name: "troubled syncs",
+    shapes: &[(1, 1), (1, 2), (1, 2), (2, 1)],
+    timeouts_ms: &[2000],
+    clients: &[1, 1, 0],
+    aof_rarity: 2,
+    episodes: &[TROUBLED_SYNCS],
+    most_episodes: 1,
+    is_shift: true,
+    // The audit compares keys at different times, so nothing else may happen meanwhile, and no key may expire.
+    sequence: Sequence::Orderly,
+    workloads: &[Counters, Lists, Transactions, Sets],
+    rates: &[5, 10, 20],
+    adapt: shifts::adapt,
+    ..FAILOVERS
+};
+
+const TIDY_SHIFT: Theme = Theme {
+    name: "an operator's commands",
+    shapes: &[(3, 1), (3, 1), (2, 1), (2, 1), (1, 2)],
+    extra: &[0, 0, 1, 2],
+    timeouts_ms: &[1000],
+    clients: &[0, 0, 1],
+    aof_rarity: 4,
+    episodes: &[TIDY_COMMANDS],
+    rates: &[3, 5],
+    ..SYNC_SHIFT
+};
+
+const RECKLESS_SHIFT: Theme = Theme {
+    name: "an operator's mistakes",
+    shapes: &[(3, 1), (2, 1), (2, 1), (2, 2)],
+    episodes: &[RECKLESS_COMMANDS],
+    sequence: Sequence::Quick,
+    ..TIDY_SHIFT
+};
+
+/// Further weight for the shifts in plans for binaries, which have much code that the model has no counterpart of.
+pub(super) const BINARY_SHIFTS: &[(usize, &Theme)] = &[(15, &SYNC_SHIFT), (11, &TIDY_SHIFT), (11, &RECKLESS_SHIFT)];
+
 const ATOMIC_MOVES: Theme = Theme {
     name: "atomic slot migration",
     shapes: &[(3, 1), (3, 1), (3, 1), (3, 0)],
@@ -451,4 +495,5 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (1, &GROWTH),
     (7, &RACES),
     (1, &STALE_CLAIMS),
+    (1, &SYNC_SHIFT),
 ];

@@ -9,6 +9,7 @@ use super::steps::{
     demand_of_all, demand_ok, heal, separate, settle, slow_down_network, wait_for_service,
 };
 use crate::everything::actions::{LinkFault, command, equals, fails_with, host, pause, stop, within};
+use crate::everything::ambushes;
 use crate::everything::script::Script;
 
 /// More bytes than the backlog holds, however the server rounds its size.
@@ -64,6 +65,12 @@ pub(super) fn resume_replication(script: &mut Script<'_, '_>, model: &mut Model)
     let master = model.owner(0).to_owned();
     configure(script, &master, "repl-backlog-ttl", "3600");
     demand_ok(script, &master, "CONFIG RESETSTAT");
+    if script.dice.one_in(2) {
+        ambushes::break_handshake(script, &master, &replica);
+        script.command(&replica, "CLIENT KILL TYPE master");
+        script.wait(2000);
+        settle(script);
+    }
     // The append-only file has no replication offset (AO-17).
     match script.dice.between(0, if script.setup.has_aof() { 1 } else { 3 }) {
         0 => demand(script, &replica, "CLIENT KILL TYPE master", equals("1")),

@@ -1,0 +1,49 @@
+# Prints what is wrong with a cluster that has had time to settle, restarts it, and prints what the restart has changed.
+# The caller sets nodes, rounds, is_strict and shutdown.
+ask() { for node in $nodes; do redis-cli -h $node "$@" 2>&1 | tr -d '\r' | grep . | sed "s/^/$node /"; done; }
+tables() { ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sort -u; }
+data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort); }
+unsettled() {
+  table=$(tables)
+  test $(echo "$table" | wc -l) = $(echo $nodes | wc -w) || echo "the node tables differ: $table"
+  echo "$table" | grep -E 'fail|handshake|noaddr|disconnected'
+  ask INFO replication | grep link_status:down
+}
+inconsistent() {
+  ask INFO persistence | grep -E '(_in_progress|_scheduled|loading):1'
+  table=$(tables)
+  masters=$(echo "$table" | grep -c master)
+  first=${nodes%% *}
+  slots=$(redis-cli -h $first CLUSTER SLOTS | sort)
+  for node in $nodes; do
+    test "$(redis-cli -h $node CLUSTER SLOTS | sort)" = "$slots" || echo "CLUSTER SLOTS differs between $first and $node"
+    shards=$(redis-cli -h $node CLUSTER SHARDS | grep -c '^slots$')
+    test $shards = $masters || echo "$node has $shards shards for $masters masters"
+    master=$(redis-cli -h $node ROLE | head -n 2 | tr '\n' ' ' | grep ^slave | cut -d ' ' -f 2)
+    test -z "$master" || test "$(data $node)" = "$(data $master)" || echo "$node has other keys or functions than its master"
+  done
+}
+settle() {
+  for round in $(seq $rounds); do
+    wrong=$(unsettled)
+    is_settled=$(test -n "$wrong" || echo yes)
+    test -n "$wrong" || wrong=$(inconsistent)
+    test -n "$wrong" || break
+    sleep 2
+  done
+  test -z "$is_settled$is_strict" || found=${found:-${wrong:+$1: $wrong}}
+}
+state() { tables; for node in $nodes; do echo $node has the data $(data $node); done; }
+settle "after the repairs"
+if test -n "$shutdown"; then
+  before=$(test -n "$wrong" || state)
+  for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done
+  wait
+  sleep 4
+  settle "after the restart"
+  if test -n "$before" && test -z "$wrong"; then
+    changed=$( (echo "$before"; state) | sort | uniq -u)
+    found=${found:-${changed:+the restart has changed: $changed}}
+  fi
+fi
+echo "audit: ${found:-nothing found};"

@@ -1,0 +1,140 @@
+//! Tests of the plans for binaries, of the audit, and of the aimed faults that ambushes are made of.
+
+use rcsim_engine::Streams;
+use rcsim_observe::summary::FaultLedger;
+use rcsim_observe::{Summary, Verdict};
+use rcsim_protocol::Version;
+use rcsim_protocol::settings::Release;
+use rcsim_scenario::{Diagnostics, Scenario};
+
+use super::audit::{self, CLEAN, Demand};
+use super::draw_for_binaries;
+use crate::{Keep, Options};
+
+fn parse(text: &str) -> Result<Scenario, Diagnostics> {
+    rcsim_scenario::parse(text, "x.json", &crate::vocabulary())
+}
+
+/// A master with one replica, and this timeline.
+fn one_shard(timeline: &str) -> String {
+    format!(
+        r#"{{ "name": "x", "until": "16s", "timeline": [{timeline}], "process": {{ "save-per-key": "300ms" }},
+             "cluster": {{ "masters": 1, "replicas": 1, "settings": {{
+                 "enable-debug-command": "yes", "repl-diskless-sync-delay": "0", "repl-ping-replica-period": "1" }} }} }}"#
+    )
+}
+
+fn run(timeline: &str) -> Summary {
+    let scenario = parse(&one_shard(timeline)).unwrap_or_else(|wrong| panic!("{wrong}"));
+    assert_eq!(parse(&scenario.to_json()).as_ref(), Ok(&scenario));
+    crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) })
+}
+
+fn command(at: &str, node: &str, line: &str) -> String {
+    let argv = Vec::from_iter(line.split(' '));
+    format!(r#"{{ "at": "{at}", "command": {{ "node": "{node}", "argv": {argv:?} }} }}"#)
+}
+
+fn fault<'a>(run: &'a Summary, id: &str) -> &'a FaultLedger {
+    run.faults.iter().find(|fault| fault.id == id).expect("the entry is there")
+}
+
+/// The times of the events with this name, in seconds.
+fn seconds_of(run: &Summary, name: &str) -> Vec<u64> {
+    run.records.iter().filter(|record| record.event.name() == name).map(|record| record.at_ns / 1_000_000_000).collect()
+}
+
+fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
+    let mut template = parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
+    template.cluster.version = version;
+    (0..count).map(|seed| draw_for_binaries(&template, release, &mut Streams::new(seed).stream("everything", &[]))).collect()
+}
+
+#[test]
+#[ignore = "slow"]
+fn plans_for_binaries_are_read_back_from_their_files() {
+    for (version, ..) in Version::ALL {
+        for plan in plans(version, Release::of(version), 25) {
+            let text = plan.to_json();
+            assert_eq!(parse(&text).unwrap_or_else(|wrong| panic!("{wrong}")), plan, "{text}");
+        }
+    }
+}
+
+/// Valkey 8.0 is judged as 8.1, but does not start with a value that only 8.1 has.
+#[test]
+fn a_plan_has_only_values_that_the_release_of_the_binary_takes() {
+    let has_value = |plan: &Scenario| plan.cluster.settings.iter().any(|(_, value)| value == "flush-before-load");
+    assert!(plans(Version::Valkey81, Release::Valkey81, 60).iter().any(has_value));
+    assert!(!plans(Version::Valkey81, Release::Valkey80, 60).iter().any(has_value));
+}
+
+#[test]
+fn a_reset_hits_one_connection_after_the_skipped_messages_and_ends_its_fault() {
+    let run = run(r#"
+        { "at": "1100ms", "network": { "between": ["n1", "n2"], "messages": "replication", "count": 1, "skip": 3, "reset": true } },
+        { "when": { "since": ["end-of:network-1"] }, "command": { "node": "n1", "argv": ["PING"] } }"#);
+    assert_eq!(run.verdict, Verdict::Passed);
+    let struck_s = fault(&run, "command-1").started_ns[0] / 1_000_000_000;
+    assert!((4..=5).contains(&struck_s), "the master sends a PING each second: {struck_s}");
+    assert_eq!(seconds_of(&run, "replication-down"), [struck_s]);
+    assert_eq!(seconds_of(&run, "partial-resync").len(), 1);
+    assert_eq!(seconds_of(&run, "link-down"), [0; 0]);
+}
+
+#[test]
+fn a_killed_child_fails_its_save_or_its_sync_and_the_server_lives_on() {
+    let (write, kill) = (command("1s", "n1", "SET a 1"), r#"{ "at": "2100ms", "crash": "n1", "child": true }"#);
+    let saving = run(&format!("{write}, {}, {kill}", command("2s", "n1", "BGSAVE")));
+    assert_eq!((seconds_of(&saving, "rdb-save-failed"), seconds_of(&saving, "crashed")), (vec![2], vec![]));
+
+    let syncing = run(&format!(
+        r#"{write}, {{ "at": "2s", "crash": "n2", "for": "10ms" }},
+           {{ "when": {{ "event": "full-resync" }}, "after": "100ms", "crash": "n1", "child": true }}"#
+    ));
+    assert_eq!((seconds_of(&syncing, "full-resync").len(), seconds_of(&syncing, "replication-up").len()), (2, 1));
+    assert_eq!(run(kill).verdict, Verdict::Vacuous, "there is no child");
+}
+
+#[test]
+fn an_aim_is_refused_where_it_would_be_ignored() {
+    for (entry, complaint) in [
+        (r#""network": { "between": ["n1", "n2"], "drop": "ping", "skip": 1 }"#, "\"count\""),
+        (r#""network": { "between": ["n1", "n2"], "messages": "ping", "reset": true }"#, "the whole link"),
+        (r#""crash": "n1", "child": true, "for": "1s""#, "a killed child cannot be restarted"),
+    ] {
+        let wrong = parse(&one_shard(&format!(r#"{{ "at": "1s", {entry} }}"#))).expect_err(entry).to_string();
+        assert!(wrong.contains(complaint), "{wrong}");
+    }
+}
+
+/// The output of an audit that follows this entry.
+fn audited(entry: &str, demand: Demand, shutdown: &str) -> String {
+    let source = audit::source(&["n1", "n2"].map(str::to_owned), 3, demand, shutdown);
+    let run = run(&format!(
+        r#"{entry}, {{ "at": "2s", "sh": {source:?} }},
+           {{ "when": {{ "event": "exited", "nth": 2 }}, "after": "10ms", "restart": "all" }}"#
+    ));
+    run.programs[0].standard_output()
+}
+
+#[test]
+fn the_audit_names_what_differs_between_nodes_or_after_the_restart() {
+    let write = command("1s", "n1", "SET a 1");
+    for (entry, shutdown, expected) in [
+        (&write, "SAVE NOW", CLEAN),
+        (&write, "NOSAVE NOW", "the restart has changed: n1 has the data"),
+        (&command("1s", "n1", "DEBUG POPULATE 1"), "", "n2 has other keys or functions than its master"),
+        (&command("1s", "n2", "CONFIG SET cluster-preferred-endpoint-type hostname"), "", "SLOTS differs between n1 and n2"),
+    ] {
+        let output = audited(entry, Demand::Consistency, shutdown);
+        assert!(output.contains(expected), "{output}");
+    }
+}
+
+#[test]
+fn only_a_strict_audit_demands_that_the_cluster_settles() {
+    let crash = r#"{ "at": "1s", "crash": "n2" }"#;
+    assert!(audited(crash, Demand::Consistency, "").contains(CLEAN));
+    assert!(audited(crash, Demand::Health, "").contains("disconnected"));
+}
