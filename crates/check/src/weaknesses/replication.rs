@@ -72,6 +72,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the replica has replica-ignore-maxmemory off, and has refused a write for lack of memory",
         divergence::out_of_memory,
     ),
+    exemption(
+        "unknown-migration-partner",
+        &["S28"],
+        "the replica has refused a CLUSTER SETSLOT for the node that it names, and at that moment does not know one of \
+         the masters in its own master's table as a master",
+        divergence::unknown_migration_partner,
+    ),
     weakness(
         "HS-06",
         &["L13"],

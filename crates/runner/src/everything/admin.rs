@@ -27,9 +27,6 @@ pub(super) const TIDY: &[(usize, Order)] = &[
     (2, write_keys),
 ];
 
-/// Orders that change slot owners, epochs or members without the cluster's agreement.
-pub(super) const RECKLESS: &[(usize, Order)] = &[(4, assign_slots), (1, change_epoch), (3, change_members)];
-
 /// Fills in the placeholders of a line: `$node` is any node, and `$slot` and `$key` belong to a busy slot.
 fn filled(script: &mut Script<'_, '_>, line: &str) -> String {
     let (node, slot) = (script.any_node(), script.dice.pick(&[0, 0, 1]));
@@ -102,7 +99,6 @@ pub(super) fn write_files(script: &mut Script<'_, '_>) {
         "BGREWRITEAOF",
         "SAVE",
         "CLUSTER SAVECONFIG",
-        "DEBUG RELOAD",
     ];
     let node = recipient(script);
     send_one(script, &node, &lines);
@@ -279,6 +275,14 @@ pub(super) fn write_ballast(script: &mut Script<'_, '_>, count: u64) {
     script.add(command(host(&script.setup.busy.master()), &["EVAL", source, "1", &key, &count.to_string(), &salt]));
 }
 
+/// Makes snapshots larger than the buffers of a connection, so that a master has to wait for its replica.
+pub(super) fn inflate_snapshots(script: &mut Script<'_, '_>) {
+    set_for_a_while(script, "all", "rdbcompression", "no");
+    let (master, key) = (script.setup.busy.master(), script.setup.busy.key(0, "huge"));
+    script.command(&master, &format!("SETRANGE {key} 5000000 x"));
+    script.repair_with(command(host(&master), &["UNLINK", &key]));
+}
+
 /// The kernel kills the child that writes a snapshot or an append-only file.
 pub(super) fn kill_child(script: &mut Script<'_, '_>) {
     let node = recipient(script);
@@ -294,7 +298,7 @@ pub(super) fn crash(script: &mut Script<'_, '_>) {
     script.add_for(Action::Crash(host(&node)), away_ms);
 }
 
-fn assign_slots(script: &mut Script<'_, '_>) {
+pub(super) fn assign_slots(script: &mut Script<'_, '_>) {
     let lines = [
         "CLUSTER SETSLOT $slot NODE id-of:$node",
         "CLUSTER SETSLOT $slot NODE id-of:$node",
@@ -309,12 +313,12 @@ fn assign_slots(script: &mut Script<'_, '_>) {
     send_one(script, &node, &lines);
 }
 
-fn change_epoch(script: &mut Script<'_, '_>) {
+pub(super) fn change_epoch(script: &mut Script<'_, '_>) {
     let node = recipient(script);
     send_one(script, &node, &["CLUSTER BUMPEPOCH", "CLUSTER BUMPEPOCH", "CLUSTER SET-CONFIG-EPOCH 3"]);
 }
 
-fn change_members(script: &mut Script<'_, '_>) {
+pub(super) fn change_members(script: &mut Script<'_, '_>) {
     let lines = ["CLUSTER FORGET id-of:$node", "CLUSTER RESET SOFT", "CLUSTER RESET HARD", "CLUSTER REPLICATE NO ONE"];
     let node = script.any_node();
     send_one(script, &node, &lines);

@@ -65,10 +65,10 @@ pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
     script.end_with_timeline();
 }
 
-/// The script for these nodes. `shutdown` has the options of SHUTDOWN; if it is empty, no node restarts.
+/// The script for these nodes. `shutdown` has the options of SHUTDOWN; if it is empty, the masters reload their data instead.
 pub(super) fn source(nodes: &[String], rounds: u64, demand: Demand, shutdown: &str) -> String {
     let is_strict = if demand == Demand::Health { "yes" } else { "" };
-    let lines = include_str!("audit.sh").lines().filter(|line| !line.starts_with('#')).map(str::trim_start);
+    let lines = include_str!("audit.sh").lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
     let (nodes, body) = (nodes.join(" "), Vec::from_iter(lines).join("\n"));
     format!("nodes='{nodes}' rounds={rounds} is_strict={is_strict} shutdown='{shutdown}'\n{body}")
 }

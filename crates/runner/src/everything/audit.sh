@@ -1,5 +1,5 @@
 # Prints what is wrong with a cluster that has had time to settle, restarts it, and prints what the restart has changed.
-# The caller sets nodes, rounds, is_strict and shutdown.
+# The caller sets nodes, rounds, is_strict and shutdown. Without options for SHUTDOWN, the masters only reload their data.
 ask() { for node in $nodes; do redis-cli -h $node "$@" 2>&1 | tr -d '\r' | grep . | sed "s/^/$node /"; done; }
 tables() { ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sort -u; }
 data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort); }
@@ -33,17 +33,20 @@ settle() {
   done
   test -z "$is_settled$is_strict" || found=${found:-${wrong:+$1: $wrong}}
 }
-state() { tables; for node in $nodes; do echo $node has the data $(data $node); done; }
+state() { tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u; for node in $nodes; do echo $node has the data $(data $node); done; }
 settle "after the repairs"
+before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
-  before=$(test -n "$wrong" || state)
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done
   wait
   sleep 4
-  settle "after the restart"
-  if test -n "$before" && test -z "$wrong"; then
-    changed=$( (echo "$before"; state) | sort | uniq -u)
-    found=${found:-${changed:+the restart has changed: $changed}}
-  fi
+elif test -n "$before"; then
+  # A replica would refuse the commands of its master while it reloads.
+  for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do redis-cli -h $node DEBUG RELOAD > /dev/null 2>&1; done
+fi
+settle "after the restart"
+if test -n "$before" && test -z "$wrong"; then
+  changed=$( (echo "$before"; state) | sort | uniq -u)
+  found=${found:-${changed:+the restart has changed: $changed}}
 fi
 echo "audit: ${found:-nothing found};"

@@ -131,6 +131,7 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
             false => (episode.add)(script),
         }
         match theme.sequence {
+            _ if theme.is_shift => (),
             Sequence::Overlapping => choose_next_start(script, episode, 3 * script.setup.timeout_ms + 1000),
             Sequence::Quick => choose_next_start(script, episode, 5000),
             Sequence::Orderly => script.start_after_all(1000),

@@ -140,6 +140,10 @@ impl Setup {
         }
         (theme.adapt)(&mut scenario, dice);
         setup.settings.clone_from(&scenario.cluster.settings);
+        // A replica exits if its main channel breaks while it loads a snapshot.
+        if setup.setting(tunables::DUAL_CHANNEL) == Some("yes") {
+            scenario.process.load_per_key = ProcessSpec::default().load_per_key;
+        }
         (setup, scenario)
     }
 

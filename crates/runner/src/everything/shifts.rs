@@ -3,10 +3,10 @@
 //!
 //! A run spends seconds of virtual time on starting and on being judged, so a dense one gets more out of its seed.
 
-use rcsim_scenario::{Distribution, Scenario, Span};
+use rcsim_scenario::{Distribution, ProcessSpec, Scenario, Span};
 
 use super::actions::{LinkFault, event};
-use super::admin::{self, BALLAST_BYTES, Order, RECKLESS, TIDY};
+use super::admin::{self, BALLAST_BYTES, Order, TIDY};
 use super::audit::{self, Demand};
 use super::dice::{Dice, ms};
 use super::script::Script;
@@ -14,6 +14,9 @@ use super::{ambushes, faults, operations, slips, slot_moves};
 
 /// The settings that every shift needs.
 const SETTINGS: &[(&str, &str)] = &[
+    // With these two, a restart of all nodes leads neither to a replica migration nor to a failover.
+    ("cluster-migration-barrier", "9"),
+    ("cluster-replica-validity-factor", "10"),
     ("enable-debug-command", "yes"),
     ("repl-backlog-size", "16384"),
     ("repl-ping-replica-period", "1"),
@@ -46,8 +49,11 @@ const FAULTS: &[(usize, Order)] = &[
     (2, |script| ambushes::await_procedure(script, &["election-started", "vote-sent", "manual-failover-paused", "slots-moved", "full-resync", "pfail"])),
 ];
 
-/// Whole procedures, with a slip in every other one.
-const PROCEDURES: &[(usize, Order)] = &[
+/// Commands and procedures that change slot owners, epochs or members without the cluster's agreement.
+const RECKLESS: &[(usize, Order)] = &[
+    (3, admin::assign_slots),
+    (1, admin::change_epoch),
+    (3, admin::change_members),
     (2, |script| with_slip(script, slot_moves::by_hand)),
     (2, |script| with_slip(script, slot_moves::drain)),
     (1, |script| with_slip(script, slot_moves::reassign)),
@@ -67,7 +73,9 @@ pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     let longest = Span::from_micros(dice.on_log_scale(400, 8000));
     scenario.network.latency = Distribution::Uniform(Span::from_micros(200), longest);
     scenario.process.save_per_key = ms(dice.on_log_scale(1, 12));
-    scenario.process.load_per_key = ms(dice.on_log_scale(1, 12));
+    // A replica that changes its master while it loads a snapshot is damaged, so only a lone one loads slowly.
+    let is_pair = (scenario.cluster.masters, scenario.cluster.replicas) == (1, 1);
+    scenario.process.load_per_key = if is_pair { ms(dice.on_log_scale(1, 12)) } else { ProcessSpec::default().load_per_key };
     scenario.expect.clear();
 }
 
@@ -76,7 +84,12 @@ pub(super) fn troubled_syncs(script: &mut Script<'_, '_>) {
     let keys = script.dice.between(20, 40);
     admin::write_ballast(script, keys);
     let swarm = swarm(script, DURING_SYNC, 6);
-    for _ in 0..script.dice.between(4, 9) {
+    // The servers' data are compared after each sync, so a huge key is too expensive for more than the last one.
+    let has_huge_key = script.setup.has_binaries() && script.dice.one_in(10);
+    for later_rounds in (0..script.dice.between(4, 9)).rev() {
+        if has_huge_key && later_rounds == 0 {
+            admin::inflate_snapshots(script);
+        }
         let gap_ms = script.dice.on_log_scale(200, 2500);
         script.wait(gap_ms);
         if !script.dice.one_in(3) {
@@ -87,7 +100,12 @@ pub(super) fn troubled_syncs(script: &mut Script<'_, '_>) {
             let name = script.dice.pick(&["full-resync", "full-resync", "replication-up"]);
             script.start_when(event(name, None, None), 1500);
         }
-        for _ in 0..script.dice.between(1, 4) {
+        if script.dice.one_in(2) {
+            let (gap_ms, count) = (script.dice.on_log_scale(2, 100), script.dice.between(1, keys));
+            script.wait(gap_ms);
+            admin::write_ballast(script, count);
+        }
+        for _ in 0..script.dice.between(1, 3) {
             let gap_ms = script.dice.on_log_scale(1, 400) - 1;
             script.wait(gap_ms);
             script.dice.pick(&swarm)(script);
@@ -116,26 +134,31 @@ fn cause_sync(script: &mut Script<'_, '_>, keys: u64) {
 
 /// Commands and faults after which the cluster must recover by itself.
 pub(super) fn tidy(script: &mut Script<'_, '_>) {
-    work(script, &[TIDY, FAULTS].concat());
+    work(script, None);
     audit::run(script, Demand::Consistency);
 }
 
-/// The same, with commands that may leave the cluster broken. Only the invariants know what must hold then.
+/// The same, with a few commands of one kind that may leave the cluster broken. Only the invariants know what must hold
+/// then. After many such commands they could no longer tell a bug from the operator's doing.
 pub(super) fn reckless(script: &mut Script<'_, '_>) {
-    work(script, &[TIDY, FAULTS, RECKLESS, RECKLESS, PROCEDURES, PROCEDURES].concat());
+    let mistake = script.dice.pick_weighted(RECKLESS);
+    work(script, Some(mistake));
     script.send_repairs();
 }
 
-fn work(script: &mut Script<'_, '_>, orders: &[(usize, Order)]) {
+fn work(script: &mut Script<'_, '_>, mistake: Option<Order>) {
     let keys = script.dice.between(1, 12);
     admin::write_ballast(script, keys);
     admit_empty_nodes(script);
-    let swarm = swarm(script, orders, 9);
-    for _ in 0..script.dice.between(12, 40) {
+    let swarm = swarm(script, &[TIDY, FAULTS].concat(), 9);
+    let steps = script.dice.between(12, if mistake.is_some() { 20 } else { 40 });
+    let mistaken_steps = [(); 3].map(|()| script.dice.between(0, steps - 1));
+    for step in 0..steps {
         let gap_ms = if script.dice.one_in(4) { script.dice.between(0, 2 * script.setup.timeout_ms) } else { script.dice.on_log_scale(1, 500) - 1 };
         script.wait(gap_ms);
         let first_entry = script.timeline_length();
-        script.dice.pick(&swarm)(script);
+        let order = mistake.filter(|_| mistaken_steps.contains(&step)).unwrap_or_else(|| script.dice.pick(&swarm));
+        order(script);
         if script.dice.one_in(5) {
             slips::echo(script, first_entry);
         }

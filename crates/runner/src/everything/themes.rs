@@ -408,7 +408,7 @@ const MIXED: Theme = Theme {
 /// With fewer than three masters there is no automatic failover, and a run is cheap.
 const SYNC_SHIFT: Theme = Theme {
     name: "troubled syncs",
-    shapes: &[(1, 1), (1, 2), (1, 2), (2, 1)],
+    shapes: &[(1, 1), (1, 1), (1, 2), (1, 2), (2, 1)],
     timeouts_ms: &[2000],
     clients: &[1, 1, 0],
     aof_rarity: 2,

@@ -9,6 +9,8 @@ use super::setup::Setup;
 /// A setting and the values that are worth trying.
 type Tunable = (&'static str, &'static [&'static str]);
 
+pub(super) const DUAL_CHANNEL: &str = "dual-channel-replication-enabled";
+
 const EITHER: &[&str] = &["yes", "no"];
 
 /// Settings that change how a server does its work, but neither the result nor the time that it takes.
@@ -39,7 +41,7 @@ const METHODS: &[Tunable] = &[
     ("cluster-announce-hostname", &["db.example", "other.example"]),
     ("cluster-announce-port", &["6379"]),
     ("cluster-link-sendbuf-limit", &["16384"]),
-    ("dual-channel-replication-enabled", &["yes", "yes", "yes", "no"]),
+    (DUAL_CHANNEL, &["yes", "yes", "yes", "no"]),
     ("rdb-del-sync-files", &["yes"]),
     ("repl-backlog-size", &["16384", "16384", "1048576"]),
     ("repl-backlog-ttl", &["1"]),
@@ -82,6 +84,10 @@ pub(super) fn draw_initial(setup: &Setup, dice: &mut Dice<'_>, varies_methods: b
             }
         }
     }
+    // A second channel is a replication protocol of its own, and is only used for diskless syncs.
+    if varies_methods && dice.one_in(4) {
+        settings.extend([(DUAL_CHANNEL, "yes"), ("repl-diskless-sync", "yes")]);
+    }
     if dice.one_in(4) && LOGIN.iter().all(|(name, _)| !setup.is_given(name)) {
         settings.extend(LOGIN);
     }
@@ -94,7 +100,9 @@ pub(super) fn draw_change(setup: &Setup, dice: &mut Dice<'_>) -> Option<(&'stati
     let tunables = dice.pick(&[METHODS, METHODS, PASSING, PASSING, NEUTRAL]);
     let (name, values) = dice.pick(tunables);
     let value = dice.pick(values);
-    let is_changeable = Settings::directive(name).is_some_and(|it| it.change == Changeable::AtRunTime);
+    // Only a plan that starts with two channels avoids slow loading.
+    let is_changeable = Settings::directive(name).is_some_and(|it| it.change == Changeable::AtRunTime)
+        && (name != DUAL_CHANNEL || setup.setting(name) == Some("yes"));
     (is_changeable && is_usable(setup, name, value)).then_some((name, value))
 }
 
