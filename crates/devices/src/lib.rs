@@ -26,8 +26,8 @@ pub use disk::{
 };
 pub use hosts::{HostIx, HostSet};
 pub use network::{
-    ConnId, Degradation, Delivery, End, Ended, Label, MessageClass, Network, NetworkEvent, Path, RuleAim, RuleEffects,
-    RuleId, Sent, TcpAction, TcpEvent, What,
+    ConnId, Degradation, Delivery, End, Ended, Label, MessageClass, Network, NetworkEvent, Path, RuleAim,
+    RuleEffects, RuleId, Sent, TcpAction, TcpEvent, What,
 };
 pub use reachability::Reachability;
 

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::diagnostic::{Diagnostics, Severity};
 use crate::limits::LONGEST_DURATION;
-use crate::model::{Aim, ActionKind, Entry, RestartChange, Scenario, Span, When};
+use crate::model::{ActionKind, Aim, Entry, RestartChange, Scenario, Span, When};
 use crate::read::Vocabulary;
 
 /// The actions that can be typed as a word and node names, each with its aliases. The name of an action is its key in
@@ -128,7 +128,11 @@ impl Scenario {
         let mut added =
             self.read_addition(&entry, self.until.max(at.saturating_add(Span::from_secs(1))), vocabulary)?;
         match added.entries.pop() {
-            Some(entry) if added.entries.is_empty() && added.restart_changes.is_empty() && added.aims.is_empty() => Ok(entry),
+            Some(entry)
+                if added.entries.is_empty() && added.restart_changes.is_empty() && added.aims.is_empty() =>
+            {
+                Ok(entry)
+            }
             _ => {
                 Err("only a single, simple action is possible here; put this one into a scenario file"
                     .to_owned())

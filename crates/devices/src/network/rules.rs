@@ -66,7 +66,8 @@ impl Degradation {
     /// Whether messages of this class count towards the rule's aim.
     fn selects(&self, class: MessageClass) -> bool {
         let is_unlimited = self.only.is_empty() && self.drop.is_empty();
-        class != MessageClass::NONE && (is_unlimited || self.only.contains(&class) || self.drop.contains(&class))
+        class != MessageClass::NONE
+            && (is_unlimited || self.only.contains(&class) || self.drop.contains(&class))
     }
 }
 

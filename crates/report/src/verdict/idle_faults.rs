@@ -160,9 +160,10 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
         _ if fault.targets.is_empty() => {
             plain("its target matched no node at that time", "name another target")
         }
-        ActionSubject::Process if fault.says.is_some() => {
-            plain("no target had a forked child at that time", "schedule it during a save, a rewrite or a full sync")
-        }
+        ActionSubject::Process if fault.says.is_some() => plain(
+            "no target had a forked child at that time",
+            "schedule it during a save, a rewrite or a full sync",
+        ),
         ActionSubject::Process
         | ActionSubject::Device
         | ActionSubject::Command

@@ -114,7 +114,8 @@ pub(super) fn configure(script: &mut Script<'_, '_>) {
 }
 
 fn announce_own_address(script: &mut Script<'_, '_>) {
-    let (node, name) = (script.any_node(), script.dice.pick(&["cluster-announce-ip", "cluster-announce-client-ipv4"]));
+    let (node, name) =
+        (script.any_node(), script.dice.pick(&["cluster-announce-ip", "cluster-announce-client-ipv4"]));
     set_for_a_while(script, &node, name, &format!("ip-of:{node}"));
 }
 
@@ -159,7 +160,14 @@ pub(super) fn disturb_connections(script: &mut Script<'_, '_>) {
 /// A shutdown may wait for replicas, so the node may still be up when it is to restart. The repair starts it then.
 pub(super) fn shut_down(script: &mut Script<'_, '_>) {
     let (node, away_ms) = (script.any_node(), script.dice.on_log_scale(50, 3000));
-    let lines = ["SHUTDOWN", "SHUTDOWN", "SHUTDOWN NOW", "SHUTDOWN NOSAVE", "SHUTDOWN SAVE FORCE", "SHUTDOWN NOSAVE NOW"];
+    let lines = [
+        "SHUTDOWN",
+        "SHUTDOWN",
+        "SHUTDOWN NOW",
+        "SHUTDOWN NOSAVE",
+        "SHUTDOWN SAVE FORCE",
+        "SHUTDOWN NOSAVE NOW",
+    ];
     send_one(script, &node, &lines);
     script.wait(away_ms);
     script.command(&node, "SHUTDOWN ABORT");
@@ -169,7 +177,11 @@ pub(super) fn shut_down(script: &mut Script<'_, '_>) {
 
 pub(super) fn fail_over(script: &mut Script<'_, '_>) {
     let node = if script.dice.one_in(2) { busy_replica(script) } else { script.any_node() };
-    send_one(script, &node, &["CLUSTER FAILOVER", "CLUSTER FAILOVER", "CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"]);
+    send_one(
+        script,
+        &node,
+        &["CLUSTER FAILOVER", "CLUSTER FAILOVER", "CLUSTER FAILOVER FORCE", "CLUSTER FAILOVER TAKEOVER"],
+    );
 }
 
 pub(super) fn replicate(script: &mut Script<'_, '_>) {
@@ -247,16 +259,28 @@ pub(super) fn write_keys(script: &mut Script<'_, '_>) {
         }
         2 => {
             let (name, version) = (script.dice.pick(&["one", "two"]), script.entry_count());
-            let code = format!("#!lua name={name}\nredis.register_function('{name}', function() return {version} end)");
+            let code = format!(
+                "#!lua name={name}\nredis.register_function('{name}', function() return {version} end)"
+            );
             script.add(command(host(&master), &["FUNCTION", "LOAD", "REPLACE", &code]));
         }
-        3 => send_one(script, &master, &["FUNCTION DELETE one", "FUNCTION FLUSH ASYNC", "UNLINK $key", "SETEX $key 9999 1"]),
+        3 => send_one(
+            script,
+            &master,
+            &["FUNCTION DELETE one", "FUNCTION FLUSH ASYNC", "UNLINK $key", "SETEX $key 9999 1"],
+        ),
         4 => {
             let node = single_recipient(script);
             send_one(script, &node, &["PUBLISH $key news", "SPUBLISH $key news"]);
         }
         _ => {
-            let wait = script.dice.pick(&["WAIT 1 300", "WAIT 9 50", "WAITAOF 1 0 300", "WAITAOF 0 1 300", "WAITAOF 1 1 1200"]);
+            let wait = script.dice.pick(&[
+                "WAIT 1 300",
+                "WAIT 9 50",
+                "WAITAOF 1 0 300",
+                "WAITAOF 0 1 300",
+                "WAITAOF 1 1 1200",
+            ]);
             let (node, key) = (script.member(), script.setup.busy.key(0, "awaited"));
             script.shell(&format!("printf 'INCR {key}\\n{wait}\\n' | timeout 2 redis-cli -h {node}"));
         }
@@ -272,7 +296,10 @@ pub(super) fn write_ballast(script: &mut Script<'_, '_>, count: u64) {
                   parts[part] = redis.sha1hex(ARGV[2] .. key .. '.' .. part) end \
                   redis.call('SET', KEYS[1] .. key, table.concat(parts)) end";
     let (key, salt) = (script.setup.busy.key(0, "ballast"), script.entry_count().to_string());
-    script.add(command(host(&script.setup.busy.master()), &["EVAL", source, "1", &key, &count.to_string(), &salt]));
+    script.add(command(
+        host(&script.setup.busy.master()),
+        &["EVAL", source, "1", &key, &count.to_string(), &salt],
+    ));
 }
 
 /// Makes snapshots larger than the buffers of a connection, so that a master has to wait for its replica.
@@ -294,7 +321,11 @@ pub(super) fn crash(script: &mut Script<'_, '_>) {
     let node = if script.dice.one_in(2) { script.any_node() } else { single_recipient(script) };
     let may_be_replaced = script.setup.masters > 2 && script.dice.one_in(2);
     let timeout_ms = script.setup.timeout_ms;
-    let away_ms = if may_be_replaced { script.dice.between(3 * timeout_ms, 5 * timeout_ms) } else { script.dice.on_log_scale(5, timeout_ms) };
+    let away_ms = if may_be_replaced {
+        script.dice.between(3 * timeout_ms, 5 * timeout_ms)
+    } else {
+        script.dice.on_log_scale(5, timeout_ms)
+    };
     script.add_for(Action::Crash(host(&node)), away_ms);
 }
 
@@ -319,7 +350,12 @@ pub(super) fn change_epoch(script: &mut Script<'_, '_>) {
 }
 
 pub(super) fn change_members(script: &mut Script<'_, '_>) {
-    let lines = ["CLUSTER FORGET id-of:$node", "CLUSTER RESET SOFT", "CLUSTER RESET HARD", "CLUSTER REPLICATE NO ONE"];
+    let lines = [
+        "CLUSTER FORGET id-of:$node",
+        "CLUSTER RESET SOFT",
+        "CLUSTER RESET HARD",
+        "CLUSTER REPLICATE NO ONE",
+    ];
     let node = script.any_node();
     send_one(script, &node, &lines);
     if script.dice.one_in(2) {

@@ -16,7 +16,9 @@ fn traffic_of(event: &str) -> &'static [(Traffic, u64)] {
         "manual-failover-paused" => &[(Bus(MfStart), 0), (Bus(Ping), 2)],
         "node-added" | "handshake-completed" => &[(Bus(Meet), 1), (Bus(Pong), 3)],
         "slots-moved" | "reconfigured" => &[(Bus(Update), 1), (Bus(Pong), 5)],
-        "full-resync" | "replication-up" | "keys-migrated" | "slot-migration" => &[(Command, 5), (Reply, 5), (Replication, 2)],
+        "full-resync" | "replication-up" | "keys-migrated" | "slot-migration" => {
+            &[(Command, 5), (Reply, 5), (Replication, 2)]
+        }
         _ => &[(Bus(Ping), 5), (Bus(Pong), 5)],
     }
 }
@@ -27,7 +29,11 @@ pub(super) fn await_procedure(script: &mut Script<'_, '_>, causes: &[&str]) {
     let (traffic, most) = script.dice.pick(traffic_of(event));
     let mut aim = MessageAim::default();
     aim.skip = script.dice.between(0, most);
-    let node = if script.dice.one_in(2) { script.setup.name(0, script.dice.between(0, script.setup.replicas)) } else { script.member() };
+    let node = if script.dice.one_in(2) {
+        script.setup.name(0, script.dice.between(0, script.setup.replicas))
+    } else {
+        script.member()
+    };
     let ends = if script.dice.one_in(2) { [&*node, "all"] } else { ["all", &*node] };
     set(script, ends, &node, traffic, aim, 3 * script.setup.timeout_ms + 1000);
 }
@@ -58,7 +64,14 @@ pub(super) fn break_handshake(script: &mut Script<'_, '_>, master: &str, replica
 
 /// Adds a fault that waits for this long at most. It resets or stalls the message's connection, drops the message, or
 /// lets something happen to the path or to the victim while the message is in flight.
-fn set(script: &mut Script<'_, '_>, [from, to]: [&str; 2], victim: &str, traffic: Traffic, mut aim: MessageAim, patience_ms: u64) {
+fn set(
+    script: &mut Script<'_, '_>,
+    [from, to]: [&str; 2],
+    victim: &str,
+    traffic: Traffic,
+    mut aim: MessageAim,
+    patience_ms: u64,
+) {
     let (mut fault, mut sequel) = (LinkFault::delay(1).only(&[traffic]), None);
     match (script.dice.between(0, 7), traffic) {
         (0 | 1, _) => fault = LinkFault::delay(script.dice.on_log_scale(50, 7000)).only(&[traffic]),

@@ -9,7 +9,8 @@ use rcsim_scenario::{Action, Awaited, State};
 use super::actions::{event, host, pause, restart, states};
 use super::script::Script;
 
-const SETTLED: [State; 4] = [State::Converged, State::ClusterOk, State::ReplicasAttached, State::EpochsDistinct];
+const SETTLED: [State; 4] =
+    [State::Converged, State::ClusterOk, State::ReplicasAttached, State::EpochsDistinct];
 
 /// The time between two attempts of the script, and the most that one attempt takes for each node, in ms.
 const ROUND_MS: u64 = 2000;

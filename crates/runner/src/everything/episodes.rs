@@ -2,7 +2,9 @@
 
 use super::script::Script;
 use super::themes::Sequence;
-use super::{admin, ambushes, atomic_moves, drills, faults, operations, races, redirects, shifts, slips, slot_moves};
+use super::{
+    admin, ambushes, atomic_moves, drills, faults, operations, races, redirects, shifts, slips, slot_moves,
+};
 
 /// A kind of episode.
 #[derive(Clone, Copy)]

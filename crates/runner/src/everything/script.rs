@@ -1,8 +1,8 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
 use rcsim_scenario::{
-    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, ReplyPattern, RestartChange, Rollout, RunEnd, Scenario, Span,
-    Target, When,
+    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, ReplyPattern, RestartChange, Rollout,
+    RunEnd, Scenario, Span, Target, When,
 };
 
 use super::actions::{cli, command, event, host, list, pause, restart};
@@ -121,8 +121,11 @@ impl<'a, 'd> Script<'a, 'd> {
 
     /// Adds the repairs, once all entries so far have ended and a shutdown has had time to save.
     pub(super) fn send_repairs(&mut self) {
-        let is_lasting = |entry: &&Entry| entry.action.length().is_some() || matches!(entry.action, Action::Restart { .. });
-        let ends = self.scenario.timeline.iter().filter(is_lasting).map(|entry| format!("{END_OF}{}", entry.id));
+        let is_lasting = |entry: &&Entry| {
+            entry.action.length().is_some() || matches!(entry.action, Action::Restart { .. })
+        };
+        let ends =
+            self.scenario.timeline.iter().filter(is_lasting).map(|entry| format!("{END_OF}{}", entry.id));
         self.next = after_all(ends.chain(self.last_id.clone()).collect());
         self.now_ms = self.now_ms.max(self.end_ms);
         self.wait(1000);
@@ -248,7 +251,12 @@ impl<'a, 'd> Script<'a, 'd> {
     /// Runs a shell script at a terminal of its own, and returns the id of the entry.
     pub(super) fn shell(&mut self, source: &str) -> String {
         let script = rcsim_scenario::Script::new(source).expect("episodes write valid scripts");
-        self.add(Action::Script { script, terminal: format!("op{}", self.count + 1), exit: None, prints: Vec::new() });
+        self.add(Action::Script {
+            script,
+            terminal: format!("op{}", self.count + 1),
+            exit: None,
+            prints: Vec::new(),
+        });
         self.last_id.clone().expect("it has just been added")
     }
 
@@ -371,7 +379,9 @@ impl<'a, 'd> Script<'a, 'd> {
     /// trouble comes from several things that happen to one node.
     pub(super) fn any_node(&mut self) -> String {
         let nodes = self.setup.node_names();
-        let is_named = |node: &&String| self.scenario.timeline.iter().rev().take(2).any(|entry| names(&entry.action, node));
+        let is_named = |node: &&String| {
+            self.scenario.timeline.iter().rev().take(2).any(|entry| names(&entry.action, node))
+        };
         let recent = Vec::from_iter(nodes.iter().filter(is_named).cloned());
         let is_recent = !recent.is_empty() && self.dice.one_in(2);
         self.dice.pick(if is_recent { &recent } else { &nodes })
@@ -403,6 +413,7 @@ fn after_all(since: Vec<String>) -> When {
 
 /// Whether an action has this node as a target or as an argument.
 fn names(action: &Action, node: &str) -> bool {
-    let is_argument = matches!(action, Action::Command { argv, .. } if argv.iter().any(|it| it.node() == Some(node)));
+    let is_argument =
+        matches!(action, Action::Command { argv, .. } if argv.iter().any(|it| it.node() == Some(node)));
     is_argument || action.targets().iter().any(|target| matches!(target, Target::Node(name) if name == node))
 }

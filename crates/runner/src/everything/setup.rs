@@ -71,7 +71,11 @@ pub(super) struct Setup {
 
 impl Setup {
     /// Draws the setup, and returns it with its scenario, which has no timeline yet.
-    pub(super) fn draw(template: &Scenario, binary_release: Option<Release>, dice: &mut Dice<'_>) -> (Setup, Scenario) {
+    pub(super) fn draw(
+        template: &Scenario,
+        binary_release: Option<Release>,
+        dice: &mut Dice<'_>,
+    ) -> (Setup, Scenario) {
         let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
         let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
         let only_version = [template.cluster.version];
@@ -212,7 +216,11 @@ impl Setup {
     /// Sometimes gives one master a replica of another, mostly the busy master.
     fn draw_replicas(&mut self, dice: &mut Dice<'_>) {
         self.busy_replicas = (1..=self.replicas).map(|position| self.name(0, position)).collect();
-        if self.is_irregular() && self.replicas > 0 && self.masters > 1 && dice.one_in(self.theme.uneven_rarity) {
+        if self.is_irregular()
+            && self.replicas > 0
+            && self.masters > 1
+            && dice.one_in(self.theme.uneven_rarity)
+        {
             let from = dice.between(0, 2 * (self.masters - 1)).div_ceil(2);
             let (replica, to) = (self.name(from, self.replicas), u64::from(from == 0));
             match to {
@@ -244,7 +252,7 @@ impl Setup {
                 set(name, dice.pick(values));
             }
         }
-        if self.has_binaries() || self.theme.is_shift {
+        if self.has_binaries() {
             let varies_methods = self.theme.is_shift || self.theme.sequence != Sequence::Orderly;
             for (name, value) in tunables::draw_initial(self, dice, varies_methods) {
                 settings.retain(|(other, _)| other != name);

@@ -46,7 +46,19 @@ const FAULTS: &[(usize, Order)] = &[
     (2, admin::crash),
     (1, faults::pause),
     (1, faults::isolation),
-    (2, |script| ambushes::await_procedure(script, &["election-started", "vote-sent", "manual-failover-paused", "slots-moved", "full-resync", "pfail"])),
+    (2, |script| {
+        ambushes::await_procedure(
+            script,
+            &[
+                "election-started",
+                "vote-sent",
+                "manual-failover-paused",
+                "slots-moved",
+                "full-resync",
+                "pfail",
+            ],
+        )
+    }),
 ];
 
 /// Commands and procedures that change slot owners, epochs or members without the cluster's agreement.
@@ -75,7 +87,8 @@ pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     scenario.process.save_per_key = ms(dice.on_log_scale(1, 12));
     // A replica that changes its master while it loads a snapshot is damaged, so only a lone one loads slowly.
     let is_pair = (scenario.cluster.masters, scenario.cluster.replicas) == (1, 1);
-    scenario.process.load_per_key = if is_pair { ms(dice.on_log_scale(1, 12)) } else { ProcessSpec::default().load_per_key };
+    scenario.process.load_per_key =
+        if is_pair { ms(dice.on_log_scale(1, 12)) } else { ProcessSpec::default().load_per_key };
     scenario.expect.clear();
 }
 
@@ -85,7 +98,7 @@ pub(super) fn troubled_syncs(script: &mut Script<'_, '_>) {
     admin::write_ballast(script, keys);
     let swarm = swarm(script, DURING_SYNC, 6);
     // The servers' data are compared after each sync, so a huge key is too expensive for more than the last one.
-    let has_huge_key = script.setup.has_binaries() && script.dice.one_in(10);
+    let has_huge_key = script.dice.one_in(10);
     for later_rounds in (0..script.dice.between(4, 9)).rev() {
         if has_huge_key && later_rounds == 0 {
             admin::inflate_snapshots(script);
@@ -154,10 +167,15 @@ fn work(script: &mut Script<'_, '_>, mistake: Option<Order>) {
     let steps = script.dice.between(12, if mistake.is_some() { 20 } else { 40 });
     let mistaken_steps = [(); 3].map(|()| script.dice.between(0, steps - 1));
     for step in 0..steps {
-        let gap_ms = if script.dice.one_in(4) { script.dice.between(0, 2 * script.setup.timeout_ms) } else { script.dice.on_log_scale(1, 500) - 1 };
+        let gap_ms = if script.dice.one_in(4) {
+            script.dice.between(0, 2 * script.setup.timeout_ms)
+        } else {
+            script.dice.on_log_scale(1, 500) - 1
+        };
         script.wait(gap_ms);
         let first_entry = script.timeline_length();
-        let order = mistake.filter(|_| mistaken_steps.contains(&step)).unwrap_or_else(|| script.dice.pick(&swarm));
+        let order =
+            mistake.filter(|_| mistaken_steps.contains(&step)).unwrap_or_else(|| script.dice.pick(&swarm));
         order(script);
         if script.dice.one_in(5) {
             slips::echo(script, first_entry);

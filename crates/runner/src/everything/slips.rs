@@ -40,7 +40,9 @@ pub(super) fn echo(script: &mut Script<'_, '_>, first_entry: usize) {
     }
     let recipient = match (&node, argv.iter().find_map(Argument::node)) {
         (Target::Node(one), Some(other)) if !script.dice.one_in(4) => {
-            words.iter_mut().for_each(|word| *word = word.replace(&format!("-of:{other}"), &format!("-of:{one}")));
+            words
+                .iter_mut()
+                .for_each(|word| *word = word.replace(&format!("-of:{other}"), &format!("-of:{one}")));
             host(other)
         }
         _ => node.clone(),
@@ -54,7 +56,9 @@ fn undoing(action: &Action) -> Option<Action> {
     let words = Vec::from_iter(argv.iter().map(Argument::to_string));
     let words = Vec::from_iter(words.iter().map(String::as_str));
     let line = match words[..] {
-        ["CLUSTER", "SETSLOT", slot, "MIGRATING" | "IMPORTING", ..] => vec!["CLUSTER", "SETSLOT", slot, "STABLE"],
+        ["CLUSTER", "SETSLOT", slot, "MIGRATING" | "IMPORTING", ..] => {
+            vec!["CLUSTER", "SETSLOT", slot, "STABLE"]
+        }
         ["CLUSTER", "SETSLOT", slot, "NODE", _] => vec!["CLUSTER", "SETSLOT", slot, "NODE", "id-of:n1"],
         ["CLUSTER", "REPLICATE", _] => vec!["CLUSTER", "REPLICATE", "id-of:n1"],
         ["CLUSTER", "FAILOVER", ..] => return Some(command(host("n1"), &words)),

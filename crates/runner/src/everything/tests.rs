@@ -41,19 +41,26 @@ fn fault<'a>(run: &'a Summary, id: &str) -> &'a FaultLedger {
 
 /// The times of the events with this name, in seconds.
 fn seconds_of(run: &Summary, name: &str) -> Vec<u64> {
-    run.records.iter().filter(|record| record.event.name() == name).map(|record| record.at_ns / 1_000_000_000).collect()
+    run.records
+        .iter()
+        .filter(|record| record.event.name() == name)
+        .map(|record| record.at_ns / 1_000_000_000)
+        .collect()
 }
 
 fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
-    let mut template = parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
+    let mut template =
+        parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
     template.cluster.version = version;
-    (0..count).map(|seed| draw_for_binaries(&template, release, &mut Streams::new(seed).stream("everything", &[]))).collect()
+    (0..count)
+        .map(|seed| draw_for_binaries(&template, release, &mut Streams::new(seed).stream("everything", &[])))
+        .collect()
 }
 
 #[test]
 #[ignore = "slow"]
 fn plans_for_binaries_are_read_back_from_their_files() {
-    for (version, ..) in Version::ALL {
+    for &(version, ..) in Version::ALL {
         for plan in plans(version, Release::of(version), 25) {
             let text = plan.to_json();
             assert_eq!(parse(&text).unwrap_or_else(|wrong| panic!("{wrong}")), plan, "{text}");
@@ -64,7 +71,8 @@ fn plans_for_binaries_are_read_back_from_their_files() {
 /// Valkey 8.0 is judged as 8.1, but does not start with a value that only 8.1 has.
 #[test]
 fn a_plan_has_only_values_that_the_release_of_the_binary_takes() {
-    let has_value = |plan: &Scenario| plan.cluster.settings.iter().any(|(_, value)| value == "flush-before-load");
+    let has_value =
+        |plan: &Scenario| plan.cluster.settings.iter().any(|(_, value)| value == "flush-before-load");
     assert!(plans(Version::Valkey81, Release::Valkey81, 60).iter().any(has_value));
     assert!(!plans(Version::Valkey81, Release::Valkey80, 60).iter().any(has_value));
 }
@@ -84,7 +92,8 @@ fn a_reset_hits_one_connection_after_the_skipped_messages_and_ends_its_fault() {
 
 #[test]
 fn a_killed_child_fails_its_save_or_its_sync_and_the_server_lives_on() {
-    let (write, kill) = (command("1s", "n1", "SET a 1"), r#"{ "at": "2100ms", "crash": "n1", "child": true }"#);
+    let (write, kill) =
+        (command("1s", "n1", "SET a 1"), r#"{ "at": "2100ms", "crash": "n1", "child": true }"#);
     let saving = run(&format!("{write}, {}, {kill}", command("2s", "n1", "BGSAVE")));
     assert_eq!((seconds_of(&saving, "rdb-save-failed"), seconds_of(&saving, "crashed")), (vec![2], vec![]));
 
@@ -92,7 +101,10 @@ fn a_killed_child_fails_its_save_or_its_sync_and_the_server_lives_on() {
         r#"{write}, {{ "at": "2s", "crash": "n2", "for": "10ms" }},
            {{ "when": {{ "event": "full-resync" }}, "after": "100ms", "crash": "n1", "child": true }}"#
     ));
-    assert_eq!((seconds_of(&syncing, "full-resync").len(), seconds_of(&syncing, "replication-up").len()), (2, 1));
+    assert_eq!(
+        (seconds_of(&syncing, "full-resync").len(), seconds_of(&syncing, "replication-up").len()),
+        (2, 1)
+    );
     assert_eq!(run(kill).verdict, Verdict::Vacuous, "there is no child");
 }
 
@@ -125,7 +137,11 @@ fn the_audit_names_what_differs_between_nodes_or_after_the_restart() {
         (&write, "SAVE NOW", CLEAN),
         (&write, "NOSAVE NOW", "the restart has changed: n1 has the data"),
         (&command("1s", "n1", "DEBUG POPULATE 1"), "", "n2 has other keys or functions than its master"),
-        (&command("1s", "n2", "CONFIG SET cluster-preferred-endpoint-type hostname"), "", "SLOTS differs between n1 and n2"),
+        (
+            &command("1s", "n2", "CONFIG SET cluster-preferred-endpoint-type hostname"),
+            "",
+            "SLOTS differs between n1 and n2",
+        ),
     ] {
         let output = audited(entry, Demand::Consistency, shutdown);
         assert!(output.contains(expected), "{output}");

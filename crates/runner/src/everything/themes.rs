@@ -7,8 +7,8 @@ use rcsim_scenario::Workload::{
 use rcsim_scenario::{Scenario, Workload};
 
 use super::dice::Dice;
-use super::{drills, shifts};
 use super::episodes::*;
+use super::{drills, shifts};
 
 /// The range from which one scenario is drawn. A repeated value in a list is more likely.
 pub(super) struct Theme {
@@ -443,8 +443,9 @@ const RECKLESS_SHIFT: Theme = Theme {
     ..TIDY_SHIFT
 };
 
-/// Further weight for the shifts in plans for binaries, which have much code that the model has no counterpart of.
-pub(super) const BINARY_SHIFTS: &[(usize, &Theme)] = &[(15, &SYNC_SHIFT), (11, &TIDY_SHIFT), (11, &RECKLESS_SHIFT)];
+/// The further themes of plans for binaries, which have much code that the model has no counterpart of.
+pub(super) const BINARY_SHIFTS: &[(usize, &Theme)] =
+    &[(15, &SYNC_SHIFT), (11, &TIDY_SHIFT), (11, &RECKLESS_SHIFT)];
 
 const ATOMIC_MOVES: Theme = Theme {
     name: "atomic slot migration",
@@ -495,5 +496,4 @@ pub(super) const THEMES: &[(usize, &Theme)] = &[
     (1, &GROWTH),
     (7, &RACES),
     (1, &STALE_CLAIMS),
-    (1, &SYNC_SHIFT),
 ];

@@ -1,7 +1,7 @@
-//! The settings of cluster, replication and persistence that a plan varies: at the start, and by CONFIG SET.
+//! The settings of cluster, replication and persistence that a plan for binaries varies: at the start, and by CONFIG SET.
 
 use rcsim_protocol::Settings;
-use rcsim_protocol::settings::{Changeable, DirectiveEffect, Releases};
+use rcsim_protocol::settings::{Changeable, Releases};
 
 use super::dice::Dice;
 use super::setup::Setup;
@@ -75,7 +75,11 @@ const LOGIN: [(&str, &str); 3] =
     [("user", "replicator on >secret +@all ~* &*"), ("masteruser", "replicator"), ("masterauth", "secret")];
 
 /// Further settings for the start; they replace earlier ones. Drills need the usual methods, to know their timing.
-pub(super) fn draw_initial(setup: &Setup, dice: &mut Dice<'_>, varies_methods: bool) -> Vec<(&'static str, &'static str)> {
+pub(super) fn draw_initial(
+    setup: &Setup,
+    dice: &mut Dice<'_>,
+    varies_methods: bool,
+) -> Vec<(&'static str, &'static str)> {
     let mut settings = Vec::new();
     for (tunables, rarity) in [(NEUTRAL, 4), (if varies_methods { METHODS } else { &[] }, 2)] {
         for (name, values) in tunables {
@@ -112,12 +116,11 @@ pub(super) fn initial_value(setup: &Setup, name: &str) -> String {
     setup.setting(name).map_or_else(default, str::to_owned)
 }
 
-/// Whether all nodes take this value and act on it, and the user has left the setting to the plan.
+/// Whether all nodes take this value, and the user has left the setting to the plan.
 fn is_usable(setup: &Setup, name: &str, value: &str) -> bool {
-    let has_effect = Settings::directive(name).is_some_and(|it| setup.has_binaries() || it.effect == DirectiveEffect::Live);
     let takes = |releases| Settings::of(setup.version).set_in(releases, name, value).is_ok();
     let mut releases = setup.versions.iter().chain([&setup.version]).map(|version| Releases::of(*version));
-    has_effect && !setup.is_given(name) && releases.all(takes) && takes(Releases::only(setup.release()))
+    !setup.is_given(name) && releases.all(takes) && takes(Releases::only(setup.release()))
 }
 
 #[cfg(test)]
@@ -128,7 +131,9 @@ mod tests {
     #[test]
     fn every_value_exists_and_is_written_as_config_get_prints_it() {
         let rows = [NEUTRAL, METHODS].concat();
-        for (name, value) in rows.iter().flat_map(|(name, values)| values.iter().map(|value| (*name, *value))).chain(LOGIN) {
+        for (name, value) in
+            rows.iter().flat_map(|(name, values)| values.iter().map(|value| (*name, *value))).chain(LOGIN)
+        {
             let mut settings = Settings::default();
             assert_eq!(settings.set(name, value), Ok(()));
             assert_eq!(settings.get(name).as_deref(), Some(value), "{name}");

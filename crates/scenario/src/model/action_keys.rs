@@ -172,8 +172,9 @@ object! {
 
 impl From<WorseLink> for Action {
     fn from(WorseLink { network, length }: WorseLink) -> Action {
-        let LinkFault { between, latency, loss, only, count, drop, refuse, reset, bandwidth, one_way, .. } =
-            network;
+        let LinkFault {
+            between, latency, loss, only, count, drop, refuse, reset, bandwidth, one_way, ..
+        } = network;
         if only.is_empty() && count.is_none() {
             return Action::Network {
                 between,
@@ -197,11 +198,37 @@ impl From<Action> for WorseLink {
         let (skip, skip_bytes) = (None, None);
         let (network, length) = match action {
             Action::Network { between, latency, loss, drop, refuse, reset, bandwidth, one_way, length } => (
-                LinkFault { between, latency, loss, only, count, skip, skip_bytes, drop, refuse, reset, bandwidth, one_way },
+                LinkFault {
+                    between,
+                    latency,
+                    loss,
+                    only,
+                    count,
+                    skip,
+                    skip_bytes,
+                    drop,
+                    refuse,
+                    reset,
+                    bandwidth,
+                    one_way,
+                },
                 length,
             ),
             Action::Messages { between, only, count, latency, loss, drop, one_way, length } => (
-                LinkFault { between, latency, loss, only, count, skip, skip_bytes, drop, refuse, reset, bandwidth, one_way },
+                LinkFault {
+                    between,
+                    latency,
+                    loss,
+                    only,
+                    count,
+                    skip,
+                    skip_bytes,
+                    drop,
+                    refuse,
+                    reset,
+                    bandwidth,
+                    one_way,
+                },
                 length,
             ),
             other => unreachable!("{} has other keys", other.kind().word()),

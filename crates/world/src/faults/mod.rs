@@ -166,7 +166,9 @@ impl Faults {
     /// Ends the fault of a network rule, if it is still active.
     pub(crate) fn end_fault_of_rule(&mut self, rule: RuleId, cx: &mut FaultContext<'_>) {
         let lifts_rule = |step: &Undo| matches!(step, Undo::LiftNetworkRule(other) if *other == rule);
-        if let Some(index) = self.active.iter().copied().find(|it| self.started[*it].undo.iter().any(lifts_rule)) {
+        if let Some(index) =
+            self.active.iter().copied().find(|it| self.started[*it].undo.iter().any(lifts_rule))
+        {
             self.end_fault(index, cx);
         }
     }
@@ -189,7 +191,9 @@ impl Faults {
     fn perform_action(&mut self, action: &Action, run: EntryRun, cx: &mut FaultContext<'_>) -> Vec<Undo> {
         let cluster = &mut cx.cluster;
         match action {
-            Action::Crash(who) if aim_of(run, cluster.io) == Some(Aim::Child) => process::kill_children(who, run, cluster),
+            Action::Crash(who) if aim_of(run, cluster.io) == Some(Aim::Child) => {
+                process::kill_children(who, run, cluster)
+            }
             Action::Crash(who) => process::crash_targets(who, run, cx),
             Action::PowerOff(who) => process::power_off_targets(who, run, cluster),
             Action::Stop { who, .. } => return process::terminate_targets(who, run, cluster),

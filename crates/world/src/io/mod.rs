@@ -25,7 +25,7 @@ mod socket_use;
 
 use std::net::{IpAddr, SocketAddr};
 
-use rcsim_devices::{MessageClass, ConnId, End, HostIx, Network, Path, Sent};
+use rcsim_devices::{ConnId, End, HostIx, MessageClass, Network, Path, Sent};
 use rcsim_engine::{Nanos, Span, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::{Packet, Place};
@@ -196,8 +196,17 @@ impl Io {
 
     /// Sends bytes of a stream between two binaries, split at the bytes that faults aim at.
     #[inline(never)]
-    fn send_bytes(&mut self, conn: ConnId, from: End, mut bytes: Box<[u8]>, class: MessageClass, schedule: &mut Schedule) {
-        while let Some(count) = self.network.bytes_before_aim(conn, from, class).filter(|it| *it < bytes.len() as u64) {
+    fn send_bytes(
+        &mut self,
+        conn: ConnId,
+        from: End,
+        mut bytes: Box<[u8]>,
+        class: MessageClass,
+        schedule: &mut Schedule,
+    ) {
+        while let Some(count) =
+            self.network.bytes_before_aim(conn, from, class).filter(|it| *it < bytes.len() as u64)
+        {
             let (first, rest) = bytes.split_at(count as usize);
             self.network.send(conn, from, count as u32, class, Payload::Bytes(first.into(), class), schedule);
             bytes = rest.into();

@@ -9,7 +9,7 @@ use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_observe::summary::FaultLedger;
-use rcsim_scenario::{Aim, MessageAim, Action, Entry};
+use rcsim_scenario::{Action, Aim, Entry, MessageAim};
 
 use crate::host::Hosts;
 use crate::io::Io;

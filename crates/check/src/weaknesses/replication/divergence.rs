@@ -74,12 +74,14 @@ pub(super) fn out_of_memory(violation: &Violation, scene: Scene<'_>) -> Option<M
 pub(super) fn unknown_migration_partner(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let record = violation.detail::<Record>()?;
     let Event::ReplicationError { master, command, error, .. } = &record.event else { return None };
-    let is_about_node = ["Unknown node", "know about node", "not a master"].iter().any(|text| error.contains(*text));
+    let is_about_node =
+        ["Unknown node", "know about node", "not a master"].iter().any(|text| error.contains(*text));
     let (replica, (_, master)) = (scene.world.node(record.place?)?, scene.find_running((*master)?)?);
     let is_master_for = |view: &dyn NodeView, node: NodeIx| {
         view.peer(node).is_some_and(|peer| peer.flags.any(NodeFlags::MASTER))
     };
-    let differs = master.table().into_iter().any(|node| is_master_for(master, node) && !is_master_for(replica, node));
+    let differs =
+        master.table().into_iter().any(|node| is_master_for(master, node) && !is_master_for(replica, node));
     (command.eq_ignore_ascii_case("cluster|setslot") && is_about_node && differs).then(|| Mark::of(record))
 }
 
@@ -173,14 +175,20 @@ mod tests {
 
     #[test]
     fn a_refused_setslot_is_exempt_only_if_the_replica_lacks_a_master_that_the_error_can_be_about() {
-        for (lacks_master, error, count) in [(true, "Unknown node x", 1), (false, "Unknown node x", 0), (true, "syntax error", 0)] {
+        for (lacks_master, error, count) in
+            [(true, "Unknown node x", 1), (false, "Unknown node x", 0), (true, "syntax error", 0)]
+        {
             let mut bench = CheckBench::new(3, 3);
             if lacks_master {
                 bench.world.places[3].node.peers.remove(&node(2));
             }
             let (master, command) = (Some(node(0)), "cluster|setslot".into());
             bench.event(3, Event::ReplicationError { master, command, slot: None, error: error.into() });
-            assert_eq!((bench.exempted("S28").len(), bench.known("S28").len()), (count, 1 - count), "{error}");
+            assert_eq!(
+                (bench.exempted("S28").len(), bench.known("S28").len()),
+                (count, 1 - count),
+                "{error}"
+            );
         }
     }
 

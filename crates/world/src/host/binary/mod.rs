@@ -21,7 +21,7 @@ mod replies;
 mod timer;
 mod translator;
 
-use rcsim_binary::{Query, Binary, BinaryError, Input, Launch, Output, Wait};
+use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, Query, Wait};
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
