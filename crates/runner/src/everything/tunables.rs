@@ -16,8 +16,6 @@ const EITHER: &[&str] = &["yes", "no"];
 /// Settings that change how a server does its work, but neither the result nor the time that it takes.
 const NEUTRAL: &[Tunable] = &[
     ("aof-timestamp-enabled", &["yes"]),
-    ("cluster-announce-human-nodename", &["some-node"]),
-    ("cluster-announce-tls-port", &["6380"]),
     ("cluster-slot-stats-enabled", &["yes"]),
     ("enable-debug-assert", &["yes"]),
     ("lazyfree-lazy-expire", EITHER),
@@ -39,7 +37,9 @@ const METHODS: &[Tunable] = &[
     ("cluster-allow-replica-migration", EITHER),
     ("cluster-announce-bus-port", &["16379"]),
     ("cluster-announce-hostname", &["db.example", "other.example"]),
+    ("cluster-announce-human-nodename", &["some-node"]),
     ("cluster-announce-port", &["6379"]),
+    ("cluster-announce-tls-port", &["6380"]),
     ("cluster-link-sendbuf-limit", &["16384"]),
     (DUAL_CHANNEL, &["yes", "yes", "yes", "no"]),
     ("rdb-del-sync-files", &["yes"]),
