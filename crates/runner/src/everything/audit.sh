@@ -13,12 +13,14 @@ inconsistent() {
   ask INFO persistence | grep -E '(_in_progress|_scheduled|loading):1'
   table=$(tables)
   masters=$(echo "$table" | grep -c master)
+  # After a failover, two masters without slots can share a shard.
+  owners=$(echo "$table" | grep -c 'connected [0-9]')
   first=${nodes%% *}
   slots=$(redis-cli -h $first CLUSTER SLOTS | sort)
   for node in $nodes; do
     test "$(redis-cli -h $node CLUSTER SLOTS | sort)" = "$slots" || echo "CLUSTER SLOTS differs between $first and $node"
     shards=$(redis-cli -h $node CLUSTER SHARDS | grep -c '^slots$')
-    test $shards = $masters || echo "$node has $shards shards for $masters masters"
+    test $shards -ge $owners && test $shards -le $masters || echo "$node has $shards shards for $masters masters"
     master=$(redis-cli -h $node ROLE | head -n 2 | tr '\n' ' ' | grep ^slave | cut -d ' ' -f 2)
     test -z "$master" || test "$(data $node)" = "$(data $master)" || echo "$node has other keys or functions than its master"
   done

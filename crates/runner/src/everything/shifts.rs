@@ -187,7 +187,8 @@ fn work(script: &mut Script<'_, '_>, mistake: Option<Order>) {
 fn admit_empty_nodes(script: &mut Script<'_, '_>) {
     for number in 1..=script.setup.extra {
         script.command("all", &format!("CLUSTER MEET ip-of:e{number} port-of:e{number}"));
-        script.wait(400);
+        // Until it has heard from all, Valkey 8.1 may save shard IDs that it refuses at its next start.
+        script.wait(2500);
     }
     if script.setup.extra > 1 && script.dice.one_in(2) {
         script.command("e2", "CLUSTER REPLICATE id-of:e1");

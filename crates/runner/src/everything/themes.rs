@@ -445,7 +445,7 @@ const RECKLESS_SHIFT: Theme = Theme {
 
 /// The further themes of plans for binaries, which have much code that the model has no counterpart of.
 pub(super) const BINARY_SHIFTS: &[(usize, &Theme)] =
-    &[(15, &SYNC_SHIFT), (11, &TIDY_SHIFT), (11, &RECKLESS_SHIFT)];
+    &[(15, &SYNC_SHIFT), (11, &TIDY_SHIFT), (7, &RECKLESS_SHIFT)];
 
 const ATOMIC_MOVES: Theme = Theme {
     name: "atomic slot migration",
