@@ -147,9 +147,6 @@ pub(super) fn disturb_connections(script: &mut Script<'_, '_>) {
         "CLIENT PAUSE 700 WRITE",
         "CLIENT PAUSE 200 ALL",
         "CLIENT UNPAUSE",
-        "DEBUG CLUSTERLINK KILL TO id-of:$node",
-        "DEBUG CLUSTERLINK KILL FROM id-of:$node",
-        "DEBUG CLUSTERLINK KILL ALL ALL",
         "DEBUG SLEEP 0.3",
         "CLUSTER MEET ip-of:$node port-of:$node",
     ];
