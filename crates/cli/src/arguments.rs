@@ -368,6 +368,8 @@ pub(crate) struct PlanArguments {
     /// Use the same random subset of fault types that `rcsim explore --swarm` uses for this seed
     #[arg(long)]
     pub(crate) swarm: bool,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -14,8 +14,8 @@ use crate::{interrupt, servers, source};
 /// Runs the scenario and the program, and prints the program's output. The exit code is that of the program.
 pub(crate) fn call(arguments: &CallArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
-    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
+    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let line = CommandLine::from_words(&arguments.words);
     if let Some(name) = line.nodes().find(|name| !is_node(&scenario, name)) {
         return Err(CommandError::Message(format!("there is no node \"{name}\" in {}", source.name)));

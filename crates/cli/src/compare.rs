@@ -50,13 +50,20 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
     });
     drop(spinner);
     if let Err(run) = ran {
-        let again = reproduction::of_compared(arguments, &comparison.variants[run.variant], run.seed);
+        let again = reproduction::of_compared(
+            arguments,
+            &comparison.variants[0],
+            &comparison.variants[run.variant],
+            run.seed,
+        );
         return Err(CommandError::from_lines(&format!("{run}\nto repeat it: {again}")));
     }
     if let Some(page) = page {
         let commands = PageCommands {
             again: reproduction::of_comparison(arguments, whole.seeds.first()),
-            of_run: &|variant, seed| reproduction::of_compared(arguments, variant, seed),
+            of_run: &|variant, seed| {
+                reproduction::of_compared(arguments, &comparison.variants[0], variant, seed)
+            },
         };
         page.write(&comparison.page(&done, &commands))?;
     }

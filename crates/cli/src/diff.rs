@@ -19,7 +19,11 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
     };
     let other = arguments.other.as_ref().unwrap_or(&arguments.scenario);
     let run = |name: &str, source: &ScenarioSource, common: &ScenarioArguments, chosen: &ServerArguments| {
-        let (scenario, seed) = source::scenario(source, common, terminal)?;
+        let (scenario, seed) = source::for_many_seeds(source, common, terminal)?;
+        // Both sides get the plan that is drawn for the servers of the first.
+        let planner = scenario.draws_everything().then_some(&arguments.servers);
+        let (servers, scenario) = servers::with_plan(planner.unwrap_or(chosen), scenario, seed)?;
+        let planner = planner.filter(|planner| planner.choices != chosen.choices);
         let again = RunArguments {
             scenario: Some(name.to_owned()),
             common: common.clone(),
@@ -27,10 +31,10 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
             ..RunArguments::default()
         };
         Ok::<_, CommandError>((
-            servers::for_scenario(chosen, &scenario)?,
+            if planner.is_some() { servers::for_scenario(chosen, &scenario)? } else { servers },
             scenario,
             seed,
-            reproduction::of_run(&again, seed),
+            reproduction::of_planned_run(&again, planner, seed),
         ))
     };
     let one_source = source::find(Some(&arguments.scenario))?;

@@ -21,8 +21,8 @@ const DEFAULT_EVENT: &str = "promoted";
 /// Runs the scenario and prints the explanation.
 pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
-    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
+    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let known_weaknesses = arguments.known_weaknesses.into();
     let options = Options { keep: Keep::All, known_weaknesses, ..Options::seeded(seed) };
     let interrupted = interrupt::flag();

@@ -42,7 +42,13 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     };
     meter.finish(&swept, jobs);
     let file = arguments.scenario.clone().filter(|name| Path::new(name).is_file());
-    finish((&description, &swept), &arguments.servers, folder, (arguments.format, file), terminal)
+    finish(
+        (&description, &swept),
+        (&arguments.servers, Some(&servers)),
+        folder,
+        (arguments.format, file),
+        terminal,
+    )
 }
 
 /// Merges the parts of a sweep, and prints the results.
@@ -58,13 +64,20 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     }
     let (folder, description, swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;
-    finish((&description, &swept), &servers, Some(folder), (arguments.format, None), terminal)
+    let model = description.binaries.is_empty().then(Servers::default);
+    finish(
+        (&description, &swept),
+        (&servers, model.as_ref()),
+        Some(folder),
+        (arguments.format, None),
+        terminal,
+    )
 }
 
 /// Completes the folder, prints the results, and returns the verdict. Annotations are about the file.
 fn finish(
     (description, swept): (&SweepDefinition, &Swept),
-    servers: &ServerArguments,
+    (servers, opened): (&ServerArguments, Option<&Servers>),
     mut folder: Option<Folder>,
     (format, file): (ExploreFormat, Option<String>),
     terminal: &Terminal,
@@ -74,7 +87,7 @@ fn finish(
         let path = folder.path().to_owned();
         let command = |seed| reproduction::of_seed(description, servers, Some(&path), seed);
         let summary = json::to_json(description, swept, &command).to_string();
-        folder.finish(&sweep, &summary).map_err(because)?;
+        folder.finish(&sweep, opened, &summary).map_err(because)?;
     }
     print((format, file), description, swept, servers, folder.as_ref(), terminal)?;
     if swept.stop == SweepStop::Interrupted {

@@ -2,8 +2,8 @@
 
 use crate::arguments::PlanArguments;
 use crate::exit::{CommandError, Exit};
-use crate::source;
 use crate::terminal::Terminal;
+use crate::{servers, source};
 
 /// Prints the scenario with the faults of its nemesis in the timeline.
 pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -13,7 +13,8 @@ pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exi
     if scenario.nemesis.is_none() {
         terminal.note("this scenario has no nemesis (random faults), so the plan is the same for every seed");
     }
-    let text = rcsim_runner::plan(&scenario, seed).to_json();
+    let (servers, _) = servers::with_plan(&arguments.servers, scenario.clone(), seed)?;
+    let text = rcsim_runner::plan_for(&scenario, seed, &servers)?.to_json();
     terminal.exact(&format!("{}\n", text.trim_end()))?;
     Ok(Exit::Done)
 }

@@ -6,7 +6,6 @@ use rcsim_explore::compare::Variant;
 use rcsim_explore::{Method, SweepDefinition};
 use rcsim_report::shell;
 use rcsim_runner::KnownWeaknesses;
-use rcsim_scenario::Scenario;
 
 use crate::arguments::{
     CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments, ServerArguments,
@@ -30,6 +29,25 @@ pub(crate) fn of_run(arguments: &RunArguments, seed: u64) -> String {
     words.extend(known_weaknesses(arguments.known_weaknesses));
     words.extend(arguments.require_judged.then(|| "--require-judged".to_owned()));
     shell::command(&words)
+}
+
+/// Like [`of_run`]. With a `planner`, the run has the plan that the seed draws for those other servers.
+pub(crate) fn of_planned_run(
+    arguments: &RunArguments,
+    planner: Option<&ServerArguments>,
+    seed: u64,
+) -> String {
+    let Some(planner) = planner else { return of_run(arguments, seed) };
+    let mut words = vec!["rcsim".to_owned(), "plan".to_owned()];
+    words.extend(scenario(arguments.scenario.as_deref()));
+    words.extend(changes(&arguments.common));
+    words.extend(planner.words());
+    let run = RunArguments {
+        scenario: Some("-".to_owned()),
+        common: ScenarioArguments::default(),
+        ..arguments.clone()
+    };
+    format!("{} | {}", with_seed(&words, seed), of_run(&run, seed))
 }
 
 /// The command that runs a compose file and creates the cluster that its user creates by hand.
@@ -70,9 +88,15 @@ pub(crate) fn of_comparison(arguments: &CompareArguments, first_seed: u64) -> St
 }
 
 /// The command that shows one run of a comparison.
-pub(crate) fn of_compared(arguments: &CompareArguments, variant: &Variant, seed: u64) -> String {
+pub(crate) fn of_compared(
+    arguments: &CompareArguments,
+    first: &Variant,
+    variant: &Variant,
+    seed: u64,
+) -> String {
     let (common, servers) = arguments.of_variant(&variant.values);
-    let servers = for_drawn_nodes(&servers, &variant.scenario, seed);
+    let planner = Some(arguments.of_variant(&first.values).1)
+        .filter(|planner| variant.scenario.draws_everything() && planner.choices != servers.choices);
     let run = RunArguments {
         scenario: Some(arguments.scenario.clone()),
         common,
@@ -80,7 +104,7 @@ pub(crate) fn of_compared(arguments: &CompareArguments, variant: &Variant, seed:
         known_weaknesses: arguments.known_weaknesses,
         ..RunArguments::default()
     };
-    of_run(&run, seed)
+    of_planned_run(&run, planner.as_ref(), seed)
 }
 
 /// The words of the command that runs one seed of a sweep, without the seed. They are stored, so they name no binary.
@@ -101,7 +125,6 @@ pub(crate) fn of_seed(
     folder: Option<&Path>,
     seed: u64,
 ) -> String {
-    let servers = for_drawn_nodes(servers, &description.scenario, seed);
     match (description.method, folder) {
         (Method::Guided, Some(folder)) => {
             let kept = folder.join(format!("failures/seed-{seed}.json"));
@@ -137,17 +160,6 @@ pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments)
 pub(crate) fn of_resuming(folder: &Path, servers: &ServerArguments) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
     shell::command(&[words.to_vec(), servers.words()].concat())
-}
-
-/// Leaves out the binaries of nodes that the cluster of this seed does not have, because `rcsim run` would refuse them.
-fn for_drawn_nodes(servers: &ServerArguments, scenario: &Scenario, seed: u64) -> ServerArguments {
-    let mut servers = servers.clone();
-    if scenario.draws_everything() && !servers.choices.is_empty() {
-        let (named, drawn) = (scenario.node_names(), rcsim_runner::plan(scenario, seed).node_names());
-        let is_missing = |node: &String| named.contains(node) && !drawn.contains(node);
-        servers.choices.retain(|choice| !choice.nodes.as_ref().is_some_and(is_missing));
-    }
-    servers
 }
 
 /// The command with this seed.
@@ -207,24 +219,6 @@ mod tests {
     use rcsim_protocol::Rule;
 
     use super::*;
-    use crate::arguments::ServerChoice;
-
-    #[test]
-    fn a_seed_is_repeated_without_the_binaries_of_nodes_that_it_did_not_draw() {
-        let text = r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#;
-        let scenario =
-            rcsim_scenario::parse(text, "x.json", &rcsim_runner::vocabulary()).expect("a scenario");
-        let choice =
-            |nodes: &str| ServerChoice { nodes: Some(nodes.to_owned()), path: "./server".to_owned() };
-        let servers = ServerArguments { choices: vec![choice("valkey-9.1"), choice("n5")] };
-        for (has_n5, kept) in [(true, 2), (false, 1)] {
-            let fits = |seed: &u64| {
-                rcsim_runner::plan(&scenario, *seed).node_names().contains(&"n5".to_owned()) == has_n5
-            };
-            let seed = (1..100).find(fits).expect("clusters differ in size");
-            assert_eq!(for_drawn_nodes(&servers, &scenario, seed).choices, servers.choices[..kept]);
-        }
-    }
 
     #[test]
     fn everything_that_decides_the_run_is_in_it_and_survives_a_shell() {

@@ -30,8 +30,8 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let source = source::find(arguments.scenario.as_deref())?;
     let source = source::readable(source, &arguments.common.compose, terminal)?;
     let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
-    let scenario = source::drawn(source::varied(scenario, seed, arguments.swarm)?, seed);
-    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
+    let scenario = source::varied(scenario, seed, arguments.swarm)?;
+    let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let watched_servers = watched(servers.clone(), arguments, &scenario, terminal)?;
     let logs = arguments.logs.as_deref().map(LogFolder::create).transpose()?;
     let (mut event_files, mut streamed) = (Vec::new(), Vec::new());

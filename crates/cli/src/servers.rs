@@ -76,6 +76,25 @@ pub(crate) fn for_scenario(
     OpenBinaries::open(arguments)?.servers_for(scenario)
 }
 
+/// Like [`for_scenario`]. If the nemesis draws everything, the scenario is replaced by the plan of this seed for these
+/// servers.
+pub(crate) fn with_plan(
+    arguments: &ServerArguments,
+    scenario: Scenario,
+    seed: u64,
+) -> Result<(Servers, Scenario), CommandError> {
+    let binaries = OpenBinaries::open(arguments)?;
+    if !scenario.draws_everything() {
+        return Ok((binaries.servers_for(&scenario)?, scenario));
+    }
+    // A sweep may name a node that this seed does not draw, and a seed may draw further nodes.
+    let servers = binaries
+        .servers_for(&scenario)
+        .or_else(|_| binaries.servers_for(&rcsim_runner::plan(&scenario, seed)))?;
+    let plan = rcsim_runner::plan_for(&scenario, seed, &servers)?;
+    Ok((servers, Scenario { seed: Some(seed), ..plan }))
+}
+
 impl From<ServerError> for CommandError {
     fn from(error: ServerError) -> CommandError {
         CommandError::from_lines(&error.to_string())

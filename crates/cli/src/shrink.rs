@@ -23,9 +23,9 @@ use crate::{interrupt, servers, source};
 /// Shrinks a scenario, and prints it or writes it to a file.
 pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
+    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let scenario = Scenario { seed: Some(seed), ..scenario };
-    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     let out = arguments.out.as_deref().map(Destination::open).transpose()?;
     let known_weaknesses = arguments.known_weaknesses.into();
     let interrupted = interrupt::flag();
@@ -86,9 +86,9 @@ fn to_run(path: &Path, servers: &ServerArguments) -> String {
 /// Writes a scenario that shows a finding to a folder of regression tests.
 pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
+    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let scenario = rcsim_runner::plan(&Scenario { seed: Some(seed), ..scenario }, seed);
-    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
     // Never overwrite an existing regression test.
     let out = Destination::open_new(&arguments.folder.join(format!("{}.json", arguments.name)))?;
     let interrupted = interrupt::flag();

@@ -143,7 +143,7 @@ pub(crate) fn scenario_with(
 }
 
 /// If the nemesis draws everything, the scenario of this seed. Commands need the names of its nodes before it runs.
-pub(crate) fn drawn(scenario: Scenario, seed: u64) -> Scenario {
+fn drawn(scenario: Scenario, seed: u64) -> Scenario {
     match scenario.draws_everything() {
         true => Scenario { seed: Some(seed), ..rcsim_runner::plan(&scenario, seed) },
         false => scenario,

@@ -92,8 +92,9 @@ impl Comparison {
             };
             let scenario = &self.variants[*index].scenario;
             let run = threads::guarded(|| {
-                let run =
-                    rcsim_runner::run_with_servers(scenario, &options, &servers[*index], &go_on, &mut ());
+                // All variants get the plan that is drawn for the servers of the first.
+                let plan = rcsim_runner::plan_for(scenario, *seed, &servers[0])?;
+                let run = rcsim_runner::run_with_servers(&plan, &options, &servers[*index], &go_on, &mut ());
                 run.map(|(summary, report)| RunFigures::of(&summary, &report))
             });
             let figures = go_on().then(|| run.unwrap_or_else(|_| Ok(RunFigures::of_bug())));

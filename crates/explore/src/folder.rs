@@ -272,7 +272,12 @@ impl Folder {
     ///
     /// # Errors
     /// A file cannot be read or written.
-    pub fn finish(&mut self, sweep: &Sweep, summary: &str) -> Result<(), FolderError> {
+    pub fn finish(
+        &mut self,
+        sweep: &Sweep,
+        servers: Option<&rcsim_runner::Servers>,
+        summary: &str,
+    ) -> Result<(), FolderError> {
         self.results = None;
         let mut kept = KeptSeeds::default();
         let mut index = Vec::new();
@@ -283,13 +288,17 @@ impl Folder {
         index.shared_sort();
         index.dedup_by_key(|(seed, ..)| *seed);
         self.sort(&index)?;
-        if sweep.method != Method::Guided {
+        // A merge has no binaries to draw plans for, and has copied the files of its parts.
+        if let Some(servers) = servers.filter(|_| sweep.method != Method::Guided) {
             let failures = self.path.join(FAILURES);
             if failures.exists() {
                 fs::remove_dir_all(&failures).map_err(|error| io("empty", &failures, &error))?;
             }
             for seed in kept.seeds() {
-                self.keep_scenario(seed, &sweep.resolved(seed).to_json())?;
+                let plan = sweep.resolved(seed, servers);
+                let plan =
+                    plan.map_err(|why| io("fill", &failures, &std::io::Error::other(why.to_string())))?;
+                self.keep_scenario(seed, &plan.to_json())?;
             }
         }
         write(&self.path.join(SUMMARY), summary)

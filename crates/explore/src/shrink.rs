@@ -140,7 +140,7 @@ impl Shrink {
             Some(outcome?.findings.into_iter().find(|found| found.signature == self.signature))
         };
         // Explicit faults can be removed one by one.
-        let mut planned = rcsim_runner::plan(scenario, scenario.seed.unwrap_or(1));
+        let mut planned = rcsim_runner::plan_for(scenario, scenario.seed.unwrap_or(1), &self.servers).ok()?;
         // With an earlier `until`, the run must still continue for as long as before.
         planned.set_end(planned.end());
         let found = find(&planned)??;
@@ -177,6 +177,7 @@ fn reduce(bench: &mut ShrinkState<'_>) {
     loop {
         let before = bench.scenario().clone();
         parts::entries(bench);
+        parts::session_commands(bench);
         parts::clients(bench);
         parts::settings(bench);
         parts::rules(bench);

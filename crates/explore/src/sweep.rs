@@ -131,8 +131,11 @@ impl Sweep {
     }
 
     /// The scenario for one seed with explicit faults, to reproduce it with `rcsim run`.
-    pub fn resolved(&self, seed: u64) -> Scenario {
-        Scenario { seed: Some(seed), ..rcsim_runner::plan(&self.varied(seed), seed) }
+    ///
+    /// # Errors
+    /// As [`rcsim_runner::plan_for`].
+    pub fn resolved(&self, seed: u64, servers: &Servers) -> Result<Scenario, ServerError> {
+        Ok(Scenario { seed: Some(seed), ..rcsim_runner::plan_for(&self.varied(seed), seed, servers)? })
     }
 
     /// Runs one seed; `None` if it was aborted.

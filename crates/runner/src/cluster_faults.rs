@@ -2,7 +2,7 @@
 
 use rcsim_check::Checks;
 use rcsim_observe::{Event, Record};
-use rcsim_scenario::{Action, Argument, Entry, Target};
+use rcsim_scenario::{Action, Argument, Entry, Session, Target};
 
 /// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
 const ADMINISTRATION: &str = "ACL BGREWRITEAOF BGSAVE CLIENT CLUSTER CONFIG DEBUG FAILOVER FLUSHALL FLUSHDB MIGRATE \
@@ -76,7 +76,10 @@ fn disturbs(action: &Action) -> bool {
         | Action::Network { between: (one, other), .. }
         | Action::Messages { between: (one, other), .. } => may_be_node(one) && may_be_node(other),
         Action::Clock { jump: Some(jump), drift: None, .. } => jump.by.as_millis() > Checks::TINY_JUMP_MS,
-        Action::Command { argv, .. } => !is_ordinary(argv),
+        Action::Command { argv, .. } => match Session::of(argv) {
+            Some(session) => !session.commands().flatten().all(|line| is_ordinary(&line.words().concat())),
+            None => !is_ordinary(argv),
+        },
         // The faults that `heal` ends have their own records.
         Action::Heal | Action::Backup(_) => false,
         _ => true,
@@ -92,6 +95,8 @@ fn is_ordinary(argv: &[Argument]) -> bool {
     !is_one_of(0, ADMINISTRATION)
         || is_one_of(0, "CLUSTER") && is_one_of(1, CLUSTER_QUERIES)
         || is_one_of(0, "CONFIG") && is_one_of(1, "GET")
+        || is_one_of(0, "CLIENT") && !is_one_of(1, "IMPORT-SOURCE KILL PAUSE UNPAUSE")
+        || is_one_of(0, "DEBUG") && is_one_of(1, "DIGEST")
 }
 
 fn may_be_node(target: &Target) -> bool {

@@ -18,11 +18,13 @@
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
 //! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
+//! | [`commands`] | random commands from the table of a server binary, on top of a drawn scenario |
 //! | [`drills`] | an episode of procedures and faults with known outcomes |
 
 mod actions;
 mod atomic_moves;
 mod busy_slots;
+mod commands;
 mod dice;
 mod drills;
 mod episodes;
@@ -38,15 +40,26 @@ mod themes;
 use rcsim_scenario::Scenario;
 
 use crate::random_fault::Choices;
+pub(crate) use commands::{CommandTable, draw_with_commands};
 use dice::Dice;
 use script::Script;
 use setup::Setup;
+use themes::Theme;
 
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
 /// versions of its nemesis.
 pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenario {
+    draw_in_theme(template, None, choices).1
+}
+
+/// Draws a scenario of this theme, or of a random one.
+fn draw_in_theme(
+    template: &Scenario,
+    theme: Option<&'static Theme>,
+    choices: &mut dyn Choices,
+) -> (Setup, Scenario) {
     let mut dice = Dice::new(choices);
-    let (setup, mut scenario) = Setup::draw(template, &mut dice);
+    let (setup, mut scenario) = Setup::draw(template, theme, &mut dice);
     scenario.set_end(template.end());
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);
@@ -54,5 +67,5 @@ pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenar
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());
-    drawn
+    (setup, drawn)
 }

@@ -57,7 +57,7 @@ impl JudgedRun {
         servers: &Servers,
         observer: &mut dyn Observer,
     ) -> Result<JudgedRun, ServerError> {
-        let scenario = crate::plan(scenario, options.seed);
+        let scenario = crate::plan_for(scenario, options.seed, servers)?;
         let engine = start_with_servers(&scenario, options.seed, None, servers)?;
         let mut run = JudgedRun::new(engine, options.clone());
         run.expectations = Some(Expectations::new(&scenario));
@@ -85,7 +85,7 @@ impl JudgedRun {
         unix_ms: Option<i64>,
         servers: &Servers,
     ) -> Result<JudgedRun, ServerError> {
-        let scenario = Scenario { expect: Vec::new(), ..crate::plan(scenario, seed) };
+        let scenario = Scenario { expect: Vec::new(), ..crate::plan_for(scenario, seed, servers)? };
         let options = Options { keep: Keep::All, operations: true, ..Options::seeded(seed) };
         let mut run = JudgedRun::new(start_with_servers(&scenario, seed, unix_ms, servers)?, options);
         run.notify_checkers(&mut ());

@@ -47,7 +47,7 @@ pub use everything::draw_everything;
 pub use expectations::{REPLY_ID, expectation_of_finding};
 pub use judged_run::JudgedRun;
 pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson};
-pub use nemesis::plan;
+pub use nemesis::{plan, plan_for};
 pub use options::{Keep, KnownWeaknesses, Options};
 pub use program::{call_program, call_program_with_servers};
 pub use random_fault::{Choices, FaultGenerator, RandomFault};

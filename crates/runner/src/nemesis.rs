@@ -10,8 +10,9 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_scenario::{
     Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
 };
+use rcsim_world::{ServerError, Servers, closest_version};
 
-use crate::everything::draw_everything;
+use crate::everything::{CommandTable, draw_everything, draw_with_commands};
 use crate::random_fault::FaultGenerator;
 
 /// The ids of the nemesis' timeline entries begin with this text.
@@ -22,6 +23,25 @@ pub const IDLE_ID: &str = "nemesis";
 
 /// Shorter faults are not worth adding.
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
+
+/// The [`plan`] of a seed for these servers. If all nodes run one release, the nemesis `everything` draws for the closest
+/// version, and adds commands from the table of the binary.
+///
+/// A plan is its own plan, so runs that are to be compared share one by calling this first, with the servers of one side.
+///
+/// # Errors
+/// The binary cannot be simulated, or does not list its commands.
+pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Scenario, ServerError> {
+    let Some(binary) = servers.common_binary().filter(|_| scenario.draws_everything()) else {
+        return Ok(plan(scenario, seed));
+    };
+    let (table, mut template) = (CommandTable::of(binary)?, scenario.clone());
+    if !servers.has_binary_for_a_version() {
+        template.cluster.version = closest_version(&**binary);
+    }
+    let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+    Ok(draw_with_commands(&template, &mut choices, &table, &mut own))
+}
 
 /// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged. A
 /// nemesis that draws no fault stays in the scenario, so that the plan is as inconclusive as the original.

@@ -40,7 +40,7 @@ pub fn call_program_with_servers(
     limit: Span,
     go_on: &dyn Fn() -> bool,
 ) -> Result<ProgramRun, ServerError> {
-    let mut scenario = crate::plan(scenario, seed);
+    let mut scenario = crate::plan_for(scenario, seed, servers)?;
     let action = Action::Cli {
         terminal: free_name(&scenario),
         line,

@@ -22,6 +22,7 @@ mod reference;
 mod rollout;
 mod script;
 mod server_call;
+mod session;
 mod target;
 mod timeline;
 mod traffic;
@@ -52,6 +53,7 @@ pub use script::{LATE_LOOKUP, NODE_VARIABLE, SERVERS, Script, ScriptError};
 pub use server_call::{
     AWAIT_PROGRAM, BEFORE_7_0, CANNOT_CONTINUE, ServerCall, StartingServers, TOOL_VARIABLE,
 };
+pub use session::Session;
 pub use target::{SlotRef, Target};
 pub use timeline::{Awaited, Entry, When};
 

@@ -14,6 +14,7 @@ mod nemesis;
 mod restart;
 mod rollout;
 mod root;
+mod session;
 mod target;
 mod timeline;
 mod zones;

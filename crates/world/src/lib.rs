@@ -45,6 +45,7 @@ pub use host::DiskTrap;
 pub use io::{CommandResult, EntryEdge};
 pub use quantities::{longest_latency_ns, longest_time_ns};
 pub use rcsim_binary::{Binary, Identity};
+pub use rcsim_devices::WallClock;
 pub use rcsim_node::StackStore;
 pub use servers::{RunningBinary, ServerError, Servers, closest_version};
 pub use terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle};

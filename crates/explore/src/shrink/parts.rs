@@ -2,8 +2,8 @@
 
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_scenario::{
-    Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride, ProcessSpec,
-    Profile, Rate, Scenario, Span, When, Wire, followed_id,
+    Action, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride,
+    ProcessSpec, Profile, Rate, Scenario, Session, Span, When, Wire, followed_id,
 };
 
 use super::shrink_state::ShrinkState;
@@ -13,6 +13,7 @@ const SMALL_SEEDS: u64 = 5;
 
 /// Removes timeline entries. Others that follow a removed one then follow the rest of those that they name.
 pub(super) fn entries(bench: &mut ShrinkState<'_>) {
+    sessions(bench);
     for index in (0..bench.scenario().timeline.len()).rev() {
         let id = &bench.scenario().timeline[index].id;
         let is_followed = bench.scenario().timeline.iter().any(|entry| entry.follows(id));
@@ -21,6 +22,32 @@ pub(super) fn entries(bench: &mut ShrinkState<'_>) {
         }
     }
     bench.thin_out(|scenario| &mut scenario.timeline);
+}
+
+/// Removes the entries of sessions first: there can be hundreds, and each keeps the entry that it follows from going.
+fn sessions(bench: &mut ShrinkState<'_>) {
+    let is_session =
+        |entry: &Entry| matches!(&entry.action, Action::Command { argv, .. } if Session::of(argv).is_some());
+    let ids =
+        bench.scenario().timeline.iter().filter(|entry| is_session(entry)).map(|entry| entry.id.clone());
+    bench.thin_out_by(ids.collect(), &|scenario, gone| {
+        scenario.timeline.retain(|entry| !gone.contains(&entry.id))
+    });
+}
+
+/// Removes single commands from the entries of sessions.
+pub(super) fn session_commands(bench: &mut ShrinkState<'_>) {
+    for index in 0..bench.scenario().timeline.len() {
+        let Action::Command { argv, .. } = &bench.scenario().timeline[index].action else { continue };
+        let count = Session::of(argv).map_or(0, |session| session.lines.len());
+        for position in (1..=count).rev() {
+            bench.try_out(|scenario| match &mut scenario.timeline[index].action {
+                // Without its last command, the entry would close the connection.
+                Action::Command { argv, .. } if argv.len() > 2 => drop(argv.remove(position)),
+                _ => {}
+            });
+        }
+    }
 }
 
 /// Removes as many whole drills from the end of the timeline as possible. Within a drill, an expectation can depend on later

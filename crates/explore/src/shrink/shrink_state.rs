@@ -80,6 +80,22 @@ impl<'a> ShrinkState<'a> {
         false
     }
 
+    /// Like [`ShrinkState::thin_out`], for parts that `remove` takes out of a scenario.
+    pub(super) fn thin_out_by(&mut self, mut parts: Vec<String>, remove: &dyn Fn(&mut Scenario, &[String])) {
+        let mut piece = parts.len();
+        while piece > 0 {
+            let mut from = 0;
+            while from < parts.len() {
+                let to = (from + piece).min(parts.len());
+                match self.try_out(|scenario| remove(scenario, &parts[from..to])) {
+                    true => drop(parts.drain(from..to)),
+                    false => from = to,
+                }
+            }
+            piece /= 2;
+        }
+    }
+
     /// Removes as much as possible from a list: first halves, then smaller pieces, finally single members (delta
     /// debugging).
     pub(super) fn thin_out<T>(&mut self, list: impl Fn(&mut Scenario) -> &mut Vec<T>) {

@@ -73,7 +73,7 @@ impl ReplicationInfo {
     }
 }
 
-/// The section `keyspace`, for the only database of a cluster node.
+/// The section `keyspace`, for the databases that drawn scenarios use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct KeyTotals {
     pub(super) keys: u64,
@@ -82,11 +82,16 @@ pub(super) struct KeyTotals {
 
 impl KeyTotals {
     pub(super) fn query(process: &dyn BinaryProcess) -> Option<KeyTotals> {
-        let info = Info::query(process, "keyspace", &["db0"])?;
+        let names = ["db0", "db1"];
+        let (info, mut totals) = (Info::query(process, "keyspace", &names)?, KeyTotals::default());
         // An empty database has no line.
-        let Some(line) = info.text("db0") else { return Some(KeyTotals::default()) };
-        let count = |name: &str| line.split(',').find_map(|part| part.strip_prefix(name)?.parse().ok());
-        Some(KeyTotals { keys: count("keys=")?, keys_with_ttl: count("expires=")? })
+        for line in names.into_iter().filter_map(|name| info.text(name)) {
+            let count =
+                |name: &str| line.split(',').find_map(|part| part.strip_prefix(name)?.parse::<u64>().ok());
+            totals.keys += count("keys=")?;
+            totals.keys_with_ttl += count("expires=")?;
+        }
+        Some(totals)
     }
 }
 

@@ -24,6 +24,8 @@ pub(super) struct KeyInspectors {
     expects_reset: bool,
     /// A CONFIG SET with a `maxmemory` directive has arrived and is unanswered.
     expects_memory_limit: bool,
+    /// The server has answered DEBUG DIGEST, which asks for a mark in the stream.
+    pub(super) is_mark_requested: bool,
 }
 
 impl KeyInspectors {
@@ -103,6 +105,8 @@ impl KeyInspectors {
         let has_succeeded = !reply.is_error();
         if command.is(0, "migrate") {
             self.migrate.report_reply(socket, reply, cx);
+        } else if command.is(0, "debug") {
+            self.is_mark_requested |= command.is(1, "digest") && has_succeeded;
         } else if command.is(0, "restore-asking") && has_succeeded {
             cx.emit(Event::KeyArrived { slot: key_slot(command.word(1).unwrap_or_default()) });
         } else if command.is(0, "cluster") {

@@ -225,17 +225,19 @@ impl DataInspector {
         self.mark_stream(cx);
     }
 
-    /// Reports the digest of the data at both ends of a full sync, after a partial resync, and as the schedule says.
+    /// Reports the digest of the data at both ends of a full sync, after a partial resync or DEBUG DIGEST, and as the
+    /// schedule says.
     fn mark_stream(&mut self, cx: &mut Context<'_>) {
         let snapshot_offset = self.replicas.take_snapshot_offset();
         let has_come_up = self.is_polling && self.master_link.take_came_up();
         let is_query_due = self.is_polling && self.marks.is_query_due();
-        if !(has_come_up || is_query_due || snapshot_offset.is_some()) {
+        let is_requested = self.is_polling && std::mem::take(&mut self.keys.is_mark_requested);
+        if !(has_come_up || is_requested || is_query_due || snapshot_offset.is_some()) {
             return;
         }
         let Some(offset) = self.state.replication(cx.process).map(|info| info.offset) else { return };
         let is_scheduled = self.is_polling && self.marks.advance(offset);
-        if (is_scheduled || has_come_up || snapshot_offset == Some(offset))
+        if (is_scheduled || is_requested || has_come_up || snapshot_offset == Some(offset))
             && let Some(DataPoint { stream, offset, data }) = self.data_point(cx.process)
         {
             cx.emit(Event::StreamMark { stream, offset, data });

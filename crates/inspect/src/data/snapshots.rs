@@ -25,6 +25,7 @@ type Counters = (KeyTotals, WriteCount, RemovalCounts);
 /// The keys in a snapshot.
 #[derive(Debug, Default)]
 pub(super) struct Keys {
+    /// Those of database 0, which clients use.
     pub entries: BTreeMap<Bytes, KeyEntry>,
     /// The number of keys of each slot that has some.
     pub counts: BTreeMap<Slot, usize>,
@@ -93,20 +94,20 @@ impl Snapshots {
             return Ok(previous.clone());
         }
         let bytes = process.query(Query::Snapshot).ok_or(NO_SNAPSHOT)?;
-        let mut keys = Keys::default();
-        for record in rdb::load_any(&bytes).map_err(|_| UNREADABLE)?.records {
-            if record.database != DatabaseId::FIRST {
-                return Err(UNREADABLE);
-            }
-            keys.entries
-                .insert(record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
-        }
-        for (key, entry) in &keys.entries {
+        let loaded = rdb::load_any(&bytes).map_err(|_| UNREADABLE)?;
+        let mut keys = Keys { digest: loaded.functions.digest(), ..Keys::default() };
+        for record in loaded.records {
+            let (key, entry) =
+                (record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
             let (slot, of_key) =
-                (key_slot(key), digest::of_key(digest::of_bytes(key), entry, entry.value.digest()));
+                (key_slot(&key), digest::of_key(digest::of_bytes(&key), &entry, entry.value.digest()));
             *keys.counts.entry(slot).or_default() += 1;
             for sum in [&mut keys.digest, keys.slot_digests.entry(slot).or_default()] {
-                *sum = sum.wrapping_add(of_key);
+                // An odd factor loses no bits, and makes the database's number matter.
+                *sum = sum.wrapping_add(of_key.wrapping_mul(2 * u64::from(record.database.0) + 1));
+            }
+            if record.database == DatabaseId::FIRST {
+                keys.entries.insert(key, entry);
             }
         }
         Ok(Snapshot { keys: Arc::new(keys), counters })

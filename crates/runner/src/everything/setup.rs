@@ -65,7 +65,11 @@ pub(super) struct Setup {
 
 impl Setup {
     /// Draws the setup, and returns it with its scenario, which has no timeline yet.
-    pub(super) fn draw(template: &Scenario, dice: &mut Dice<'_>) -> (Setup, Scenario) {
+    pub(super) fn draw(
+        template: &Scenario,
+        theme: Option<&'static Theme>,
+        dice: &mut Dice<'_>,
+    ) -> (Setup, Scenario) {
         let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
         let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
         let only_version = [template.cluster.version];
@@ -74,7 +78,7 @@ impl Setup {
         let mut themes = [THEMES, atomic_themes].concat();
         let is_standard = template.cluster.settings.is_empty() && versions.is_empty();
         themes.retain(|(_, theme)| is_standard || !theme.needs_standard_setup);
-        let theme = dice.pick_weighted(&themes);
+        let theme = theme.unwrap_or_else(|| dice.pick_weighted(&themes));
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
         let mut setup = Setup {

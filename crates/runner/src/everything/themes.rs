@@ -129,7 +129,7 @@ const EPOCHS: Theme = Theme {
     ..FAILOVERS
 };
 
-const REPLICATION: Theme = Theme {
+pub(super) const REPLICATION: Theme = Theme {
     name: "replication",
     shapes: &[(3, 1), (3, 1), (3, 1), (3, 2)],
     clients: &[1, 2, 2],

@@ -175,7 +175,8 @@ variants! {
                 /// The nodes that receive the command.
                 node: Target = required("node", r#""n4""#),
                 /// The command and its arguments. The arguments `id-of:n1`, `ip-of:n1` and `port-of:n1` are replaced by
-                /// the node ID, IP address and port of n1.
+                /// the node ID, IP address and port of n1. If the first argument is `session:NAME`, each further one is a
+                /// whole command, and all are written at once to a connection of that name, which stays open.
                 argv: Vec<Argument> = required("argv", r#"["CLUSTER", "FAILOVER"]"#).of(TEXTS),
             } = required("command", r#"{ "node": "n4", "argv": ["CLUSTER", "FAILOVER"] }"#),
             /// The expected reply: its exact text, or an object with a condition. An integer is compared in decimal,

@@ -32,7 +32,10 @@ impl Reading<'_> {
             }
             Action::Disk { .. } => self.must_harm(value),
             Action::Slow { .. } => value.get("loop").into_iter().for_each(|delay| self.check_delays(delay)),
-            Action::Command { argv, .. } => {
+            Action::Command { argv, reply, .. } => {
+                if let Some(session) = crate::Session::of(argv) {
+                    self.check_session(session, reply.is_some(), value);
+                }
                 let words: Vec<String> = argv.iter().map(ToString::to_string).collect();
                 crate::settings::check_config_set(&words.join(" "), value, self.diagnostics);
             }

@@ -18,7 +18,7 @@ use std::collections::BTreeSet;
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
-use rcsim_scenario::{Action, Addition, Argument, Entry, Span, Target, When};
+use rcsim_scenario::{Action, Addition, Argument, Entry, Session, Span, Target, When};
 
 use crate::clients::Clients;
 use crate::event::WorldEvent;
@@ -234,6 +234,9 @@ impl Faults {
         run: EntryRun,
         cx: &mut ClusterContext<'_>,
     ) {
+        if let Some(session) = Session::of(argv) {
+            return self.write_to_session(who, session, run, cx);
+        }
         let words: Vec<String> = argv.iter().map(|argument| expand_argument(argument, cx.io)).collect();
         for place in select_target_nodes(who, run, cx) {
             if cx.hosts[place].machine().has_process() {
@@ -245,6 +248,27 @@ impl Faults {
                 self.console_command_count,
                 Command::new(&words),
             );
+        }
+    }
+
+    /// Writes commands to the session of each target node, bypassing the simulated network.
+    fn write_to_session(
+        &mut self,
+        who: &Target,
+        session: Session<'_>,
+        run: EntryRun,
+        cx: &mut ClusterContext<'_>,
+    ) {
+        let word =
+            |pieces: &Vec<Argument>| pieces.iter().map(|it| expand_argument(it, cx.io)).collect::<String>();
+        let commands =
+            Vec::from_iter(session.commands().flatten().map(|it| Command::new(it.words().iter().map(word))));
+        for place in select_target_nodes(who, run, cx) {
+            if cx.hosts[place].machine().has_process() {
+                cx.ledger.count_effect(run.entry, "commands", commands.len().max(1) as u64);
+                self.console_command_count += 1;
+                cx.host(place).write_to_session(session.name, self.console_command_count, commands.clone());
+            }
         }
     }
 

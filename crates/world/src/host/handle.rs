@@ -111,6 +111,14 @@ impl<'a> HostHandle<'a> {
         self.call_process(|process, cx| process.run_console_commands(connection, vec![command], cx));
     }
 
+    /// Writes commands to a console connection that stays open, or closes it if there are none. `serial` is as for
+    /// [`HostHandle::run_console_command`].
+    pub(crate) fn write_to_session(&mut self, name: &str, serial: u32, commands: Vec<Command>) {
+        self.call_process(|process, cx| {
+            process.write_to_session(name, console_connection(serial), commands, cx)
+        });
+    }
+
     /// Sends the command of a liveness probe directly to the process, after its AUTH. `attempt` must differ from command
     /// to command.
     pub(crate) fn send_probe(&mut self, attempt: u32, login: Option<Command>, command: Command) {

@@ -44,6 +44,16 @@ pub(super) trait ServerProcess {
         cx: &mut HostContext<'_>,
     );
 
+    /// Writes commands to the console connection of this name, or closes it if there are none. If it is not open, it is
+    /// opened with the ID `unused`. Its replies are dropped.
+    fn write_to_session(
+        &mut self,
+        name: &str,
+        unused: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    );
+
     /// The node's view of the cluster, for checkers and reports. `None` while a binary has no node table yet.
     fn node_view(&self) -> Option<&dyn NodeView>;
 

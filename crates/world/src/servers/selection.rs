@@ -106,6 +106,23 @@ impl Servers {
         of_node.or(of_version).or(self.for_all.as_ref())
     }
 
+    /// Whether the versions that a scenario names decide which binary a node runs.
+    pub fn has_binary_for_a_version(&self) -> bool {
+        !self.for_versions.is_empty()
+    }
+
+    /// The binary for all nodes, unless some node or version has a binary of another release.
+    pub fn common_binary(&self) -> Option<&Arc<dyn Binary>> {
+        let common = self.for_all.as_ref()?;
+        let mut others =
+            self.for_nodes.iter().map(|it| &it.1).chain(self.for_versions.iter().map(|it| &it.1));
+        let is_same_release = |other: &Arc<dyn Binary>| {
+            let (one, other) = (common.identity(), other.identity());
+            one.product == other.product && one.release == other.release
+        };
+        others.all(is_same_release).then_some(common)
+    }
+
     /// Checks that the scenario can run with these binaries, and has every node and version that a binary is meant for.
     /// A run itself ignores unused binaries, because shrinking may remove their nodes.
     ///

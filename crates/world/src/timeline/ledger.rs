@@ -157,9 +157,10 @@ fn add_to_counter(counts: &mut BTreeMap<&'static str, u64>, name: &'static str, 
 /// Describes an action for reports: its Redis command, its program's command line, or the messages that it affects.
 fn describe_action(action: &Action) -> Option<String> {
     match action {
-        Action::Command { argv, .. } => {
-            Some(argv.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
-        }
+        Action::Command { argv, .. } => Some(match rcsim_scenario::Session::of(argv) {
+            Some(session) => session.to_string(),
+            None => argv.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
+        }),
         Action::Messages { only, count, drop, .. } => {
             let names = only.iter().map(|traffic| traffic.word()).chain(drop.iter().map(|kind| kind.name()));
             let names = names.map(|name| format!("{name} ")).collect::<String>();

@@ -12,6 +12,7 @@ use rcsim_node::replication::SOCKET_ROOM;
 use rcsim_protocol::Command;
 
 use super::replies::{Replies, Unreadable};
+use super::sessions::Sessions;
 use super::translator::Translator;
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::host::{HostContext, ServerProcess};
@@ -35,6 +36,7 @@ pub(super) struct Connections {
     consoles: LiteMap<SocketId, (ConnectionId, Replies)>,
     /// Console commands that wait until the server listens.
     queued_console_commands: Vec<(ConnectionId, Vec<Command>)>,
+    pub(super) sessions: Sessions,
     /// The port on which the server accepts clients; `None` until it listens.
     client_port: Option<u16>,
     accepted_count: u32,
@@ -177,6 +179,7 @@ impl Connections {
 
     pub(super) fn close(&mut self, socket: SocketId, cx: &mut HostContext<'_>) {
         self.consoles.remove(&socket);
+        self.sessions.forget(socket);
         if let Some(Connection { conn, end, .. }) = self.by_socket.remove(&socket) {
             self.sockets.remove(&(conn, end));
             self.encoder.forget_connection(conn);
@@ -226,6 +229,25 @@ impl Connections {
         true
     }
 
+    /// Passes the queued commands of sessions, if the server listens. Returns whether it did so.
+    pub(super) fn pass_session_commands(&mut self, server: &mut InspectedServer) -> bool {
+        let Some(port) = self.client_port.filter(|_| !self.sessions.queued.is_empty()) else { return false };
+        let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
+        for (name, commands) in std::mem::take(&mut self.sessions.queued) {
+            let socket = match self.sessions.socket_of(&name) {
+                Some(socket) => socket,
+                None if commands.is_empty() => continue,
+                None => {
+                    let socket = self.next_accepted_socket();
+                    server.push(Input::Accepted { socket, local, remote });
+                    socket
+                }
+            };
+            server.push(self.sessions.write(socket, name, &commands));
+        }
+        true
+    }
+
     fn answer_console(
         &mut self,
         socket: SocketId,
@@ -233,6 +255,10 @@ impl Connections {
         server: &InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Input>, BinaryError> {
+        if let Err(invalid_reply) = self.sessions.check_replies(socket, bytes) {
+            invalid_reply.into_iter().for_each(|event| cx.record(server.node_view(), event));
+            return Ok(Some(Input::EndOfStream(socket)));
+        }
         let Some((connection, replies)) = self.consoles.get_mut(&socket) else { return Ok(None) };
         replies.feed(bytes);
         let mut decoded = replies.decode();

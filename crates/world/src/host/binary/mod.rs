@@ -6,6 +6,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `connections` | listening ports, TCP connections, send buffers, and the console |
+//! | `sessions` | the console connections that stay open |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
 //! | `replies` | decodes the replies to a client, and recognises invalid RESP |
 //! | `files` | paths, directories and open files on the host's disk |
@@ -18,6 +19,7 @@ mod data_costs;
 mod disk_requests;
 mod files;
 mod replies;
+mod sessions;
 mod timer;
 mod translator;
 
@@ -114,6 +116,18 @@ impl ServerProcess for HostedBinary {
     ) {
         self.connections.queue_console_commands(connection, commands);
         self.connections.pass_console_commands(&mut self.server);
+        self.run_until_blocked(cx);
+    }
+
+    fn write_to_session(
+        &mut self,
+        name: &str,
+        _: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    ) {
+        self.connections.sessions.queued.push((name.to_owned(), commands));
+        self.connections.pass_session_commands(&mut self.server);
         self.run_until_blocked(cx);
     }
 
@@ -230,6 +244,7 @@ impl HostedBinary {
         }
         self.steps = steps;
         has_answers |= self.connections.pass_console_commands(&mut self.server);
+        has_answers |= self.connections.pass_session_commands(&mut self.server);
         Ok(Some(wait?).filter(|_| !has_answers && cx.machine.has_process()))
     }
 

@@ -108,6 +108,7 @@ impl ModelProcess {
             backlog: VecDeque::new(),
             node,
             bus_port: cx.machine.settings.bus_port(),
+            sessions: Vec::new(),
             blocked_at: Nanos::ZERO,
             block_number: 0,
             is_cron_due: false,

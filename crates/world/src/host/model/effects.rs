@@ -285,6 +285,7 @@ impl ModelProcess {
                 }
             }
             ClientOutput::Close => {
+                self.sessions.retain(|(session, _)| *session != client);
                 if let Some(conn) = self.sockets.clients.remove(&client) {
                     cx.close(conn, End::Acceptor);
                 }

@@ -67,6 +67,8 @@ pub(crate) struct ModelProcess {
     node: Node,
     /// The bus port that the process opened at its start; CONFIG REWRITE may since have saved another one.
     bus_port: u16,
+    /// The console connections that stay open, each with its name.
+    sessions: Vec<(ConnectionId, String)>,
     blocked_at: Nanos,
     /// Counts the times that the process was blocked, so that an outdated wakeup does not unblock it.
     block_number: u32,
@@ -154,6 +156,30 @@ impl ServerProcess for ModelProcess {
             .into_iter()
             .chain(commands.into_iter().map(ClientInput::Command));
         self.console_input.extend(inputs.map(|input| (connection, input)));
+        self.read_console_input(cx);
+    }
+
+    fn write_to_session(
+        &mut self,
+        name: &str,
+        unused: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    ) {
+        match self.sessions.iter().find(|(_, other)| other == name).map(|(open, _)| *open) {
+            None if commands.is_empty() => {}
+            None => {
+                self.sessions.push((unused, name.to_owned()));
+                return self.run_console_commands(unused, commands, cx);
+            }
+            Some(open) if commands.is_empty() => {
+                self.sessions.retain(|(other, _)| *other != open);
+                self.console_input.push_back((open, ClientInput::Closed));
+            }
+            Some(open) => {
+                self.console_input.extend(commands.into_iter().map(|it| (open, ClientInput::Command(it))))
+            }
+        }
         self.read_console_input(cx);
     }
 

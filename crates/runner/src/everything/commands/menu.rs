@@ -1,0 +1,116 @@
+//! The commands that are never drawn, and those that one scenario draws from.
+
+use super::keys::Kind;
+use super::table::{CommandTable, Syntax};
+use crate::everything::dice::Dice;
+use crate::everything::setup::Setup;
+
+/// The commands that are left out, besides those with the flag `admin` and those of modules.
+const LEFT_OUT: [&str; 4] = [
+    // They move or drop keys behind the back of the checkers. Episodes send MIGRATE.
+    "migrate restore-asking trimslots client|import-source",
+    // They can compute for seconds, or wait for a debugger.
+    "lcs lolwut script|debug",
+    // Their replies are large, or tell of the allocator of the real machine.
+    "command|docs command|info memory|doctor memory|malloc-stats memory|stats",
+    // rcsim cannot read a snapshot after it.
+    "xnack",
+];
+
+/// The groups of commands whose data rcsim cannot read from a snapshot.
+const UNREADABLE_GROUPS: [&str; 2] = ["module", "array"];
+
+/// The commands with the flag `admin` that are drawn: they change neither the cluster nor a setting.
+const HARMLESS: &str = "client|list client|no-evict client|unblock commandlog latency monitor slowlog";
+
+/// Further commands that are drawn although they disturb a node, so that its time limits begin again.
+const DISTURBING: &str = "bgrewriteaof bgsave save client|kill client|pause client|unpause";
+
+/// They delete the keys of the scenario's clients too.
+const FLUSHING: &str = "flushall flushdb swapdb";
+
+/// After these commands, as after a blocking one, a connection may not execute further commands.
+const OCCUPYING: &str = "client|reply monitor psubscribe ssubscribe subscribe wait waitaof";
+
+/// The commands of one scenario. A repeated command is more likely.
+pub(super) struct Menu<'a> {
+    /// The types of keys that it works with.
+    pub(super) kinds: Vec<Kind>,
+    /// The commands that are answered at once, by group.
+    groups: Vec<Vec<&'a Syntax>>,
+    /// The commands that may occupy their connection.
+    occupying: Vec<&'a Syntax>,
+    /// The commands that disturb a node, or delete all its keys; often none.
+    drastic: Vec<&'a Syntax>,
+    /// It is only sent where a restart follows.
+    pub(super) shutdown: Option<&'a Syntax>,
+}
+
+impl<'a> Menu<'a> {
+    /// Chooses a few types of keys, so that the commands of a scenario meet.
+    pub(super) fn draw(table: &'a CommandTable, setup: &Setup, dice: &mut Dice<'_>) -> Menu<'a> {
+        let kinds = Vec::from_iter((0..dice.pick(&[1, 2, 3, 8])).map(|_| dice.pick(&Kind::DRAWN)));
+        let shutdown = table.0.iter().find(|command| command.name == "shutdown");
+        let mut menu =
+            Menu { kinds, shutdown, groups: Vec::new(), occupying: Vec::new(), drastic: Vec::new() };
+        let is_drastic = dice.one_in(2);
+        for command in table.0.iter().filter(|command| is_drawn(command)) {
+            if command.is_in(DISTURBING) || command.is_in(FLUSHING) {
+                let is_allowed = setup.clients.is_empty() || !command.is_in(FLUSHING);
+                menu.drastic.extend((is_drastic && is_allowed).then_some(command));
+            } else if Kind::of_group(&command.group).is_none_or(|kind| menu.kinds.contains(&kind)) {
+                menu.add(command);
+            }
+        }
+        menu
+    }
+
+    fn add(&mut self, command: &'a Syntax) {
+        if command.has("blocking") || command.is_in(OCCUPYING) {
+            self.occupying.extend(std::iter::repeat_n(command, if command.has("blocking") { 3 } else { 1 }));
+        }
+        if !command.is_in(OCCUPYING) {
+            let index =
+                self.groups.iter().position(|group| group[0].group == command.group).unwrap_or_else(|| {
+                    self.groups.push(Vec::new());
+                    self.groups.len() - 1
+                });
+            let is_propagated = command.has("write") || command.name.ends_with("publish");
+            self.groups[index].extend(std::iter::repeat_n(command, if is_propagated { 4 } else { 1 }));
+        }
+    }
+
+    /// Any command that is answered at once, or that blocks if its key is empty.
+    pub(super) fn any(&self, dice: &mut Dice<'_>) -> &'a Syntax {
+        let group = &self.groups[dice.between(0, self.groups.len() as u64 - 1) as usize];
+        dice.pick(group)
+    }
+
+    /// Mostly a command for this type of key.
+    pub(super) fn for_kind(&self, kind: Kind, dice: &mut Dice<'_>) -> &'a Syntax {
+        let is_generic = dice.one_in(4);
+        let fits = |group: &&Vec<&Syntax>| match is_generic {
+            true => group[0].group == "generic",
+            false => Kind::of_group(&group[0].group) == Some(kind),
+        };
+        match self.groups.iter().find(fits) {
+            Some(group) => dice.pick(group),
+            None => self.any(dice),
+        }
+    }
+
+    pub(super) fn occupying(&self, dice: &mut Dice<'_>) -> Option<&'a Syntax> {
+        (!self.occupying.is_empty()).then(|| dice.pick(&self.occupying))
+    }
+
+    pub(super) fn drastic(&self, dice: &mut Dice<'_>) -> Option<&'a Syntax> {
+        (!self.drastic.is_empty()).then(|| dice.pick(&self.drastic))
+    }
+}
+
+/// Whether a command is ever drawn. One that rcsim has never heard of is, unless it is for administrators.
+pub(super) fn is_drawn(command: &Syntax) -> bool {
+    (!command.has("admin") || command.is_in(HARMLESS) || command.is_in(DISTURBING))
+        && !LEFT_OUT.iter().any(|names| command.is_in(names))
+        && !UNREADABLE_GROUPS.contains(&command.group.as_str())
+}

@@ -1,0 +1,225 @@
+//! Adds the bursts of commands to a timeline: throughout the run, right after its other entries, and at events.
+
+use rcsim_scenario::{Action, Awaited, Entry, ReplyPattern, Scenario, Session, Span, When};
+
+use super::arguments::Writer;
+use super::keys::Key;
+use super::themes::Oracle;
+use crate::everything::actions::{command, contains, equals, host, restart};
+use crate::everything::dice::ms;
+use crate::everything::setup::Setup;
+use crate::everything::themes::Sequence;
+use crate::nemesis::ID_PREFIX;
+
+/// The events after which a node is in a state that lasts only for a moment.
+const EVENTS: [&str; 12] = [
+    "started",
+    "full-resync",
+    "replication-up",
+    "manual-failover-paused",
+    "election-started",
+    "promoted",
+    "reconfigured",
+    "fail",
+    "node-added",
+    "slot-opened",
+    "keys-migrated",
+    "slots-moved",
+];
+
+/// The number of connections to a node that commands may occupy. A new one replaces the oldest.
+const OCCUPIED_CONNECTIONS: u64 = 12;
+
+/// The time after the last burst in which all pauses and timed waits end, in ms.
+const LONGEST_WAIT_MS: u64 = 3000;
+
+/// The random commands of one scenario under construction.
+pub(super) struct Traffic<'a, 'd> {
+    setup: &'a Setup,
+    writer: Writer<'a, 'd>,
+    scenario: &'a mut Scenario,
+    has_large_keys: bool,
+    may_shut_down: bool,
+    /// The number of bursts so far that may occupy their connection.
+    waits: u64,
+}
+
+impl<'a, 'd> Traffic<'a, 'd> {
+    pub(super) fn new(setup: &'a Setup, writer: Writer<'a, 'd>, scenario: &'a mut Scenario) -> Self {
+        let may_shut_down =
+            setup.theme.sequence != Sequence::Orderly && setup.is_formed && writer.dice.one_in(3);
+        Traffic { has_large_keys: writer.dice.one_in(3), may_shut_down, setup, writer, scenario, waits: 0 }
+    }
+
+    /// Adds all entries.
+    pub(super) fn add(mut self, oracle: Oracle) {
+        let others = Vec::from_iter(self.scenario.timeline.iter().map(|entry| entry.id.clone()));
+        let end_ms = self.scenario.until.as_millis();
+        self.prepare();
+        let bursts = self.writer.dice.between(100, 300);
+        for number in 1..=bursts {
+            self.writer.now_ms =
+                100 + (end_ms - 200) * (number - 1) / bursts + self.writer.dice.between(0, 9);
+            let when = When::At(ms(self.writer.now_ms));
+            match number % 25 {
+                0 => self.compare_data(oracle),
+                _ => self.burst(&when, None),
+            }
+        }
+        self.writer.now_ms = end_ms / 2;
+        for _ in 0..(4 * others.len()).min(80) {
+            let (since, after) = (vec![self.writer.dice.pick(&others)], self.delay());
+            self.burst(&When::Following { since, awaits: Awaited::Nothing, within: None, after }, None);
+        }
+        if oracle == Oracle::Departure {
+            return self.give_slots_away(end_ms + LONGEST_WAIT_MS);
+        }
+        for _ in 0..40 {
+            let (event, nth) =
+                (self.writer.dice.pick(&EVENTS).to_owned(), self.writer.dice.pick(&[1, 1, 2, 3]));
+            let (after, node) = (self.delay(), self.writer.dice.one_in(2).then_some("it"));
+            self.burst(&When::On { event, node: None, nth, after }, node);
+        }
+    }
+
+    /// Loads code and fills the keys. Sometimes expired keys stay until a command meets them.
+    fn prepare(&mut self) {
+        let start = When::At(ms(50));
+        self.send(&start, "all", "setup", Writer::code());
+        if self.setup.clients.is_empty() && self.writer.dice.one_in(3) {
+            self.send(&start, "all", "setup", vec!["DEBUG SET-ACTIVE-EXPIRE 0".to_owned()]);
+        }
+        for slot in [0, 1] {
+            let keys =
+                Vec::from_iter(Key::all(slot).filter(|key| self.writer.menu.kinds.contains(&key.kind)));
+            let lines = keys.into_iter().flat_map(|key| self.fill(key)).collect();
+            self.send(&start, &self.owner(slot), "setup", lines);
+        }
+    }
+
+    /// One burst for a random key, at this node or at a random one.
+    fn burst(&mut self, when: &When, node: Option<&str>) {
+        self.writer.refocus();
+        let node = node.map_or_else(|| self.node(), str::to_owned);
+        let name = self.writer.one_of("a b c");
+        let lines = match self.writer.dice.between(0, 19) {
+            0..=2 => return self.occupy(when, &node),
+            3..=5 => return self.meet_expired_key(when, &node, &name),
+            6 if self.may_shut_down && self.writer.dice.one_in(6) => return self.shut_down(when, &name),
+            6 => self.writer.disturbance(),
+            7..=9 => [self.fill(self.writer.focus), self.writer.work()].concat(),
+            _ => self.writer.work(),
+        };
+        self.send(when, &node, &name, lines);
+    }
+
+    fn occupy(&mut self, when: &When, node: &str) {
+        self.waits += 1;
+        let name = format!("w{}", self.waits % OCCUPIED_CONNECTIONS);
+        if self.waits > OCCUPIED_CONNECTIONS {
+            self.send(when, "all", &name, Vec::new());
+        }
+        let lines = self.writer.wait();
+        self.send(when, node, &name, lines);
+    }
+
+    /// Stops a node by a command on a connection that has a history, and starts it again.
+    fn shut_down(&mut self, when: &When, name: &str) {
+        let node = self.setup.name(0, self.writer.dice.pick(&[0, 0, self.setup.replicas]));
+        let lines = [self.writer.work(), self.writer.shutdown()].concat();
+        self.send(when, &node, name, lines);
+        // The node may first wait ten seconds for its replicas.
+        for delay_ms in [300, 1500, 11_000] {
+            self.push(later(when, delay_ms), restart(host(&node)));
+        }
+    }
+
+    /// Gives a key a short TTL, and uses it when that has just run out, before the server's cron can notice.
+    fn meet_expired_key(&mut self, when: &When, node: &str, name: &str) {
+        let (key, ttl_ms) = (self.writer.focus, self.writer.dice.on_log_scale(1, 1000));
+        let mut lines = if self.writer.dice.one_in(2) { self.fill(key) } else { Vec::new() };
+        lines.push(format!("PEXPIRE {} {ttl_ms}", key.name(self.setup.busy)));
+        self.send(when, &self.owner(key.slot), name, lines);
+        let lines = self.writer.work();
+        self.send(&later(when, ttl_ms + 2), node, name, lines);
+    }
+
+    /// Makes every node record the digest of its data, so that S14 sees a difference before a later write hides it.
+    fn compare_data(&mut self, oracle: Oracle) {
+        let (now_ms, digest) = (self.writer.now_ms, "DEBUG DIGEST".to_owned());
+        let shard = self.owner(0);
+        for node in [shard.clone(), format!("replicas-of:{shard}")] {
+            self.send(&When::At(ms(now_ms)), &node, "check", vec![digest.clone()]);
+        }
+        if oracle == Oracle::Reload {
+            // Blocked clients would take elements from the half-loaded keys.
+            let lines = vec!["CLIENT KILL TYPE normal".to_owned(), "DEBUG LOADAOF".to_owned(), digest];
+            self.send(&When::At(ms(now_ms + 1)), &shard, "check", lines);
+        }
+    }
+
+    /// Gives both busy slots to another master. Their old shard must then release every client that waits for one of
+    /// their keys or sharded channels.
+    fn give_slots_away(&mut self, at_ms: u64) {
+        let (source, target) = (self.setup.name(0, 0), self.setup.name(1, 0));
+        for slot in [0, 1].map(|slot| self.setup.busy.number(slot)) {
+            self.command(at_ms, &target, &format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}"), None);
+            self.command(at_ms + 10, &target, &format!("CLUSTER SETSLOT {slot} NODE id-of:{target}"), None);
+        }
+        let end_ms = at_ms + LONGEST_WAIT_MS;
+        for node in (0..=self.setup.replicas).map(|position| self.setup.name(0, position)) {
+            self.command(end_ms, &node, "INFO clients", Some(contains("\nblocked_clients:0\r")));
+            self.command(end_ms, &node, "PUBSUB SHARDCHANNELS", Some(equals("")));
+        }
+        self.scenario.until = ms(end_ms + 100);
+    }
+
+    /// Mostly the owner of the preferred key; otherwise its replicas, another master, or any node.
+    fn node(&mut self) -> String {
+        let owner = self.owner(self.writer.focus.slot);
+        match self.writer.dice.between(0, 9) {
+            0 | 1 if self.setup.replicas > 0 => format!("replicas-of:{owner}"),
+            2 => "masters".to_owned(),
+            3 => self.writer.dice.pick(&self.scenario.node_names()),
+            _ => owner,
+        }
+    }
+
+    fn owner(&self, slot: usize) -> String {
+        format!("master-of:{}", self.setup.busy.number(slot))
+    }
+
+    fn fill(&mut self, key: Key) -> Vec<String> {
+        key.fill(self.setup.busy, self.has_large_keys, self.writer.dice)
+    }
+
+    fn delay(&mut self) -> Span {
+        Span::from_micros(self.writer.dice.on_log_scale(100, 1_000_000) / 100 * 100)
+    }
+
+    fn send(&mut self, when: &When, node: &str, name: &str, lines: Vec<String>) {
+        let action = Action::Command { node: host(node), argv: Session::argv(name, lines), reply: None };
+        self.push(when.clone(), action);
+    }
+
+    fn command(&mut self, at_ms: u64, node: &str, line: &str, expected: Option<ReplyPattern>) {
+        let mut action = command(host(node), &Vec::from_iter(line.split(' ')));
+        if let Action::Command { reply, .. } = &mut action {
+            *reply = expected;
+        }
+        self.push(When::At(ms(at_ms)), action);
+    }
+
+    fn push(&mut self, when: When, action: Action) {
+        let id = format!("{ID_PREFIX}{}-random-commands", self.scenario.timeline.len() + 1);
+        self.scenario.timeline.push(Entry { id, when, action, must_fire: false });
+    }
+}
+
+fn later(when: &When, by_ms: u64) -> When {
+    let mut later = when.clone();
+    if let When::At(time) | When::On { after: time, .. } | When::Following { after: time, .. } = &mut later {
+        *time = time.saturating_add(ms(by_ms));
+    }
+    later
+}
