@@ -408,6 +408,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-41-one-failed-fsync-locks-a-master"),
     },
     Bug {
+        id: "X-50",
+        title: "A client with CLIENT NO-TOUCH crashes a server when it uses a key of a moving slot",
+        presence: Presence::Later,
+        cured: "Valkey 9.0.3 does not have it",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

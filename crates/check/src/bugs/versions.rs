@@ -51,6 +51,10 @@ impl Bug {
             "X-31" | "X-34" | "X-35" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-36" => only_if(version.has(Change::TargetsFetchSlots)),
             "X-38" => only_if(version.has(Change::SavesWaitForTurnEnd)),
+            // No change stands for it, because the model never has it. These two enclose the releases that do.
+            "X-50" => only_if(
+                version.has(Change::ReportsComeFromVoters) && !version.has(Change::DatabasesAreCounted),
+            ),
             "X-33" => fixed_by(Change::RolesAreAnnounced),
             _ => self.presence,
         }

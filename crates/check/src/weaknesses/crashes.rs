@@ -30,7 +30,22 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the target died while it told its replicas of a failed slot import, and its writes were paused",
         |violation, scene| exit(ExitCause::ImportFailedWhilePaused, violation, scene),
     ),
+    weakness(
+        "X-50",
+        &["S21"],
+        "the server died in a key lookup outside of a command, while it routed a command or woke a blocked client",
+        lookup_outside_command,
+    ),
 ];
+
+/// A binary shows no flag of a client, so the evidence is the place of the crash and its caller.
+fn lookup_outside_command(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let report = scene.world.crash_report(violation.places[0])?;
+    let is_outside =
+        |name: &String| ["getNodeByQuery", "handleClientsBlockedOnKeys"].contains(&name.as_str());
+    let is_it = report.signature == "SIGSEGV in lookupKey" && report.stack.iter().take(4).any(is_outside);
+    exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
+}
 
 /// The present event, if it is an exit for this reason.
 fn exit(why: ExitCause, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -63,6 +78,22 @@ mod tests {
                 bench.event(0, Event::Exited { why: ExitCause::Signal });
                 assert_eq!(bench.known("S21"), [expected, None]);
             }
+        }
+    }
+
+    #[test]
+    fn x_50_explains_no_crash_of_a_lookup_inside_a_command_or_in_a_fixed_version() {
+        for (version, caller, expected) in [
+            (Version::Valkey81, "getNodeByQuery", Some("X-50")),
+            (Version::Valkey81, "getCommand", None),
+            (Version::Valkey91, "getNodeByQuery", None),
+        ] {
+            let mut bench = CheckBench::of_version(3, 0, version);
+            let mut report = CrashReport::new("SIGSEGV in lookupKey");
+            report.stack = ["lookupKey", "lookupKeyReadWithFlags", caller].map(str::to_owned).into();
+            bench.world.places[0].crash_report = Some(report);
+            bench.event(0, Event::Exited { why: ExitCause::Signal });
+            assert_eq!(bench.known("S21"), [expected], "{version} {caller}");
         }
     }
 }

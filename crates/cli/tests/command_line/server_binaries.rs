@@ -233,3 +233,20 @@ fn binary_processes_end_with_the_command_after_ctrl_c_and_after_kill_9() {
         assert!(are_gone, "{servers:?}");
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_seed_has_random_commands_and_is_one_run_for_plan_run_and_explore() {
+    let place = Workplace::new("commands");
+    let plan =
+        |seed: &u64| place.run(&format!("rcsim plan library/nemesis --seed {seed} --server SERVER")).stdout;
+    let seed =
+        (1..30).find(|seed| plan(seed).contains("session:a")).expect("many seeds have random commands");
+    fs::write(place.0.join("plan.json"), plan(&seed)).expect("a scratch file");
+    place.run(&format!("rcsim explore --seed {seed} --seeds 1 --server SERVER --out sweep"));
+    for scenario in ["library/nemesis", "plan.json"] {
+        let run = place.json(&format!("rcsim run {scenario} --seed {seed} --server SERVER"));
+        let fingerprint = run["fingerprint"].as_str().expect("a text");
+        assert!(place.read("sweep/results.jsonl").contains(fingerprint), "{scenario}");
+    }
+}

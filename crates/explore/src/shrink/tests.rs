@@ -144,3 +144,17 @@ fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| ()).expect("it has the finding");
     assert_eq!(shrunk.scenario.timeline, scenario.timeline[..3]);
 }
+
+#[test]
+fn two_commands_of_long_sessions_are_found_in_few_runs() {
+    let mut scenario = Scenario::named("sessions");
+    for number in 0..64 {
+        let argv = rcsim_scenario::Session::argv("a", (0..6).map(|line| format!("ECHO {number}-{line}")));
+        let action = Action::Command { node: Target::Node("n1".to_owned()), argv, reply: None };
+        scenario.timeline.push(Entry { action, ..crash(number, "n1", 1000) });
+    }
+    let holds =
+        |scenario: &Scenario| ["ECHO 7-2", "ECHO 50-4"].iter().all(|it| scenario.to_json().contains(it));
+    let (shrunk, _, stop) = shrink(scenario, 100, &holds);
+    assert_eq!((shrunk.to_json().matches("ECHO").count(), stop), (2, ShrinkStop::Minimal));
+}

@@ -46,13 +46,8 @@ const SETTINGS: &[&[(&str, &str)]] = &[
     ],
     &[("list-max-listpack-size", "2"), ("list-compress-depth", "1")],
     &[("stream-node-max-entries", "2")],
-    &[
-        ("lazyfree-lazy-expire", "yes"),
-        ("lazyfree-lazy-server-del", "yes"),
-        ("lazyfree-lazy-user-del", "yes"),
-    ],
+    &[("lazyfree-lazy-expire", "yes"), ("lazyfree-lazy-server-del", "yes")],
     &[("notify-keyspace-events", "AKE")],
-    &[("aof-timestamp-enabled", "yes")],
 ];
 
 /// Draws a scenario like [`super::draw_everything`], and in most cases adds random commands, which come from `own`.

@@ -4,7 +4,7 @@
 use rcsim_world::WallClock;
 
 use super::keys::{Key, Kind};
-use super::menu::Menu;
+use super::menu::{Menu, is_known_to_diverge};
 use super::table::{Parameter, Syntax};
 use crate::everything::busy_slots::BusySlots;
 use crate::everything::dice::Dice;
@@ -89,6 +89,9 @@ impl<'a, 'd> Writer<'a, 'd> {
                 draft.words.extend([keys.len().to_string()].into_iter().chain(keys).chain(words));
             }
             parameters => parameters.iter().for_each(|parameter| self.add(parameter, &mut draft)),
+        }
+        if is_known_to_diverge(&draft.words) {
+            draft.words = vec!["PING".to_owned()];
         }
         draft
     }

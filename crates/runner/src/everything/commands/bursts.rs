@@ -4,7 +4,7 @@ use super::arguments::{LIBRARY, SCRIPT, Writer, line_of};
 use super::keys::Key;
 
 /// Commands that change how a connection is served.
-const MODES: [&str; 9] = [
+const MODES: [&str; 8] = [
     "HELLO 3",
     "HELLO 3",
     "READONLY",
@@ -12,7 +12,6 @@ const MODES: [&str; 9] = [
     "CLIENT TRACKING ON",
     "CLIENT TRACKING ON BCAST",
     "CLIENT TRACKING ON OPTIN NOLOOP",
-    "CLIENT NO-TOUCH ON",
     "RESET",
 ];
 

@@ -17,6 +17,10 @@ const LEFT_OUT: [&str; 4] = [
     "xnack",
 ];
 
+/// Commands, each with an option that makes unchanged servers differ from their replicas (`docs/bugs-found.md`). No event
+/// tells such a difference from a new bug, so it could not be named as a known weakness.
+const DIVERGING: [(&str, &str); 1] = [("BITFIELD", "FAIL")];
+
 /// The groups of commands whose data rcsim cannot read from a snapshot.
 const UNREADABLE_GROUPS: [&str; 2] = ["module", "array"];
 
@@ -113,4 +117,9 @@ pub(super) fn is_drawn(command: &Syntax) -> bool {
     (!command.has("admin") || command.is_in(HARMLESS) || command.is_in(DISTURBING))
         && !LEFT_OUT.iter().any(|names| command.is_in(names))
         && !UNREADABLE_GROUPS.contains(&command.group.as_str())
+}
+
+/// Whether these words are a command that is known to leave replicas with other data than their master.
+pub(super) fn is_known_to_diverge(words: &[String]) -> bool {
+    DIVERGING.iter().any(|(name, option)| words[0] == *name && words.iter().any(|word| word == option))
 }

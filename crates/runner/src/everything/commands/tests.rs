@@ -1,1 +1,118 @@
-//! Tests.
+//! Tests of the draws with a small invented table, and of sessions on the model.
+
+use rcsim_engine::Streams;
+use rcsim_observe::summary::Verdict;
+use rcsim_protocol::Reply;
+use rcsim_scenario::{Action, Entry, Session, When};
+
+use super::*;
+use crate::Options;
+
+fn parse(text: &str) -> Result<Scenario, rcsim_scenario::Diagnostics> {
+    rcsim_scenario::parse(text, "test", &crate::vocabulary())
+}
+
+fn template() -> Scenario {
+    parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid")
+}
+
+fn words(text: &str) -> Vec<Reply> {
+    text.split_whitespace().map(Reply::bulk).collect()
+}
+
+/// The fields of a parameter, and its flags.
+fn parameter(fields: &str, flags: &str) -> Reply {
+    Reply::Array([words(fields), vec![Reply::bulk("flags"), Reply::Array(words(flags))]].concat())
+}
+
+/// A server with two commands that no real one has, and two that are dangerous.
+fn table() -> CommandTable {
+    let rotate = vec![
+        parameter("name numkeys type integer", ""),
+        parameter("name key type key", "multiple"),
+        parameter("name twice type pure-token token TWICE", "optional"),
+    ];
+    let rows = [
+        ("lrotate", "list", "write", rotate),
+        ("wipe", "server", "admin", Vec::new()),
+        ("flushall", "server", "write", Vec::new()),
+        ("ping", "connection", "", Vec::new()),
+    ];
+    let (mut docs, mut info) = (Vec::new(), Vec::new());
+    for (name, group, flags, parameters) in rows {
+        let fields = [words(&format!("group {group} arguments")), vec![Reply::Array(parameters)]].concat();
+        docs.extend([Reply::bulk(name), Reply::Array(fields)]);
+        info.push(Reply::Array(vec![Reply::bulk(name), Reply::Integer(-1), Reply::Array(words(flags))]));
+    }
+    CommandTable::read(&Reply::Array(docs), &Reply::Array(info)).expect("it has commands")
+}
+
+fn drawn(seed: u64) -> Scenario {
+    let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+    draw_with_commands(&template(), &mut choices, &table(), &mut own)
+}
+
+fn lines(scenario: &Scenario) -> Vec<String> {
+    let sessions = scenario.timeline.iter().filter_map(|entry| match &entry.action {
+        Action::Command { argv, .. } => Session::of(argv),
+        _ => None,
+    });
+    sessions.flat_map(|session| session.lines).map(ToString::to_string).collect()
+}
+
+#[test]
+fn an_unknown_command_is_drawn_from_its_grammar_and_dangerous_ones_are_not() {
+    let (mut with_option, mut flushes) = (0, 0);
+    for scenario in (1..=40).map(drawn) {
+        let is_late = |entry: &Entry| matches!(entry.when, When::At(time) if time > scenario.until);
+        assert!(!scenario.timeline.iter().any(is_late), "a file must not have such an entry");
+        for line in lines(&scenario) {
+            let words = Vec::from_iter(line.split(' '));
+            assert_ne!(words[0], "WIPE");
+            if words[0] == "FLUSHALL" {
+                assert_eq!(scenario.clients, [], "it would delete their keys");
+                flushes += 1;
+            } else if words[0] == "LROTATE" {
+                let keys = words.iter().filter(|word| word.starts_with('{')).count();
+                assert_eq!(words[1], keys.to_string(), "{line}");
+                with_option += usize::from(line.ends_with(" TWICE"));
+            }
+        }
+    }
+    assert!(with_option > 0 && flushes > 0, "{with_option} {flushes}");
+}
+
+#[test]
+fn commands_are_added_to_the_plan_of_the_model_and_survive_a_file() {
+    let is_mixed = |(_, scenario): &(u64, Scenario)| scenario.name.ends_with("with random commands");
+    let (seed, scenario) =
+        (1..40).map(|seed| (seed, drawn(seed))).find(is_mixed).expect("some seed has them");
+    assert!(scenario.timeline.starts_with(&crate::plan(&template(), seed).timeline));
+    assert!(lines(&scenario).len() > 300);
+    assert_eq!(parse(&scenario.to_json()).map(|read| read.timeline), Ok(scenario.timeline));
+}
+
+#[test]
+fn a_reply_without_commands_is_no_table() {
+    assert!(CommandTable::read(&Reply::err("unknown subcommand"), &Reply::Null).is_none());
+}
+
+#[test]
+fn a_session_keeps_its_connection_until_it_is_closed() {
+    let text = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "timeline": [
+        { "at": "100ms", "command": { "node": "n1", "argv": ["session:a", "MULTI", "SET k 'a b'"] } },
+        { "at": "200ms", "command": { "node": "n1", "argv": ["EXISTS", "k"] }, "reply": "0" },
+        { "at": "300ms", "command": { "node": "n1", "argv": ["session:a", "EXEC", "BLPOP l 0"] } },
+        { "at": "400ms", "command": { "node": "n1", "argv": ["GET", "k"] }, "reply": "a b" },
+        { "at": "500ms", "command": { "node": "n1", "argv": ["INFO"] }, "reply": { "contains": "\nblocked_clients:1" } },
+        { "at": "600ms", "command": { "node": "n1", "argv": ["session:a"] } },
+        { "at": "700ms", "command": { "node": "n1", "argv": ["INFO"] }, "reply": { "contains": "\nblocked_clients:0" } }
+    ] }"#;
+    let summary = crate::run(&parse(text).expect("it is valid"), &Options::seeded(1));
+    assert_eq!(summary.verdict, Verdict::Passed, "{:?}", summary.findings);
+    for wrong in
+        [text.replace("'a b'", "'a b"), text.replace(r#""BLPOP l 0"] }"#, r#""BLPOP l 0"] }, "reply": "1""#)]
+    {
+        assert!(parse(&wrong).is_err(), "{wrong}");
+    }
+}

@@ -162,16 +162,16 @@ impl<'a, 'd> Traffic<'a, 'd> {
     /// their keys or sharded channels.
     fn give_slots_away(&mut self, at_ms: u64) {
         let (source, target) = (self.setup.name(0, 0), self.setup.name(1, 0));
+        let end_ms = at_ms + LONGEST_WAIT_MS;
+        self.scenario.until = ms(end_ms + 100);
         for slot in [0, 1].map(|slot| self.setup.busy.number(slot)) {
             self.command(at_ms, &target, &format!("CLUSTER SETSLOT {slot} IMPORTING id-of:{source}"), None);
             self.command(at_ms + 10, &target, &format!("CLUSTER SETSLOT {slot} NODE id-of:{target}"), None);
         }
-        let end_ms = at_ms + LONGEST_WAIT_MS;
         for node in (0..=self.setup.replicas).map(|position| self.setup.name(0, position)) {
             self.command(end_ms, &node, "INFO clients", Some(contains("\nblocked_clients:0\r")));
             self.command(end_ms, &node, "PUBSUB SHARDCHANNELS", Some(equals("")));
         }
-        self.scenario.until = ms(end_ms + 100);
     }
 
     /// Mostly the owner of the preferred key; otherwise its replicas, another master, or any node.
@@ -211,6 +211,9 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     fn push(&mut self, when: When, action: Action) {
+        if matches!(when, When::At(time) if time >= self.scenario.until) {
+            return;
+        }
         let id = format!("{ID_PREFIX}{}-random-commands", self.scenario.timeline.len() + 1);
         self.scenario.timeline.push(Entry { id, when, action, must_fire: false });
     }
