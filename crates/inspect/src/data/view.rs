@@ -29,7 +29,8 @@ impl DataInspector {
     }
 
     pub(super) fn data_point(&self, process: &dyn BinaryProcess) -> Option<DataPoint> {
-        if self.may_diverge || self.is_loading(process) {
+        // A command that loads data polls for events meanwhile, as if an iteration had ended.
+        if self.may_diverge || self.startup.is_some() || self.state.is_loading(process) {
             return None;
         }
         let info = self.state.replication(process).filter(|info| info.has_backlog && !info.is_syncing)?;

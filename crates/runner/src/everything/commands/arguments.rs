@@ -4,7 +4,7 @@
 use rcsim_world::WallClock;
 
 use super::keys::{Key, Kind};
-use super::menu::{Menu, is_known_to_diverge};
+use super::menu::{Menu, is_known_to_damage};
 use super::table::{Parameter, Syntax};
 use crate::everything::busy_slots::BusySlots;
 use crate::everything::dice::Dice;
@@ -90,7 +90,7 @@ impl<'a, 'd> Writer<'a, 'd> {
             }
             parameters => parameters.iter().for_each(|parameter| self.add(parameter, &mut draft)),
         }
-        if is_known_to_diverge(&draft.words) {
+        if is_known_to_damage(&draft.words) {
             draft.words = vec!["PING".to_owned()];
         }
         draft

@@ -17,9 +17,9 @@ const LEFT_OUT: [&str; 4] = [
     "xnack",
 ];
 
-/// Commands, each with an option that makes unchanged servers differ from their replicas (`docs/bugs-found.md`). No event
-/// tells such a difference from a new bug, so it could not be named as a known weakness.
-const DIVERGING: [(&str, &str); 1] = [("BITFIELD", "FAIL")];
+/// Commands, some with an option, by which unchanged servers damage their data (`docs/bugs-found.md`). No event tells
+/// such damage from a new bug, so it could not be named as a known weakness.
+const DAMAGING: [&str; 2] = ["BITFIELD FAIL", "MSETEX"];
 
 /// The groups of commands whose data rcsim cannot read from a snapshot.
 const UNREADABLE_GROUPS: [&str; 2] = ["module", "array"];
@@ -119,7 +119,7 @@ pub(super) fn is_drawn(command: &Syntax) -> bool {
         && !UNREADABLE_GROUPS.contains(&command.group.as_str())
 }
 
-/// Whether these words are a command that is known to leave replicas with other data than their master.
-pub(super) fn is_known_to_diverge(words: &[String]) -> bool {
-    DIVERGING.iter().any(|(name, option)| words[0] == *name && words.iter().any(|word| word == option))
+/// Whether these words are a command that is known to damage data.
+pub(super) fn is_known_to_damage(words: &[String]) -> bool {
+    DAMAGING.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
 }
