@@ -418,6 +418,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
     Bug {
+        id: "X-51",
+        title: "SHUTDOWN after a blocking command with a timeout crashes a master that waits for its replicas",
+        presence: Presence::Yes,
+        cured: "Valkey 8.1.1 does not have it",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

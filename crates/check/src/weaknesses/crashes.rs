@@ -1,7 +1,7 @@
 //! Assertions that real servers are known to fail (S21).
 
-use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
+use rcsim_observe::{Event, EventKind};
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 
@@ -36,6 +36,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the server died in a key lookup outside of a command, while it routed a command or woke a blocked client",
         lookup_outside_command,
     ),
+    weakness(
+        "X-51",
+        &["S21"],
+        "the master died at the timeout of a blocked client, while its shutdown waited for replicas",
+        timeout_in_shutdown,
+    ),
 ];
 
 /// A binary shows no flag of a client, so the evidence is the place of the crash and its caller.
@@ -45,6 +51,16 @@ fn lookup_outside_command(violation: &Violation, scene: Scene<'_>) -> Option<Mar
         |name: &String| ["getNodeByQuery", "handleClientsBlockedOnKeys"].contains(&name.as_str());
     let is_it = report.signature == "SIGSEGV in lookupKey" && report.stack.iter().take(4).any(is_outside);
     exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
+}
+
+fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let place = violation.places[0];
+    let report = scene.world.crash_report(place)?;
+    let last = scene
+        .last_of(place, &[EventKind::Started, EventKind::ShutdownWaits, EventKind::ShutdownCancelled])?;
+    let is_it = report.signature.contains("Unknown btype in replyToBlockedClientTimedOut")
+        && last.event == Event::ShutdownWaits;
+    exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
 }
 
 /// The present event, if it is an exit for this reason.
@@ -94,6 +110,19 @@ mod tests {
             bench.world.places[0].crash_report = Some(report);
             bench.event(0, Event::Exited { why: ExitCause::Signal });
             assert_eq!(bench.known("S21"), [expected], "{version} {caller}");
+        }
+    }
+
+    #[test]
+    fn x_51_explains_its_panic_only_while_a_shutdown_waits() {
+        for (last, expected) in [(Event::ShutdownWaits, Some("X-51")), (Event::ShutdownCancelled, None)] {
+            let mut bench = CheckBench::new(3, 0);
+            bench.event(0, Event::ShutdownWaits);
+            bench.event(0, last);
+            let signature = "panic 'Unknown btype in replyToBlockedClientTimedOut().' at blocked.c:230";
+            bench.world.places[0].crash_report = Some(CrashReport::new(signature));
+            bench.event(0, Event::Exited { why: ExitCause::Assertion });
+            assert_eq!(bench.known("S21"), [expected]);
         }
     }
 }

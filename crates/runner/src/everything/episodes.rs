@@ -96,6 +96,8 @@ pub(super) const MEMBERSHIP_DRILLS: Episode =
     Episode { add: |script| drills::run(script, drills::MEMBERSHIP), causes: &[] };
 pub(super) const DATA_DRILLS: Episode =
     Episode { add: |script| drills::run(script, drills::DATA), causes: &[] };
+pub(super) const REWRITE: Episode =
+    Episode { add: |script| script.command("n1", "BGREWRITEAOF"), causes: FILES };
 pub(super) const MOVE_WITH_KEYS: Episode =
     Episode { add: super::commands::move_with_keys, causes: SLOT_MOVE };
 pub(super) const ATOMIC_MOVE: Episode = Episode { add: atomic_moves::planned, causes: ATOMIC_SLOT_MOVE };

@@ -1,7 +1,7 @@
 //! The commands that one connection gets at once.
 
 use super::arguments::{LIBRARY, SCRIPT, Writer, line_of};
-use super::keys::Key;
+use super::keys::{Key, Kind};
 
 /// Commands that change how a connection is served.
 const MODES: [&str; 8] = [
@@ -56,7 +56,7 @@ impl Writer<'_, '_> {
     pub(super) fn wait(&mut self) -> Vec<String> {
         let mut lines = self.mode();
         let Some(command) = self.menu.occupying(self.dice) else { return self.work() };
-        self.focus.kind = super::keys::Kind::of_group(&command.group).unwrap_or(self.focus.kind);
+        self.focus.kind = Kind::of_group(&command.group).unwrap_or(self.focus.kind);
         let key = self.focus.name(self.busy);
         match self.dice.between(0, 3) {
             0 | 1 if command.group == "stream" => lines.push(format!("XGROUP SETID {key} g1 $")),

@@ -64,7 +64,7 @@ fn lines(scenario: &Scenario) -> Vec<String> {
 fn an_unknown_command_is_drawn_from_its_grammar_and_dangerous_ones_are_not() {
     let (mut with_option, mut flushes) = (0, 0);
     for scenario in (1..=40).map(drawn) {
-        let is_late = |entry: &Entry| matches!(entry.when, When::At(time) if time > scenario.until);
+        let is_late = |entry: &Entry| matches!(entry.when, When::At(time) | When::On { after: time, .. } if time > scenario.until);
         assert!(!scenario.timeline.iter().any(is_late), "a file must not have such an entry");
         for line in lines(&scenario) {
             let words = Vec::from_iter(line.split(' '));

@@ -53,7 +53,7 @@ const FILES: Theme = Theme {
     name: "random commands and the append-only file",
     shapes: &[(1, 1)],
     aof_rarity: 1,
-    episodes: &[WRITE_FILES],
+    episodes: &[REWRITE],
     sequence: Sequence::Orderly,
     needs_standard_setup: true,
     ..ONE_SHARD

@@ -3,7 +3,7 @@
 use rcsim_scenario::{Action, Awaited, Entry, ReplyPattern, Scenario, Session, Span, When};
 
 use super::arguments::Writer;
-use super::keys::Key;
+use super::keys::{Key, Kind};
 use super::themes::Oracle;
 use crate::everything::actions::{command, contains, equals, host, restart};
 use crate::everything::dice::ms;
@@ -40,6 +40,8 @@ pub(super) struct Traffic<'a, 'd> {
     scenario: &'a mut Scenario,
     has_large_keys: bool,
     may_shut_down: bool,
+    /// The commands after which a correct server could fail a comparison of this scenario.
+    misleading: Vec<&'static str>,
     /// The number of bursts so far that may occupy their connection.
     waits: u64,
 }
@@ -48,13 +50,25 @@ impl<'a, 'd> Traffic<'a, 'd> {
     pub(super) fn new(setup: &'a Setup, writer: Writer<'a, 'd>, scenario: &'a mut Scenario) -> Self {
         let may_shut_down =
             setup.theme.sequence != Sequence::Orderly && setup.is_formed && writer.dice.one_in(3);
-        Traffic { has_large_keys: writer.dice.one_in(3), may_shut_down, setup, writer, scenario, waits: 0 }
+        Traffic {
+            has_large_keys: writer.dice.one_in(3),
+            may_shut_down,
+            misleading: Vec::new(),
+            setup,
+            writer,
+            scenario,
+            waits: 0,
+        }
     }
 
     /// Adds all entries.
     pub(super) fn add(mut self, oracle: Oracle) {
         let others = Vec::from_iter(self.scenario.timeline.iter().map(|entry| entry.id.clone()));
         let end_ms = self.scenario.until.as_millis();
+        // PFCOUNT stores its result in the value, on a replica too.
+        self.misleading.extend(self.writer.menu.kinds.contains(&Kind::HyperLogLog).then_some("READONLY"));
+        // A save that spans DEBUG LOADAOF leaves a negative count of changes, and the next reload is propagated.
+        self.misleading.extend((oracle == Oracle::Reload).then_some("BGSAVE"));
         self.prepare();
         let bursts = self.writer.dice.between(100, 300);
         for number in 1..=bursts {
@@ -197,7 +211,12 @@ impl<'a, 'd> Traffic<'a, 'd> {
         Span::from_micros(self.writer.dice.on_log_scale(100, 1_000_000) / 100 * 100)
     }
 
-    fn send(&mut self, when: &When, node: &str, name: &str, lines: Vec<String>) {
+    fn send(&mut self, when: &When, node: &str, name: &str, mut lines: Vec<String>) {
+        for line in &mut lines {
+            if self.misleading.iter().any(|command| line.starts_with(command)) {
+                "PING".clone_into(line);
+            }
+        }
         let action = Action::Command { node: host(node), argv: Session::argv(name, lines), reply: None };
         self.push(when.clone(), action);
     }
@@ -210,8 +229,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.push(When::At(ms(at_ms)), action);
     }
 
-    fn push(&mut self, when: When, action: Action) {
-        if matches!(when, When::At(time) if time >= self.scenario.until) {
+    fn push(&mut self, mut when: When, action: Action) {
+        if *delay_of(&mut when) >= self.scenario.until {
             return;
         }
         let id = format!("{ID_PREFIX}{}-random-commands", self.scenario.timeline.len() + 1);
@@ -221,8 +240,18 @@ impl<'a, 'd> Traffic<'a, 'd> {
 
 fn later(when: &When, by_ms: u64) -> When {
     let mut later = when.clone();
-    if let When::At(time) | When::On { after: time, .. } | When::Following { after: time, .. } = &mut later {
-        *time = time.saturating_add(ms(by_ms));
-    }
+    let delay = delay_of(&mut later);
+    *delay = delay.saturating_add(ms(by_ms));
     later
+}
+
+/// The time from the start of the run, or from its trigger, until an entry acts.
+fn delay_of(when: &mut When) -> &mut Span {
+    match when {
+        When::At(delay)
+        | When::Every { from: delay, .. }
+        | When::On { after: delay, .. }
+        | When::OnEvent { after: delay, .. }
+        | When::Following { after: delay, .. } => delay,
+    }
 }
