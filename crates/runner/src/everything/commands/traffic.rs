@@ -100,7 +100,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
     fn prepare(&mut self) {
         let start = When::At(ms(50));
         self.send(&start, "all", "setup", Writer::code());
-        if self.setup.clients.is_empty() && self.writer.dice.one_in(3) {
+        if self.setup.clients.is_empty() && self.writer.dice.one_in(2) {
             self.send(&start, "all", "setup", vec!["DEBUG SET-ACTIVE-EXPIRE 0".to_owned()]);
         }
         for slot in [0, 1] {
@@ -122,6 +122,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
             6 if self.may_shut_down && self.writer.dice.one_in(6) => return self.shut_down(when, &name),
             6 => self.writer.disturbance(),
             7..=9 => [self.fill(self.writer.focus), self.writer.work()].concat(),
+            10 | 11 => return self.restock(when),
             _ => self.writer.work(),
         };
         self.send(when, &node, &name, lines);
@@ -146,6 +147,22 @@ impl<'a, 'd> Traffic<'a, 'd> {
         for delay_ms in [300, 1500, 11_000] {
             self.push(later(when, delay_ms), restart(host(&node)));
         }
+    }
+
+    /// Fills several keys of a slot, most of them with a TTL. What happens next, such as a slot move, then meets keys
+    /// that expire in its course.
+    fn restock(&mut self, when: &When) {
+        let (slot, mut lines) = (self.writer.focus.slot, Vec::new());
+        for _ in 0..4 {
+            self.writer.refocus();
+            let (key, ttl_ms) = (Key { slot, ..self.writer.focus }, self.writer.dice.on_log_scale(50, 3000));
+            lines.extend(self.fill(key));
+            lines.extend(
+                (!self.writer.dice.one_in(4))
+                    .then(|| format!("PEXPIRE {} {ttl_ms}", key.name(self.setup.busy))),
+            );
+        }
+        self.send(when, &self.owner(slot), "setup", lines);
     }
 
     /// Gives a key a short TTL, and uses it when that has just run out, before the server's cron can notice.
