@@ -18,6 +18,7 @@
 //! | [`script`] | the timeline under construction, and the choice of victims |
 //! | [`episodes`] | the table of all episodes, and their sequence |
 //! | [`faults`], [`operations`], [`slot_moves`], [`atomic_moves`], [`races`], [`redirects`] | the episodes |
+//! | [`commands`] | random commands from the table of a server binary, on top of a drawn scenario |
 //! | [`drills`] | an episode of procedures and faults with known outcomes |
 //! | [`shifts`], [`audit`] | episodes that fill a run with commands and small faults, and the check at their end |
 //! | [`admin`], [`tunables`] | single commands of an operator, and the settings that plans vary |
@@ -29,6 +30,7 @@ mod ambushes;
 mod atomic_moves;
 mod audit;
 mod busy_slots;
+mod commands;
 mod dice;
 mod drills;
 mod episodes;
@@ -50,25 +52,28 @@ use rcsim_protocol::settings::Release;
 use rcsim_scenario::Scenario;
 
 use crate::random_fault::Choices;
+pub(crate) use commands::{CommandTable, draw_with_commands};
 use dice::Dice;
 use script::Script;
 use setup::Setup;
+use themes::Theme;
 
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
 /// versions of its nemesis.
 pub fn draw_everything(template: &Scenario, choices: &mut dyn Choices) -> Scenario {
-    draw_for(template, None, choices)
+    draw_in_theme(template, None, None, choices).1
 }
 
-/// Like [`draw_everything`], for server binaries of this release. It uses settings and commands that the model lacks,
-/// and puts more into each run.
-pub fn draw_for_binaries(template: &Scenario, release: Release, choices: &mut dyn Choices) -> Scenario {
-    draw_for(template, Some(release), choices)
-}
-
-fn draw_for(template: &Scenario, release: Option<Release>, choices: &mut dyn Choices) -> Scenario {
+/// Draws a scenario of this theme, or of a random one. With the release of a server binary, it uses settings and commands
+/// that the model lacks, and puts more into each run.
+fn draw_in_theme(
+    template: &Scenario,
+    theme: Option<&'static Theme>,
+    release: Option<Release>,
+    choices: &mut dyn Choices,
+) -> (Setup, Scenario) {
     let mut dice = Dice::new(choices);
-    let (setup, mut scenario) = Setup::draw(template, release, &mut dice);
+    let (setup, mut scenario) = Setup::draw(template, theme, release, &mut dice);
     scenario.set_end(template.end());
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);
@@ -76,5 +81,5 @@ fn draw_for(template: &Scenario, release: Option<Release>, choices: &mut dyn Cho
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());
-    drawn
+    (setup, drawn)
 }

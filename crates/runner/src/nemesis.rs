@@ -7,11 +7,14 @@ use std::collections::BTreeMap;
 
 use rcsim_engine::{Stream, Streams};
 use rcsim_observe::summary::FaultLedger;
+use rcsim_protocol::settings::Release;
+use rcsim_protocol::{Change, Series, Version};
 use rcsim_scenario::{
     Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
 };
+use rcsim_world::{Identity, ServerError, Servers};
 
-use crate::everything::draw_everything;
+use crate::everything::{CommandTable, draw_everything, draw_with_commands};
 use crate::random_fault::FaultGenerator;
 
 /// The ids of the nemesis' timeline entries begin with this text.
@@ -22,6 +25,36 @@ pub const IDLE_ID: &str = "nemesis";
 
 /// Shorter faults are not worth adding.
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
+
+/// The [`plan`] of a seed for these servers. If all nodes run one release, the nemesis `everything` draws for the closest
+/// version, and adds commands from the table of the binary.
+///
+/// A plan is its own plan, so runs that are to be compared share one by calling this first, with the servers of one side.
+///
+/// # Errors
+/// The binary cannot be simulated, or does not list its commands.
+pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Scenario, ServerError> {
+    let Some(binary) = servers.common_binary().filter(|_| scenario.draws_everything()) else {
+        return Ok(plan(scenario, seed));
+    };
+    let (table, mut template) = (CommandTable::of(binary)?, scenario.clone());
+    let Identity { product, release, .. } = binary.identity();
+    if !servers.has_binary_for_a_version() {
+        template.cluster.version = version_to_draw_for(Series::of_server(product, release));
+    }
+    let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+    let release = Release::closest_to_server(product, release);
+    Ok(draw_with_commands(&template, &mut choices, release, &table, &mut own))
+}
+
+/// The closest version whose themes a release can run. Redis 8 has atomic slot migration only since 8.4 (DV-24).
+fn version_to_draw_for(series: Series) -> Version {
+    let closest = series.version();
+    match closest.has(Change::TargetsFetchSlots) && !series.has(Change::TargetsFetchSlots) {
+        true => Version::Redis74,
+        false => closest,
+    }
+}
 
 /// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged. A
 /// nemesis that draws no fault stays in the scenario, so that the plan is as inconclusive as the original.

@@ -1,7 +1,7 @@
 //! Assertions that real servers are known to fail (S21).
 
-use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
+use rcsim_observe::{Event, EventKind};
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 
@@ -30,7 +30,38 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the target died while it told its replicas of a failed slot import, and its writes were paused",
         |violation, scene| exit(ExitCause::ImportFailedWhilePaused, violation, scene),
     ),
+    weakness(
+        "X-50",
+        &["S21"],
+        "the server died in a key lookup outside of a command, while it routed a command or woke a blocked client",
+        lookup_outside_command,
+    ),
+    weakness(
+        "X-51",
+        &["S21"],
+        "the master died at the timeout of a blocked client, while its shutdown waited for replicas",
+        timeout_in_shutdown,
+    ),
 ];
+
+/// A binary shows no flag of a client, so the evidence is the place of the crash and its caller.
+fn lookup_outside_command(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let report = scene.world.crash_report(violation.places[0])?;
+    let is_outside =
+        |name: &String| ["getNodeByQuery", "handleClientsBlockedOnKeys"].contains(&name.as_str());
+    let is_it = report.signature == "SIGSEGV in lookupKey" && report.stack.iter().take(4).any(is_outside);
+    exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
+}
+
+fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let place = violation.places[0];
+    let report = scene.world.crash_report(place)?;
+    let last = scene
+        .last_of(place, &[EventKind::Started, EventKind::ShutdownWaits, EventKind::ShutdownCancelled])?;
+    let is_it = report.signature.contains("Unknown btype in replyToBlockedClientTimedOut")
+        && last.event == Event::ShutdownWaits;
+    exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
+}
 
 /// The present event, if it is an exit for this reason.
 fn exit(why: ExitCause, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -73,6 +104,35 @@ mod tests {
             bench.world.places[0].node.series = Some(Series::of_server("Valkey", release));
             bench.restart(0);
             bench.event(0, Event::Exited { why: ExitCause::DeletionWhilePaused });
+            assert_eq!(bench.known("S21"), [expected]);
+        }
+    }
+
+    #[test]
+    fn x_50_explains_no_crash_of_a_lookup_inside_a_command_or_in_a_fixed_version() {
+        for (version, caller, expected) in [
+            (Version::Valkey81, "getNodeByQuery", Some("X-50")),
+            (Version::Valkey81, "getCommand", None),
+            (Version::Valkey91, "getNodeByQuery", None),
+        ] {
+            let mut bench = CheckBench::of_version(3, 0, version);
+            let mut report = CrashReport::new("SIGSEGV in lookupKey");
+            report.stack = ["lookupKey", "lookupKeyReadWithFlags", caller].map(str::to_owned).into();
+            bench.world.places[0].crash_report = Some(report);
+            bench.event(0, Event::Exited { why: ExitCause::Signal });
+            assert_eq!(bench.known("S21"), [expected], "{version} {caller}");
+        }
+    }
+
+    #[test]
+    fn x_51_explains_its_panic_only_while_a_shutdown_waits() {
+        for (last, expected) in [(Event::ShutdownWaits, Some("X-51")), (Event::ShutdownCancelled, None)] {
+            let mut bench = CheckBench::new(3, 0);
+            bench.event(0, Event::ShutdownWaits);
+            bench.event(0, last);
+            let signature = "panic 'Unknown btype in replyToBlockedClientTimedOut().' at blocked.c:230";
+            bench.world.places[0].crash_report = Some(CrashReport::new(signature));
+            bench.event(0, Event::Exited { why: ExitCause::Assertion });
             assert_eq!(bench.known("S21"), [expected]);
         }
     }

@@ -73,6 +73,7 @@ impl Setup {
     /// Draws the setup, and returns it with its scenario, which has no timeline yet.
     pub(super) fn draw(
         template: &Scenario,
+        theme: Option<&'static Theme>,
         binary_release: Option<Release>,
         dice: &mut Dice<'_>,
     ) -> (Setup, Scenario) {
@@ -85,7 +86,7 @@ impl Setup {
         themes.extend(BINARY_SHIFTS.iter().filter(|_| binary_release.is_some()));
         let is_standard = template.cluster.settings.is_empty() && versions.is_empty();
         themes.retain(|(_, theme)| is_standard || !theme.needs_standard_setup);
-        let theme = dice.pick_weighted(&themes);
+        let theme = theme.unwrap_or_else(|| dice.pick_weighted(&themes));
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
         let mut setup = Setup {

@@ -8,7 +8,7 @@ use rcsim_protocol::settings::Release;
 use rcsim_scenario::{Diagnostics, Scenario};
 
 use super::audit::{self, CLEAN, Demand};
-use super::draw_for_binaries;
+use super::draw_in_theme;
 use crate::{Keep, Options};
 
 fn parse(text: &str) -> Result<Scenario, Diagnostics> {
@@ -53,7 +53,7 @@ fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
         parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
     template.cluster.version = version;
     (0..count)
-        .map(|seed| draw_for_binaries(&template, release, &mut Streams::new(seed).stream("everything", &[])))
+        .map(|seed| draw_in_theme(&template, None, Some(release), &mut Streams::new(seed).stream("everything", &[])).1)
         .collect()
 }
 

@@ -6,6 +6,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `connections` | listening ports, TCP connections, and the console |
+//! | `sessions` | the console connections that stay open |
 //! | `send_buffers` | the room that sockets have for writes |
 //! | `quirks` | the rare behaviours of Linux that the seed has chosen |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
@@ -22,6 +23,7 @@ mod files;
 mod quirks;
 mod replies;
 mod send_buffers;
+mod sessions;
 mod timer;
 mod translator;
 
@@ -136,6 +138,18 @@ impl ServerProcess for HostedBinary {
     ) {
         self.connections.queue_console_commands(connection, commands);
         self.connections.pass_console_commands(&mut self.server);
+        self.run_until_blocked(cx);
+    }
+
+    fn write_to_session(
+        &mut self,
+        name: &str,
+        _: ConnectionId,
+        commands: Vec<Command>,
+        cx: &mut HostContext<'_>,
+    ) {
+        self.connections.sessions.queued.push((name.to_owned(), commands));
+        self.connections.pass_session_commands(&mut self.server);
         self.run_until_blocked(cx);
     }
 
@@ -272,6 +286,7 @@ impl HostedBinary {
         }
         self.steps = steps;
         has_answers |= self.connections.pass_console_commands(&mut self.server);
+        has_answers |= self.connections.pass_session_commands(&mut self.server);
         Ok(Some(wait?).filter(|_| !has_answers && cx.machine.has_process()))
     }
 
