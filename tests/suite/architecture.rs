@@ -87,7 +87,10 @@ const HOUSE: &[Arrows] = &[
     ),
     arrows(
         "rcsim",
-        &["protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "driver"],
+        &[
+            "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "driver",
+            "explore",
+        ],
         &["proptest", "serde_json", "thiserror"],
     ),
     arrows(

@@ -14,7 +14,7 @@ use crate::arguments::{AblateArguments, AblateFormat};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
-use crate::shrink::{progress_notes, told};
+use crate::shrink::progress_notes;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
 use crate::{interrupt, library, source};
@@ -195,12 +195,8 @@ fn explain(
         return broken_off();
     };
     let scenario = shrunk.scenario.to_json();
-    let place = format!(
-        "The scenario \"{}\" with seed {} was shrunk to {}.",
-        trial.name,
-        broken.seed,
-        told(shrunk.after)
-    );
+    let place =
+        format!("The scenario \"{}\" with seed {} was shrunk to {}.", trial.name, broken.seed, shrunk.after);
     let story = story::tell(rules, &shrunk);
     drop(pulse);
     terminal.result(&format!("{place}\n\n{story}\n{scenario}"))?;

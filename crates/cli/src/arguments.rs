@@ -26,7 +26,7 @@ pub(crate) use questions::{
     DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
     StartDate,
 };
-pub(crate) use servers::{ServerArguments, ServerChoice};
+pub(crate) use servers::{BuildArguments, ServerArguments, ServerChoice};
 pub(crate) use sweeps::{
     AblateArguments, AblateFormat, CompareArguments, ExploreArguments, ExploreFormat, MergeArguments,
     PinArguments, ShrinkArguments,

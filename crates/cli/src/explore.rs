@@ -4,33 +4,45 @@ use std::error::Error;
 use std::path::Path;
 use std::time::Duration;
 
+use rcsim_explore::gate::Builds;
 use rcsim_explore::human::SweepInfo;
 use rcsim_explore::{
-    BinaryRecord, Control, EarlierResults, Folder, FolderError, Method, NoNemesis, Seeds, SweepDefinition,
-    SweepError, SweepStop, Swept, VERSION, human, json,
+    Control, EarlierResults, Folder, FolderError, Method, NoNemesis, Seeds, SweepDefinition, SweepError,
+    SweepStop, Swept, VERSION, human, json,
 };
 use rcsim_report::{Plain, shell};
-use rcsim_runner::Servers;
 use rcsim_scenario::Scenario;
 
-use crate::arguments::{ExploreArguments, ExploreFormat, MergeArguments, ServerArguments};
+use crate::arguments::{BuildArguments, ExploreArguments, ExploreFormat, MergeArguments, ServerArguments};
 use crate::exit::{CommandError, Exit};
 use crate::progress::ProgressDisplay;
-use crate::servers::OpenBinaries;
+use crate::servers::OpenBuilds;
 use crate::terminal::{Ansi, Terminal};
-use crate::{checks, exhaustive, interrupt, reproduction, source};
+use crate::{checks, exhaustive, gate, interrupt, reproduction, source};
 
 /// Runs or resumes a sweep, and prints the results.
 pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.exhaustive {
         return exhaustive::search(arguments, terminal);
     }
-    let (description, servers, mut folder) = prepare(arguments, terminal)?;
+    let (description, builds, mut folder) = prepare(arguments, terminal)?;
     let sweep = description.sweep().map_err(because)?;
     let interrupted = interrupt::flag();
     let jobs = arguments.parallel.jobs();
     let budget = arguments.budget.map(|budget| Duration::from_nanos(budget.as_nanos()));
     let control = Control { jobs, budget, interrupted };
+    let file = arguments.scenario.clone().filter(|name| Path::new(name).is_file());
+    if description.is_gate() {
+        let gated = gate::run(arguments, (&description, &builds), &control, folder.as_mut(), terminal)?;
+        return gate::finish(
+            (&description, &gated),
+            &arguments.builds(),
+            folder,
+            (arguments.format, file),
+            terminal,
+        );
+    }
+    let servers = builds.patched;
     let mut meter = ProgressDisplay::new(sweep.seeds.count(), terminal);
     let swept = match sweep.run(&servers, &control, folder.as_mut(), &mut |progress| meter.show(progress)) {
         Err(SweepError::Run(run)) => {
@@ -41,7 +53,6 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
         swept => swept.map_err(because)?,
     };
     meter.finish(&swept, jobs);
-    let file = arguments.scenario.clone().filter(|name| Path::new(name).is_file());
     finish((&description, &swept), &arguments.servers, folder, (arguments.format, file), terminal)
 }
 
@@ -51,14 +62,25 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         return crate::compare::merge(arguments, terminal);
     }
     let (_, first) = Folder::open_to_read(&arguments.parts[0]).map_err(because)?;
-    let mut servers = ServerArguments { choices: arguments.servers.clone() };
-    match servers.choices.is_empty() {
-        true => servers = ServerArguments::placeholders(&first.binaries),
-        false => check_same_binaries(&arguments.parts[0], &first.binaries, &OpenBinaries::open(&servers)?)?,
+    let servers = ServerArguments { choices: arguments.servers.clone() };
+    let mut builds = BuildArguments { servers, baseline: arguments.baseline.clone() };
+    match arguments.servers.is_empty() {
+        true => builds = BuildArguments::placeholders(&first.binaries, &first.baseline),
+        false => check_same_binaries(&arguments.parts[0], &first, &OpenBuilds::open(&builds)?)?,
     }
-    let (folder, description, swept) =
+    let (mut folder, description, swept) =
         rcsim_explore::merge(&arguments.parts, &arguments.out).map_err(because)?;
-    finish((&description, &swept), &servers, Some(folder), (arguments.format, None), terminal)
+    if description.is_gate() {
+        let gated = rcsim_explore::gate::merge(&arguments.parts, &mut folder, swept).map_err(because)?;
+        return gate::finish(
+            (&description, &gated),
+            &builds,
+            Some(folder),
+            (arguments.format, None),
+            terminal,
+        );
+    }
+    finish((&description, &swept), &builds.servers, Some(folder), (arguments.format, None), terminal)
 }
 
 /// Completes the folder, prints the results, and returns the verdict. Annotations are about the file.
@@ -78,34 +100,39 @@ fn finish(
     }
     print((format, file), description, swept, servers, folder.as_ref(), terminal)?;
     if swept.stop == SweepStop::Interrupted {
-        terminal.interrupted(&match &folder {
-            Some(folder) => {
-                let again = reproduction::of_resuming(folder.path(), servers);
-                format!("the finished runs are saved; to resume: {again}")
-            }
-            None => "the report covers the runs that had finished; use --out FOLDER next time, so that the sweep can resume".to_owned(),
-        });
+        let resume = folder.map(|folder| reproduction::of_resuming(folder.path(), &servers.words()));
+        return Ok(interrupted(resume, terminal));
     }
-    Ok(if swept.stop == SweepStop::Interrupted { Exit::Interrupted } else { Exit::of(swept.ended()) })
+    Ok(Exit::of(swept.ended()))
+}
+
+/// Reports Ctrl-C. `resume` is the command that continues the sweep, if it has a folder.
+pub(crate) fn interrupted(resume: Option<String>, terminal: &Terminal) -> Exit {
+    terminal.interrupted(&match resume {
+        Some(resume) => format!("the finished runs are saved; to resume: {resume}"),
+        None => "the report covers the runs that had finished; use --out FOLDER next time, so that the sweep can resume".to_owned(),
+    });
+    Exit::Interrupted
 }
 
 /// The definition of the sweep, its servers, and its folder, which is new or existing.
 fn prepare(
     arguments: &ExploreArguments,
     terminal: &Terminal,
-) -> Result<(SweepDefinition, Servers, Option<Folder>), CommandError> {
-    let binaries = OpenBinaries::open(&arguments.servers)?;
+) -> Result<(SweepDefinition, Builds, Option<Folder>), CommandError> {
+    let binaries = OpenBuilds::open(&arguments.builds())?;
     if let Some(path) = &arguments.resume {
         // Check this before the folder is changed.
         let (_, stored) = Folder::open_to_read(path).map_err(because)?;
-        check_same_binaries(path, &stored.binaries, &binaries)?;
-        let servers = binaries.servers_for(&stored.scenario)?;
-        return reopen(path, servers, terminal);
+        check_same_binaries(path, &stored, &binaries)?;
+        let builds = binaries.builds_for(&stored.scenario)?;
+        return reopen(path, builds, terminal);
     }
     let source = source::find(arguments.scenario_name())?;
     let (scenario, first) = source::for_many_seeds(&source, &arguments.common, terminal)?;
-    let servers = binaries.servers_for(&scenario)?;
+    let builds = binaries.builds_for(&scenario)?;
     let seeds = Seeds::new(first, arguments.seeds).map_err(because)?;
+    let (records, baseline) = binaries.records();
     let description = SweepDefinition {
         version: VERSION.to_owned(),
         command: reproduction::of_one_seed(arguments),
@@ -115,7 +142,8 @@ fn prepare(
         method: if arguments.swarm { Method::Swarm } else { Method::Plain },
         known_weaknesses: arguments.known_weaknesses.into(),
         requires_judged: arguments.require_judged,
-        binaries: binaries.records(),
+        binaries: records,
+        baseline,
     };
     // Check this before the folder is created.
     description.part().map_err(because)?;
@@ -134,19 +162,19 @@ fn prepare(
                 description.method
             };
             check_same_sweep(&path, &stored, &SweepDefinition { method, ..description })?;
-            check_same_binaries(&path, &stored.binaries, &binaries)?;
-            reopen(&path, servers, terminal)
+            check_same_binaries(&path, &stored, &binaries)?;
+            reopen(&path, builds, terminal)
         }
-        folder => Ok((description, servers, folder.map_err(because)?)),
+        folder => Ok((description, builds, folder.map_err(because)?)),
     }
 }
 
 /// Opens a sweep to resume it.
 fn reopen(
     path: &Path,
-    servers: Servers,
+    builds: Builds,
     terminal: &Terminal,
-) -> Result<(SweepDefinition, Servers, Option<Folder>), CommandError> {
+) -> Result<(SweepDefinition, Builds, Option<Folder>), CommandError> {
     let (folder, description) = Folder::open(path).map_err(because)?;
     if let Some(EarlierResults { version, is_guided, path }) = folder.earlier() {
         let why = match is_guided {
@@ -155,7 +183,7 @@ fn reopen(
         };
         terminal.note(&format!("{why}; the old results are in {}", path.display()));
     }
-    Ok((description, servers, Some(folder)))
+    Ok((description, builds, Some(folder)))
 }
 
 /// Refuses to resume a sweep that makes other runs than the command asks for.
@@ -193,19 +221,19 @@ fn check_same_sweep(
 /// Refuses other servers than those that made the results in a folder.
 fn check_same_binaries(
     folder: &Path,
-    stored: &[BinaryRecord],
-    given: &OpenBinaries,
+    stored: &SweepDefinition,
+    given: &OpenBuilds,
 ) -> Result<(), CommandError> {
-    let given = given.records();
-    if given == stored {
+    let (binaries, baseline) = given.records();
+    if (&binaries, &baseline) == (&stored.binaries, &stored.baseline) {
         return Ok(());
     }
-    let next_step = match stored {
-        [] => "leave out --server".to_owned(),
-        _ => format!("give {}", shell::command(&ServerArguments::placeholders(stored).words())),
+    let next_step = match BuildArguments::placeholders(&stored.binaries, &stored.baseline).words() {
+        words if words.is_empty() => "leave out --server".to_owned(),
+        words => format!("give {}", shell::command(&words)),
     };
-    let (folder, stored, given) =
-        (folder.display(), BinaryRecord::describe(stored), BinaryRecord::describe(&given));
+    let given = SweepDefinition { binaries, baseline, ..stored.clone() }.servers_in_words();
+    let (folder, stored) = (folder.display(), stored.servers_in_words());
     Err(CommandError::Message(format!(
         "the sweep in {folder} was made with {stored}, and this command has {given}; {next_step}, or start a new sweep"
     )))
@@ -225,9 +253,9 @@ fn print(
     }
     let again = match folder {
         Some(folder) if swept.stop != SweepStop::Complete => {
-            reproduction::of_resuming(folder.path(), servers)
+            reproduction::of_resuming(folder.path(), &servers.words())
         }
-        _ => reproduction::of_sweep(description, servers),
+        _ => reproduction::of_sweep(description, &servers.words()),
     };
     let about = SweepInfo { command: &command, again };
     match format {
@@ -248,6 +276,6 @@ fn print(
     }
 }
 
-fn because(error: impl Error) -> CommandError {
+pub(crate) fn because(error: impl Error) -> CommandError {
     CommandError::Message(error.to_string())
 }

@@ -4,7 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`call`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`run`], [`explore`], [`gate`], [`call`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
 //! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
@@ -47,6 +47,7 @@ mod explain;
 mod explore;
 mod faults;
 mod first_run;
+mod gate;
 mod generated;
 mod header;
 mod import;

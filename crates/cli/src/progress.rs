@@ -43,13 +43,23 @@ impl<'a> ProgressDisplay<'a> {
             progress.situations,
             rate(progress.fresh, progress.wall)
         );
+        self.show_text((progress.done, progress.all), progress.wall, text);
+    }
+
+    /// Shows how many of all seeds are done after this time, with a text.
+    pub(crate) fn show_text(&mut self, (done, all): (u64, u64), wall: Duration, text: String) {
         if let Some(bar) = &self.bar {
-            bar.set_position(progress.done);
+            bar.set_position(done);
             bar.set_message(text);
-        } else if progress.wall >= self.told + PLAIN_EVERY {
-            self.told = progress.wall;
-            self.terminal.note(&format!("{} of {} seeds, {text}", progress.done, progress.all));
+        } else if wall >= self.told + PLAIN_EVERY {
+            self.told = wall;
+            self.terminal.note(&format!("{done} of {all} seeds, {text}"));
         }
+    }
+
+    /// Prints a note without disturbing the display.
+    pub(crate) fn note(&self, text: &str) {
+        note_beside(self.bar.as_ref(), self.terminal, text);
     }
 
     /// Removes the display and prints the speed.
@@ -98,10 +108,7 @@ impl<'a> Spinner<'a> {
 
     /// Prints a note without disturbing the display.
     pub(crate) fn note(&self, text: &str) {
-        match &self.bar {
-            Some(bar) => bar.suspend(|| self.terminal.note(text)),
-            None => self.terminal.note(text),
-        }
+        note_beside(self.bar.as_ref(), self.terminal, text);
     }
 }
 
@@ -110,6 +117,13 @@ impl Drop for Spinner<'_> {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }
+    }
+}
+
+fn note_beside(bar: Option<&ProgressBar>, terminal: &Terminal, text: &str) {
+    match bar {
+        Some(bar) => bar.suspend(|| terminal.note(text)),
+        None => terminal.note(text),
     }
 }
 

@@ -119,9 +119,38 @@ pub(crate) fn of_seed(
     }
 }
 
-/// The command that repeats a whole sweep.
-pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments) -> String {
-    let mut words = [description.command.clone(), servers.words()].concat();
+/// The command that runs the plan of one seed with a seed that may be another.
+pub(crate) fn of_plan(
+    description: &SweepDefinition,
+    servers: &ServerArguments,
+    seed: u64,
+    run_seed: u64,
+) -> String {
+    if run_seed == seed {
+        return of_seed(description, servers, None, seed);
+    }
+    let mut plan = description.command.clone();
+    plan[1] = "plan".to_owned();
+    plan.retain(|word| word != "--require-judged");
+    let run = ["rcsim", "run", "-"].map(str::to_owned).to_vec();
+    let servers = for_drawn_nodes(servers, &description.scenario, seed).words();
+    format!("{} | {}", with_seed(&plan, seed), with_seed(&[run, servers].concat(), run_seed))
+}
+
+/// The command that runs a file with this scenario, which was made from `original` and may have fewer nodes.
+pub(crate) fn of_file(
+    file: &Path,
+    scenario: &Scenario,
+    original: &Scenario,
+    servers: &ServerArguments,
+) -> String {
+    let words = ["rcsim".to_owned(), "run".to_owned(), file.display().to_string()];
+    shell::command(&[words.to_vec(), for_nodes_of(servers, original, scenario).words()].concat())
+}
+
+/// The command that repeats a whole sweep. `binaries` are the options that name them.
+pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> String {
+    let mut words = [description.command.as_slice(), binaries].concat();
     words[1] = "explore".to_owned();
     let seeds = description.seeds;
     words.extend([
@@ -134,19 +163,24 @@ pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments)
 }
 
 /// The command that resumes the sweep in a folder.
-pub(crate) fn of_resuming(folder: &Path, servers: &ServerArguments) -> String {
+pub(crate) fn of_resuming(folder: &Path, binaries: &[String]) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
-    shell::command(&[words.to_vec(), servers.words()].concat())
+    shell::command(&[words.as_slice(), binaries].concat())
 }
 
 /// Leaves out the binaries of nodes that the cluster of this seed does not have, because `rcsim run` would refuse them.
 fn for_drawn_nodes(servers: &ServerArguments, scenario: &Scenario, seed: u64) -> ServerArguments {
-    let mut servers = servers.clone();
-    if scenario.draws_everything() && !servers.choices.is_empty() {
-        let (named, drawn) = (scenario.node_names(), rcsim_runner::plan(scenario, seed).node_names());
-        let is_missing = |node: &String| named.contains(node) && !drawn.contains(node);
-        servers.choices.retain(|choice| !choice.nodes.as_ref().is_some_and(is_missing));
+    match scenario.draws_everything() && !servers.choices.is_empty() {
+        true => for_nodes_of(servers, scenario, &rcsim_runner::plan(scenario, seed)),
+        false => servers.clone(),
     }
+}
+
+fn for_nodes_of(servers: &ServerArguments, original: &Scenario, derived: &Scenario) -> ServerArguments {
+    let (named, left) = (original.node_names(), derived.node_names());
+    let is_missing = |node: &String| named.contains(node) && !left.contains(node);
+    let mut servers = servers.clone();
+    servers.choices.retain(|choice| !choice.nodes.as_ref().is_some_and(is_missing));
     servers
 }
 

@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rcsim_explore::BinaryRecord;
+use rcsim_explore::gate::{Builds, Side};
 use rcsim_protocol::Version;
 use rcsim_runner::{Binary, ServerError, Servers};
 use rcsim_scenario::Scenario;
 
-use crate::arguments::{ServerArguments, ServerChoice};
+use crate::arguments::{BuildArguments, ServerArguments, ServerChoice};
 use crate::exit::CommandError;
 
 /// The binaries of a command line, each with the nodes that run it.
@@ -65,6 +66,32 @@ impl OpenBinaries {
         BinaryRecord::sorted(
             self.0.iter().map(|(choice, binary)| (choice.nodes.as_deref(), binary.identity())),
         )
+    }
+}
+
+/// The binaries of `--server` and of `--baseline`.
+pub(crate) struct OpenBuilds {
+    given: OpenBinaries,
+    patched: OpenBinaries,
+    base: OpenBinaries,
+}
+
+impl OpenBuilds {
+    /// Finds and identifies the binaries.
+    pub(crate) fn open(arguments: &BuildArguments) -> Result<OpenBuilds, CommandError> {
+        let patched = OpenBinaries::open(&arguments.of(Side::Patched))?;
+        let (given, base) = (patched.reopen(&arguments.servers)?, patched.reopen(&arguments.of(Side::Base))?);
+        Ok(OpenBuilds { given, patched, base })
+    }
+
+    /// The servers of both sides. Without `--baseline`, only the patched side means anything.
+    pub(crate) fn builds_for(&self, scenario: &Scenario) -> Result<Builds, CommandError> {
+        Ok(Builds { patched: self.patched.servers_for(scenario)?, base: self.base.servers_for(scenario)? })
+    }
+
+    /// The records of `--server`, and those of `--baseline`.
+    pub(crate) fn records(&self) -> (Vec<BinaryRecord>, Vec<BinaryRecord>) {
+        (self.given.records(), self.base.records())
     }
 }
 

@@ -1,86 +1,115 @@
 //! `rcsim shrink`: shrinks a scenario that shows a finding; `rcsim pin`: saves one as a regression test.
 
-use std::path::Path;
 use std::sync::atomic::Ordering;
 
+use rcsim_explore::gate::{Builds, Side, Unshrinkable};
 use rcsim_explore::pin::pinned;
 use rcsim_explore::shrink::{choose, is_drawn_expectation, run_once};
 use rcsim_explore::{ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
-use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_report::shell;
-use rcsim_runner::KnownWeaknesses;
+use rcsim_protocol::phrases::counted;
+use rcsim_runner::{KnownWeaknesses, Servers};
 use rcsim_scenario::Scenario;
 
-use crate::arguments::{PinArguments, ServerArguments, ShrinkArguments};
+use crate::arguments::{BuildArguments, PinArguments, ShrinkArguments};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
+use crate::servers::OpenBuilds;
 use crate::terminal::Terminal;
-use crate::{interrupt, servers, source};
+use crate::{interrupt, reproduction, servers, source};
 
 /// Shrinks a scenario, and prints it or writes it to a file.
 pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let source = source::find(Some(&arguments.scenario))?;
     let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     let scenario = Scenario { seed: Some(seed), ..scenario };
-    let servers = servers::for_scenario(&arguments.servers, &scenario)?;
+    let names = BuildArguments { servers: arguments.servers.clone(), baseline: arguments.baseline.clone() };
+    let builds = OpenBuilds::open(&names)?.builds_for(&scenario)?;
     let out = arguments.out.as_deref().map(Destination::open).transpose()?;
-    let known_weaknesses = arguments.known_weaknesses.into();
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let pulse = Spinner::new("shrinking", terminal);
-    let too_soon = || {
+    let result = match names.baseline {
+        None => keeping_finding(arguments, &scenario, builds.patched, &go_on, terminal)?,
+        Some(_) => keeping_regression(arguments, &scenario, &builds, &go_on, terminal)?,
+    };
+    let Some((small, runs, stop)) = result else {
         terminal.interrupted("shrinking had not begun, and nothing was written");
-        Ok(Exit::Interrupted)
+        return Ok(Exit::Interrupted);
     };
-    let Some(first) = run_once(&scenario, known_weaknesses, &servers, &go_on)? else {
-        drop(pulse);
-        return too_soon();
-    };
-    let signature = signature_of(&first, arguments.finding.as_deref())?;
-    pulse.note(&format!("shrinking the scenario while keeping the finding {signature}"));
-    let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
-    let Some(shrunk) = shrink.run(&scenario, &go_on, &mut progress_notes(&pulse)) else {
-        drop(pulse);
-        return too_soon();
-    };
-    drop(pulse);
-    tell(&shrunk, terminal);
-    let text = shrunk.scenario.to_json();
     match out {
-        None => terminal.exact(&format!("{}\n", text.trim_end()))?,
+        None => terminal.exact(&format!("{}\n", small.to_json().trim_end()))?,
         Some(out) => {
             let path = out.path().to_owned();
-            out.write(&text)?;
-            terminal.result(&to_run(&path, &arguments.servers))?;
+            out.write(&small.to_json())?;
+            let run = reproduction::of_file(&path, &small, &scenario, &names.of(Side::Patched));
+            terminal.result(&format!("{run}\n"))?;
         }
     }
-    if shrunk.stop == ShrinkStop::Interrupted {
-        terminal.interrupted(&format!("after {} runs; this is the smallest scenario so far", shrunk.runs));
+    if stop == ShrinkStop::Interrupted {
+        terminal.interrupted(&format!("after {runs} runs; this is the smallest scenario so far"));
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Done)
+}
+
+/// The smallest scenario, the number of runs, and why shrinking ended; `None` if Ctrl-C came before it began.
+type Smallest = Option<(Scenario, u64, ShrinkStop)>;
+
+fn keeping_finding(
+    arguments: &ShrinkArguments,
+    scenario: &Scenario,
+    servers: Servers,
+    go_on: &dyn Fn() -> bool,
+    terminal: &Terminal,
+) -> Result<Smallest, CommandError> {
+    let known_weaknesses = arguments.known_weaknesses.into();
+    let pulse = Spinner::new("shrinking", terminal);
+    let Some(first) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
+    let signature = signature_of(&first, arguments.finding.as_deref())?;
+    pulse.note(&format!("shrinking the scenario while keeping the finding {signature}"));
+    let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
+    let Some(shrunk) = shrink.run(scenario, go_on, &mut progress_notes(&pulse)) else { return Ok(None) };
+    drop(pulse);
+    tell(&shrunk, terminal);
+    Ok(Some((shrunk.scenario, shrunk.runs, shrunk.stop)))
+}
+
+fn keeping_regression(
+    arguments: &ShrinkArguments,
+    scenario: &Scenario,
+    builds: &Builds,
+    go_on: &dyn Fn() -> bool,
+    terminal: &Terminal,
+) -> Result<Smallest, CommandError> {
+    let pulse = Spinner::new("shrinking", terminal);
+    let goal = (arguments.finding.as_deref(), arguments.runs);
+    let shrunk = match builds.shrink(scenario, goal, go_on, &mut progress_notes(&pulse)) {
+        Err(Unshrinkable::Interrupted) => return Ok(None),
+        shrunk => shrunk.map_err(|error| CommandError::from_lines(&error.to_string()))?,
+    };
+    drop(pulse);
+    tell_sizes(shrunk.before, ScenarioSize::of(&shrunk.scenario), terminal);
+    terminal.note(&format!("only the patched build shows this in the small scenario: {}", shrunk.mark));
+    if shrunk.counts.pairs > 0 {
+        terminal.note(&format!("with further seeds: {}", shrunk.counts));
+    }
+    terminal.note(&why_it_ended(shrunk.stop, shrunk.runs));
+    Ok(Some((shrunk.scenario, shrunk.runs, shrunk.stop)))
 }
 
 /// Shows each smaller scenario. Only one with fewer parts gets its own line, because most steps just change a time.
 pub(crate) fn progress_notes(pulse: &Spinner<'_>) -> impl FnMut(ScenarioSize, u64) {
     let mut last_counts = None;
     move |size, runs| {
-        let text = format!("after {}, the scenario has {}", counted(runs as usize, "run"), told(size));
+        let text = format!("after {}, the scenario has {size}", counted(runs as usize, "run"));
         let counts = (size.entries, size.clients, size.nodes, size.settings);
         if last_counts.replace(counts) != Some(counts) {
             pulse.note(&text);
         }
         pulse.update(text);
     }
-}
-
-/// The command that runs a file.
-fn to_run(path: &Path, servers: &ServerArguments) -> String {
-    let words = ["rcsim", "run", &path.display().to_string()].map(str::to_owned);
-    format!("{}\n", shell::command(&[words.to_vec(), servers.words()].concat()))
 }
 
 /// Writes a scenario that shows a finding to a folder of regression tests.
@@ -126,7 +155,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
         path.display(),
         signature.id
     ));
-    terminal.result(&to_run(&path, &arguments.servers))?;
+    terminal.result(&format!("{}\n", reproduction::of_file(&path, &pinned, &pinned, &arguments.servers)))?;
     Ok(Exit::Done)
 }
 
@@ -146,8 +175,7 @@ fn signature_of(outcome: &SeedResult, id: Option<&str>) -> Result<rcsim_explore:
 
 /// Prints how much was removed.
 fn tell(shrunk: &Shrunk, terminal: &Terminal) {
-    terminal.note(&format!("size before: {}", told(shrunk.before)));
-    terminal.note(&format!("size after:  {}", told(shrunk.after)));
+    tell_sizes(shrunk.before, shrunk.after, terminal);
     terminal.note(&format!(
         "the small scenario still has the finding {}. Its text is now: {}",
         shrunk.found.signature.id, shrunk.found.example
@@ -157,27 +185,19 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
             "only later drills were removed, because the expected result depends on all other steps"
                 .to_owned()
         }
-        ShrinkStop::Minimal => {
-            format!("after {} runs, nothing more can be removed from the scenario", shrunk.runs)
-        }
-        ShrinkStop::Budget => {
-            format!("stopped at the limit of {} runs; raise --runs to shrink further", shrunk.runs)
-        }
-        ShrinkStop::Interrupted => {
-            format!("stopped early; the scenario may shrink further ({} runs)", shrunk.runs)
-        }
+        stop => why_it_ended(stop, shrunk.runs),
     });
 }
 
-/// Describes a size in words.
-pub(crate) fn told(size: ScenarioSize) -> String {
-    format!(
-        "{} timeline {}, {}, {}, {}, {} of virtual time",
-        size.entries,
-        agreeing(size.entries, "entry", "entries"),
-        counted(size.clients, "client"),
-        counted(size.nodes, "node"),
-        counted(size.settings, "setting"),
-        size.until
-    )
+fn tell_sizes(before: ScenarioSize, after: ScenarioSize, terminal: &Terminal) {
+    terminal.note(&format!("size before: {before}"));
+    terminal.note(&format!("size after:  {after}"));
+}
+
+fn why_it_ended(stop: ShrinkStop, runs: u64) -> String {
+    match stop {
+        ShrinkStop::Minimal => format!("after {runs} runs, nothing more can be removed from the scenario"),
+        ShrinkStop::Budget => format!("stopped at the limit of {runs} runs; raise --runs to shrink further"),
+        ShrinkStop::Interrupted => format!("stopped early; the scenario may shrink further ({runs} runs)"),
+    }
 }

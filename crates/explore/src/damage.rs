@@ -7,6 +7,10 @@ use serde_json::{Value, json};
 
 use crate::coverage::Runs;
 
+const DOWN: &str = "the cluster was not up at the end";
+const LONE_NODE: &str = "a node was left in no cluster";
+const WITHOUT_REPLICA: &str = "a master was left without a replica";
+
 /// The damage at the end of one run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Damage {
@@ -29,6 +33,13 @@ impl Damage {
             has_lone_node: !membership.alone.is_empty(),
             lacks_replica: !membership.without_replica.is_empty(),
         }
+    }
+
+    /// A clause for each kind of damage to the cluster itself.
+    pub(crate) fn at_the_end(self) -> impl Iterator<Item = &'static str> {
+        let kinds =
+            [(self.is_down, DOWN), (self.has_lone_node, LONE_NODE), (self.lacks_replica, WITHOUT_REPLICA)];
+        kinds.into_iter().filter_map(|(is_so, clause)| is_so.then_some(clause))
     }
 
     pub(crate) fn to_json(self) -> Value {
@@ -83,9 +94,9 @@ impl DamageTotals {
         };
         let kinds = [
             (lost.as_str(), self.with_loss),
-            ("the cluster was not up at the end", self.down),
-            ("a node was left in no cluster", self.lone_node),
-            ("a master was left without a replica", self.without_replica),
+            (DOWN, self.down),
+            (LONE_NODE, self.lone_node),
+            (WITHOUT_REPLICA, self.without_replica),
         ];
         kinds.into_iter().filter_map(|(damage, runs)| Some(format!("{damage} {}", in_seeds(runs?)))).collect()
     }

@@ -4,7 +4,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::folder::{FAILURES, FolderError, RESULTS, SUMMARY, io};
+use crate::folder::{CHANGES, FAILURES, FolderError, RESULTS, SUMMARY, io};
+use crate::gate::EVIDENCE_FILE;
 
 /// Results that were moved aside.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +32,7 @@ impl EarlierResults {
             version.chars().map(|letter| if is_plain(letter) { letter } else { '_' }).collect();
         let path = folder.join(format!("rcsim-{name}{}", if is_guided { "-guided" } else { "" }));
         fs::create_dir_all(&path).map_err(|error| io("make", &path, &error))?;
-        for name in [SUMMARY, FAILURES, RESULTS] {
+        for name in [SUMMARY, FAILURES, CHANGES, EVIDENCE_FILE, RESULTS] {
             let (from, to) = (folder.join(name), path.join(name));
             if from.exists() && !to.exists() {
                 fs::rename(&from, &to).map_err(|error| io("move", &from, &error))?;

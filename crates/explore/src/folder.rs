@@ -7,6 +7,7 @@
 //! | `results.jsonl` | a line per completed seed; sorted by seed once the sweep is complete |
 //! | `failures/seed-N.json` | the scenario of a seed that did not pass, for `rcsim run` |
 //! | `summary.json` | the output of `--format json` |
+//! | `gate.json`, `changes/` | of a gate: its trials, and the scenario of each change |
 //! | `rcsim-VERSION/` | results of an earlier version of rcsim, which started the sweep |
 //! | `lock` | an empty file, locked by the process that writes to the folder |
 //!
@@ -23,7 +24,8 @@ use rcsim_report::shell;
 use thiserror::Error;
 
 use crate::earlier_results::EarlierResults;
-use crate::limited::{read_line, read_text};
+use crate::gate::Change;
+use crate::limited::{read_line, read_results, read_text};
 use crate::lock::Lock;
 use crate::outcome::SeedResult;
 use crate::signature::Signature;
@@ -38,6 +40,7 @@ const SCENARIO: &str = "scenario.json";
 pub(crate) const RESULTS: &str = "results.jsonl";
 pub(crate) const SUMMARY: &str = "summary.json";
 pub(crate) const FAILURES: &str = "failures";
+pub(crate) const CHANGES: &str = "changes";
 
 /// Why a folder cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
@@ -284,15 +287,40 @@ impl Folder {
         index.dedup_by_key(|(seed, ..)| *seed);
         self.sort(&index)?;
         if sweep.method != Method::Guided {
-            let failures = self.path.join(FAILURES);
-            if failures.exists() {
-                fs::remove_dir_all(&failures).map_err(|error| io("empty", &failures, &error))?;
-            }
+            remove(&self.path.join(FAILURES))?;
             for seed in kept.seeds() {
                 self.keep_scenario(seed, &sweep.resolved(seed).to_json())?;
             }
         }
         write(&self.path.join(SUMMARY), summary)
+    }
+
+    /// Writes the scenarios of a gate's changes, in place of the earlier ones.
+    ///
+    /// # Errors
+    /// A file cannot be written.
+    pub fn keep_changes(&self, sweep: &Sweep, changes: &[Change]) -> Result<(), FolderError> {
+        let folder = self.path.join(CHANGES);
+        remove(&folder)?;
+        changes.iter().try_for_each(|change| {
+            make(&folder)?;
+            write(&Folder::change_path(&self.path, change), &change.scenario(sweep).to_json())
+        })
+    }
+
+    /// The file with the scenario of a change, in the folder at `path`.
+    pub fn change_path(path: &Path, change: &Change) -> PathBuf {
+        path.join(CHANGES).join(change.file_name())
+    }
+
+    /// The text of a further file; `None` if there is none.
+    pub(crate) fn read_file(&self, name: &str) -> Result<Option<String>, FolderError> {
+        let path = self.path.join(name);
+        path.exists().then(|| read_results(&path).map_err(|error| io("read", &path, &error))).transpose()
+    }
+
+    pub(crate) fn write_file(&self, name: &str, text: &str) -> Result<(), FolderError> {
+        write(&self.path.join(name), text)
     }
 
     /// Copies the files of `failures/` into another folder.
@@ -389,6 +417,13 @@ pub(crate) fn io(verb: &str, path: &Path, error: &std::io::Error) -> FolderError
 
 fn make(path: &Path) -> Result<(), FolderError> {
     fs::create_dir_all(path).map_err(|error| io("make", path, &error))
+}
+
+fn remove(folder: &Path) -> Result<(), FolderError> {
+    match folder.exists() {
+        true => fs::remove_dir_all(folder).map_err(|error| io("empty", folder, &error)),
+        false => Ok(()),
+    }
 }
 
 fn read(path: &Path) -> Result<String, FolderError> {

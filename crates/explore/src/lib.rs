@@ -1,6 +1,8 @@
 //! Executes many runs. Each run uses a single thread and is independent of the others; all threads of rcsim are
 //! created here.
 //!
+//! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
+//!
 //! | Module | Contents |
 //! |---|---|
 //! | [`sweep`] | runs a scenario with many seeds on several threads |
@@ -12,6 +14,7 @@
 //! | [`damage`] | lost writes and damage at the end, which verdicts do not show |
 //! | [`judged`] | the invariants that runs did not judge, and their exemptions |
 //! | [`tally`] | collects the results of many runs |
+//! | [`gate`] | the same plans on a patched build and on its base: what the patch adds and cures |
 //! | [`compare`] | the same seeds with other settings or versions, side by side |
 //! | [`shown_bugs`] | which known bugs a version still has |
 //! | [`bug_trial`] | whether a server binary has a known bug |
@@ -37,6 +40,7 @@ pub mod earlier_results;
 pub mod exhaustive;
 mod failed_run;
 pub mod folder;
+pub mod gate;
 pub mod human;
 pub mod json;
 pub mod judged;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::binary_record::BinaryRecord;
 use crate::folder::{Folder, FolderError};
 use crate::sweep::{Method, SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
@@ -24,12 +23,12 @@ pub fn merge(parts: &[PathBuf], out: &Path) -> Result<(Folder, SweepDefinition, 
     let mut opened = vec![folder];
     for path in rest {
         let (folder, description) = Folder::open_to_read(path)?;
-        if description.binaries != whole.binaries {
+        if (&description.binaries, &description.baseline) != (&whole.binaries, &whole.baseline) {
             return Err(FolderError::OtherServers {
                 first: first.clone(),
-                first_servers: BinaryRecord::describe(&whole.binaries),
+                first_servers: whole.servers_in_words(),
                 other: path.clone(),
-                other_servers: BinaryRecord::describe(&description.binaries),
+                other_servers: description.servers_in_words(),
             });
         }
         if description.whole() != whole {

@@ -12,6 +12,7 @@ use serde_json::{Map, Value, json};
 
 use crate::coverage::Coverage;
 use crate::damage::Damage;
+use crate::gate::Pair;
 use crate::judged::SeedJudgement;
 use crate::signature::{BUG, Cause, Signature};
 
@@ -40,6 +41,8 @@ pub struct SeedResult {
     pub unjudged: Vec<String>,
     /// The notes of the [`BinaryReport`].
     pub notes: Vec<String>,
+    /// In a gate, what this run and that of the base show.
+    pub pair: Option<Box<Pair>>,
 }
 
 /// How a run ended.
@@ -112,6 +115,7 @@ impl SeedResult {
             judgement: Some(SeedJudgement::of(run)),
             unjudged: Vec::new(),
             notes: Vec::new(),
+            pair: None,
         }
     }
 
@@ -139,18 +143,24 @@ impl SeedResult {
             at_ns: 0,
             example: message.to_owned(),
         };
+        SeedResult { findings: vec![found], ..SeedResult::empty(seed, RunConclusion::Bug) }
+    }
+
+    /// The result of a run that did not come to its end.
+    pub(crate) fn empty(seed: u64, ended: RunConclusion) -> SeedResult {
         SeedResult {
             seed,
-            ended: RunConclusion::Bug,
+            ended,
             fingerprint: String::new(),
             sim_ns: 0,
             events: 0,
-            findings: vec![found],
+            findings: Vec::new(),
             coverage: Coverage::default(),
             damage: Damage::default(),
             judgement: None,
             unjudged: Vec::new(),
             notes: Vec::new(),
+            pair: None,
         }
     }
 
@@ -179,6 +189,9 @@ impl SeedResult {
                 line[key] = json!(texts);
             }
         }
+        if let Some(pair) = &self.pair {
+            line["pair"] = pair.to_json();
+        }
         line.to_string()
     }
 
@@ -201,6 +214,10 @@ impl SeedResult {
             judgement: SeedJudgement::from_json(&value["judgement"]),
             unjudged: texts(&value["unjudged"]).collect(),
             notes: texts(&value["notes"]).collect(),
+            pair: match &value["pair"] {
+                Value::Null => None,
+                pair => Some(Box::new(Pair::from_json(pair)?)),
+            },
         })
     }
 }

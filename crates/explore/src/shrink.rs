@@ -1,8 +1,8 @@
 //! Shrinks a scenario while it still shows the same finding.
 //!
 //! After every change the scenario is run again. The change is kept if a finding with the same [`Signature`] appears.
-//! Random streams have names, so removing a timeline entry does not affect the rest of the run. First entries are
-//! removed, then clients, settings and nodes. Then targets are reduced to single nodes, times are rounded, and a
+//! Random streams have names, so removing a timeline entry does not affect the rest of the run. First expected
+//! replies are removed, then entries, clients, settings and nodes. Then targets are reduced to single nodes, times are rounded, and a
 //! small seed is tried. This repeats until nothing changes any more. For an expectation of a drill, only the later
 //! drills are removed.
 //!
@@ -14,7 +14,10 @@ mod targets;
 mod times;
 mod topology;
 
+use std::fmt;
+
 use rcsim_protocol::RuleSet;
+use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers, nemesis};
 use rcsim_scenario::{Scenario, Span};
 
@@ -98,6 +101,21 @@ impl ScenarioSize {
     }
 }
 
+impl fmt::Display for ScenarioSize {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} timeline {}, {}, {}, {}, {} of virtual time",
+            self.entries,
+            agreeing(self.entries, "entry", "entries"),
+            counted(self.clients, "client"),
+            counted(self.nodes, "node"),
+            counted(self.settings, "setting"),
+            self.until
+        )
+    }
+}
+
 /// Selects a finding of a run: the one with this id (`S11`, or `L4 as EL-05`) if given; otherwise one that counts, a
 /// known weakness, or one that the scenario expects, in this order.
 pub fn choose<'a>(outcome: &'a SeedResult, id: Option<&str>) -> Option<&'a GroupedFinding> {
@@ -164,6 +182,23 @@ impl Shrink {
     }
 }
 
+/// Shrinks a plan for as long as `keeps` holds, which must also check that a correct server passes. So even the steps
+/// of a drill can go. Returns the smallest scenario and the number of attempts.
+pub(crate) fn shrink_against_base(
+    plan: Scenario,
+    runs: u64,
+    keeps: &mut dyn FnMut(&Scenario) -> Option<bool>,
+    progress: &mut dyn FnMut(ScenarioSize, u64),
+) -> (Scenario, u64, ShrinkStop) {
+    let mut bench = ShrinkState::new(plan, runs, keeps, progress);
+    // A run of binaries is slow, so the steps that save the most time come first.
+    parts::expected_results(&mut bench);
+    parts::clients(&mut bench);
+    parts::stretches(&mut bench);
+    reduce(&mut bench);
+    bench.finish()
+}
+
 /// Whether a finding is an unmet expectation that the generator drew, as in a drill. Such an expectation holds only after
 /// all earlier steps: without one of them, it would fail on a correct server too.
 pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool {
@@ -176,6 +211,7 @@ pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool
 fn reduce(bench: &mut ShrinkState<'_>) {
     loop {
         let before = bench.scenario().clone();
+        parts::expected_results(bench);
         parts::entries(bench);
         parts::clients(bench);
         parts::settings(bench);

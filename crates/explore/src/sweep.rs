@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use rcsim_observe::Verdict;
+use rcsim_observe::{BinaryReport, Summary, Verdict};
 use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 use thiserror::Error;
@@ -90,7 +90,7 @@ pub struct Progress {
 pub enum SweepStop {
     /// All seeds are completed.
     Complete,
-    /// The time budget is used up.
+    /// The time budget is used up, or a gate has stopped at its first regression.
     Budget,
     /// Ctrl-C.
     Interrupted,
@@ -302,10 +302,22 @@ pub(crate) fn outcome_with_servers(
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
 ) -> RunResult {
+    outcome_and_summary(scenario, options, servers, go_on, &mut |_, _| ())
+}
+
+/// The same; `look` sees the summary of a run that came to its end.
+pub(crate) fn outcome_and_summary(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+    look: &mut dyn FnMut(&Summary, &BinaryReport),
+) -> RunResult {
     let run = threads::guarded(|| {
         let mut coverage = Coverage::default();
         let (summary, report) =
             rcsim_runner::run_with_servers(scenario, options, servers, go_on, &mut coverage)?;
+        look(&summary, &report);
         Ok(SeedResult::of(scenario, options, &summary, coverage).with_limits(report))
     });
     let outcome = run.unwrap_or_else(|message| Ok(SeedResult::of_bug(options.seed, &message)));

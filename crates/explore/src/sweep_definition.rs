@@ -18,6 +18,8 @@ const FORMAT: u64 = 1;
 const FORMAT_WITH_BINARIES: u64 = 2;
 /// The version for a sweep with `--require-judged`, which earlier releases would resume without that option.
 const FORMAT_REQUIRING_JUDGED: u64 = 3;
+/// The version for a gate, which earlier releases would resume without its base.
+const FORMAT_OF_GATE: u64 = 4;
 
 /// The definition of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,6 +42,8 @@ pub struct SweepDefinition {
     pub requires_judged: bool,
     /// The server binaries that make the runs; empty for the model.
     pub binaries: Vec<BinaryRecord>,
+    /// The binaries of the base, if the sweep is a [gate](crate::gate); otherwise empty.
+    pub baseline: Vec<BinaryRecord>,
 }
 
 impl SweepDefinition {
@@ -63,6 +67,17 @@ impl SweepDefinition {
             known_weaknesses: self.known_weaknesses,
             requires_judged: self.requires_judged,
         })
+    }
+
+    /// Whether the sweep compares its servers with a base.
+    pub fn is_gate(&self) -> bool {
+        !self.baseline.is_empty()
+    }
+
+    /// Names the binaries, with the base of a gate.
+    pub fn servers_in_words(&self) -> String {
+        let base = self.is_gate().then(|| format!(" against {}", BinaryRecord::describe(&self.baseline)));
+        BinaryRecord::describe(&self.binaries) + &base.unwrap_or_default()
     }
 
     /// The definition of the complete sweep.
@@ -90,6 +105,10 @@ impl SweepDefinition {
             value["format"] = FORMAT_REQUIRING_JUDGED.into();
             value["require-judged"] = true.into();
         }
+        if self.is_gate() {
+            value["format"] = FORMAT_OF_GATE.into();
+            value["baseline"] = BinaryRecord::list_to_json(&self.baseline);
+        }
         format!("{value:#}")
     }
 
@@ -98,7 +117,7 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED]
+        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED, FORMAT_OF_GATE]
             .iter()
             .any(|known| value["format"] == *known)
         {
@@ -125,6 +144,7 @@ impl SweepDefinition {
                 known_weaknesses: from_word(value["known-weaknesses"].as_str()?)?,
                 requires_judged: value["require-judged"] == true,
                 binaries: BinaryRecord::list_from_json(&value["binaries"])?,
+                baseline: BinaryRecord::list_from_json(&value["baseline"])?,
             })
         };
         fields().ok_or_else(|| damaged(&path, "a key is missing or has an invalid value"))
@@ -135,7 +155,7 @@ impl SweepDefinition {
 /// from others.
 fn is_run_command(words: &[String]) -> bool {
     matches!(words, [program, command, ..] if program == "rcsim" && command == "run")
-        && !words.iter().any(|word| word == "--server" || word.starts_with("--server="))
+        && !words.iter().any(|word| matches!(word.split('=').next(), Some("--server" | "--baseline")))
 }
 
 const fn word(known_weaknesses: KnownWeaknesses) -> &'static str {
@@ -182,11 +202,14 @@ mod tests {
         definition.requires_judged = true;
         assert!(definition.to_json().contains(r#""format": 3"#));
         assert_eq!(read_back(&definition).map(|read| read.requires_judged), Ok(true));
+        definition.baseline.push(testing::binary_record('b'));
+        assert!(definition.to_json().contains(r#""format": 4"#));
+        assert_eq!(read_back(&definition).map(|read| read.baseline), Ok(definition.baseline));
     }
 
     #[test]
     fn a_stored_command_may_not_name_a_binary() {
-        for option in ["--server", "--server=./program"] {
+        for option in ["--server", "--server=./program", "--baseline=./program"] {
             let (mut definition, _) = testing::swept(&[1]);
             definition.command.push(option.to_owned());
             assert!(matches!(read_back(&definition), Err(FolderError::Damaged { .. })), "{option}");

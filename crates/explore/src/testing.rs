@@ -55,6 +55,7 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
         judgement: Some(Default::default()),
         unjudged: Vec::new(),
         notes: Vec::new(),
+        pair: None,
         coverage: Coverage::from_json(&coverage).expect("an object as a line has it"),
     }
 }
@@ -74,6 +75,7 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
         known_weaknesses: KnownWeaknesses::Allow,
         requires_judged: false,
         binaries: Vec::new(),
+        baseline: Vec::new(),
     };
     let (fresh, wall) = (seeds.len() as u64, Duration::from_secs(2));
     (description, Swept { tally, stop: SweepStop::Complete, fresh, wall })

@@ -3,7 +3,8 @@
 //! Each thread takes the next item when it has finished one. The result of an item does not depend on the others, so
 //! the number of threads only affects the duration and the order of the results.
 
-use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
@@ -54,6 +55,54 @@ pub(crate) fn for_each<T: Sync, R: Send>(
                 Err(RecvTimeoutError::Timeout) => tick(),
                 Err(RecvTimeoutError::Disconnected) => break,
             }
+        }
+    });
+}
+
+/// Chooses the work for [`dispatch`], which may depend on earlier results.
+pub(crate) trait Dispatcher<T, R> {
+    /// The next item; `None` if there is none until a further result has come.
+    fn next(&mut self) -> Option<T>;
+    /// Takes a result.
+    fn take(&mut self, result: R);
+    /// Is called about ten times a second.
+    fn tick(&mut self);
+}
+
+/// Calls `work` on `jobs` threads for the items of the dispatcher, until it has none and none is in progress.
+pub(crate) fn dispatch<T: Send, R: Send>(
+    jobs: usize,
+    work: &(dyn Fn(T) -> R + Sync),
+    dispatcher: &mut dyn Dispatcher<T, R>,
+) {
+    let ((to_workers, items), (sender, results)) = (mpsc::channel(), mpsc::channel());
+    let items = Mutex::new(items);
+    let next_item = || items.lock().ok()?.recv().ok();
+    thread::scope(|scope| {
+        // The workers end when this is dropped, also by a panic.
+        let to_workers = to_workers;
+        let (mut workers, mut busy) = (0, 0);
+        loop {
+            while let Some(item) = (busy < jobs.max(1)).then(|| dispatcher.next()).flatten() {
+                busy += 1;
+                if workers < busy {
+                    workers += 1;
+                    scope.spawn(|| {
+                        while let Some(item) = next_item() {
+                            drop(sender.send(catch_unwind(AssertUnwindSafe(|| work(item)))));
+                        }
+                    });
+                }
+                to_workers.send(item).expect("the receiver outlives the scope");
+            }
+            if busy == 0 {
+                return;
+            }
+            if let Ok(result) = results.recv_timeout(TICK) {
+                busy -= 1;
+                dispatcher.take(result.unwrap_or_else(|panic| resume_unwind(panic)));
+            }
+            dispatcher.tick();
         }
     });
 }

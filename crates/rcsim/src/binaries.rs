@@ -15,13 +15,19 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! [`Gate`] compares a patched build with its base.
+//!
 //! A server that crashes is a finding. A server that cannot be simulated any further is an [`Error`]: [`run`] returns it,
 //! and a [`Simulation`] keeps it for [`Simulation::check_servers`].
+
+mod gate;
 
 use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
+pub use gate::{Change, Gate, GateOutcome};
+use rcsim_explore::BinaryRecord;
 use rcsim_observe::Summary;
 pub use rcsim_observe::binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBinary};
 use rcsim_protocol::Version;
@@ -41,6 +47,8 @@ pub struct Servers {
     nodes: Vec<String>,
     /// The values of `--server` that make the same choice on the command line.
     option_values: Vec<String>,
+    /// The releases and hashes, for the report of a gate.
+    records: Vec<BinaryRecord>,
 }
 
 impl Servers {
@@ -85,6 +93,8 @@ impl Servers {
         select: impl FnOnce(rcsim_runner::Servers, Arc<dyn Binary>) -> rcsim_runner::Servers,
     ) -> Result<Servers, Error> {
         let binary = rcsim_driver::open(path).map_err(|error| Error::Unsupported(error.to_string()))?;
+        let nodes = option_prefix.strip_suffix('=');
+        self.records.extend(BinaryRecord::sorted(std::iter::once((nodes, binary.identity()))));
         self.selection = select(self.selection, binary);
         // The command would look a bare name up in PATH.
         self.option_values.push(format!("{option_prefix}{}", Path::new(".").join(path).display()));

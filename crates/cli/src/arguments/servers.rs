@@ -1,8 +1,9 @@
-//! The option `--server`, which replaces the model by server binaries.
+//! The options `--server`, which replaces the model by server binaries, and `--baseline`.
 
 use clap::Args;
 use rcsim_explore::BinaryRecord;
 use rcsim_explore::compare::SERVER_PATH;
+use rcsim_explore::gate::Side;
 
 /// The option of all commands that can run server binaries.
 #[derive(Clone, Debug, Default, Args)]
@@ -41,6 +42,40 @@ impl ServerArguments {
     }
 }
 
+/// The options `--server` and `--baseline` of a command.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct BuildArguments {
+    pub(crate) servers: ServerArguments,
+    pub(crate) baseline: Option<ServerChoice>,
+}
+
+impl BuildArguments {
+    /// Options for printed commands if the paths of the binaries are not known.
+    pub(crate) fn placeholders(binaries: &[BinaryRecord], baseline: &[BinaryRecord]) -> BuildArguments {
+        let servers = ServerArguments::placeholders(binaries);
+        let baseline = ServerArguments::placeholders(baseline).choices.pop();
+        // Both builds usually have the same release.
+        let baseline =
+            baseline.map(|choice| ServerChoice { path: format!("{}-BASE", choice.path), ..choice });
+        BuildArguments { servers, baseline }
+    }
+
+    /// The `--server` options that run one side. Nodes without a patched binary run the base.
+    pub(crate) fn of(&self, side: Side) -> ServerArguments {
+        let base = ServerArguments { choices: self.baseline.iter().cloned().collect() };
+        match side {
+            Side::Patched => base.replaced_by(&self.servers.choices),
+            Side::Base => base,
+        }
+    }
+
+    /// The options as words of a command line.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let baseline = self.baseline.iter().flat_map(|choice| ["--baseline".to_owned(), choice.to_value()]);
+        self.servers.words().into_iter().chain(baseline).collect()
+    }
+}
+
 /// The value of one `--server`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ServerChoice {
@@ -61,6 +96,14 @@ impl ServerChoice {
             return Err("allowed are PATH, NODE=PATH and VERSION=PATH, such as n1=./valkey-server".to_owned());
         }
         Ok(ServerChoice { nodes: nodes.map(str::to_owned), path: path.to_owned() })
+    }
+
+    /// Parses the value of `--baseline`.
+    pub(super) fn parse_baseline(text: &str) -> Result<ServerChoice, String> {
+        ServerChoice::parse(text).ok().filter(|choice| choice.nodes.is_none()).ok_or_else(|| {
+            "give the path of one binary for all nodes; for a mixed cluster, name nodes in --server, as in n1=./patched"
+                .to_owned()
+        })
     }
 
     /// The choice that a value of `--vary` means; `None` if the path is about the scenario.

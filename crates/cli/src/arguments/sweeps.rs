@@ -3,13 +3,14 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use rcsim_explore::gate::SHRINK_RUNS;
 use rcsim_explore::{Shard, cores};
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
 use super::{
-    KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat, assignment, rule, seed,
-    span,
+    BuildArguments, KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat,
+    assignment, rule, seed, span,
 };
 
 pub(super) const EXPLORE_EXAMPLES: &str = "\
@@ -19,6 +20,7 @@ Examples:
   rcsim explore library/nemesis-3+3 --swarm        each seed uses only some fault types
   rcsim explore library/two-candidates-three-voters --exhaustive --depth 2
   rcsim explore my.json --server ./valkey-server   use a real binary; repeat this option with --resume
+  rcsim explore --server ./patched --baseline ./base --seeds 100000 --budget 10m
   rcsim explore --resume found                     resume an interrupted search
   rcsim explore my.json --seeds 1000000 --shard 3/8 --out part-3
   rcsim merge part-* --out found                   merge the results of eight machines
@@ -26,13 +28,15 @@ Examples:
 
 pub(super) const EXPLORE_EXIT_CODES: &str = "\
 Exit codes: the exit code of the worst run; 6 if the --budget time ran out and no run failed;
-70 if rcsim panicked in a run; 130 after Ctrl-C.";
+70 if rcsim panicked in a run; 130 after Ctrl-C. With --baseline: 0 no regression, also if the
+--budget time ran out; 1 a regression; 6 undecided, such as a crash that could not be confirmed.";
 
 pub(super) const SHRINK_EXAMPLES: &str = "\
 Examples:
   rcsim shrink found/failures/seed-17.json --out small.json
   rcsim shrink library/nemesis-3+3 --seed 17 --finding S11
   rcsim shrink found/failures/seed-17.json --server ./valkey-server
+  rcsim shrink my.json --server ./patched --baseline ./base
   rcsim pin small.json --name EL-99-two-votes";
 
 pub(super) const SHRINK_EXIT_CODES: &str = "\
@@ -51,7 +55,7 @@ Examples:
   rcsim compare lessons/kill-a-master --vary cluster.version=redis-7.0,valkey-9.1
   rcsim compare my.json --vary cluster.settings.cluster-node-timeout=1s,2s,5s --seeds 500 --html compared.html
   rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   can be resumed later
-  rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          test a patch
+  rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          compare two builds
   rcsim compare my.json --vary server=model,redis-server                                check the model";
 
 pub(super) const COMPARE_EXIT_CODES: &str = "\
@@ -133,6 +137,22 @@ pub(crate) struct ExploreArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
+    /// Test a patch: run each seed also on this unpatched binary, and fail only on what the --server binary adds
+    #[arg(
+        long,
+        value_name = "PATH",
+        value_parser = ServerChoice::parse_baseline,
+        value_hint = clap::ValueHint::ExecutablePath,
+        requires = "choices",
+        conflicts_with_all = ["exhaustive", "guided", "known_weaknesses"]
+    )]
+    pub(crate) baseline: Option<ServerChoice>,
+    /// With --baseline: stop at the first confirmed regression
+    #[arg(long, requires = "baseline")]
+    pub(crate) fail_fast: bool,
+    /// With --baseline: the number of smaller scenarios to try for a regression; 0 switches shrinking off
+    #[arg(long, value_name = "N", default_value_t = SHRINK_RUNS, requires = "baseline")]
+    pub(crate) shrink_runs: u64,
     /// The number of seeds, starting with --seed
     #[arg(long, value_name = "N", default_value = "1000", conflicts_with = "resume")]
     pub(crate) seeds: u64,
@@ -181,6 +201,10 @@ pub(crate) struct ExploreArguments {
 }
 
 impl ExploreArguments {
+    pub(crate) fn builds(&self) -> BuildArguments {
+        BuildArguments { servers: self.servers.clone(), baseline: self.baseline.clone() }
+    }
+
     /// The scenario of a sweep: the one that is named, none if compose files are given, else the default.
     pub(crate) fn scenario_name(&self) -> Option<&str> {
         let default = self.common.compose.files.is_empty().then_some(crate::library::EVERYTHING);
@@ -200,6 +224,9 @@ pub(crate) struct MergeArguments {
     /// commands
     #[arg(long = "server", value_name = "[NODES=]PATH", value_parser = ServerChoice::parse)]
     pub(crate) servers: Vec<ServerChoice>,
+    /// The --baseline that `rcsim explore` was given; it is not run either
+    #[arg(long, value_name = "PATH", value_parser = ServerChoice::parse_baseline, requires = "servers")]
+    pub(crate) baseline: Option<ServerChoice>,
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
@@ -213,6 +240,16 @@ pub(crate) struct ShrinkArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
+    /// Keep what the --server binary adds to this unpatched binary, and only scenarios that this one passes
+    #[arg(
+        long,
+        value_name = "PATH",
+        value_parser = ServerChoice::parse_baseline,
+        value_hint = clap::ValueHint::ExecutablePath,
+        requires = "choices",
+        conflicts_with = "known_weaknesses"
+    )]
+    pub(crate) baseline: Option<ServerChoice>,
     /// The failure that the small scenario must keep, by its code from the report, such as S11 or 'L4 as EL-05'
     /// [default: the most serious failure]
     #[arg(long, value_name = "ID")]

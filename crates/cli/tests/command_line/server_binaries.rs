@@ -233,3 +233,41 @@ fn binary_processes_end_with_the_command_after_ctrl_c_and_after_kill_9() {
         assert!(are_gone, "{servers:?}");
     }
 }
+
+/// The "patch" is the binary with another word for an unknown command, which the scenario expects.
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_gate_passes_an_unchanged_build_and_confirms_and_shrinks_what_a_patch_adds() {
+    let place = Workplace::new("gate");
+    let (old, new) = (b"unknown command '", b"unheard command '");
+    let mut bytes = fs::read(place.0.join(SERVER)).expect("the binary is there");
+    let places: Vec<usize> = (0..bytes.len()).filter(|at| bytes[*at..].starts_with(old)).collect();
+    places.iter().for_each(|at| bytes[*at..][..new.len()].copy_from_slice(new));
+    // A child writes the executable: a file that this process has open would be inherited by other tests' children.
+    fs::write(place.0.join("bytes"), bytes).expect("a scratch file");
+    let install =
+        std::process::Command::new("install").args(["bytes", "patched"]).current_dir(&place.0).status();
+    assert!(install.expect("install runs").success());
+    let scenario = WRONG_REPLY
+        .replace(r#"["ECHO", "no"] }, "reply": "yes""#, r#"["NO"] }, "reply": { "error": "ERR unknown" }"#);
+    fs::write(place.0.join("word.json"), scenario).expect("a scratch file");
+
+    let same = place.run("rcsim explore reply.json --server SERVER --baseline SERVER --seeds 1");
+    assert!(same.code == 0 && same.stdout.contains("both builds did not pass 1 seed"), "{same:?}");
+    let gate = "--server ./patched --baseline SERVER --shrink-runs 6";
+    let ended = place.run(&format!("rcsim explore word.json {gate} --seeds 1 --out found"));
+    assert!(
+        ended.code == 1 && ended.stdout.contains("11 of 11 runs with the patch, 0 with the base"),
+        "{ended:?}"
+    );
+    assert_eq!(ended.last_line(), "rcsim run found/changes/regression-1.json --server ./patched");
+    assert!(!place.read("found/changes/regression-1.json").contains("PING"));
+    assert_eq!(place.run("rcsim run found/changes/regression-1.json --server SERVER").code, 0);
+    assert_eq!(place.run(&format!("rcsim explore --resume found {gate}")).stdout, ended.stdout);
+    let without_base = place.run("rcsim explore --resume found --server ./patched");
+    assert!(
+        without_base.code == 2 && without_base.stderr.contains("--baseline PATH-OF-"),
+        "{without_base:?}"
+    );
+    assert_eq!(place.json("rcsim merge found --out whole")["gate"]["regressions"][0]["kind"], "expectation");
+}

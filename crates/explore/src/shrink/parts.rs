@@ -2,8 +2,8 @@
 
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_scenario::{
-    Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride, ProcessSpec,
-    Profile, Rate, Scenario, Span, When, Wire, followed_id,
+    Action, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride,
+    ProcessSpec, Profile, Rate, Scenario, Span, When, Wire, followed_id,
 };
 
 use super::shrink_state::ShrinkState;
@@ -21,6 +21,44 @@ pub(super) fn entries(bench: &mut ShrinkState<'_>) {
         }
     }
     bench.thin_out(|scenario| &mut scenario.timeline);
+}
+
+/// Removes long stretches of the timeline, even if their entries follow each other: halves, then smaller pieces.
+pub(super) fn stretches(bench: &mut ShrinkState<'_>) {
+    let mut piece = bench.scenario().timeline.len() / 2;
+    while piece > 1 {
+        let mut to = bench.scenario().timeline.len();
+        while to > 0 {
+            let from = to.saturating_sub(piece);
+            bench.try_out(|scenario| (from..to).rev().for_each(|index| remove_followed(scenario, index)));
+            to = from;
+        }
+        piece = piece.min(bench.scenario().timeline.len()) / 2;
+    }
+}
+
+/// Removes the replies, outputs and checks that entries expect, unless the finding needs them. They were written for
+/// the whole timeline: without an earlier entry, a correct server would miss them too.
+pub(super) fn expected_results(bench: &mut ShrinkState<'_>) {
+    let mut pieces = vec![(0, bench.scenario().timeline.len())];
+    while let Some((from, to)) = pieces.pop() {
+        let mut candidate = bench.scenario().clone();
+        candidate.timeline[from..to].iter_mut().for_each(expect_nothing);
+        if candidate != *bench.scenario() && !bench.try_instead(candidate) && to - from > 1 {
+            pieces.extend([(from, from.midpoint(to)), (from.midpoint(to), to)]);
+        }
+    }
+}
+
+fn expect_nothing(entry: &mut Entry) {
+    match &mut entry.action {
+        Action::Command { reply, .. } => *reply = None,
+        Action::Cli { exit, prints, .. } | Action::Script { exit, prints, .. } => {
+            (*exit, *prints) = (None, Vec::new())
+        }
+        Action::Check(expectations) => expectations.clear(),
+        _ => {}
+    }
 }
 
 /// Removes as many whole drills from the end of the timeline as possible. Within a drill, an expectation can depend on later

@@ -144,3 +144,17 @@ fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| ()).expect("it has the finding");
     assert_eq!(shrunk.scenario.timeline, scenario.timeline[..3]);
 }
+
+/// Without the first INCR, the second would get another reply from any server.
+#[test]
+fn a_reply_that_the_finding_does_not_need_is_not_left_to_go_stale() {
+    let text = r#"{ "name": "a", "timeline": [
+        { "at": "1s", "command": { "node": "n1", "argv": ["INCR", "b"] }, "reply": "1" },
+        { "at": "2s", "command": { "node": "n1", "argv": ["INCRBY", "b", "1"] }, "reply": "2" }
+    ] }"#;
+    let scenario = rcsim_scenario::parse(text, "a", &rcsim_runner::vocabulary()).expect("it is valid");
+    for (needed, keeps_reply) in [("INCRBY", false), (r#""reply": "2""#, true)] {
+        let left = shrink(scenario.clone(), 500, &|scenario| scenario.to_json().contains(needed)).0;
+        assert_eq!((left.timeline.len(), left.to_json().contains("reply")), (1, keeps_reply));
+    }
+}

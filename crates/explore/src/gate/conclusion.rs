@@ -1,0 +1,303 @@
+//! Draws the regressions, the cures and the verdict from the evidence of a gate.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_observe::Verdict;
+use rcsim_protocol::SharedSort;
+use rcsim_scenario::Scenario;
+
+use super::evidence::Evidence;
+use super::frequency::{self, is_more_frequent};
+use super::mark::{Counts, Mark, Pair, Shown, Side};
+use super::reproducer::Reproducer;
+use super::trial::{Test, Trial};
+use crate::coverage::Runs;
+use crate::outcome::RunConclusion;
+use crate::sweep::{Sweep, Swept};
+
+/// How two builds differ.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Conclusion {
+    /// The verdict.
+    pub ended: RunConclusion,
+    /// The number of pairs in which both runs have a result.
+    pub compared: u64,
+    /// The number of those with equal fingerprints.
+    pub identical: u64,
+    /// The number of those that neither build passed.
+    pub failing_on_both: u64,
+    /// The number of trials.
+    pub trials: u64,
+    /// Whether every difference that was due for a trial has had it.
+    pub is_settled: bool,
+    /// The bound on the probability that this gate reports a regression by chance, in parts per million.
+    pub risk_ppm: u64,
+    /// Regressions, then what could not be confirmed, then cures; of each kind the gravest first.
+    pub changes: Vec<Change>,
+    /// How often each build showed each mark in the pairs of the sweep.
+    pub marks: BTreeMap<Mark, Counts>,
+    /// The pairs in which the base, or only the patched build, ended in an error, with the first error.
+    pub errors: BTreeMap<Side, (Runs, String)>,
+}
+
+/// What a change means for the patch.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ChangeKind {
+    /// The patch adds the mark.
+    Regression,
+    /// A crash or an unexplained finding that only the patched build has shown, too rarely to confirm it.
+    Unconfirmed,
+    /// The patch removes the mark.
+    Cure,
+}
+
+/// The evidence for a change.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Basis {
+    /// Further seeds of one plan.
+    Plan(Counts),
+    /// The pairs of the sweep.
+    Sweep(Counts),
+}
+
+/// A mark in which the builds differ.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Change {
+    /// What it means.
+    pub kind: ChangeKind,
+    /// Its number among the changes of its kind, from 1.
+    pub number: usize,
+    /// The mark.
+    pub mark: Mark,
+    /// The mark's text in the run; empty unless it is a finding or an outage.
+    pub example: String,
+    /// The seed that drew the plan.
+    pub seed: u64,
+    /// The seed with which the plan shows the difference. It differs from `seed` if a trial came across the mark.
+    pub run_seed: u64,
+    /// The evidence.
+    pub basis: Basis,
+    /// The shrunk scenario, and where its runs diverge.
+    pub reproducer: Option<Reproducer>,
+}
+
+impl ChangeKind {
+    /// The word in reports and in the names of files.
+    pub const fn word(self) -> &'static str {
+        match self {
+            ChangeKind::Regression => "regression",
+            ChangeKind::Unconfirmed => "unconfirmed",
+            ChangeKind::Cure => "cure",
+        }
+    }
+
+    const fn of_confirmed(side: Side) -> ChangeKind {
+        match side {
+            Side::Patched => ChangeKind::Regression,
+            Side::Base => ChangeKind::Cure,
+        }
+    }
+}
+
+impl Change {
+    /// The smallest known scenario that shows the difference, with its seed.
+    pub fn scenario(&self, sweep: &Sweep) -> Scenario {
+        self.reproducer.as_ref().map_or_else(|| self.plan(sweep), |it| it.scenario.clone())
+    }
+
+    /// The name of that scenario's file: `regression-1.json`.
+    pub fn file_name(&self) -> String {
+        format!("{}-{}.json", self.kind.word(), self.number)
+    }
+
+    pub(super) fn plan(&self, sweep: &Sweep) -> Scenario {
+        Scenario { seed: Some(self.run_seed), ..super::plan(sweep, self.seed) }
+    }
+
+    fn of_test(kind: ChangeKind, seed: u64, test: &Test) -> Change {
+        let (mark, example, basis) = (test.mark.clone(), test.example.clone(), Basis::Plan(test.counts));
+        Change { kind, number: 0, mark, example, seed, run_seed: test.run_seed, basis, reproducer: None }
+    }
+
+    fn of_pair(kind: ChangeKind, (seed, pair): (u64, &Pair), mark: &Mark, counts: Counts) -> Change {
+        let side = if kind == ChangeKind::Cure { Side::Base } else { Side::Patched };
+        let (mark, example, basis) = (mark.clone(), pair.example(side, mark), Basis::Sweep(counts));
+        Change { kind, number: 0, mark, example, seed, run_seed: seed, basis, reproducer: None }
+    }
+}
+
+impl Conclusion {
+    /// The changes of one kind.
+    pub fn of_kind(&self, kind: ChangeKind) -> impl Iterator<Item = &Change> {
+        self.changes.iter().filter(move |change| change.kind == kind)
+    }
+
+    pub(super) fn of(evidence: &Evidence, swept: &Swept) -> Conclusion {
+        let (trials, _) = evidence.counted_trials();
+        let compared = || evidence.pairs.values().filter(|pair| pair.is_compared());
+        let mut finder =
+            Finder { evidence, trials: &trials, marks: count_marks(evidence), changes: Vec::new() };
+        finder.add_confirmed();
+        Side::BOTH.into_iter().for_each(|side| finder.add_frequent(side));
+        finder.add_unconfirmed();
+        let tests = trials.iter().flat_map(|(_, trial)| &trial.tests);
+        let risk_ppm: u64 = tests.filter(|test| test.side == Side::Patched).map(Test::risk_ppm).sum();
+        let fails = |run: &Shown| run.marks.keys().any(Mark::fails_a_run);
+        let mut conclusion = Conclusion {
+            ended: RunConclusion::Judged(Verdict::Unknown),
+            compared: compared().count() as u64,
+            identical: compared().filter(|pair| pair.patched.fingerprint == pair.base.fingerprint).count()
+                as u64,
+            failing_on_both: compared().filter(|pair| fails(&pair.patched) && fails(&pair.base)).count()
+                as u64,
+            trials: trials.len() as u64,
+            is_settled: evidence.is_settled,
+            risk_ppm: risk_ppm + frequency::RISK_PPM,
+            changes: numbered(finder.changes, evidence),
+            marks: finder.marks,
+            errors: errors(evidence),
+        };
+        conclusion.ended = conclusion.verdict(swept);
+        conclusion
+    }
+
+    fn verdict(&self, swept: &Swept) -> RunConclusion {
+        let has = |kind| self.of_kind(kind).next().is_some();
+        let cannot_run = self.errors.contains_key(&Side::Patched);
+        if has(ChangeKind::Regression) {
+            RunConclusion::Judged(Verdict::Violated)
+        } else if (cannot_run || self.compared == 0) && swept.tally.gravest() == Some(RunConclusion::Bug) {
+            RunConclusion::Bug
+        } else if has(ChangeKind::Unconfirmed) || cannot_run || self.compared == 0 || !self.is_settled {
+            RunConclusion::Judged(Verdict::Unknown)
+        } else {
+            RunConclusion::Judged(Verdict::Passed)
+        }
+    }
+
+    /// Makes a gate that would pass inconclusive if `is_required` and a patched run did not judge every invariant.
+    pub(super) fn requiring_judged(mut self, is_required: bool, swept: &Swept) -> Conclusion {
+        if is_required && !swept.tally.judgements.clauses().is_empty() {
+            self.ended = self.ended.max(RunConclusion::Judged(Verdict::Vacuous));
+        }
+        self
+    }
+}
+
+/// Collects the changes, those with the best evidence first.
+struct Finder<'a> {
+    evidence: &'a Evidence,
+    trials: &'a [(u64, &'a Trial)],
+    marks: BTreeMap<Mark, Counts>,
+    changes: Vec<Change>,
+}
+
+impl Finder<'_> {
+    fn add_confirmed(&mut self) {
+        for (seed, test) in self.trials.iter().filter_map(|(seed, trial)| Some((*seed, trial.confirmed()?))) {
+            let kind = ChangeKind::of_confirmed(test.side);
+            if !self.has(kind, &test.mark) {
+                self.changes.push(Change::of_test(kind, seed, test));
+            }
+        }
+    }
+
+    /// Pairs that a change explains already are no evidence for a further one, which would only be its consequence.
+    fn add_frequent(&mut self, side: Side) {
+        let (kind, pairs) = (ChangeKind::of_confirmed(side), &self.evidence.pairs);
+        for (mark, counts) in &self.marks {
+            let is_evidence =
+                |(_, pair): &(&u64, &Pair)| pair.accuses(side, mark) && !self.explains(side, pair, mark);
+            let alone: Vec<_> = pairs.iter().filter(is_evidence).collect();
+            let opposite = pairs.values().filter(|pair| pair.has_alone(side.other(), mark)).count();
+            if is_more_frequent(side, *counts, (alone.len() as u64, opposite as u64), self.marks.len()) {
+                self.changes.push(Change::of_pair(kind, (*alone[0].0, alone[0].1), mark, *counts));
+            }
+        }
+    }
+
+    /// Adds the patched build's grave marks that the base has shown neither in that plan nor in any other.
+    fn add_unconfirmed(&mut self) {
+        let (kind, pairs) = (ChangeKind::Unconfirmed, &self.evidence.pairs);
+        let of_pairs = pairs.values().flat_map(|pair| pair.base.grave_marks());
+        let of_base: BTreeSet<&Mark> =
+            of_pairs.chain(self.trials.iter().flat_map(|(_, it)| &it.of_base)).collect();
+        let mut doubts = Vec::new();
+        let mut tested = BTreeSet::new();
+        for (seed, trial) in self.trials {
+            for test in trial.tests.iter().filter(|test| test.side == Side::Patched && test.mark.is_grave()) {
+                tested.insert((*seed, &test.mark));
+                let is_in_plan = test.counts.base > 0 || pairs[seed].base.has_same(&test.mark);
+                doubts.extend((!is_in_plan).then(|| Change::of_test(kind, *seed, test)));
+            }
+        }
+        for (seed, pair) in pairs {
+            let is_untested = |mark: &&Mark| !tested.contains(&(*seed, *mark)) && !pair.base.has_same(mark);
+            for mark in pair.patched.grave_marks().filter(is_untested) {
+                let counts = self.marks.get(mark).copied().unwrap_or_default();
+                doubts.push(Change::of_pair(kind, (*seed, pair), mark, counts));
+            }
+        }
+        for doubt in doubts {
+            let is_told = self.changes.iter().any(|told| {
+                let is_same_run = (told.seed, told.run_seed) == (doubt.seed, doubt.run_seed);
+                told.kind != ChangeKind::Cure && (told.mark == doubt.mark || is_same_run)
+            });
+            let is_explained = self.explains(Side::Patched, &pairs[&doubt.seed], &doubt.mark);
+            if !is_told && !is_explained && !of_base.contains(&doubt.mark) {
+                self.changes.push(doubt);
+            }
+        }
+    }
+
+    fn has(&self, kind: ChangeKind, mark: &Mark) -> bool {
+        self.changes.iter().any(|change| change.kind == kind && change.mark == *mark)
+    }
+
+    /// Whether this side of the pair shows a confirmed change from which the mark may follow.
+    fn explains(&self, side: Side, pair: &Pair, mark: &Mark) -> bool {
+        let mut confirmed =
+            self.changes.iter().filter(|change| change.kind == ChangeKind::of_confirmed(side));
+        confirmed.any(|change| pair.may_follow(side, &change.mark, mark))
+    }
+}
+
+fn count_marks(evidence: &Evidence) -> BTreeMap<Mark, Counts> {
+    let compared = || evidence.pairs.values().filter(|pair| pair.is_compared());
+    let mut marks = BTreeMap::new();
+    for (pair, side) in compared().flat_map(|pair| Side::BOTH.map(|side| (pair, side))) {
+        for mark in pair.of(side).marks.keys().cloned().chain(pair.suspects(side)) {
+            marks.insert(mark, Counts::default());
+        }
+    }
+    for (mark, counts) in &mut marks {
+        compared().for_each(|pair| counts.add(pair, mark));
+    }
+    marks
+}
+
+/// Sorts and numbers the changes, and adds their reproducers.
+fn numbered(mut changes: Vec<Change>, evidence: &Evidence) -> Vec<Change> {
+    changes.shared_sort_by_key(|it| (it.kind, matches!(it.basis, Basis::Sweep(_)), it.mark.tier(), it.seed));
+    for same in changes.chunk_by_mut(|one, other| one.kind == other.kind) {
+        for (number, change) in (1..).zip(same) {
+            change.number = number;
+            change.reproducer = evidence.reproducers.get(&(change.seed, change.mark.clone())).cloned();
+        }
+    }
+    changes
+}
+
+fn errors(evidence: &Evidence) -> BTreeMap<Side, (Runs, String)> {
+    let mut errors: BTreeMap<Side, (Runs, String)> = BTreeMap::new();
+    for (seed, pair) in &evidence.pairs {
+        let mut sides = [Side::Base, Side::Patched].into_iter();
+        if let Some((side, error)) = sides.find_map(|side| Some((side, pair.of(side).error.as_ref()?))) {
+            errors
+                .entry(side)
+                .and_modify(|(runs, _)| runs.add(*seed))
+                .or_insert((Runs::one(*seed), error.clone()));
+        }
+    }
+    errors
+}

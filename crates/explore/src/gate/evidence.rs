@@ -1,0 +1,152 @@
+//! All results of a gate: pairs, trials and reproducers. A folder keeps each pair in the line of its seed, and the rest
+//! in one file.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+
+use serde_json::{Value, json};
+
+use super::Gated;
+use super::conclusion::Conclusion;
+use super::mark::{Mark, Pair, Side};
+use super::reproducer::Reproducer;
+use super::suspects::Case;
+use super::trial::Trial;
+use crate::folder::{Folder, FolderError, damaged};
+use crate::outcome::SeedResult;
+use crate::sweep::{SweepStop, Swept};
+
+/// The file with everything but the pairs.
+pub(crate) const FILE: &str = "gate.json";
+
+/// The results so far.
+#[derive(Debug, Default)]
+pub(super) struct Evidence {
+    pub(super) pairs: BTreeMap<u64, Pair>,
+    pub(super) trials: BTreeMap<(u64, Side), Trial>,
+    /// By the seed of their plan, and their mark.
+    pub(super) reproducers: BTreeMap<(u64, Mark), Reproducer>,
+    /// Whether the last execution came to its end, and left no difference without its trial.
+    pub(super) is_settled: bool,
+}
+
+/// The marks that trials have confirmed, each with the first seed that did.
+#[derive(Debug, Default)]
+pub(super) struct Confirmed(BTreeMap<(Side, Mark), u64>);
+
+impl Confirmed {
+    /// Whether a mark of this pair is, or may follow from, one that an earlier seed has confirmed.
+    fn explains(&self, seed: u64, pair: &Pair, side: Side, mark: &Mark) -> bool {
+        self.0
+            .iter()
+            .any(|((of, known), first)| *of == side && *first < seed && pair.may_follow(side, known, mark))
+    }
+
+    pub(super) fn has_regression(&self) -> bool {
+        self.0.keys().any(|(side, _)| *side == Side::Patched)
+    }
+}
+
+impl Evidence {
+    /// The trials that count, and what they have confirmed. A trial that an earlier one made needless does not count,
+    /// because whether it ran depends on the threads.
+    pub(super) fn counted_trials(&self) -> (Vec<(u64, &Trial)>, Confirmed) {
+        let (mut counted, mut confirmed) = (Vec::new(), Confirmed::default());
+        for (&(seed, side), trial) in &self.trials {
+            let Some(pair) = self.pairs.get(&seed) else { continue };
+            if !confirmed.explains(seed, pair, side, &trial.tests[0].mark) {
+                counted.push((seed, trial));
+                if let Some(test) = trial.confirmed() {
+                    confirmed.0.entry((test.side, test.mark.clone())).or_insert(seed);
+                }
+            }
+        }
+        (counted, confirmed)
+    }
+
+    /// The cases that still need their trial.
+    pub(super) fn open<'a>(&self, cases: &'a [Case]) -> Vec<&'a Case> {
+        let (_, confirmed) = self.counted_trials();
+        let is_open = |case: &&Case| {
+            !self.trials.contains_key(&(case.seed, case.side))
+                && !confirmed.explains(case.seed, &self.pairs[&case.seed], case.side, &case.marks[0])
+        };
+        cases.iter().filter(is_open).collect()
+    }
+
+    /// Reads a folder, and passes the patched build's results to `take`.
+    pub(super) fn read(
+        folder: &mut Folder,
+        take: &mut dyn FnMut(&SeedResult),
+    ) -> Result<Evidence, FolderError> {
+        let mut evidence = Evidence::default();
+        evidence.add_file(folder)?;
+        folder.read(&mut |mut result| {
+            // A line without a pair is not of a gate, so its seed counts as missing.
+            if let Some(pair) = result.pair.take() {
+                evidence.pairs.insert(result.seed, *pair);
+                take(&result);
+            }
+        })?;
+        Ok(evidence)
+    }
+
+    pub(super) fn write(&self, folder: &Folder) -> Result<(), FolderError> {
+        let trial = |((seed, side), trial): (&(u64, Side), &Trial)| json!({ "seed": seed.to_string(), "side": side.word(), "trial": trial.to_json() });
+        let reproducer = |((seed, _), it): (&(u64, Mark), &Reproducer)| json!({ "seed": seed.to_string(), "reproducer": it.to_json() });
+        let object = json!({
+            "settled": self.is_settled,
+            "trials": self.trials.iter().map(trial).collect::<Value>(),
+            "reproducers": self.reproducers.iter().map(reproducer).collect::<Value>(),
+        });
+        folder.write_file(FILE, &object.to_string())
+    }
+
+    /// Adds the trials and reproducers of a folder, and takes over whether it is settled.
+    fn add_file(&mut self, folder: &Folder) -> Result<(), FolderError> {
+        self.is_settled = false;
+        let Some(text) = folder.read_file(FILE)? else { return Ok(()) };
+        let mut add = || {
+            let value: Value = serde_json::from_str(&text).ok()?;
+            let seed = |entry: &Value| entry["seed"].as_str()?.parse::<u64>().ok();
+            for entry in value["trials"].as_array()? {
+                let key = (seed(entry)?, Side::from_json(&entry["side"])?);
+                self.trials.insert(key, Trial::from_json(&entry["trial"])?);
+            }
+            for entry in value["reproducers"].as_array()? {
+                let reproducer = Reproducer::from_json(&entry["reproducer"])?;
+                self.reproducers.insert((seed(entry)?, reproducer.mark.clone()), reproducer);
+            }
+            self.is_settled = value["settled"].as_bool()?;
+            Some(())
+        };
+        add().ok_or_else(|| damaged(&folder.path().join(FILE), "a key is missing or has an invalid value"))
+    }
+}
+
+/// See [`super::merge`].
+pub(super) fn merge(parts: &[PathBuf], whole: &mut Folder, mut swept: Swept) -> Result<Gated, FolderError> {
+    let mut evidence = Evidence::read(whole, &mut |_| ())?;
+    let (_, definition) = Folder::open_to_read(whole.path())?;
+    let mut settled = BTreeSet::new();
+    for path in parts {
+        let (part, definition) = Folder::open_to_read(path)?;
+        evidence.add_file(&part)?;
+        let seeds = definition.part().ok().filter(|_| evidence.is_settled);
+        settled.extend(seeds.map(|seeds| (seeds.first(), seeds.last())));
+    }
+    // Parts that ran out of their budget lack seeds, but together they are still the whole gate.
+    let mut next = u128::from(definition.seeds.first());
+    for (first, last) in settled {
+        if u128::from(first) <= next {
+            next = next.max(u128::from(last) + 1);
+        }
+    }
+    evidence.is_settled = next > u128::from(definition.seeds.last());
+    if evidence.is_settled && swept.stop == SweepStop::PartsMissing {
+        swept.stop = SweepStop::Budget;
+    }
+    evidence.write(whole)?;
+    let conclusion = Conclusion::of(&evidence, &swept).requiring_judged(definition.requires_judged, &swept);
+    Ok(Gated { swept, conclusion })
+}

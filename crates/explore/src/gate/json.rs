@@ -1,0 +1,69 @@
+//! A gate as a JSON object: that of the patched build's sweep, with the gate's verdict and the further key `gate`.
+
+use rcsim_report::Plain;
+use serde_json::{Map, Value, json};
+
+use super::conclusion::{Basis, Change, ChangeKind};
+use super::human::GateReport;
+use super::mark::{Counts, Mark, Side};
+use super::reproducer::{Reproducer, stop_word};
+use crate::binary_record::BinaryRecord;
+use crate::json::{seen, to_json};
+
+impl GateReport<'_> {
+    /// The complete gate as a JSON object.
+    pub fn to_json(&self) -> Value {
+        let conclusion = &self.gated.conclusion;
+        let changes = |kind| conclusion.of_kind(kind).map(|change| self.change(change)).collect::<Value>();
+        let mark = |(mark, counts): (&Mark, &Counts)| json!({ "kind": mark.kind(), "mark": mark.to_string(), "patched": counts.patched, "base": counts.base });
+        let errors = conclusion.errors.iter().map(|(side, (runs, error))| {
+            let mut object = seen(*runs);
+            object["error"] = error.as_str().into();
+            (side.word().to_owned(), object)
+        });
+        let mut object =
+            to_json(self.definition, &self.gated.swept, &|seed| (self.of_seed)(seed, Side::Patched));
+        object["verdict"] = conclusion.ended.name().into();
+        object["exit"] = self.exit_code().into();
+        object["gate"] = json!({
+            "verdict_text": self.verdict_line(&Plain),
+            "baseline": BinaryRecord::list_to_json(&self.definition.baseline),
+            "pairs": conclusion.compared,
+            "identical": conclusion.identical,
+            "failing_on_both": conclusion.failing_on_both,
+            "trials": conclusion.trials,
+            "settled": conclusion.is_settled,
+            "risk_ppm": conclusion.risk_ppm,
+            "regressions": changes(ChangeKind::Regression),
+            "unconfirmed": changes(ChangeKind::Unconfirmed),
+            "cures": changes(ChangeKind::Cure),
+            "errors": errors.collect::<Map<_, _>>(),
+            "marks": conclusion.marks.iter().map(mark).collect::<Value>(),
+        });
+        object
+    }
+
+    fn change(&self, change: &Change) -> Value {
+        let (basis, counts) = match change.basis {
+            Basis::Plan(counts) => ("plan", counts),
+            Basis::Sweep(counts) => ("sweep", counts),
+        };
+        let shrunk = |it: &Reproducer| {
+            let scenario = serde_json::from_str::<Value>(&it.scenario.to_json()).ok();
+            json!({ "scenario": scenario, "runs": it.runs, "stop": stop_word(it.stop), "counts": it.counts.to_json() })
+        };
+        let commands = Side::BOTH.map(|side| (side.word().to_owned(), (self.of_change)(change, side).into()));
+        json!({
+            "kind": change.mark.kind(),
+            "mark": change.mark.to_string(),
+            "example": change.example,
+            "seed": change.seed.to_string(),
+            "run_seed": change.run_seed.to_string(),
+            "basis": basis,
+            "counts": counts.to_json(),
+            "commands": Map::from_iter(commands),
+            "shrunk": change.reproducer.as_ref().filter(|it| it.runs > 0).map(shrunk),
+            "divergence": change.reproducer.as_ref().map(|it| it.divergence.join("\n")),
+        })
+    }
+}

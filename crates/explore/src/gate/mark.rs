@@ -1,0 +1,438 @@
+//! What a run shows, as a set of marks, and how the two runs of a pair differ.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use rcsim_observe::{BinaryReport, FindingKind, Summary, Verdict};
+use rcsim_scenario::Scenario;
+use serde_json::{Value, json};
+
+use crate::compare::RunFigures;
+use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
+use crate::shrink::is_drawn_expectation;
+use crate::signature::Cause;
+
+/// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
+/// alone vary by half a second.
+const OUTAGE_MARGIN_US: u64 = 1_000_000;
+/// The signature of a crash begins with this.
+const CRASHED: &str = "N crashed: ";
+
+/// One of the two builds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Side {
+    /// The build with the patch.
+    Patched,
+    /// The build without it.
+    Base,
+}
+
+impl Side {
+    /// Both builds, the patched one first.
+    pub const BOTH: [Side; 2] = [Side::Patched, Side::Base];
+
+    /// The word in reports and files.
+    pub const fn word(self) -> &'static str {
+        match self {
+            Side::Patched => "patched",
+            Side::Base => "base",
+        }
+    }
+
+    pub(super) const fn other(self) -> Side {
+        match self {
+            Side::Patched => Side::Base,
+            Side::Base => Side::Patched,
+        }
+    }
+
+    pub(super) fn from_json(value: &Value) -> Option<Side> {
+        Side::BOTH.into_iter().find(|side| *value == side.word())
+    }
+}
+
+/// The kinds of marks, the gravest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Kind {
+    Crash,
+    /// A violated invariant that no known weakness explains.
+    Finding,
+    Expectation,
+    /// A finding that a known weakness explains, or that the scenario expects.
+    Weakness,
+    Loss,
+    Damage,
+    Outage,
+    Exemption,
+    Unjudged,
+    Inconclusive,
+}
+
+impl Kind {
+    const WORDS: [(Kind, &str); 10] = [
+        (Kind::Crash, "crash"),
+        (Kind::Finding, "finding"),
+        (Kind::Expectation, "expectation"),
+        (Kind::Weakness, "weakness"),
+        (Kind::Loss, "loss"),
+        (Kind::Damage, "damage"),
+        (Kind::Outage, "outage"),
+        (Kind::Exemption, "exemption"),
+        (Kind::Unjudged, "unjudged"),
+        (Kind::Inconclusive, "inconclusive"),
+    ];
+}
+
+/// Something bad that a run can show, without the details that differ from run to run.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Mark {
+    kind: Kind,
+    name: String,
+}
+
+impl Mark {
+    pub(super) fn new(kind: Kind, name: impl Into<String>) -> Mark {
+        Mark { kind, name: name.into() }
+    }
+
+    /// The kind in a word, such as `crash` or `loss`.
+    pub fn kind(&self) -> &'static str {
+        Kind::WORDS.iter().find(|(kind, _)| *kind == self.kind).map_or("", |(_, word)| word)
+    }
+
+    /// Whether it is a failure that a sound server never shows.
+    pub(super) fn is_grave(&self) -> bool {
+        self.tier() == 0
+    }
+
+    /// Whether a run with it does not pass.
+    pub(super) fn fails_a_run(&self) -> bool {
+        self.is_grave() || self.kind == Kind::Inconclusive
+    }
+
+    /// A mark of a lower tier can cause or prevent those of higher tiers, because it changes the course of the run.
+    pub(super) fn tier(&self) -> u8 {
+        match self.kind {
+            Kind::Crash | Kind::Finding | Kind::Expectation => 0,
+            Kind::Weakness => 1,
+            _ => 2,
+        }
+    }
+
+    /// Whether a user means this mark by `S11`, `L4 as EL-05` or the name of a loss's cause.
+    pub(super) fn is_named(&self, name: &str) -> bool {
+        self.name == name || self.id() == without_numbers(name)
+    }
+
+    /// The invariant or expectation of a finding.
+    fn id(&self) -> &str {
+        self.name.split([':', ' ']).next().unwrap_or_default()
+    }
+
+    /// Whether both may be the same failure. One bug can fail an invariant in other words with each seed.
+    pub(super) fn resembles(&self, other: &Mark) -> bool {
+        self == other || (self.is_grave() && self.kind == other.kind && self.id() == other.id())
+    }
+
+    pub(super) fn of_finding(found: &GroupedFinding) -> Mark {
+        let id = without_numbers(&found.signature.id);
+        let text = match &found.signature.cause {
+            Cause::Weakness(name) => return Mark::new(Kind::Weakness, format!("{id} as {name}")),
+            Cause::Text(text) => text,
+        };
+        let is_crash = text.starts_with(CRASHED);
+        let kind = match (found.weight, found.kind) {
+            (Weight::KnownWeakness | Weight::Expected, _) => Kind::Weakness,
+            (Weight::Counts, FindingKind::Expectation) => Kind::Expectation,
+            (Weight::Counts, _) if is_crash => Kind::Crash,
+            (Weight::Counts, _) => Kind::Finding,
+        };
+        Mark::new(kind, format!("{id}: {}", if is_crash { without_places(text) } else { text.clone() }))
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        json!([self.kind(), self.name])
+    }
+
+    pub(super) fn from_json(value: &Value) -> Option<Mark> {
+        let (kind, _) = Kind::WORDS.into_iter().find(|(_, word)| value[0] == *word)?;
+        Some(Mark::new(kind, value[1].as_str()?))
+    }
+}
+
+impl fmt::Display for Mark {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = &self.name;
+        match self.kind {
+            Kind::Crash | Kind::Finding | Kind::Expectation | Kind::Weakness | Kind::Damage => {
+                f.write_str(name)
+            }
+            Kind::Loss => write!(f, "lost writes ({name})"),
+            Kind::Outage => f.write_str("a much longer outage after the loss of a master"),
+            Kind::Exemption => write!(f, "the exemption {name}"),
+            Kind::Unjudged => write!(f, "{name} not judged"),
+            Kind::Inconclusive => write!(f, "a run without a verdict ({name})"),
+        }
+    }
+}
+
+/// An ID without the position of a drawn entry, which differs from plan to plan: `nemesis-move-slot`.
+fn without_numbers(id: &str) -> String {
+    match id.strip_prefix(rcsim_runner::nemesis::ID_PREFIX) {
+        Some(_) => id.split('-').filter(|part| part.parse::<u64>().is_err()).collect::<Vec<_>>().join("-"),
+        None => id.to_owned(),
+    }
+}
+
+/// A crash's signature without line numbers and offsets, which every patch shifts.
+fn without_places(text: &str) -> String {
+    let plain = |word: &str| {
+        let word = word.trim_end_matches('.');
+        let is_line = |(_, line): &(&str, &str)| line.split(':').all(|number| number.parse::<u64>().is_ok());
+        let before = word.split_once(':').filter(is_line).or(word.split_once("+0x"));
+        before.map_or(word, |(before, _)| if before.is_empty() { "#" } else { before }).to_owned()
+    };
+    text.split(' ').map(plain).collect::<Vec<_>>().join(" ")
+}
+
+/// What one run shows.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Shown {
+    pub(super) fingerprint: String,
+    /// Its marks; those of findings with their text.
+    pub(super) marks: BTreeMap<Mark, String>,
+    /// The longest time from the loss of a master until all slots were served, in µs; `u64::MAX` for never.
+    pub(super) outage_us: u64,
+    /// Why the run has no result: a binary cannot be simulated, or rcsim panicked.
+    pub(super) error: Option<String>,
+}
+
+impl Shown {
+    /// The marks that only the summary has.
+    pub(super) fn of_summary(run: &Summary, report: &BinaryReport) -> Shown {
+        let figures = RunFigures::of(run, report);
+        let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
+        let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, without_numbers(id)));
+        Shown {
+            marks: losses.chain(unjudged).map(|mark| (mark, String::new())).collect(),
+            outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
+            ..Shown::default()
+        }
+    }
+
+    /// Adds the marks of the run's result.
+    pub(super) fn with_result(mut self, result: &SeedResult, plan: &Scenario) -> Shown {
+        let RunConclusion::Judged(verdict) = result.ended else {
+            let message = result.findings.first().map_or("", |found| &found.example);
+            return Shown::of_error(format!("rcsim panicked: {message}"));
+        };
+        // After a failed drill, the later ones start from a cluster that is already wrong.
+        let (drawn, others): (Vec<_>, Vec<_>) =
+            result.findings.iter().partition(|found| is_drawn_expectation(found, plan));
+        for found in others.into_iter().chain(drawn.into_iter().min_by_key(|found| found.at_ns)) {
+            self.marks.entry(Mark::of_finding(found)).or_insert_with(|| found.example.clone());
+        }
+        let exemptions = result.judgement.iter().flat_map(|it| it.exemptions.keys());
+        let mut marks: Vec<Mark> = exemptions.map(|name| Mark::new(Kind::Exemption, name)).collect();
+        marks.extend(result.damage.at_the_end().map(|damage| Mark::new(Kind::Damage, damage)));
+        if matches!(verdict, Verdict::Vacuous | Verdict::Unknown) {
+            marks.push(Mark::new(Kind::Inconclusive, verdict.name()));
+        }
+        self.marks.extend(marks.into_iter().map(|mark| (mark, String::new())));
+        Shown { fingerprint: result.fingerprint.clone(), ..self }
+    }
+
+    pub(super) fn of_error(error: String) -> Shown {
+        Shown { error: Some(error), ..Shown::default() }
+    }
+
+    /// Whether it has the mark, or one that resembles it. For an outage, whether it is long enough to be longer than
+    /// another.
+    pub(super) fn has_like(&self, mark: &Mark) -> bool {
+        match mark.kind {
+            Kind::Outage => self.outage_us > OUTAGE_MARGIN_US,
+            _ => self.marks.keys().any(|own| own.resembles(mark)),
+        }
+    }
+
+    /// Like [`Shown::has_like`], but two crashes in different places are different bugs.
+    pub(super) fn has_same(&self, mark: &Mark) -> bool {
+        if mark.kind == Kind::Crash { self.marks.contains_key(mark) } else { self.has_like(mark) }
+    }
+
+    pub(super) fn grave_marks(&self) -> impl Iterator<Item = &Mark> {
+        self.marks.keys().take_while(|mark| mark.is_grave())
+    }
+
+    fn to_json(&self) -> Value {
+        let marks: Vec<Value> = self.marks.iter().map(|(mark, text)| json!([mark.to_json(), text])).collect();
+        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "error": self.error })
+    }
+
+    fn from_json(value: &Value) -> Option<Shown> {
+        let mark = |entry: &Value| Some((Mark::from_json(&entry[0])?, entry[1].as_str()?.to_owned()));
+        Some(Shown {
+            fingerprint: value["fingerprint"].as_str()?.to_owned(),
+            marks: value["marks"].as_array()?.iter().map(mark).collect::<Option<_>>()?,
+            outage_us: value["outage_us"].as_u64()?,
+            error: value["error"].as_str().map(str::to_owned),
+        })
+    }
+}
+
+/// The runs of both builds with one plan and one seed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pair {
+    pub(super) patched: Shown,
+    pub(super) base: Shown,
+}
+
+impl Pair {
+    pub(super) const fn of(&self, side: Side) -> &Shown {
+        match side {
+            Side::Patched => &self.patched,
+            Side::Base => &self.base,
+        }
+    }
+
+    /// Whether both runs have a result.
+    pub(super) const fn is_compared(&self) -> bool {
+        self.patched.error.is_none() && self.base.error.is_none()
+    }
+
+    /// Whether only this side has the mark.
+    pub(super) fn has_alone(&self, side: Side, mark: &Mark) -> bool {
+        let (this, other) = (self.of(side), self.of(side.other()));
+        let is_alone = match mark.kind {
+            Kind::Outage => {
+                let longer_us = other.outage_us.saturating_add(other.outage_us / 2);
+                this.outage_us > longer_us.saturating_add(OUTAGE_MARGIN_US)
+            }
+            _ if this.marks.contains_key(mark) => !other.marks.contains_key(mark),
+            _ => this.has_like(mark) && !other.has_like(mark),
+        };
+        is_alone && self.is_compared()
+    }
+
+    /// Whether the pair is evidence against this side: it has the mark alone, and the other run had its chance to show
+    /// it. A run that crashed early loses no writes later, and a run that did not judge an invariant has no finding.
+    pub(super) fn accuses(&self, side: Side, mark: &Mark) -> bool {
+        let other = side.other();
+        let is_blind_to = |one: &Mark, finding: &Mark| {
+            one.kind == Kind::Unjudged && finding.tier() < one.tier() && one.name == finding.id()
+        };
+        let hides = |own: &Mark| {
+            let is_in_the_way =
+                is_blind_to(own, mark) || (own.tier() < mark.tier() && !is_blind_to(mark, own));
+            is_in_the_way && !self.of(side).has_like(own)
+        };
+        self.has_alone(side, mark) && !self.of(other).marks.keys().any(hides)
+    }
+
+    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
+    pub(super) fn may_follow(&self, side: Side, cause: &Mark, mark: &Mark) -> bool {
+        cause.tier() <= mark.tier() && self.of(side).has_same(cause) && self.has_alone(side, cause)
+    }
+
+    /// The marks of which the pair accuses this side, the gravest first.
+    pub(super) fn suspects(&self, side: Side) -> Vec<Mark> {
+        let mut marks: Vec<Mark> = self.of(side).marks.keys().cloned().collect();
+        let outage = Mark::new(Kind::Outage, "");
+        marks.insert(marks.partition_point(|mark| *mark < outage), outage);
+        marks.retain(|mark| self.accuses(side, mark));
+        marks
+    }
+
+    /// The text of this side's finding, or the lengths of the outages.
+    pub(super) fn example(&self, side: Side, mark: &Mark) -> String {
+        let length = |side| match self.of(side).outage_us {
+            u64::MAX => "never".to_owned(),
+            micros => format!("after {} ms", micros / 1_000),
+        };
+        match mark.kind {
+            Kind::Outage => format!(
+                "all slots were served again: {} with the patch, {} with the base",
+                length(Side::Patched),
+                length(Side::Base)
+            ),
+            _ => self.of(side).marks.get(mark).cloned().unwrap_or_default(),
+        }
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        json!({ "patched": self.patched.to_json(), "base": self.base.to_json() })
+    }
+
+    pub(crate) fn from_json(value: &Value) -> Option<Pair> {
+        Some(Pair { patched: Shown::from_json(&value["patched"])?, base: Shown::from_json(&value["base"])? })
+    }
+}
+
+/// How often each build showed a mark in some pairs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// The number of pairs.
+    pub pairs: u64,
+    /// The patched build's runs with the mark.
+    pub patched: u64,
+    /// The base's runs with the mark.
+    pub base: u64,
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, pair: &Pair, mark: &Mark) {
+        let shows = |side| {
+            let has_it = mark.kind != Kind::Outage && pair.of(side).has_same(mark);
+            u64::from(has_it || pair.has_alone(side, mark))
+        };
+        self.pairs += 1;
+        self.patched += shows(Side::Patched);
+        self.base += shows(Side::Base);
+    }
+
+    pub(super) const fn of(self, side: Side) -> u64 {
+        match side {
+            Side::Patched => self.patched,
+            Side::Base => self.base,
+        }
+    }
+
+    pub(super) fn to_json(self) -> Value {
+        json!({ "pairs": self.pairs, "patched": self.patched, "base": self.base })
+    }
+
+    pub(super) fn from_json(value: &Value) -> Option<Counts> {
+        let number = |key: &str| value[key].as_u64();
+        Some(Counts { pairs: number("pairs")?, patched: number("patched")?, base: number("base")? })
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} runs with the patch, {} with the base", self.patched, self.pairs, self.base)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_crash_is_the_same_when_a_patch_shifts_its_line_or_its_offset() {
+        for (text, plain) in [
+            (
+                "N crashed: assertion 'a == 0' at cluster.c:5011.",
+                "N crashed: assertion 'a == 0' at cluster.c",
+            ),
+            ("N crashed: overflow at db.c:7:12.", "N crashed: overflow at db.c"),
+            ("N crashed: SIGSEGV in +0xca408.", "N crashed: SIGSEGV in #"),
+            ("N crashed: SIGSEGV in clusterCron.", "N crashed: SIGSEGV in clusterCron"),
+        ] {
+            assert_eq!(without_places(text), plain);
+        }
+        assert_eq!(
+            ["nemesis-48-move-slot", "expect-2"].map(without_numbers),
+            ["nemesis-move-slot", "expect-2"]
+        );
+    }
+}

@@ -1,0 +1,379 @@
+//! Tests of whole gates without binaries: with invented results, and with the model that lacks a safeguard.
+
+use std::borrow::Cow;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use rcsim_engine::Streams;
+use rcsim_observe::Verdict;
+use rcsim_protocol::{Rule, RuleSet};
+use rcsim_report::{Interest, Plain};
+use rcsim_runner::Servers;
+
+use super::builds::Bench;
+use super::mark::{Kind, Shown};
+use super::*;
+use crate::ablation::without;
+use crate::{RunConclusion, SeedResult, Seeds, SweepDefinition, SweepStop, testing};
+
+/// What a side shows with the plan of one seed, run with another.
+type Shows = dyn Fn(Side, u64, u64) -> Shown + Sync;
+
+/// Invented results.
+struct Invented<'a> {
+    shows: &'a Shows,
+    runs: AtomicU64,
+    model: Servers,
+}
+
+impl Bench for Invented<'_> {
+    fn setup<'a>(&'a self, _: Side, _: &'a Scenario) -> (Cow<'a, Scenario>, &'a Servers) {
+        (Cow::Owned(parse(r#"{ "name": "short", "until": "1ms" }"#)), &self.model)
+    }
+
+    fn run(
+        &self,
+        side: Side,
+        plan: &Scenario,
+        seed: u64,
+        _: &dyn Fn() -> bool,
+    ) -> Option<(SeedResult, Shown)> {
+        self.runs.fetch_add(1, Ordering::Relaxed);
+        let result = SeedResult::empty(seed, RunConclusion::Judged(Verdict::Passed));
+        Some((result, (self.shows)(side, plan.seed?, seed)))
+    }
+}
+
+fn parse(text: &str) -> Scenario {
+    rcsim_scenario::parse(text, "test", &rcsim_runner::vocabulary()).expect("a valid scenario")
+}
+
+fn definition(seeds: u64) -> SweepDefinition {
+    let (binaries, baseline) = (vec![testing::binary_record('a')], vec![testing::binary_record('b')]);
+    let seeds = Seeds::new(1, seeds).expect("some seeds");
+    SweepDefinition { seeds, binaries, baseline, ..testing::swept(&[1]).0 }
+}
+
+fn gate_of(definition: &SweepDefinition) -> Gate {
+    Gate { sweep: definition.sweep().expect("enough seeds"), stops_at_first: false, shrink_runs: 0 }
+}
+
+static NEVER: AtomicBool = AtomicBool::new(false);
+static ONE_JOB: Control<'static> = Control { jobs: 1, budget: None, interrupted: &NEVER };
+
+/// The results, and the number of runs.
+fn try_run(
+    gate: &Gate,
+    control: &Control<'_>,
+    folder: Option<&mut Folder>,
+    shows: &Shows,
+) -> Result<(Gated, u64), GateError> {
+    let bench = Invented { shows, runs: AtomicU64::new(0), model: Servers::default() };
+    let gated = schedule::run(gate, &bench, control, folder, &mut |_, _| ())?;
+    Ok((gated, bench.runs.into_inner()))
+}
+
+fn run(seeds: u64, shows: &Shows) -> (Conclusion, u64) {
+    let (gated, runs) = try_run(&gate_of(&definition(seeds)), &ONE_JOB, None, shows).expect("it runs");
+    (gated.conclusion, runs)
+}
+
+/// The verdict and the changes.
+fn told(conclusion: &Conclusion) -> String {
+    let changes =
+        conclusion.changes.iter().map(|it| format!("; {} {} in {}", it.kind.word(), it.mark, it.seed));
+    conclusion.ended.name().to_owned() + &changes.collect::<String>()
+}
+
+const CRASH: (Kind, &str) = (Kind::Crash, "S21: crash");
+const WEAKNESS: (Kind, &str) = (Kind::Weakness, "L4 as EL-05");
+const LOSS: (Kind, &str) = (Kind::Loss, "forced-failover");
+
+fn showing(marks: &[((Kind, &str), bool)]) -> Shown {
+    let shown = marks.iter().filter(|(_, is_shown)| *is_shown);
+    let marks = shown.map(|((kind, name), _)| (Mark::new(*kind, *name), String::new())).collect();
+    Shown { marks, ..Shown::default() }
+}
+
+/// True in about `percent` of the runs, independently on each side.
+fn by_chance(percent: u32, side: Side, plan: u64, seed: u64) -> bool {
+    Streams::new(seed).stream(side.word(), &[&plan.to_string()]).chance(percent, 100)
+}
+
+/// A patch that only reshuffles timing, with marks in a third of the plans.
+fn reshuffled(side: Side, plan: u64, seed: u64) -> Shown {
+    let is_hit = by_chance([10, 50, 90][plan as usize / 6 % 3], side, plan, seed);
+    showing(&[(WEAKNESS, plan % 6 == 0 && is_hit), (LOSS, plan % 6 == 1 && is_hit)])
+}
+
+/// The same, but the patch also crashes in every fiftieth plan, and cures a finding in plan 9.
+fn mixed(side: Side, plan: u64, seed: u64) -> Shown {
+    let mut shown = reshuffled(side, plan, seed);
+    let (crashes, is_cured) = (side == Side::Patched && plan % 50 == 20, side == Side::Base && plan == 9);
+    shown.marks.extend(showing(&[(CRASH, crashes), ((Kind::Finding, "S8: epoch"), is_cured)]).marks);
+    shown
+}
+
+const MIXED: &str = "violated; regression S21: crash in 20; cure S8: epoch in 9";
+
+#[test]
+fn a_patch_that_changes_nothing_passes_however_red_the_base_is() {
+    let (conclusion, runs) = run(20, &|_, plan, _| showing(&[(CRASH, plan % 2 == 0), (LOSS, true)]));
+    assert_eq!((told(&conclusion).as_str(), conclusion.failing_on_both, runs), ("passed", 10, 40));
+}
+
+#[test]
+fn reshuffled_timing_passes_and_spends_most_runs_on_new_seeds() {
+    let (conclusion, runs) = run(600, &reshuffled);
+    assert_eq!(told(&conclusion), "passed");
+    assert!(conclusion.trials > 10 && runs < 1_200 * 5 / 4, "{} trials, {runs} runs", conclusion.trials);
+}
+
+#[test]
+fn each_kind_of_mark_is_a_regression_with_the_patch_and_a_cure_without_and_is_confirmed_once() {
+    for mark in [CRASH, WEAKNESS, LOSS, (Kind::Unjudged, "S10"), (Kind::Exemption, "silent-owner")] {
+        let name = Mark::new(mark.0, mark.1);
+        for (owner, expected) in [(Side::Patched, "violated; regression"), (Side::Base, "passed; cure")] {
+            let (conclusion, runs) =
+                run(30, &move |side, plan, _| showing(&[(mark, side == owner && plan % 7 == 0)]));
+            assert_eq!(told(&conclusion), format!("{expected} {name} in 7"));
+            assert_eq!(runs, 60 + if name.is_grave() { 22 } else { 36 });
+        }
+    }
+}
+
+#[test]
+fn a_weakness_that_other_plans_show_on_both_builds_is_still_new_in_its_own_plan() {
+    let shows =
+        |side, plan, _| showing(&[(WEAKNESS, plan % 3 == 0 || (side == Side::Patched && plan == 20))]);
+    assert_eq!(told(&run(30, &shows).0), "violated; regression L4 as EL-05 in 20");
+}
+
+#[test]
+fn a_loss_that_no_single_plan_confirms_is_found_by_its_frequency() {
+    let shows = |side, plan, seed| {
+        showing(&[(LOSS, by_chance(if side == Side::Patched { 12 } else { 3 }, side, plan, seed))])
+    };
+    let (conclusion, _) = run(500, &shows);
+    assert!(matches!(
+        conclusion.changes[..],
+        [Change { kind: ChangeKind::Regression, basis: Basis::Sweep(_), .. }]
+    ));
+}
+
+#[test]
+fn only_a_much_longer_outage_is_a_regression() {
+    for (patched_ms, verdict) in
+        [(5_400, Verdict::Passed), (5_600, Verdict::Violated), (u64::MAX, Verdict::Violated)]
+    {
+        let outage_us =
+            move |side| if side == Side::Patched { patched_ms } else { 3_000 }.saturating_mul(1_000);
+        let (conclusion, _) =
+            run(1, &move |side, _, _| Shown { outage_us: outage_us(side), ..Shown::default() });
+        assert_eq!(conclusion.ended, RunConclusion::Judged(verdict), "{patched_ms}");
+    }
+}
+
+#[test]
+fn a_rare_crash_is_pursued_and_never_passes_unless_the_base_has_it_too() {
+    let crashing = |is_hit: fn(Side, u64, u64) -> bool| {
+        told(&run(9, &move |side, plan, seed| showing(&[(CRASH, is_hit(side, plan, seed))])).0)
+    };
+    let in_one_of_ten = crashing(|side, plan, seed| (side, plan, seed % 10) == (Side::Patched, 5, 5));
+    assert_eq!(in_one_of_ten, "violated; regression S21: crash in 5");
+    assert_eq!(
+        crashing(|side, plan, seed| (side, plan, seed) == (Side::Patched, 5, 5)),
+        "unknown; unconfirmed S21: crash in 5"
+    );
+    assert_eq!(
+        crashing(|side, plan, seed| plan == 5 && seed == if side == Side::Patched { 5 } else { 25 }),
+        "passed"
+    );
+    assert_eq!(
+        crashing(|side, plan, seed| plan == seed && seed == if side == Side::Patched { 5 } else { 8 }),
+        "passed"
+    );
+}
+
+#[test]
+fn a_crash_that_only_a_trial_comes_across_is_reported_with_its_seed() {
+    let shows = |side, plan, seed| {
+        let is_it = side == Side::Patched && plan == 2;
+        showing(&[(LOSS, is_it && seed == 2), (CRASH, is_it && seed == 4)])
+    };
+    let (conclusion, _) = run(3, &shows);
+    assert_eq!(
+        (told(&conclusion).as_str(), conclusion.changes[0].run_seed),
+        ("unknown; unconfirmed S21: crash in 2", 4)
+    );
+}
+
+#[test]
+fn what_a_crash_prevents_is_neither_cured_nor_added() {
+    for (crashing, expected) in [(Side::Patched, "violated; regression"), (Side::Base, "passed; cure")] {
+        let shows = move |side, _, _| showing(&[(CRASH, side == crashing), (LOSS, side != crashing)]);
+        assert_eq!(told(&run(30, &shows).0), format!("{expected} S21: crash in 1"));
+    }
+    let behind_a_shared_crash = |side, _, _| showing(&[(CRASH, true), (LOSS, side == Side::Patched)]);
+    assert_eq!(
+        told(&run(1, &behind_a_shared_crash).0),
+        "violated; regression lost writes (forced-failover) in 1"
+    );
+}
+
+#[test]
+fn a_finding_that_is_no_longer_judged_is_not_cured() {
+    let shows = |side, _, _| {
+        showing(&[(WEAKNESS, side == Side::Base), ((Kind::Unjudged, "L4"), side == Side::Patched)])
+    };
+    assert_eq!(told(&run(30, &shows).0), "violated; regression L4 not judged in 1");
+}
+
+#[test]
+fn a_build_that_cannot_run_never_passes_for_the_patch() {
+    let failing = |owner, seeds: fn(u64) -> bool| {
+        let shows = move |side, plan, _| Shown {
+            error: (side == owner && seeds(plan)).then(|| "no".to_owned()),
+            ..Shown::default()
+        };
+        try_run(&gate_of(&definition(50)), &ONE_JOB, None, &shows).map(|(gated, _)| told(&gated.conclusion))
+    };
+    assert_eq!(failing(Side::Patched, |seed| seed == 7).as_deref(), Ok("unknown"));
+    assert_eq!(failing(Side::Base, |seed| seed == 7).as_deref(), Ok("passed"));
+    for side in Side::BOTH {
+        assert_eq!(
+            failing(side, |seed| seed < 4),
+            Err(GateError::CannotRun { seed: 1, side, error: "no".to_owned() })
+        );
+    }
+}
+
+#[test]
+fn a_gate_without_a_pair_does_not_pass_and_one_can_stop_at_its_first_regression() {
+    let (gate, no_time) = (gate_of(&definition(100)), Control { budget: Some(Duration::ZERO), ..ONE_JOB });
+    assert_eq!(told(&try_run(&gate, &no_time, None, &mixed).expect("it runs").0.conclusion), "unknown");
+    let (gated, _) =
+        try_run(&Gate { stops_at_first: true, ..gate }, &ONE_JOB, None, &mixed).expect("it runs");
+    assert_eq!((told(&gated.conclusion).as_str(), gated.conclusion.compared), (MIXED, 20));
+}
+
+#[test]
+fn the_number_of_jobs_changes_nothing() {
+    let with = |jobs| {
+        let ran = try_run(&gate_of(&definition(200)), &Control { jobs, ..ONE_JOB }, None, &mixed);
+        ran.expect("it runs").0.conclusion
+    };
+    assert_eq!(told(&with(1)), MIXED);
+    assert_eq!(with(1), with(7));
+}
+
+/// A folder that is removed at the end of the test.
+struct Scratch(PathBuf);
+
+impl Scratch {
+    fn new(name: &str) -> Scratch {
+        Scratch(std::env::temp_dir().join(format!("rcsim-gate-{name}-{}", std::process::id())))
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        drop(std::fs::remove_dir_all(&self.0));
+    }
+}
+
+#[test]
+fn an_interrupted_gate_is_undecided_and_resumes_to_the_same_conclusion() {
+    static STOP: AtomicBool = AtomicBool::new(false);
+    let (scratch, definition) = (Scratch::new("resume"), definition(80));
+    let stopping = |side, plan, seed| {
+        STOP.fetch_or((plan, seed) == (20, 25), Ordering::Relaxed);
+        mixed(side, plan, seed)
+    };
+    let (gate, control) = (gate_of(&definition), Control { interrupted: &STOP, ..ONE_JOB });
+    let mut folder = Folder::create(&scratch.0, &definition).expect("a new folder");
+    let (gated, _) = try_run(&gate, &control, Some(&mut folder), &stopping).expect("it runs");
+    assert_eq!((gated.swept.stop, gated.conclusion.ended.name()), (SweepStop::Interrupted, "unknown"));
+    drop(folder);
+    for is_complete in [false, true] {
+        let (mut folder, _) = Folder::open(&scratch.0).expect("the folder opens");
+        let (gated, runs) = try_run(&gate, &ONE_JOB, Some(&mut folder), &mixed).expect("it runs");
+        assert_eq!((gated.conclusion, runs == 0), (run(80, &mixed).0, is_complete));
+    }
+}
+
+#[test]
+fn merged_shards_have_the_changes_of_the_whole_and_a_missing_shard_does_not_pass() {
+    let scratch = Scratch::new("merge");
+    let merged = |name: &str, shards: &[&str], shows: &Shows| {
+        let part = |shard: &&str| {
+            let definition = SweepDefinition { shard: shard.parse().ok(), ..definition(100) };
+            let path = scratch.0.join(format!("{name}-{}", &shard[..1]));
+            let mut folder = Folder::create(&path, &definition).expect("a new folder");
+            try_run(&gate_of(&definition), &ONE_JOB, Some(&mut folder), shows).expect("it runs");
+            path
+        };
+        let parts: Vec<PathBuf> = shards.iter().map(part).collect();
+        let (mut whole, _, swept) =
+            crate::merge(&parts, &scratch.0.join(name)).expect("they belong together");
+        told(&merge(&parts, &mut whole, swept).expect("they are gates").conclusion)
+    };
+    assert_eq!(merged("mixed", &["2/2", "1/2"], &mixed), MIXED);
+    assert_eq!(merged("all", &["1/2", "2/2"], &reshuffled), "passed");
+    assert_eq!(merged("half", &["1/2"], &reshuffled), "unknown");
+}
+
+/// The model, whose patch switches a safeguard off.
+struct WithoutRule(Rule, Servers);
+
+impl Bench for WithoutRule {
+    fn setup<'a>(&'a self, side: Side, plan: &'a Scenario) -> (Cow<'a, Scenario>, &'a Servers) {
+        let rules = if side == Side::Patched { RuleSet::from_iter([self.0]) } else { RuleSet::NONE };
+        (Cow::Owned(without(plan, rules)), &self.1)
+    }
+}
+
+/// The master n1 is down and one voter is cut off, so only a replica that needs no majority takes over. The replies
+/// depend on each other, so that a shrunk scenario with a stale one would fail on the base.
+#[test]
+#[ignore = "slow"]
+fn a_missing_safeguard_is_confirmed_and_shrunk_to_a_scenario_that_the_base_passes() {
+    let scenario = parse(
+        r#"{ "name": "one vote", "cluster": { "settings": { "cluster-node-timeout": "500ms" } }, "until": "4s", "timeline": [
+            { "at": "100ms", "command": { "node": "n1", "argv": ["INCR", "b"] }, "reply": "1" },
+            { "at": "200ms", "command": { "node": "n1", "argv": ["INCR", "b"] }, "reply": "2" },
+            { "at": "500ms", "crash": "n1" },
+            { "at": "500ms", "partition": [["n4"], ["n3"]] }
+        ] }"#,
+    );
+    let definition = SweepDefinition { scenario, ..definition(1) };
+    let (gate, bench) = (
+        Gate { shrink_runs: 25, ..gate_of(&definition) },
+        WithoutRule(Rule::MajorityElects, Servers::default()),
+    );
+    let gated = schedule::run(&gate, &bench, &ONE_JOB, None, &mut |_, _| ()).expect("the model runs");
+    let (of_change, of_seed) =
+        (&|_: &Change, side: Side| format!("run {}", side.word()), &|_, _| String::new());
+    let report = GateReport {
+        definition: &definition,
+        gated: &gated,
+        of_change,
+        of_seed,
+        has_files: true,
+        again: String::new(),
+    };
+    let text = report.human(Some(Interest::Story), &Plain);
+    for told in [
+        "regression 1: S4: ",
+        "11 of 11 runs with the patch, 0 with the base",
+        "the runs diverge at",
+        "\n  run base\n",
+    ] {
+        assert!(text.contains(told), "{told:?} is in\n{text}");
+    }
+    assert_eq!((&report.to_json()["exit"], report.checks(None)[0].failure.is_some()), (&1.into(), true));
+    let small = gated.conclusion.changes[0].scenario(&gate.sweep);
+    assert!(small.timeline.len() <= 2, "{text}");
+    let pair = bench.pair(&small, small.seed.expect("it has a seed"), &|| true).expect("it is not aborted");
+    assert_eq!(Side::BOTH.map(|side| pair.of(side).grave_marks().next().is_some()), [true, false]);
+}

@@ -1,0 +1,189 @@
+//! The gate for a patch, as `rcsim explore --baseline` runs it.
+
+use std::fmt;
+use std::ops::RangeInclusive;
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use rcsim_explore::gate::{self, Builds, ChangeKind, GateReport, Gated, Side};
+use rcsim_explore::{Control, Method, RunConclusion, Seeds, SweepDefinition};
+use rcsim_observe::Verdict;
+use rcsim_report::{Interest, Plain, shell};
+use rcsim_runner::KnownWeaknesses;
+use rcsim_scenario::Scenario;
+
+use super::{Error, Servers, to_public_error};
+
+/// Runs the same plans on a patched build and on its base, and fails only on what the patch adds (`docs/gate.md`).
+/// Unlike the rest of the library, it starts threads, and reads the real clock for its budget.
+///
+/// ```no_run
+/// use rcsim::binaries::{Gate, Servers};
+/// use rcsim::prelude::*;
+///
+/// let scenario = rcsim::parse(r#"{ "name": "anything", "nemesis": { "faults": "everything" } }"#)?;
+/// let (patched, base) = (Servers::all("./patched")?, Servers::all("./base")?);
+/// let outcome = Gate::new(&scenario, &patched, &base).seeds(1..=200).run()?;
+/// assert_eq!(outcome.verdict, Verdict::Passed, "{outcome}");
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug)]
+#[must_use]
+pub struct Gate {
+    scenario: Scenario,
+    patched: Servers,
+    base: Servers,
+    seeds: RangeInclusive<u64>,
+    jobs: usize,
+    budget: Option<Duration>,
+    stops_at_first: bool,
+    shrink_runs: u64,
+}
+
+/// The results of a [`Gate`]. [`Display`](fmt::Display) gives the report of the command.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct GateOutcome {
+    /// `Violated` with a regression. `Unknown` with an unconfirmed failure, if only the patched build ended in an
+    /// error, or if the budget left no pair of runs or an open difference. Otherwise `Passed`.
+    pub verdict: Verdict,
+    /// The number of seeds that ran on both builds.
+    pub pairs: u64,
+    /// What the patch adds, the gravest first.
+    pub regressions: Vec<Change>,
+    /// Crashes and unexplained findings that only the patched build has shown, too rarely to confirm them.
+    pub unconfirmed: Vec<Change>,
+    /// What the patch removes.
+    pub cures: Vec<Change>,
+    report: String,
+}
+
+/// Something that only one build shows, or shows clearly more often.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Change {
+    /// What it is, without the details of a run: `L4 as EL-05`, `lost writes (manual-failover)`.
+    pub mark: String,
+    /// The smallest known scenario that shows it, with its seed.
+    pub scenario: Scenario,
+    /// The name under which the commands in the report expect that scenario: `regression-1.json`.
+    pub file_name: String,
+}
+
+impl Gate {
+    /// A gate with the seeds 1 to 100, one job for each core, and no budget.
+    pub fn new(scenario: &Scenario, patched: &Servers, base: &Servers) -> Gate {
+        Gate {
+            scenario: scenario.clone(),
+            patched: patched.clone(),
+            base: base.clone(),
+            seeds: 1..=100,
+            jobs: rcsim_explore::cores(),
+            budget: None,
+            stops_at_first: false,
+            shrink_runs: gate::SHRINK_RUNS,
+        }
+    }
+
+    /// Sets the seeds.
+    pub fn seeds(self, seeds: RangeInclusive<u64>) -> Gate {
+        Gate { seeds, ..self }
+    }
+
+    /// Sets the number of parallel runs, on which the results do not depend.
+    pub fn jobs(self, jobs: usize) -> Gate {
+        Gate { jobs, ..self }
+    }
+
+    /// Starts no new seed after this much real time.
+    pub fn budget(self, budget: Duration) -> Gate {
+        Gate { budget: Some(budget), ..self }
+    }
+
+    /// Stops at the first confirmed regression.
+    pub fn fail_fast(self) -> Gate {
+        Gate { stops_at_first: true, ..self }
+    }
+
+    /// Sets the number of smaller scenarios to try for a regression; 0 switches shrinking off.
+    pub fn shrink_runs(self, shrink_runs: u64) -> Gate {
+        Gate { shrink_runs, ..self }
+    }
+
+    /// Runs the gate.
+    ///
+    /// # Errors
+    /// [`Error::Unsupported`] if there are no seeds, or as for [`run`](super::run); [`Error::Failed`] if none of the
+    /// first seeds runs on both builds.
+    ///
+    /// # Panics
+    /// If rcsim itself panicked in a run of the patched build, and no regression was found.
+    pub fn run(&self) -> Result<GateOutcome, Error> {
+        for servers in [&self.patched, &self.base] {
+            servers.selection.check(&self.scenario).map_err(to_public_error)?;
+        }
+        let definition = self.definition()?;
+        let sweep = definition.sweep().expect("a sweep without shards has its seeds");
+        let gate = gate::Gate { sweep, stops_at_first: self.stops_at_first, shrink_runs: self.shrink_runs };
+        let builds = Builds { patched: self.patched.selection.clone(), base: self.base.selection.clone() };
+        let control = Control { jobs: self.jobs, budget: self.budget, interrupted: &AtomicBool::new(false) };
+        let gated = gate.run(&builds, &control, None, &mut |_, _| ());
+        let gated = gated.map_err(|error| Error::Failed { message: error.to_string(), files: Vec::new() })?;
+        let report = self.report(&definition, &gated);
+        let RunConclusion::Judged(verdict) = gated.conclusion.ended else { panic!("{report}") };
+        let change = |it: &gate::Change| Change {
+            mark: it.mark.to_string(),
+            scenario: it.scenario(&gate.sweep),
+            file_name: it.file_name(),
+        };
+        let changes = |kind| gated.conclusion.of_kind(kind).map(change).collect();
+        Ok(GateOutcome {
+            verdict,
+            pairs: gated.conclusion.compared,
+            regressions: changes(ChangeKind::Regression),
+            unconfirmed: changes(ChangeKind::Unconfirmed),
+            cures: changes(ChangeKind::Cure),
+            report,
+        })
+    }
+
+    fn definition(&self) -> Result<SweepDefinition, Error> {
+        let (first, last) = (*self.seeds.start(), *self.seeds.end());
+        let count = last.checked_sub(first).map_or(0, |more| more.saturating_add(1));
+        Ok(SweepDefinition {
+            version: rcsim_explore::VERSION.to_owned(),
+            command: Vec::new(),
+            scenario: self.scenario.clone(),
+            seeds: Seeds::new(first, count).map_err(|error| Error::Unsupported(error.to_string()))?,
+            shard: None,
+            method: Method::Plain,
+            known_weaknesses: KnownWeaknesses::Allow,
+            requires_judged: false,
+            binaries: self.patched.records.clone(),
+            baseline: self.base.records.clone(),
+        })
+    }
+
+    fn report(&self, definition: &SweepDefinition, gated: &Gated) -> String {
+        let command = |words: &[&str], side| {
+            let servers = if side == Side::Patched { &self.patched } else { &self.base };
+            let words = ["rcsim", "run"].iter().chain(words).map(ToString::to_string);
+            shell::command(&words.chain(servers.to_options()).collect::<Vec<_>>())
+        };
+        let report = GateReport {
+            definition,
+            gated,
+            of_change: &|change, side| command(&[&change.file_name()], side),
+            of_seed: &|seed, side| command(&["SCENARIO", "--seed", &seed.to_string()], side),
+            has_files: false,
+            again: String::new(),
+        };
+        report.human(Some(Interest::Story), &Plain)
+    }
+}
+
+impl fmt::Display for GateOutcome {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.report)
+    }
+}
