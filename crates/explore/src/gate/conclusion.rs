@@ -110,6 +110,11 @@ impl Change {
         format!("{}-{}.json", self.kind.word(), self.number)
     }
 
+    /// The mark's text in the run of that scenario.
+    pub(super) fn text(&self) -> &str {
+        self.reproducer.as_ref().filter(|it| it.runs > 0).map_or(&self.example, |it| &it.example)
+    }
+
     pub(super) fn plan(&self, sweep: &Sweep) -> Scenario {
         Scenario { seed: Some(self.run_seed), ..super::plan(sweep, self.seed) }
     }

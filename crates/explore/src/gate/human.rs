@@ -153,13 +153,13 @@ impl GateReport<'_> {
     /// The lines below the title of a change.
     fn details(&self, change: &Change, has_divergence: bool) -> Vec<String> {
         let seed = change.seed;
-        let mut lines: Vec<String> = first_line(&change.example).into_iter().collect();
+        let mut lines = Vec::from_iter(first_line(change.text()).filter(|_| !change.mark.is_grave()));
         lines.push(match change.basis {
             Basis::Plan(counts) => format!("the plan of seed {seed}, with further seeds: {counts}"),
             Basis::Sweep(counts) => format!("over all seeds: {counts}; first in seed {seed}"),
         });
         let shrunk = change.reproducer.as_ref().filter(|it| it.runs > 0);
-        lines.extend(shrunk.into_iter().flat_map(|it| shrinking(it, &change.example)));
+        lines.extend(shrunk.into_iter().flat_map(shrinking));
         if let Some(shrunk) = shrunk.filter(|_| !self.has_files) {
             lines.push(format!("save this as {}:", change.file_name()));
             lines.extend(shrunk.scenario.to_json().lines().map(|line| indented(2, line)));
@@ -258,6 +258,15 @@ impl GateReport<'_> {
         } else if conclusion.compared > 0 && conclusion.identical == conclusion.compared {
             clauses.push("the patch changed no run, so these seeds may not reach it".to_owned());
         }
+        let is_other_release = |patched: &BinaryRecord| {
+            self.definition
+                .baseline
+                .iter()
+                .any(|base| (&base.product, &base.release) != (&patched.product, &patched.release))
+        };
+        if self.definition.binaries.iter().any(is_other_release) {
+            clauses.push("the builds are different releases, so their rules may differ too".to_owned());
+        }
         if swept.stop == SweepStop::Budget && conclusion.of_kind(ChangeKind::Regression).next().is_none() {
             clauses.push("the budget ran out before the last seed".to_owned());
         }
@@ -282,17 +291,20 @@ fn title(change: &Change) -> String {
         ChangeKind::Cure if is_frequency => "less often: ",
         _ => "",
     };
-    let mark = first_line(&change.mark.to_string()).unwrap_or_default();
+    // A grave mark is the text of its finding, with placeholders for names and numbers.
+    let mark = match first_line(change.text()).filter(|_| change.mark.is_grave()) {
+        Some(text) => format!("{}: {text}", change.mark.id()),
+        None => change.mark.to_string(),
+    };
     format!("{} {}: {how}{mark}", change.kind.word(), change.number)
 }
 
-fn shrinking(shrunk: &Reproducer, example: &str) -> Vec<String> {
+fn shrinking(shrunk: &Reproducer) -> Vec<String> {
     let end = match shrunk.stop {
         ShrinkStop::Minimal => "",
         ShrinkStop::Budget | ShrinkStop::Interrupted => "; `rcsim shrink --baseline` may shrink it further",
     };
     let mut lines = vec![format!("shrunk to {}{end}", ScenarioSize::of(&shrunk.scenario))];
-    lines.extend(first_line(&shrunk.example).filter(|_| shrunk.example != example));
     lines.extend(
         (shrunk.counts.pairs > 0)
             .then(|| format!("the shrunk scenario, with further seeds: {}", shrunk.counts)),

@@ -56,7 +56,7 @@ impl GateReport<'_> {
         json!({
             "kind": change.mark.kind(),
             "mark": change.mark.to_string(),
-            "example": change.example,
+            "example": change.text(),
             "seed": change.seed.to_string(),
             "run_seed": change.run_seed.to_string(),
             "basis": basis,

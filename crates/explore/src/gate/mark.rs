@@ -125,7 +125,7 @@ impl Mark {
     }
 
     /// The invariant or expectation of a finding.
-    fn id(&self) -> &str {
+    pub(super) fn id(&self) -> &str {
         self.name.split([':', ' ']).next().unwrap_or_default()
     }
 

@@ -187,3 +187,37 @@ impl fmt::Display for GateOutcome {
         formatter.write_str(&self.report)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Only a real server passes.
+    fn scenario() -> Scenario {
+        let text = r#"{ "name": "a", "cluster": { "masters": 1, "replicas": 0 }, "until": "200ms", "timeline": [
+            { "at": "100ms", "command": { "node": "n1", "argv": ["INFO"] }, "reply": { "contains": "gcc_version" } }
+        ] }"#;
+        crate::parse(text).expect("a valid scenario")
+    }
+
+    #[test]
+    fn equal_builds_pass_although_both_fail_and_no_seeds_are_an_error() {
+        let gate = Gate::new(&scenario(), &Servers::default(), &Servers::default());
+        let outcome = gate.clone().seeds(3..=4).run().expect("the model runs");
+        assert_eq!((outcome.verdict, outcome.pairs), (Verdict::Passed, 2), "{outcome}");
+        assert!(outcome.to_string().contains("both builds did not pass 2 seeds"), "{outcome}");
+        assert!(matches!(gate.seeds(RangeInclusive::new(2, 1)).run(), Err(Error::Unsupported(_))));
+    }
+
+    #[test]
+    #[ignore = "needs server binaries"]
+    fn binary_as_the_base_of_the_model_gives_a_regression_with_its_scenario() {
+        let paths =
+            std::env::var_os("RCSIM_BINARIES").expect("set RCSIM_BINARIES to the paths of server binaries");
+        let base = Servers::all(std::env::split_paths(&paths).next().expect("a path")).expect("a server");
+        let gate = Gate::new(&scenario(), &Servers::default(), &base).seeds(5..=5).shrink_runs(0);
+        let outcome = gate.run().expect("both run");
+        assert_eq!((outcome.verdict, outcome.regressions.len()), (Verdict::Violated, 1), "{outcome}");
+        assert_eq!(outcome.regressions[0].scenario.seed, Some(5));
+    }
+}
