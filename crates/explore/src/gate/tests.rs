@@ -267,6 +267,14 @@ fn the_number_of_jobs_changes_nothing() {
     assert_eq!(with(1), with(7));
 }
 
+/// A scenario's file leaves out what has its default value.
+fn as_stored(mut conclusion: Conclusion) -> Conclusion {
+    for reproducer in conclusion.changes.iter_mut().filter_map(|change| change.reproducer.as_mut()) {
+        reproducer.scenario = parse(&reproducer.scenario.to_json());
+    }
+    conclusion
+}
+
 /// A folder that is removed at the end of the test.
 struct Scratch(PathBuf);
 
@@ -298,7 +306,7 @@ fn an_interrupted_gate_is_undecided_and_resumes_to_the_same_conclusion() {
     for is_complete in [false, true] {
         let (mut folder, _) = Folder::open(&scratch.0).expect("the folder opens");
         let (gated, runs) = try_run(&gate, &ONE_JOB, Some(&mut folder), &mixed).expect("it runs");
-        assert_eq!((gated.conclusion, runs == 0), (run(80, &mixed).0, is_complete));
+        assert_eq!((as_stored(gated.conclusion), runs == 0), (as_stored(run(80, &mixed).0), is_complete));
     }
 }
 
