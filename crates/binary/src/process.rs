@@ -4,7 +4,8 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    BinaryError, Coverage, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId, Tuning,
+    BinaryError, Coverage, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId,
+    Tuning,
 };
 
 /// The beginning of the last line in the log of a server that was ended, with SIGABRT, after the report of a sanitizer.

@@ -3,12 +3,15 @@
 use std::path::Path;
 
 use rcsim_explore::compare::Variant;
+use rcsim_explore::gate::Side;
 use rcsim_explore::{Method, SweepDefinition};
 use rcsim_report::shell;
 use rcsim_runner::KnownWeaknesses;
+use rcsim_scenario::Scenario;
 
 use crate::arguments::{
-    CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments, ServerArguments,
+    BuildArguments, CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments,
+    ServerArguments,
 };
 use crate::{library, source};
 
@@ -142,9 +145,40 @@ pub(crate) fn of_seed(
     }
 }
 
-/// The command that repeats a whole sweep.
-pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments) -> String {
-    let mut words = [description.command.clone(), servers.words()].concat();
+/// The command that runs the plan of one seed of a gate on one side, with a seed that may be another.
+pub(crate) fn of_plan(
+    description: &SweepDefinition,
+    (builds, side): (&BuildArguments, Side),
+    (seed, run_seed): (u64, u64),
+    plan: Option<&Scenario>,
+) -> String {
+    let servers = builds.of(side);
+    if run_seed == seed && (side == Side::Patched || !description.scenario.draws_everything()) {
+        return of_seed(description, &servers, None, seed);
+    }
+    let mut draw = [description.command.clone(), builds.of(Side::Patched).words()].concat();
+    draw[1] = "plan".to_owned();
+    draw.retain(|word| word != "--require-judged");
+    let run = ["rcsim", "run", "-"].map(str::to_owned).to_vec();
+    let servers =
+        for_nodes_of(&servers, &description.scenario, plan.unwrap_or(&description.scenario)).words();
+    format!("{} | {}", with_seed(&draw, seed), with_seed(&[run, servers].concat(), run_seed))
+}
+
+/// The command that runs a file with this scenario, which was made from `original` and may have fewer nodes.
+pub(crate) fn of_file(
+    file: &Path,
+    scenario: &Scenario,
+    original: &Scenario,
+    servers: &ServerArguments,
+) -> String {
+    let words = ["rcsim".to_owned(), "run".to_owned(), file.display().to_string()];
+    shell::command(&[words.to_vec(), for_nodes_of(servers, original, scenario).words()].concat())
+}
+
+/// The command that repeats a whole sweep. `binaries` are the options that name them.
+pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> String {
+    let mut words = [description.command.as_slice(), binaries].concat();
     words[1] = "explore".to_owned();
     let seeds = description.seeds;
     words.extend([
@@ -157,9 +191,18 @@ pub(crate) fn of_sweep(description: &SweepDefinition, servers: &ServerArguments)
 }
 
 /// The command that resumes the sweep in a folder.
-pub(crate) fn of_resuming(folder: &Path, servers: &ServerArguments) -> String {
+pub(crate) fn of_resuming(folder: &Path, binaries: &[String]) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
-    shell::command(&[words.to_vec(), servers.words()].concat())
+    shell::command(&[words.as_slice(), binaries].concat())
+}
+
+/// Leaves out the binaries of nodes that `derived` does not have, because `rcsim run` would refuse them.
+fn for_nodes_of(servers: &ServerArguments, original: &Scenario, derived: &Scenario) -> ServerArguments {
+    let (named, left) = (original.node_names(), derived.node_names());
+    let is_missing = |node: &String| named.contains(node) && !left.contains(node);
+    let mut servers = servers.clone();
+    servers.choices.retain(|choice| !choice.nodes.as_ref().is_some_and(is_missing));
+    servers
 }
 
 /// The command with this seed.

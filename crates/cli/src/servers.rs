@@ -5,11 +5,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use rcsim_explore::BinaryRecord;
+use rcsim_explore::gate::{Builds, Side};
 use rcsim_protocol::Version;
 use rcsim_runner::{Binary, ServerError, Servers};
 use rcsim_scenario::Scenario;
 
-use crate::arguments::{ServerArguments, ServerChoice};
+use crate::arguments::{BuildArguments, ServerArguments, ServerChoice};
 use crate::exit::CommandError;
 
 /// The binaries of a command line, each with the nodes that run it.
@@ -71,11 +72,69 @@ impl OpenBinaries {
         found
     }
 
+    /// See [`with_plan`].
+    pub(crate) fn with_plan(
+        &self,
+        scenario: Scenario,
+        seed: u64,
+    ) -> Result<(Servers, Scenario), CommandError> {
+        if !scenario.draws_everything() {
+            return Ok((self.servers_for(&scenario)?, scenario));
+        }
+        // A sweep may name a node that this seed does not draw, and a seed may draw further nodes.
+        let servers = self
+            .servers_for(&scenario)
+            .or_else(|_| self.servers_for(&rcsim_runner::plan(&scenario, seed)))?;
+        let plan = rcsim_runner::plan_for(&scenario, seed, &servers)?;
+        Ok((servers, Scenario { seed: Some(seed), ..plan }))
+    }
+
     /// The releases and hashes, for the files of sweeps and comparisons.
     pub(crate) fn records(&self) -> Vec<BinaryRecord> {
         BinaryRecord::sorted(
             self.0.iter().map(|(choice, binary)| (choice.nodes.as_deref(), binary.identity())),
         )
+    }
+}
+
+/// The binaries of `--server` and of `--baseline`.
+pub(crate) struct OpenBuilds {
+    given: OpenBinaries,
+    patched: OpenBinaries,
+    base: OpenBinaries,
+}
+
+impl OpenBuilds {
+    /// Finds and identifies the binaries.
+    pub(crate) fn open(arguments: &BuildArguments) -> Result<OpenBuilds, CommandError> {
+        let patched = OpenBinaries::open(&arguments.of(Side::Patched))?;
+        let (given, base) = (patched.reopen(&arguments.servers)?, patched.reopen(&arguments.of(Side::Base))?);
+        Ok(OpenBuilds { given, patched, base })
+    }
+
+    /// The servers of both sides. Without `--baseline`, only the patched side means anything.
+    pub(crate) fn builds_for(&self, scenario: &Scenario) -> Result<Builds, CommandError> {
+        Ok(Builds { patched: self.patched.servers_for(scenario)?, base: self.base.servers_for(scenario)? })
+    }
+
+    /// The binaries of `--server`, and that of `--baseline` on the other nodes.
+    pub(crate) fn patched(&self) -> &OpenBinaries {
+        &self.patched
+    }
+
+    /// The binary of `--baseline`.
+    pub(crate) fn base(&self) -> &OpenBinaries {
+        &self.base
+    }
+
+    /// The binaries of `--server`.
+    pub(crate) fn given(&self) -> &OpenBinaries {
+        &self.given
+    }
+
+    /// The records of `--server`, and those of `--baseline`.
+    pub(crate) fn records(&self) -> (Vec<BinaryRecord>, Vec<BinaryRecord>) {
+        (self.given.records(), self.base.records())
     }
 }
 
@@ -94,16 +153,7 @@ pub(crate) fn with_plan(
     scenario: Scenario,
     seed: u64,
 ) -> Result<(Servers, Scenario), CommandError> {
-    let binaries = OpenBinaries::open(arguments)?;
-    if !scenario.draws_everything() {
-        return Ok((binaries.servers_for(&scenario)?, scenario));
-    }
-    // A sweep may name a node that this seed does not draw, and a seed may draw further nodes.
-    let servers = binaries
-        .servers_for(&scenario)
-        .or_else(|_| binaries.servers_for(&rcsim_runner::plan(&scenario, seed)))?;
-    let plan = rcsim_runner::plan_for(&scenario, seed, &servers)?;
-    Ok((servers, Scenario { seed: Some(seed), ..plan }))
+    OpenBinaries::open(arguments)?.with_plan(scenario, seed)
 }
 
 impl From<ServerError> for CommandError {

@@ -21,11 +21,7 @@ fn a_replica_with_other_data_is_reported_with_the_key_and_no_write_is_blamed() {
         { "at": "1s", "command": { "node": "n1", "argv": ["SET", "{b}old", "1"] } },
         { "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "REPLICATE", "id-of:n2"] } },
         { "at": "3s", "command": { "node": "n2", "argv": ["SET", "{c}fine", "1"] } }]"#);
-    assert!(
-        run.findings[0].text.ends_with(r#"slot 3300: n2 lacks the key "{b}old"."#),
-        "{:?}",
-        run.findings
-    );
+    assert!(run.findings[0].text.ends_with(r#"slot 3300: n2 lacks the key "{b}old"."#), "{:?}", run.findings);
     let explained = explain_first_finding(&run);
     assert!(explained.contains("cause unknown") && !explained.contains("{c}fine"), "{explained}");
 }

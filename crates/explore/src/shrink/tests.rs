@@ -158,3 +158,17 @@ fn two_commands_of_long_sessions_are_found_in_few_runs() {
     let (shrunk, _, stop) = shrink(scenario, 100, &holds);
     assert_eq!((shrunk.to_json().matches("ECHO").count(), stop), (2, ShrinkStop::Minimal));
 }
+
+/// Without the first INCR, the second would get another reply from any server.
+#[test]
+fn a_reply_that_the_finding_does_not_need_is_not_left_to_go_stale() {
+    let text = r#"{ "name": "a", "timeline": [
+        { "at": "1s", "command": { "node": "n1", "argv": ["INCR", "b"] }, "reply": "1" },
+        { "at": "2s", "command": { "node": "n1", "argv": ["INCRBY", "b", "1"] }, "reply": "2" }
+    ] }"#;
+    let scenario = rcsim_scenario::parse(text, "a", &rcsim_runner::vocabulary()).expect("it is valid");
+    for (needed, keeps_reply) in [("INCRBY", false), (r#""reply": "2""#, true)] {
+        let left = shrink(scenario.clone(), 500, &|scenario| scenario.to_json().contains(needed)).0;
+        assert_eq!((left.timeline.len(), left.to_json().contains("reply")), (1, keeps_reply));
+    }
+}

@@ -53,7 +53,9 @@ fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
         parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
     template.cluster.version = version;
     (0..count)
-        .map(|seed| draw_in_theme(&template, None, Some(release), &mut Streams::new(seed).stream("everything", &[])).1)
+        .map(|seed| {
+            draw_in_theme(&template, None, Some(release), &mut Streams::new(seed).stream("everything", &[])).1
+        })
         .collect()
 }
 

@@ -49,7 +49,13 @@ fn table() -> CommandTable {
 
 fn drawn(seed: u64) -> Scenario {
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
-    draw_with_commands(&template(), &mut choices, &table(), &mut own)
+    draw_with_commands(
+        &template(),
+        &mut choices,
+        rcsim_protocol::settings::Release::of(template().cluster.version),
+        &table(),
+        &mut own,
+    )
 }
 
 fn lines(scenario: &Scenario) -> Vec<String> {
