@@ -10,6 +10,8 @@ use rcsim_protocol::{Rule, RuleSet};
 use rcsim_report::{Interest, Plain};
 use rcsim_runner::Servers;
 
+use rcsim_scenario::Scenario;
+
 use super::builds::Bench;
 use super::mark::{Kind, Shown};
 use super::*;

@@ -321,7 +321,7 @@ fn a_running_import_explains_one_select_during_the_pause_and_no_write() {
         bench.event(3, Event::ManualFailoverOffset { offset: Offset(50) });
         bench.world.places[0].node.offset = Offset(reached);
         bench.event(3, promoted(PromotionCause::ManualFailover, 0, 9));
-        assert_eq!(outcome(&bench, "S20"), expected, "{stage:?} {reached}");
+        assert_eq!(bench.outcome("S20"), expected, "{stage:?} {reached}");
     }
 }
 
@@ -492,7 +492,7 @@ fn a_clock_jump_explains_a_missing_failover_for_its_own_size() {
 fn a_jump_that_held_up_the_fail_explains_data_that_is_too_old_by_then() {
     for (refuses_after_s, expected) in [(Some(200), "FD-07"), (Some(240), "?"), (None, "?")] {
         let story = |bench: &mut CheckBench| {
-            jump(bench, 1, -200_000);
+            bench.jump(1, -200_000);
             if let Some(seconds) = refuses_after_s {
                 bench.advance(seconds * SECOND);
                 bench.event(3, TOO_OLD);
