@@ -175,7 +175,7 @@ impl State {
     /// Executes the calls that the process in a slot has left in the mailbox.
     fn receive(&mut self, slot: usize, outcome: Result<(), Loss>) -> Result<(), BinaryError> {
         if outcome.is_ok() && !Calls::are_complete(self.processes.calls()) {
-            return Err(overwritten("a system call is malformed, or its buffer is not readable"));
+            return Err(overwritten("a system call is malformed"));
         }
         let (sanitizer, mut outcome) = (self.processes.sanitizer(), outcome);
         for call in Calls::new(self.processes.calls()) {

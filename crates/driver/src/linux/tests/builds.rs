@@ -151,11 +151,14 @@ fn the_library_path_finds_libraries_and_is_hidden_from_the_program() {
 
 #[test]
 fn a_limit_of_the_machine_is_an_error_and_an_absurd_request_is_refused() {
-    let body = r#"printf("%p\n", malloc(17L << 30)); sleep(1); printf("%p\n", malloc(1L << 30));"#;
-    let mut hosts = start_with(&compile("", body, &[]).0, launch(0, ""));
+    let body = r#"
+        printf("%d\n", mmap(0, 17L << 30, PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0) == MAP_FAILED);
+        sleep(1);
+        printf("%p\n", malloc(1L << 30));"#;
+    let mut hosts = start_with(&compile("#include <sys/mman.h>", body, &[]).0, launch(0, ""));
     hosts.run_for(0).unwrap();
     let id = hosts.all[0].process.real_process_id().to_string();
     output_of(Command::new("prlimit").args(["--as=500000000", "--pid", &id]), Path::new("/"));
     let error = hosts.run_for(2000 * MS).unwrap_err().to_string();
-    assert!(error.contains("ulimit -v") && hosts.all[0].log == "(nil)\n", "{error} {}", hosts.all[0].log);
+    assert!(error.contains("ulimit -v") && hosts.all[0].log == "1\n", "{error} {}", hosts.all[0].log);
 }

@@ -245,7 +245,7 @@ fn signals_interrupt_sleeps_and_respect_the_mask() {
 
 #[test]
 fn a_fault_and_a_stack_overflow_are_signals() {
-    for body in ["*(volatile int *)0 = 0;", "main();"] {
+    for body in ["*(volatile int *)0 = 0;", "write(1, (void *)8, 1000);", "main();"] {
         assert_eq!(finish(start("", body)).1, Some(Exit::Signal(libc::SIGSEGV)));
     }
 }

@@ -56,7 +56,6 @@ fn assert_error(body: &str, expected: &str) {
 fn garbage_in_the_channel_is_an_error() {
     assert_error("AT(int, DRIVER_WORD) = 77; for (;;);", "invalid value");
     assert_error("AT(long, CALLS) = 3; sleep(1);", "malformed");
-    assert_error("write(1, (void *)8, 1000);", "not readable");
     // The server continues to write while the driver reads.
     let body = "char *channel = *variable(); AT(long, CALLS) = -1; AT(int, DRIVER_WORD) = 1;
                 for (;;) memset(channel + ORDER, 0xee, SIZE - ORDER);";
