@@ -28,7 +28,7 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
         return exhaustive::search(arguments, terminal);
     }
     let binaries = OpenBuilds::open(&arguments.builds())?;
-    let mut coverage = SweepCoverage::check(arguments, binaries.given())?;
+    let mut coverage = SweepCoverage::check(arguments, binaries.measured())?;
     let (description, builds, mut folder) = prepare(arguments, binaries, terminal)?;
     coverage.begin(folder.as_ref())?;
     let sweep = description.sweep().map_err(because)?;

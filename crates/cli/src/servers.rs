@@ -127,8 +127,14 @@ impl OpenBuilds {
         &self.base
     }
 
-    /// The binaries of `--server`.
-    pub(crate) fn given(&self) -> &OpenBinaries {
+    /// The binaries whose coverage counts. The baseline saves none, because it may share the paths of its `.gcda` files.
+    pub(crate) fn measured(&self) -> &OpenBinaries {
+        let given = self.given.with_coverage();
+        for base in
+            self.base.with_coverage().iter().filter(|base| !given.iter().any(|it| Arc::ptr_eq(it, base)))
+        {
+            base.coverage().iter().for_each(|coverage| coverage.never_save());
+        }
         &self.given
     }
 
