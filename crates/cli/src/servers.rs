@@ -109,6 +109,10 @@ impl OpenBuilds {
     pub(crate) fn open(arguments: &BuildArguments) -> Result<OpenBuilds, CommandError> {
         let patched = OpenBinaries::open(&arguments.of(Side::Patched))?;
         let (given, base) = (patched.reopen(&arguments.servers)?, patched.reopen(&arguments.of(Side::Base))?);
+        // The baseline may share the paths of its `.gcda` files with the patched build.
+        let is_measured = |binary: &Arc<dyn Binary>| given.0.iter().any(|(_, it)| Arc::ptr_eq(it, binary));
+        let unmeasured = base.0.iter().filter(|(_, binary)| !is_measured(binary));
+        unmeasured.filter_map(|(_, binary)| binary.coverage()).for_each(|coverage| coverage.never_save());
         Ok(OpenBuilds { given, patched, base })
     }
 
@@ -127,14 +131,8 @@ impl OpenBuilds {
         &self.base
     }
 
-    /// The binaries whose coverage counts. The baseline saves none, because it may share the paths of its `.gcda` files.
+    /// The binaries of `--server`, whose coverage counts.
     pub(crate) fn measured(&self) -> &OpenBinaries {
-        let given = self.given.with_coverage();
-        for base in
-            self.base.with_coverage().iter().filter(|base| !given.iter().any(|it| Arc::ptr_eq(it, base)))
-        {
-            base.coverage().iter().for_each(|coverage| coverage.never_save());
-        }
         &self.given
     }
 

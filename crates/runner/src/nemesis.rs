@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use rcsim_engine::{Stream, Streams};
 use rcsim_observe::summary::FaultLedger;
 use rcsim_protocol::settings::Release;
-use rcsim_protocol::{Change, Series, Version};
+use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
     Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
 };
@@ -27,7 +27,7 @@ pub const IDLE_ID: &str = "nemesis";
 const SHORTEST_FAULT_NS: u64 = 1_000_000;
 
 /// The [`plan`] of a seed for these servers. If all nodes run one release, the nemesis `everything` draws for the closest
-/// version, and adds commands from the table of the binary.
+/// version, unless the scenario names another than the default, and adds commands from the table of the binary.
 ///
 /// A plan is its own plan, so runs that are to be compared share one by calling this first, with the servers of one side.
 ///
@@ -39,21 +39,12 @@ pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Sce
     };
     let (table, mut template) = (CommandTable::of(binary)?, scenario.clone());
     let Identity { product, release, .. } = binary.identity();
-    if !servers.has_binary_for_a_version() {
-        template.cluster.version = version_to_draw_for(Series::of_server(product, release));
+    if scenario.cluster.version == Version::default() && !servers.has_binary_for_a_version() {
+        template.cluster.version = Series::of_server(product, release).version_with_its_commands();
     }
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
     let release = Release::closest_to_server(product, release);
     Ok(draw_with_commands(&template, &mut choices, release, &table, &mut own))
-}
-
-/// The closest version whose themes a release can run. Redis 8 has atomic slot migration only since 8.4 (DV-24).
-fn version_to_draw_for(series: Series) -> Version {
-    let closest = series.version();
-    match closest.has(Change::TargetsFetchSlots) && !series.has(Change::TargetsFetchSlots) {
-        true => Version::Redis74,
-        false => closest,
-    }
 }
 
 /// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged. A

@@ -26,6 +26,8 @@ pub struct Conclusion {
     pub identical: u64,
     /// The number of those that neither build passed.
     pub failing_on_both: u64,
+    /// Whether most seeds say nothing about the patch, because they ended in an error or without a verdict on both builds.
+    pub is_mostly_blind: bool,
     /// The number of trials.
     pub trials: u64,
     /// Whether every difference that was due for a trial has had it.
@@ -163,6 +165,7 @@ impl Conclusion {
                 as u64,
             failing_on_both: compared().filter(|pair| fails(&pair.patched) && fails(&pair.base)).count()
                 as u64,
+            is_mostly_blind: 2 * compared().filter(|pair| pair.has_verdict()).count() < evidence.pairs.len(),
             trials: trials.len() as u64,
             is_settled: evidence.is_settled,
             risk_ppm: risk_ppm + frequency::RISK_PPM,
@@ -177,11 +180,12 @@ impl Conclusion {
     fn verdict(&self, swept: &Swept) -> RunConclusion {
         let has = |kind| self.of_kind(kind).next().is_some();
         let cannot_run = self.errors.contains_key(&Side::Patched);
+        let is_incomplete = self.compared == 0 || self.is_mostly_blind || !self.is_settled;
         if has(ChangeKind::Regression) {
             RunConclusion::Judged(Verdict::Violated)
-        } else if (cannot_run || self.compared == 0) && swept.tally.gravest() == Some(RunConclusion::Bug) {
+        } else if swept.tally.gravest() == Some(RunConclusion::Bug) {
             RunConclusion::Bug
-        } else if has(ChangeKind::Unconfirmed) || cannot_run || self.compared == 0 || !self.is_settled {
+        } else if has(ChangeKind::Unconfirmed) || cannot_run || is_incomplete {
             RunConclusion::Judged(Verdict::Unknown)
         } else {
             RunConclusion::Judged(Verdict::Passed)
@@ -229,16 +233,18 @@ impl Finder<'_> {
         }
     }
 
-    /// Adds the patched build's grave marks that the base has shown neither in that plan nor in any other.
+    /// Adds the patched build's alarming marks that the base has shown neither in that plan nor in any other.
     fn add_unconfirmed(&mut self) {
         let (kind, pairs) = (ChangeKind::Unconfirmed, &self.evidence.pairs);
-        let of_pairs = pairs.values().flat_map(|pair| pair.base.grave_marks());
+        let of_pairs = pairs.values().flat_map(|pair| pair.base.alarming_marks());
         let of_base: BTreeSet<&Mark> =
             of_pairs.chain(self.trials.iter().flat_map(|(_, it)| &it.of_base)).collect();
         let mut doubts = Vec::new();
         let mut tested = BTreeSet::new();
         for (seed, trial) in self.trials {
-            for test in trial.tests.iter().filter(|test| test.side == Side::Patched && test.mark.is_grave()) {
+            for test in
+                trial.tests.iter().filter(|test| test.side == Side::Patched && test.mark.is_alarming())
+            {
                 tested.insert((*seed, &test.mark));
                 let is_in_plan = test.counts.base > 0 || pairs[seed].base.has_same(&test.mark);
                 doubts.extend((!is_in_plan).then(|| Change::of_test(kind, *seed, test)));
@@ -246,7 +252,7 @@ impl Finder<'_> {
         }
         for (seed, pair) in pairs {
             let is_untested = |mark: &&Mark| !tested.contains(&(*seed, *mark)) && !pair.base.has_same(mark);
-            for mark in pair.patched.grave_marks().filter(is_untested) {
+            for mark in pair.patched.alarming_marks().filter(is_untested) {
                 let counts = self.marks.get(mark).copied().unwrap_or_default();
                 doubts.push(Change::of_pair(kind, (*seed, pair), mark, counts));
             }

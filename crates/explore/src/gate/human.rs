@@ -244,6 +244,8 @@ impl GateReport<'_> {
             format!("{none} the patched build had {failures} that the base never had: read its run")
         } else if let Some((runs, _)) = conclusion.errors.get(&Side::Patched) {
             format!("{none} only the patched build ended in an error {}", in_seeds(*runs))
+        } else if conclusion.is_mostly_blind {
+            format!("{none} most seeds ended in an error or without a verdict; see one with `rcsim run`")
         } else if !conclusion.is_settled {
             format!("{none} the gate did not come to its end")
         } else {

@@ -15,6 +15,8 @@ use crate::signature::Cause;
 /// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
 /// alone vary by half a second.
 const OUTAGE_MARGIN_US: u64 = 1_000_000;
+/// The invariant that a crash violates.
+const NO_CRASH: &str = "S21";
 /// The signature of a crash begins with this.
 const CRASHED: &str = "N crashed: ";
 
@@ -105,6 +107,16 @@ impl Mark {
         self.tier() == 0
     }
 
+    /// Whether one run with it is reason to doubt a patch. A known crash may be a new one in the same place, and a run that
+    /// exceeds its limits may be a livelock.
+    pub(super) fn is_alarming(&self) -> bool {
+        match self.kind {
+            Kind::Weakness => self.id() == NO_CRASH,
+            Kind::Inconclusive => self.name == Verdict::Unknown.name(),
+            _ => self.is_grave(),
+        }
+    }
+
     /// Whether a run with it does not pass.
     pub(super) fn fails_a_run(&self) -> bool {
         self.is_grave() || self.kind == Kind::Inconclusive
@@ -121,7 +133,7 @@ impl Mark {
 
     /// Whether a user means this mark by `S11`, `L4 as EL-05` or the name of a loss's cause.
     pub(super) fn is_named(&self, name: &str) -> bool {
-        self.name == name || self.id() == without_numbers(name)
+        self.name == name || self.id().split('/').any(|part| part == without_numbers(name))
     }
 
     /// The invariant or expectation of a finding.
@@ -148,6 +160,14 @@ impl Mark {
             (Weight::Counts, _) => Kind::Finding,
         };
         Mark::new(kind, format!("{id}: {}", if is_crash { without_places(text) } else { text.clone() }))
+    }
+
+    /// The mark of a wrong reply or output, if its entry is not a drawn one. All such findings have one ID and often one
+    /// signature, so without the entry, one that the base shares would hide the others.
+    fn of_reply(id: &str, text: &str) -> Option<Mark> {
+        let entry = text.strip_prefix("expected: ")?.split(' ').next()?;
+        let is_own = id == rcsim_runner::REPLY_ID && !entry.starts_with(rcsim_runner::nemesis::ID_PREFIX);
+        is_own.then(|| Mark::new(Kind::Expectation, format!("{id}/{entry}: another reply than expected")))
     }
 
     pub(super) fn to_json(&self) -> Value {
@@ -213,8 +233,10 @@ impl Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, without_numbers(id)));
+        let replies =
+            run.findings.iter().filter_map(|it| Some((Mark::of_reply(&it.id, &it.text)?, it.text.clone())));
         Shown {
-            marks: losses.chain(unjudged).map(|mark| (mark, String::new())).collect(),
+            marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             ..Shown::default()
         }
@@ -229,7 +251,9 @@ impl Shown {
         // After a failed drill, the later ones start from a cluster that is already wrong.
         let (drawn, others): (Vec<_>, Vec<_>) =
             result.findings.iter().partition(|found| is_drawn_expectation(found, plan));
-        for found in others.into_iter().chain(drawn.into_iter().min_by_key(|found| found.at_ns)) {
+        let others =
+            others.into_iter().filter(|found| Mark::of_reply(&found.signature.id, &found.example).is_none());
+        for found in others.chain(drawn.into_iter().min_by_key(|found| found.at_ns)) {
             self.marks.entry(Mark::of_finding(found)).or_insert_with(|| found.example.clone());
         }
         let exemptions = result.judgement.iter().flat_map(|it| it.exemptions.keys());
@@ -262,6 +286,10 @@ impl Shown {
 
     pub(super) fn grave_marks(&self) -> impl Iterator<Item = &Mark> {
         self.marks.keys().take_while(|mark| mark.is_grave())
+    }
+
+    pub(super) fn alarming_marks(&self) -> impl Iterator<Item = &Mark> {
+        self.marks.keys().filter(|mark| mark.is_alarming())
     }
 
     fn to_json(&self) -> Value {
@@ -298,6 +326,13 @@ impl Pair {
     /// Whether both runs have a result.
     pub(super) const fn is_compared(&self) -> bool {
         self.patched.error.is_none() && self.base.error.is_none()
+    }
+
+    /// Whether at least one of the runs has a verdict.
+    pub(super) fn has_verdict(&self) -> bool {
+        [&self.patched, &self.base]
+            .iter()
+            .any(|run| run.marks.keys().all(|mark| mark.kind != Kind::Inconclusive))
     }
 
     /// Whether only this side has the mark.

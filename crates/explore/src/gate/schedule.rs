@@ -264,7 +264,9 @@ impl Search<'_, '_, '_> {
         let (tally, wall) = (std::mem::take(&mut self.tally), self.clock.timer.elapsed());
         let mut swept = Swept { tally, stop, fresh: self.fresh, wall };
         let has_open_cases = !self.evidence.open(&self.suspects.cases).is_empty();
-        self.evidence.is_settled = stop != SweepStop::Interrupted && !has_open_cases;
+        // Pairs after a missing one are not examined, and a pair that was aborted may have been a hang.
+        let has_gap = self.examined < self.begun.max(self.evidence.pairs.len());
+        self.evidence.is_settled = stop != SweepStop::Interrupted && !has_open_cases && !has_gap;
         let conclusion = Conclusion::of(&self.evidence, &swept);
         let first_error = conclusion.errors.iter().min_by_key(|(_, (runs, _))| runs.first_seed);
         if let Some((side, (runs, error))) =

@@ -125,6 +125,37 @@ fn a_patch_that_changes_nothing_passes_however_red_the_base_is() {
 }
 
 #[test]
+fn a_gate_does_not_pass_on_runs_without_a_verdict() {
+    const UNFINISHED: (Kind, &str) = (Kind::Inconclusive, "unknown");
+    assert_eq!(told(&run(9, &|_, plan, _| showing(&[(UNFINISHED, plan > 4)])).0), "unknown");
+    assert_eq!(told(&run(9, &|_, plan, _| showing(&[(UNFINISHED, plan > 5)])).0), "passed");
+    for rare in [UNFINISHED, (Kind::Weakness, "S21 as X-50")] {
+        let once = move |side, plan, seed| showing(&[(rare, (side, plan, seed) == (Side::Patched, 3, 3))]);
+        assert!(told(&run(9, &once).0).starts_with("unknown; unconfirmed"), "{rare:?}");
+    }
+}
+
+#[test]
+fn a_wrong_reply_that_the_base_shares_hides_no_other() {
+    let shown = |second: &str| {
+        let echo = |word| {
+            format!(
+                r#"{{ "at": "1ms", "command": {{ "node": "n1", "argv": ["ECHO", "{word}"] }}, "reply": "a" }}"#
+            )
+        };
+        let plan = parse(&format!(
+            r#"{{ "name": "x", "until": "9ms", "timeline": [{}, {}] }}"#,
+            echo("b"),
+            echo(second)
+        ));
+        let model = Builds { patched: Servers::default(), base: Servers::default() };
+        model.shown(Side::Base, &plan, 1, &|| true).expect("it runs")
+    };
+    let suspects = Pair { patched: shown("b"), base: shown("a") }.suspects(Side::Patched);
+    assert_eq!(Vec::from_iter(suspects.iter().map(Mark::id)), ["expect-reply/command-2"]);
+}
+
+#[test]
 fn reshuffled_timing_passes_and_spends_most_runs_on_new_seeds() {
     let (conclusion, runs) = run(600, &reshuffled);
     assert_eq!(told(&conclusion), "passed");

@@ -57,6 +57,14 @@ impl Series {
         self.version
     }
 
+    /// The closest version whose cluster commands it has. Redis 8 has atomic slot migration only since 8.4 (DV-24).
+    pub fn version_with_its_commands(self) -> Version {
+        match self.version.has(Change::TargetsFetchSlots) && !self.has(Change::TargetsFetchSlots) {
+            true => Version::Redis74,
+            false => self.version,
+        }
+    }
+
     /// Whether it differs from Redis 7.0.15 in this. Outside the cluster protocol, the answer is that of its version.
     pub fn has(self, change: Change) -> bool {
         let differs = DIFFERENCES.iter().any(|(version, first, changes)| {
@@ -75,6 +83,14 @@ impl From<Version> for Series {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_release_without_atomic_migration_has_the_commands_of_an_earlier_version() {
+        let releases = [("Redis", "8.0.2"), ("Redis", "8.4.0"), ("Valkey", "8.0.1")];
+        let versions = releases
+            .map(|(product, release)| Series::of_server(product, release).version_with_its_commands());
+        assert_eq!(versions, [Version::Redis74, Version::Redis8, Version::Valkey81]);
+    }
 
     #[test]
     fn a_simulated_version_has_exactly_its_own_changes() {

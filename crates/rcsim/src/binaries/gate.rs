@@ -174,7 +174,12 @@ impl Gate {
             definition,
             gated,
             of_change: &|change, side| command(&[&change.file_name()], side),
-            of_seed: &|seed, side| command(&["SCENARIO", "--seed", &seed.to_string()], side),
+            of_seed: &|seed, side| {
+                let words = ["rcsim", "plan", "SCENARIO", "--seed", &seed.to_string()].map(str::to_owned);
+                let plan =
+                    shell::command(&words.into_iter().chain(self.patched.to_options()).collect::<Vec<_>>());
+                format!("{plan} | {}", command(&["-", "--seed", &seed.to_string()], side))
+            },
             has_files: false,
             again: String::new(),
         };

@@ -1,7 +1,7 @@
 //! Random commands from the command table of a server binary, on top of a drawn scenario (`docs/random-commands.md`).
 //!
-//! They have their own random stream. Outside their own themes, a seed therefore keeps the nodes, faults and operator
-//! commands that it has with the model.
+//! They have their own random stream, so another command table leaves the nodes, faults and operator commands of a seed as
+//! they are.
 //!
 //! | Module | Contents |
 //! |---|---|

@@ -145,7 +145,7 @@ impl Setup {
         }
         (theme.adapt)(&mut scenario, dice);
         setup.settings.clone_from(&scenario.cluster.settings);
-        // A replica exits if its main channel breaks while it loads a snapshot.
+        // A replica exits if its main channel breaks while it loads a snapshot (`closed-channel`).
         if setup.setting(tunables::DUAL_CHANNEL) == Some("yes") {
             scenario.process.load_per_key = ProcessSpec::default().load_per_key;
         }

@@ -20,7 +20,7 @@ int visit(struct dl_phdr_info *object, size_t size, void *found) {
         const Elf64_Phdr *part = object->dlpi_phdr + i;
         char **words = (char **)(object->dlpi_addr + part->p_vaddr & ~7L);
         for (int k = 0; part->p_type == PT_LOAD && part->p_flags & PF_W && k < part->p_memsz / 8; k++)
-            if (!madvise(words[k], SIZE, MADV_NORMAL) && *(long *)(words[k] + DRIVER_ID) == DRIVER)
+            if (words[k] && !madvise(words[k], SIZE, MADV_NORMAL) && *(long *)(words[k] + DRIVER_ID) == DRIVER)
                 *(char ***)found = words + k;
     }
     return 0;

@@ -47,15 +47,13 @@ fn table() -> CommandTable {
     CommandTable::read(&Reply::Array(docs), &Reply::Array(info)).expect("it has commands")
 }
 
+fn release() -> Release {
+    Release::of(template().cluster.version)
+}
+
 fn drawn(seed: u64) -> Scenario {
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
-    draw_with_commands(
-        &template(),
-        &mut choices,
-        rcsim_protocol::settings::Release::of(template().cluster.version),
-        &table(),
-        &mut own,
-    )
+    draw_with_commands(&template(), &mut choices, release(), &table(), &mut own)
 }
 
 fn lines(scenario: &Scenario) -> Vec<String> {
@@ -89,11 +87,13 @@ fn an_unknown_command_is_drawn_from_its_grammar_and_dangerous_ones_are_not() {
 }
 
 #[test]
-fn commands_are_added_to_the_plan_of_the_model_and_survive_a_file() {
+fn commands_are_added_to_a_drawn_plan_and_survive_a_file() {
     let is_mixed = |(_, scenario): &(u64, Scenario)| scenario.name.ends_with("with random commands");
     let (seed, scenario) =
         (1..40).map(|seed| (seed, drawn(seed))).find(is_mixed).expect("some seed has them");
-    assert!(scenario.timeline.starts_with(&crate::plan(&template(), seed).timeline));
+    let mut choices = Streams::new(seed).stream("everything", &[]);
+    let (_, plain) = crate::everything::draw_in_theme(&template(), None, Some(release()), &mut choices);
+    assert!(scenario.timeline.starts_with(&plain.timeline));
     assert!(lines(&scenario).len() > 300);
     assert_eq!(parse(&scenario.to_json()).map(|read| read.timeline), Ok(scenario.timeline));
 }
