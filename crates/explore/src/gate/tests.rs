@@ -105,7 +105,7 @@ fn by_chance(percent: u32, side: Side, plan: u64, seed: u64) -> bool {
 /// A patch that only reshuffles timing, with marks in a third of the plans.
 fn reshuffled(side: Side, plan: u64, seed: u64) -> Shown {
     let is_hit = by_chance([10, 50, 90][plan as usize / 6 % 3], side, plan, seed);
-    showing(&[(WEAKNESS, plan % 6 == 0 && is_hit), (LOSS, plan % 6 == 1 && is_hit)])
+    showing(&[(WEAKNESS, plan.is_multiple_of(6) && is_hit), (LOSS, plan % 6 == 1 && is_hit)])
 }
 
 /// The same, but the patch also crashes in every fiftieth plan, and cures a finding in plan 9.

@@ -15,7 +15,7 @@ impl Reading<'_> {
         for (line, command) in session.lines.iter().zip(session.commands()) {
             match command {
                 Ok(command) if !command.words().is_empty() => {
-                    command.nodes().for_each(|name| _ = self.check_node(value, name, false));
+                    command.nodes().for_each(|name| self.check_node(value, name, false));
                 }
                 _ => {
                     let message =
