@@ -54,11 +54,12 @@ impl Bug {
             "X-31" | "X-34" | "X-35" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-36" => only_if(version.has(Change::TargetsFetchSlots)),
             "X-38" => only_if(version.has(Change::SavesWaitForTurnEnd)),
-            // The model never has these two, so the changes only name the releases that do.
+            // The model never has these three, so the changes only name the releases that do.
             "X-50" => only_if(
                 version.has(Change::ReportsComeFromVoters) && !version.has(Change::DatabasesAreCounted),
             ),
             "X-51" => fixed_by(Change::ReportsComeFromVoters),
+            "X-52" => only_if(version.has(Change::SetslotReplicatesFirst)),
             "X-33" => fixed_by(Change::RolesAreAnnounced),
             _ => self.presence,
         }

@@ -42,6 +42,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the master died at the timeout of a blocked client, while its shutdown waited for replicas",
         timeout_in_shutdown,
     ),
+    weakness(
+        "X-52",
+        &["S21"],
+        "the server failed the assertion on a key's slot while EXEC checked whether a watched key had expired",
+        watched_key_in_other_slot,
+    ),
 ];
 
 /// A binary shows no flag of a client, so the evidence is the place of the crash and its caller.
@@ -60,6 +66,13 @@ fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
         .last_of(place, &[EventKind::Started, EventKind::ShutdownWaits, EventKind::ShutdownCancelled])?;
     let is_it = report.signature.contains("Unknown btype in replyToBlockedClientTimedOut")
         && last.event == Event::ShutdownWaits;
+    exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
+}
+
+fn watched_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let report = scene.world.crash_report(violation.places[0])?;
+    let is_it = report.signature.contains("== server.current_client->slot")
+        && report.stack.iter().any(|name| name == "isWatchedKeyExpired");
     exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
 }
 
@@ -121,6 +134,18 @@ mod tests {
             bench.world.places[0].crash_report = Some(report);
             bench.event(0, Event::Exited { why: ExitCause::Signal });
             assert_eq!(bench.known("S21"), [expected], "{version} {caller}");
+        }
+    }
+
+    #[test]
+    fn x_52_explains_its_assertion_for_a_watched_key_and_not_for_the_key_of_a_command() {
+        for (caller, expected) in [("isWatchedKeyExpired", Some("X-52")), ("getCommand", None)] {
+            let mut bench = CheckBench::of_version(3, 0, Version::Valkey91);
+            let mut report = CrashReport::new("assertion 'slot == server.current_client->slot' at db.c:254");
+            report.stack = ["getKeySlot", "keyIsExpired", caller, "execCommand"].map(str::to_owned).into();
+            bench.world.places[0].crash_report = Some(report);
+            bench.event(0, Event::Exited { why: ExitCause::Assertion });
+            assert_eq!(bench.known("S21"), [expected], "{caller}");
         }
     }
 
