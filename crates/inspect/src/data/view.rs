@@ -35,6 +35,10 @@ impl DataInspector {
             return None;
         }
         let info = self.state.replication(process).filter(|info| info.has_backlog && !info.is_syncing)?;
+        // With two channels, Valkey loads the snapshot before it takes over its ID and offset, and INFO shows no sync.
+        if self.master_link.is_in_full_sync() && info.master.is_some() && !info.is_link_up {
+            return None;
+        }
         Some(DataPoint {
             stream: info.id,
             offset: info.offset,

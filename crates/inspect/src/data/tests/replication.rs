@@ -75,6 +75,20 @@ fn a_full_sync_over_a_second_connection_is_complete_when_info_says_so() {
 }
 
 #[test]
+fn the_data_belong_to_no_offset_until_a_full_sync_over_a_second_connection_is_complete() {
+    let mut bench = replica();
+    bench.run_with(|process| _ = process.info.insert("repl_backlog_active", "1".to_owned()), &[]);
+    assert!(bench.data.data(&bench.process).is_some());
+    let read = bench.receive(LINK, b"+DUALCHANNELSYNC\r\n");
+    bench.run(&[read]);
+    assert!(bench.data.data(&bench.process).is_none());
+    bench.set_info("master_link_status", "up");
+    let read = bench.receive(LINK, b"+CONTINUE\r\n");
+    bench.run(&[read]);
+    assert!(bench.data.data(&bench.process).is_some());
+}
+
+#[test]
 fn a_broken_transfer_counts_the_bytes_of_the_snapshot_that_were_read() {
     let mut bench = replica();
     let read = bench.receive(LINK, b"+FULLRESYNC id 500\r\n\n\n$900\r\nREDIS");
