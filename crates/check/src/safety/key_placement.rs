@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use rcsim_observe::reason::{SlotMark, SlotMigrationStage};
+use rcsim_observe::reason::{BindCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Offset, SlotSet};
 
@@ -38,7 +38,7 @@ pub(crate) struct Handover {
     pub(crate) place: Place,
     pub(crate) at_ns: u64,
     pub(crate) offset: Offset,
-    /// At a promotion, the slots of which it had keys without owning them.
+    /// At a promotion, or when a command left its slots without an owner, the slots of which it had keys without owning them.
     pub(crate) inherited: SlotSet,
 }
 
@@ -54,12 +54,11 @@ impl SettledState for KeyPlacement {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, _: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
         let inherited = match record.event {
-            Event::Promoted { .. } => node
-                .slots_with_keys()
-                .into_iter()
-                .filter(|slot| node.owner(*slot) != Some(node.me()))
-                .collect(),
-            Event::SlotsMoved { from, .. } if from == Some(node.me()) => SlotSet::empty(),
+            Event::Promoted { .. } => foreign_slots(node),
+            Event::SlotsMoved { from, to, cause, .. } if from == Some(node.me()) => match (to, cause) {
+                (None, BindCause::Command) => foreign_slots(node),
+                _ => SlotSet::empty(),
+            },
             _ => return,
         };
         let handover = Handover { place, at_ns: record.at_ns, offset: node.offset(), inherited };
@@ -109,9 +108,12 @@ fn stray_slots(node: &dyn NodeView) -> SlotSet {
     if !is_master(node) || node.is_loading() {
         return SlotSet::empty();
     }
-    let foreign: SlotSet =
-        node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())).collect();
-    foreign.without(&node.importing().into_iter().map(|(slot, _)| slot).collect())
+    foreign_slots(node).without(&node.importing().into_iter().map(|(slot, _)| slot).collect())
+}
+
+/// The slots of which a node has keys although it does not own them.
+fn foreign_slots(node: &dyn NodeView) -> SlotSet {
+    node.slots_with_keys().into_iter().filter(|slot| node.owner(*slot) != Some(node.me())).collect()
 }
 
 /// Whether an atomic migration is bringing the slot to a place.

@@ -231,6 +231,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         |it, scene| trace(it, scene, stray_keys::reassigned),
     ),
     exemption(
+        "deleted-slot",
+        &["S12"],
+        "CLUSTER DELSLOTS took the slot from a master that had keys in it, and the shard has not owned the slot since",
+        stray_keys::deleted_slot,
+    ),
+    exemption(
         "paused-cleanup",
         &["S12"],
         "an atomic import has failed, and Redis keeps its keys while writes are paused",

@@ -222,6 +222,18 @@ pub(super) fn reassigned(it: &Inheritance<'_>) -> Option<Mark> {
     (gain.cause == BindCause::Command && it.was_behind()).then(|| Mark::of(&gain.record))
 }
 
+/// DELSLOTS leaves the keys, and a later claim deletes only those of a slot that the node still owns (SO-11).
+pub(super) fn deleted_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    fn deleted(data: &DataSet, keys: &StrayKeys) -> Option<Mark> {
+        let loss = data.own_move(keys).filter(|it| it.cause == BindCause::Command && it.to.is_none())?;
+        let had_keys = handover_at(keys, &loss.record)?.inherited.contains(keys.history.slot);
+        had_keys.then(|| Mark::of(&loss.record).for_slots(keys.history.slots.clone()))
+    }
+    let keys: &StrayKeys = violation.detail()?;
+    deleted(&DataSet::at(keys.holder, scene.now_ns, scene), keys)
+        .or_else(|| trace(violation, scene, |it| deleted(&it.master, it.keys)))
+}
+
 /// Redis deletes the keys of a failed import only after a client pause (DV-60).
 pub(super) fn paused_cleanup(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let keys: &StrayKeys = violation.detail()?;

@@ -420,6 +420,22 @@ fn dv_60_the_keys_of_a_failed_import_stay_only_while_writes_are_paused() {
 }
 
 #[test]
+fn so_11_keys_stay_in_a_slot_that_an_operator_has_deleted() {
+    let deletes = |it: &mut Story| _ = it.all_believe(1).moves(0, (0, 1), (NOBODY, 0), Command);
+    explains("deleted-slot", &["S12"], &|it| deletes(it.has_key(0)));
+    let gets_key_later = |it: &mut Story| {
+        deletes(it);
+        it.has_key(0);
+    };
+    assert_eq!(tell(Version::Redis70, 0, "S12", &gets_key_later), "?");
+    let loses_it_again = |it: &mut Story| {
+        deletes(it.has_key(0));
+        it.moves(0, (NOBODY, 0), (0, 1), Command).moves(0, (0, 1), (1, 2), Claim);
+    };
+    assert_eq!(tell(Version::Redis70, 0, "S12", &loses_it_again), "?");
+}
+
+#[test]
 fn mig_4_keys_stay_at_the_target() {
     explains("MI-06", &["S12"], &|it| {
         _ = it.has_key(1).opens(1, Importing).closes(1, Importing, CloseCause::Stable)
