@@ -25,7 +25,7 @@ mod traffic;
 
 use rcsim_protocol::Change;
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::{Scenario, Span};
+use rcsim_scenario::{Action, Scenario, Span};
 
 use super::dice::Dice;
 use super::draw_in_theme;
@@ -73,13 +73,23 @@ pub(crate) fn draw_with_commands(
         }
         scenario.name += ", with random commands";
     }
-    let has_databases =
-        setup.version.has(Change::DatabasesAreCounted) && setup.versions.is_empty() && dice.one_in(3);
+    let has_databases = setup.version.has(Change::DatabasesAreCounted)
+        && setup.versions.is_empty()
+        && dice.one_in(3)
+        && !migrates_slots(&scenario);
     adapt(&mut scenario, has_databases, dice);
     let menu = Menu::draw(table, &setup, dice);
     let writer = Writer::new(menu, setup.busy, has_databases, dice);
     Traffic::new(&setup, writer, &mut scenario).add(oracle.unwrap_or(Oracle::Replicas));
     scenario
+}
+
+/// Whether the timeline has an atomic slot migration of Valkey. With a second database, the target's replicas then apply
+/// writes to the wrong one (`docs/bugs-found.md`), and no event tells that from a new bug.
+fn migrates_slots(scenario: &Scenario) -> bool {
+    scenario.timeline.iter().any(|entry| {
+        matches!(&entry.action, Action::Command { argv, .. } if argv.iter().any(|word| word == "MIGRATESLOTS"))
+    })
 }
 
 fn adapt(scenario: &mut Scenario, has_databases: bool, dice: &mut Dice<'_>) {

@@ -99,6 +99,24 @@ fn commands_are_added_to_a_drawn_plan_and_survive_a_file() {
 }
 
 #[test]
+fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
+    let text =
+        r#"{ "name": "x", "cluster": { "version": "valkey-9.1" }, "nemesis": { "faults": "everything" } }"#;
+    let template = parse(text).expect("it is valid");
+    let (release, mut seen) = (Release::of(template.cluster.version), [false; 2]);
+    for seed in 1..=60 {
+        let [mut choices, mut own] =
+            ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+        let scenario = draw_with_commands(&template, &mut choices, release, &table(), &mut own);
+        let selects = lines(&scenario).iter().any(|line| line == "SELECT 1");
+        let migrates = migrates_slots(&scenario);
+        assert!(!(selects && migrates), "seed {seed}");
+        seen = [seen[0] || selects, seen[1] || migrates];
+    }
+    assert_eq!(seen, [true; 2]);
+}
+
+#[test]
 fn a_reply_without_commands_is_no_table() {
     assert!(CommandTable::read(&Reply::err("unknown subcommand"), &Reply::Null).is_none());
 }
