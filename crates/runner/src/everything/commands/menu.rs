@@ -119,6 +119,11 @@ pub(super) fn is_drawn(command: &Syntax) -> bool {
         && !UNREADABLE_GROUPS.contains(&command.group.as_str())
 }
 
+/// Whether a line looks at the keys of all slots, and deletes the expired ones, itself or in a script.
+pub(super) fn expires_in_any_slot(line: &str) -> bool {
+    line.split(' ').any(|word| matches!(word, "SCAN" | "RANDOMKEY"))
+}
+
 /// Whether these words are a command that is known to damage data.
 pub(super) fn is_known_to_damage(words: &[String]) -> bool {
     DAMAGING.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))

@@ -25,7 +25,7 @@ fn parameter(fields: &str, flags: &str) -> Reply {
     Reply::Array([words(fields), vec![Reply::bulk("flags"), Reply::Array(words(flags))]].concat())
 }
 
-/// A server with two commands that no real one has, and two that are dangerous.
+/// A server with two commands that no real one has, and some that are dangerous.
 fn table() -> CommandTable {
     let rotate = vec![
         parameter("name numkeys type integer", ""),
@@ -37,6 +37,7 @@ fn table() -> CommandTable {
         ("wipe", "server", "admin", Vec::new()),
         ("flushall", "server", "write", Vec::new()),
         ("ping", "connection", "", Vec::new()),
+        ("randomkey", "generic", "readonly", Vec::new()),
     ];
     let (mut docs, mut info) = (Vec::new(), Vec::new());
     for (name, group, flags, parameters) in rows {
@@ -114,6 +115,18 @@ fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
         seen = [seen[0] || selects, seen[1] || migrates];
     }
     assert_eq!(seen, [true; 2]);
+}
+
+#[test]
+fn randomkey_has_a_connection_without_transactions() {
+    let mut sent = 0;
+    for entry in (1..=10).flat_map(|seed| drawn(seed).timeline) {
+        let Action::Command { argv, .. } = &entry.action else { continue };
+        let is_scanning = argv[0] == "session:scan";
+        assert!(argv[1..].iter().all(|line| (line == "RANDOMKEY") == is_scanning), "{argv:?}");
+        sent += usize::from(is_scanning);
+    }
+    assert!(sent > 0);
 }
 
 #[test]

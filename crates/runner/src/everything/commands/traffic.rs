@@ -4,6 +4,7 @@ use rcsim_scenario::{Action, Awaited, Entry, ReplyPattern, Scenario, Session, Sp
 
 use super::arguments::Writer;
 use super::keys::{Key, Kind};
+use super::menu::expires_in_any_slot;
 use super::themes::Oracle;
 use crate::everything::actions::{command, contains, equals, host, restart};
 use crate::everything::dice::ms;
@@ -29,6 +30,10 @@ const EVENTS: [&str; 12] = [
 
 /// The number of connections to a node that commands may occupy. A new one replaces the oldest.
 const OCCUPIED_CONNECTIONS: u64 = 12;
+
+/// The connection for SCAN and RANDOMKEY. Any other may be in a transaction, where unchanged servers propagate the deletion
+/// of an expired key of another slot, but keep the key (`docs/bugs-found.md`).
+const SCANNING_SESSION: &str = "scan";
 
 /// The time after the last burst in which all pauses and timed waits end, in ms.
 const LONGEST_WAIT_MS: u64 = 3000;
@@ -229,11 +234,21 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     fn send(&mut self, when: &When, node: &str, name: &str, mut lines: Vec<String>) {
+        let mut scans = Vec::new();
         for line in &mut lines {
             if self.misleading.iter().any(|command| line.starts_with(command)) {
                 "PING".clone_into(line);
+            } else if expires_in_any_slot(line) {
+                scans.push(std::mem::replace(line, "PING".to_owned()));
             }
         }
+        if !scans.is_empty() {
+            self.write(when, node, SCANNING_SESSION, scans);
+        }
+        self.write(when, node, name, lines);
+    }
+
+    fn write(&mut self, when: &When, node: &str, name: &str, lines: Vec<String>) {
         let action = Action::Command { node: host(node), argv: Session::argv(name, lines), reply: None };
         self.push(when.clone(), action);
     }
