@@ -25,7 +25,7 @@ mod traffic;
 
 use rcsim_protocol::Change;
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::{Action, Scenario, Span};
+use rcsim_scenario::{Action, Argument, Scenario, Span};
 
 use super::dice::Dice;
 use super::draw_in_theme;
@@ -87,9 +87,11 @@ pub(crate) fn draw_with_commands(
 /// Whether the timeline has an atomic slot migration of Valkey. With a second database, the target's replicas then apply
 /// writes to the wrong one (`docs/bugs-found.md`), and no event tells that from a new bug.
 fn migrates_slots(scenario: &Scenario) -> bool {
-    scenario.timeline.iter().any(|entry| {
-        matches!(&entry.action, Action::Command { argv, .. } if argv.iter().any(|word| word == "MIGRATESLOTS"))
-    })
+    let word = Argument::from_text("MIGRATESLOTS");
+    scenario
+        .timeline
+        .iter()
+        .any(|entry| matches!(&entry.action, Action::Command { argv, .. } if argv.contains(&word)))
 }
 
 fn adapt(scenario: &mut Scenario, has_databases: bool, dice: &mut Dice<'_>) {

@@ -122,6 +122,7 @@ fn randomkey_has_a_connection_without_transactions() {
     let mut sent = 0;
     for entry in (1..=10).flat_map(|seed| drawn(seed).timeline) {
         let Action::Command { argv, .. } = &entry.action else { continue };
+        let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
         let is_scanning = argv[0] == "session:scan";
         assert!(argv[1..].iter().all(|line| (line == "RANDOMKEY") == is_scanning), "{argv:?}");
         sent += usize::from(is_scanning);
