@@ -11,7 +11,7 @@ use rcsim_formats::rdb;
 use rcsim_formats::value::{Bytes, DatabaseId, KeyEntry, digest};
 use rcsim_protocol::{Slot, key_slot};
 
-use super::info::{KeyTotals, RemovalCounts, WriteCount};
+use super::info::{KeyTotals, RemovalCounts, WriteCount, query_number};
 
 /// The reason why the keys of a server are unknown, as a clause for users.
 pub(super) type Obstacle = &'static str;
@@ -83,7 +83,10 @@ impl Snapshots {
 
     fn take(&self, process: &dyn BinaryProcess) -> Result<Snapshot, Obstacle> {
         let totals = KeyTotals::query(process);
-        if totals.is_some_and(|totals| totals.keys == 0) {
+        // The digest includes the functions. A server whose INFO does not count them has none.
+        let has_functions =
+            || query_number(process, "memory", "number_of_libraries").is_some_and(|count| count > 0);
+        if totals.is_some_and(|totals| totals.keys == 0) && !has_functions() {
             return Ok(Snapshot { keys: Arc::default(), counters: None });
         }
         let counters =

@@ -45,6 +45,16 @@ fn a_snapshot_is_taken_on_demand_and_kept_until_a_counter_changes() {
 }
 
 #[test]
+fn a_server_without_keys_is_asked_for_a_snapshot_only_if_it_has_functions() {
+    for libraries in [0, 1] {
+        let mut bench = Bench::master(&[]);
+        bench.run_with(|process| _ = process.info.insert("number_of_libraries", libraries.to_string()), &[]);
+        assert!(bench.data.state.keys(&bench.process).is_some());
+        assert_eq!(bench.process.snapshots_taken.load(Ordering::Relaxed), libraries);
+    }
+}
+
+#[test]
 fn a_snapshot_is_not_kept_if_a_save_has_set_the_number_of_changes_back() {
     let mut bench = master_with_keys(&[]);
     for (value, is_saving) in [("5", "1"), ("6", "0")] {
