@@ -25,7 +25,7 @@ fn parameter(fields: &str, flags: &str) -> Reply {
     Reply::Array([words(fields), vec![Reply::bulk("flags"), Reply::Array(words(flags))]].concat())
 }
 
-/// A server with two commands that no real one has, and two that are dangerous.
+/// A server with two commands that no real one has, and some that are dangerous.
 fn table() -> CommandTable {
     let rotate = vec![
         parameter("name numkeys type integer", ""),
@@ -37,6 +37,7 @@ fn table() -> CommandTable {
         ("wipe", "server", "admin", Vec::new()),
         ("flushall", "server", "write", Vec::new()),
         ("ping", "connection", "", Vec::new()),
+        ("randomkey", "generic", "readonly", Vec::new()),
     ];
     let (mut docs, mut info) = (Vec::new(), Vec::new());
     for (name, group, flags, parameters) in rows {
@@ -96,6 +97,37 @@ fn commands_are_added_to_a_drawn_plan_and_survive_a_file() {
     assert!(scenario.timeline.starts_with(&plain.timeline));
     assert!(lines(&scenario).len() > 300);
     assert_eq!(parse(&scenario.to_json()).map(|read| read.timeline), Ok(scenario.timeline));
+}
+
+#[test]
+fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
+    let text =
+        r#"{ "name": "x", "cluster": { "version": "valkey-9.1" }, "nemesis": { "faults": "everything" } }"#;
+    let template = parse(text).expect("it is valid");
+    let (release, mut seen) = (Release::of(template.cluster.version), [false; 2]);
+    for seed in 1..=60 {
+        let [mut choices, mut own] =
+            ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+        let scenario = draw_with_commands(&template, &mut choices, release, &table(), &mut own);
+        let selects = lines(&scenario).iter().any(|line| line == "SELECT 1");
+        let migrates = migrates_slots(&scenario);
+        assert!(!(selects && migrates), "seed {seed}");
+        seen = [seen[0] || selects, seen[1] || migrates];
+    }
+    assert_eq!(seen, [true; 2]);
+}
+
+#[test]
+fn randomkey_has_a_connection_without_transactions() {
+    let mut sent = 0;
+    for entry in (1..=10).flat_map(|seed| drawn(seed).timeline) {
+        let Action::Command { argv, .. } = &entry.action else { continue };
+        let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
+        let is_scanning = argv[0] == "session:scan";
+        assert!(argv[1..].iter().all(|line| (line == "RANDOMKEY") == is_scanning), "{argv:?}");
+        sent += usize::from(is_scanning);
+    }
+    assert!(sent > 0);
 }
 
 #[test]
