@@ -58,7 +58,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "driver",
         &["binary", "preload"],
-        &["elf", "libc", "rand", "rand_chacha", "serde_json", "sha2", "syscalls"],
+        &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls"],
     ),
     arrows("inspect", &["protocol", "observe", "formats", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
@@ -108,6 +108,11 @@ const HOUSE: &[Arrows] = &[
         &["protocol", "observe", "scenario", "report", "runner", "rcsim"],
         &["mio", "serde_json", "thiserror"],
     ),
+    arrows(
+        "client-suite",
+        &["engine", "protocol", "scenario", "report", "rcsim", "gateway", "driver"],
+        &["serde_json", "thiserror"],
+    ),
     arrows("trace", &["protocol", "observe", "report"], &["etherparse", "pcap-file", "prost", "serde_json"]),
     arrows(
         "lab",
@@ -119,7 +124,7 @@ const HOUSE: &[Arrows] = &[
         "cli",
         &[
             "protocol", "observe", "scenario", "report", "runner", "explore", "rcsim", "doctor", "logs",
-            "gateway", "lab", "trace", "driver", "import",
+            "gateway", "lab", "trace", "driver", "import", "client-suite",
         ],
         &[
             "clap",

@@ -8,6 +8,7 @@ mod model_check;
 mod questions;
 mod servers;
 mod sweeps;
+mod test_client;
 
 use std::path::PathBuf;
 
@@ -31,6 +32,7 @@ pub(crate) use sweeps::{
     AblateArguments, AblateFormat, CompareArguments, ExploreArguments, ExploreFormat, MergeArguments,
     PinArguments, ShrinkArguments,
 };
+pub(crate) use test_client::{DEFAULT_LIMIT, TestClientArguments, TestClientFormat};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -135,6 +137,9 @@ pub(crate) enum CliCommand {
     /// Serve a simulated cluster on local ports, so that real clients can connect
     #[command(before_long_help = questions::SERVE_EXAMPLES)]
     Serve(ServeArguments),
+    /// Test a client library through failovers, slot moves and outages
+    #[command(before_long_help = test_client::EXAMPLES, after_help = test_client::EXIT_CODES)]
+    TestClient(TestClientArguments),
     /// Explain why a run failed, or why an event did or did not happen
     #[command(before_long_help = questions::EXPLAIN_EXAMPLES)]
     Explain(ExplainArguments),

@@ -4,7 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`gate`], [`call`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`run`], [`explore`], [`gate`], [`call`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`test_client`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
 //! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
@@ -74,6 +74,7 @@ mod shrink;
 mod source;
 mod stopwatch;
 mod terminal;
+mod test_client;
 
 /// Faster than that of the system for small objects, and it asks for huge pages, which large clusters need.
 #[global_allocator]
@@ -102,6 +103,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Learn(learn)) => learn::learn(learn, terminal),
         Some(CliCommand::Lab(arguments)) => lab::lab(arguments, terminal),
         Some(CliCommand::Serve(serve)) => serve::serve(serve, terminal),
+        Some(CliCommand::TestClient(arguments)) => test_client::test_client(arguments, terminal),
         Some(CliCommand::Compare(arguments)) => compare::compare(arguments, terminal),
         Some(CliCommand::Merge(merge)) => explore::merge(merge, terminal),
         Some(CliCommand::Check(check)) => check::check(check, terminal),

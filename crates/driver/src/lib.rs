@@ -9,13 +9,17 @@
 //! * `system` uses the real operating system: it starts, continues, watches and kills processes. All unsafe code is there.
 //! * `server` connects the two, and `executable` checks a file before it is started.
 //! * `coverage`, `gcov` and `sanitizer` serve builds with `--coverage` and `-fsanitize`.
+//!
+//! As the crate that starts processes, it also has [`ChildProcess`], which works on every platform.
 
+mod child;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod linux;
 
 use std::path::Path;
 use std::sync::Arc;
 
+pub use child::{ChildProcess, Pipes};
 use rcsim_binary::{Binary, BinaryError};
 
 /// Checks that a file is a server that can be simulated, and reads its identity.

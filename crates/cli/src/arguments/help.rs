@@ -10,7 +10,7 @@ use super::Arguments;
 /// Each group with its commands, in the order of the help.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Learn", &["learn", "lab"]),
-    ("Simulate", &["run", "explain", "serve", "cli", "check"]),
+    ("Simulate", &["run", "explain", "serve", "test-client", "cli", "check"]),
     ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),

@@ -1,0 +1,154 @@
+//! `rcsim test-client`: the client suite.
+
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rcsim::Simulation;
+use rcsim::binaries::Servers;
+use rcsim_client_suite::report::{Report, Verdict as SuiteVerdict};
+use rcsim_client_suite::shipped::ADAPTERS;
+use rcsim_client_suite::{ExpectedFailures, OpenCluster, Results, Selection, Suite, SuiteError, Test};
+use rcsim_gateway::{Gateway, Pace, Situation};
+use rcsim_observe::Verdict;
+use rcsim_report::{shell, wrap};
+use rcsim_scenario::Scenario;
+
+use crate::arguments::{DEFAULT_LIMIT, ScenarioArguments, TestClientArguments, TestClientFormat};
+use crate::destination::Destination;
+use crate::exit::{CommandError, Exit};
+use crate::progress::Spinner;
+use crate::source::{self, ScenarioSource};
+use crate::terminal::{Ansi, Terminal};
+use crate::{checks, interrupt, servers};
+
+/// The tests mostly wait, so their number does not depend on the cores. Server binaries compute for much of the time.
+const JOBS: u16 = 20;
+const JOBS_WITH_BINARIES: u16 = 4;
+const LEAST_LIMIT: Duration = Duration::from_secs(1);
+
+/// Runs the suite, or prints its situations or an adapter.
+pub(crate) fn test_client(arguments: &TestClientArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if arguments.list {
+        return terminal.result(&situations(terminal.report_width())).map(|()| Exit::Done);
+    }
+    if let Some((_, source)) = ADAPTERS.iter().find(|(name, _)| arguments.print_adapter.as_deref() == Some(name)) {
+        return terminal.exact(source).map(|()| Exit::Done);
+    }
+    let (scenario, seed) = cluster(arguments, terminal)?;
+    let page = arguments.html.as_deref().map(Destination::open).transpose()?;
+    let expected = arguments.write_expected.as_deref().map(Destination::open_new).transpose()?;
+    let (results, servers) = match &arguments.server {
+        None => {
+            let open = |first, pace| Gateway::open_at(&scenario, seed, first, pace);
+            (run(arguments, &open, terminal)?, format!("rcsim's model of {}", scenario.cluster.version.name()))
+        }
+        Some(name) => run_with_binary(name, (&scenario, seed), arguments, terminal)?,
+    };
+    let report = Report { results: &results, servers: &servers, command: &|test| command(arguments, test) };
+    match arguments.format {
+        TestClientFormat::Human => terminal.result(&report.text(terminal.level, terminal.report_width(), &Ansi)),
+        TestClientFormat::Json => terminal.exact(&format!("{:#}\n", report.json())),
+        format => terminal.exact(&checks::written(format == TestClientFormat::Junit, &report.client(), &report.checks())),
+    }?;
+    page.map(|file| file.write(&report.page())).transpose()?;
+    if results.missing > 0 {
+        terminal.interrupted(&format!("{} tests were not run; --situation and --workload choose fewer", results.missing));
+        return Ok(Exit::Interrupted);
+    }
+    expected.map(|file| file.write(&ExpectedFailures::text_for(&results.tests))).transpose()?;
+    Ok(Exit::Judged(match report.verdict() {
+        SuiteVerdict::Passed => Verdict::Passed,
+        SuiteVerdict::Inconclusive => Verdict::Vacuous,
+        SuiteVerdict::Failed => Verdict::Violated,
+    }))
+}
+
+/// The suite's cluster with the changes of `--set`, and its seed.
+fn cluster(arguments: &TestClientArguments, terminal: &Terminal) -> Result<(Scenario, u64), CommandError> {
+    let text = rcsim_client_suite::default_cluster().to_json();
+    let source = ScenarioSource { name: "the suite's cluster".to_owned(), text, imported: None };
+    let changes = ScenarioArguments { set: arguments.set.clone(), ..ScenarioArguments::default() };
+    source::scenario_with(&source, &changes, &rcsim_runner::vocabulary(), terminal)
+}
+
+/// Also returns the release of the binary.
+fn run_with_binary(
+    name: &str,
+    (scenario, seed): (&Scenario, u64),
+    arguments: &TestClientArguments,
+    terminal: &Terminal,
+) -> Result<(Results, String), CommandError> {
+    let binary = servers::open(name)?;
+    let identity = binary.identity();
+    let all = Servers::all(&identity.path).map_err(|error| CommandError::from_lines(&error.to_string()))?;
+    let start = Arc::new(move |scenario: &Scenario, seed| {
+        Simulation::from_scenario_with(scenario, seed, &all).map_err(|error| error.to_string())
+    });
+    let open = |first, pace| Gateway::open_with(scenario, seed, first, pace, start.clone());
+    Ok((run(arguments, &open, terminal)?, format!("the binary of {} {}", identity.product, identity.release)))
+}
+
+fn run(arguments: &TestClientArguments, open: OpenCluster<'_>, terminal: &Terminal) -> Result<Results, CommandError> {
+    let limit = Duration::from_nanos(arguments.recover_within.as_nanos());
+    if limit < LEAST_LIMIT {
+        return Err(CommandError::Message("--recover-within is too short for any client; give at least 1s".to_owned()));
+    }
+    let expected = arguments.expect.as_deref().map(expected_failures).transpose()?.unwrap_or_default();
+    // What is wrong with the cluster would be in the way of every test.
+    let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
+    open(any_port, Pace::times(1)).map_err(|error| CommandError::from_lines(&error.to_string()))?;
+    raise_file_limit();
+    let spinner = Spinner::new("the adapter starts", terminal);
+    let progress = |done: usize, all: usize| spinner.update(format!("{done} of {all} tests"));
+    let selection = Selection {
+        situations: arguments.situations.iter().map(|combination| combination.0.clone()).collect(),
+        workloads: arguments.workloads.clone(),
+        seeds: arguments.seeds.map(|count| arguments.seed..arguments.seed.saturating_add(count.into())),
+    };
+    let jobs = arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
+    let (command, stop) = (&arguments.command, interrupt::flag());
+    Suite { command, open, selection, expected, limit, jobs, stop, progress: &progress }.run().map_err(|error| {
+        let last_words = if let SuiteError::Adapter(error) = &error { error.last_words.clone() } else { Vec::new() };
+        CommandError::Detailed(error.to_string(), last_words.iter().map(|line| format!("  {line}")).collect())
+    })
+}
+
+fn expected_failures(path: &Path) -> Result<ExpectedFailures, CommandError> {
+    let file = source::read(path)?;
+    ExpectedFailures::parse(&file.text).map_err(|(line, why)| CommandError::Message(format!("{}:{line}: {why}", file.name)))
+}
+
+/// Each test at work needs some dozens of sockets, and macOS allows a process 256 by default.
+fn raise_file_limit() {
+    #[cfg(unix)]
+    {
+        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+        const WANTED: u64 = 10_240;
+        let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+        if current.is_some_and(|current| current < WANTED) {
+            // If the system refuses, a test that lacks a socket is not judged, and says why.
+            let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(maximum.unwrap_or(WANTED).min(WANTED)), maximum });
+        }
+    }
+}
+
+/// The command that repeats a test.
+fn command(arguments: &TestClientArguments, test: &Test) -> String {
+    let situation = test.situation_name();
+    let mut words: Vec<String> =
+        ["rcsim", "test-client", "--situation", &situation, "--workload", test.workload.name()].map(Into::into).into();
+    if arguments.recover_within.to_string() != DEFAULT_LIMIT {
+        words.extend(["--recover-within".to_owned(), arguments.recover_within.to_string()]);
+    }
+    words.extend(arguments.set.iter().flat_map(|(path, value)| ["--set".to_owned(), format!("{path}={value}")]));
+    words.extend(arguments.server.iter().flat_map(|server| ["--server".to_owned(), server.clone()]));
+    shell::command(&[words, vec!["--".to_owned()], arguments.command.clone()].concat())
+}
+
+fn situations(width: usize) -> String {
+    let longest = Situation::all().iter().map(|it| it.name.len()).max().unwrap_or(0);
+    let lines = |it: &Situation| wrap(&format!("{:longest$}  {}", it.name, it.description), width, &" ".repeat(longest + 2));
+    Situation::all().iter().flat_map(lines).map(|line| line + "\n").collect()
+}

@@ -1,0 +1,332 @@
+//! The adapter's process, and the line protocol that it speaks (`docs/adapters.md`).
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::io::{BufRead, BufReader, Read, Write};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TryRecvError, sync_channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
+
+use rcsim_driver::ChildProcess;
+use serde_json::Value;
+use thiserror::Error;
+
+use crate::{Check, Workload};
+
+/// Long enough for a JVM on a busy machine.
+const GREETING_LIMIT: Duration = Duration::from_secs(30);
+/// A process that closes its output gets this long to exit by itself, so that its status and its last words are known.
+const EXIT_TIME: Duration = Duration::from_millis(200);
+const MAX_LINE_BYTES: u64 = 1 << 20;
+/// An adapter that writes more lines than this ahead of the reader has to wait.
+const MAX_WAITING_LINES: usize = 256;
+const KEPT_ERROR_LINES: usize = 15;
+/// Of a line that is quoted in a message, this many characters are shown.
+const QUOTED_LENGTH: usize = 200;
+
+/// What an adapter says about itself.
+#[derive(Clone, Debug)]
+pub struct Greeting {
+    /// The library.
+    pub client: String,
+    /// Its version.
+    pub version: String,
+    /// The settings that differ from its defaults.
+    pub options: Option<String>,
+    /// The workloads that the adapter supports.
+    pub workloads: Vec<Workload>,
+    pub(crate) is_concurrent: bool,
+    /// Whether the library is documented to send a command again when its reply is lost.
+    pub(crate) resends: bool,
+    advice: BTreeMap<Check, String>,
+}
+
+/// Why an adapter cannot be used any more.
+#[derive(Clone, Debug, Error)]
+#[error("the adapter {what}")]
+pub struct AdapterError {
+    what: String,
+    /// Whether it has exited; otherwise it has broken the protocol.
+    pub(crate) has_exited: bool,
+    /// The end of its standard error.
+    pub last_words: Vec<String>,
+}
+
+/// A line from the adapter.
+#[derive(Debug)]
+pub(crate) enum Output {
+    Answer { id: u64, result: Result<Value, String>, at: Instant },
+    Message { channel: String, message: String },
+}
+
+/// A running adapter, which is killed when this is dropped.
+pub(crate) struct Adapter {
+    process: ChildProcess,
+    input: Box<dyn Write + Send>,
+    lines: Receiver<(String, Instant)>,
+    error_lines: Arc<Mutex<VecDeque<String>>>,
+    last_number: u64,
+    unanswered: BTreeSet<u64>,
+    /// The lines in both directions since they were last taken.
+    conversation: Vec<String>,
+}
+
+impl Adapter {
+    /// Starts a command, and waits for its greeting.
+    pub(crate) fn start(command: &[String], stop: &AtomicBool) -> Result<(Adapter, Greeting), AdapterError> {
+        let (program, arguments) = command.split_first().expect("a command has a program");
+        let (process, pipes) = ChildProcess::start(program, arguments).map_err(|error| AdapterError {
+            what: format!("{program} cannot be started: {error}; give its command after --, as you would type it"),
+            has_exited: false,
+            last_words: Vec::new(),
+        })?;
+        let (sender, lines) = sync_channel(MAX_WAITING_LINES);
+        let error_lines = Arc::default();
+        let kept = Arc::clone(&error_lines);
+        in_thread(move || pass_lines(pipes.output, &sender));
+        in_thread(move || keep_last_lines(pipes.errors, &kept));
+        let (input, unanswered) = (Box::new(pipes.input), BTreeSet::new());
+        let mut adapter =
+            Adapter { process, input, lines, error_lines, last_number: 0, unanswered, conversation: Vec::new() };
+        let greeting = adapter.greeting(stop)?;
+        Ok((adapter, greeting))
+    }
+
+    /// A number that this process has not seen, neither as the id of a request nor in a message.
+    pub(crate) fn next_number(&mut self) -> u64 {
+        self.last_number += 1;
+        self.last_number
+    }
+
+    /// Sends a request. A few lines always fit into the pipe, so an adapter that hangs cannot block this.
+    pub(crate) fn send(&mut self, id: u64, mut request: Value) {
+        request.as_object_mut().expect("a request is an object").shift_insert(0, "id".to_owned(), id.into());
+        self.unanswered.insert(id);
+        self.conversation.push(format!("> {request}"));
+        // If the adapter has exited, the end of its output says so.
+        let _ = self.input.write_all(format!("{request}\n").as_bytes());
+    }
+
+    /// What it has written since the last call.
+    pub(crate) fn take_output(&mut self) -> Result<Vec<Output>, AdapterError> {
+        let mut output = Vec::new();
+        while output.len() < MAX_WAITING_LINES {
+            match self.lines.try_recv() {
+                Ok((line, at)) => {
+                    self.conversation.push(format!("< {}", shortened(&line)));
+                    output.push(self.parse(&line, at).map_err(|why| self.nonsense(&line, &why))?);
+                }
+                Err(TryRecvError::Disconnected) if output.is_empty() => return Err(self.exited("")),
+                Err(_) => break,
+            }
+        }
+        Ok(output)
+    }
+
+    pub(crate) fn take_conversation(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.conversation)
+    }
+
+    /// Whether it has answered every request.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.unanswered.is_empty()
+    }
+
+    fn greeting(&mut self, stop: &AtomicBool) -> Result<Greeting, AdapterError> {
+        let start = Instant::now();
+        while start.elapsed() < GREETING_LIMIT && !stop.load(Ordering::Relaxed) {
+            match self.lines.recv_timeout(Duration::from_millis(100)) {
+                Ok((line, _)) => return Greeting::parse(&line).map_err(|why| self.nonsense(&line, &why)),
+                Err(RecvTimeoutError::Disconnected) => return Err(self.exited(" before its greeting")),
+                Err(RecvTimeoutError::Timeout) => {}
+            }
+        }
+        let limit = GREETING_LIMIT.as_secs();
+        Err(self.error(format!("has not greeted within {limit} s; it must write a line first, and flush it"), false))
+    }
+
+    fn parse(&mut self, line: &str, at: Instant) -> Result<Output, String> {
+        let mut fields = object(line)?;
+        let Some(id) = fields.get("id") else {
+            return match (fields["channel"].as_str(), text(&fields["message"])) {
+                (Some(channel), Some(message)) => Ok(Output::Message { channel: channel.to_owned(), message }),
+                _ => Err("it has neither an \"id\", nor a \"channel\" and a \"message\"".to_owned()),
+            };
+        };
+        let id = id.as_u64().filter(|id| self.unanswered.remove(id)).ok_or("no open request has this \"id\"")?;
+        let result = match fields.get("error").filter(|error| !error.is_null()) {
+            Some(error) => Err(shortened(&text(error).unwrap_or_else(|| error.to_string()))),
+            // JavaScript leaves out a result that is undefined.
+            None => Ok(fields.get_mut("result").map(Value::take).unwrap_or_default()),
+        };
+        Ok(Output::Answer { id, result, at })
+    }
+
+    fn nonsense(&mut self, line: &str, why: &str) -> AdapterError {
+        let line = shortened(line);
+        self.error(format!("wrote `{line}`, but {why}; standard output is only for the protocol"), false)
+    }
+
+    fn exited(&mut self, when: &str) -> AdapterError {
+        std::thread::sleep(EXIT_TIME);
+        let status = self.process.end().map_or(String::new(), |status| format!(" ({status})"));
+        self.error(format!("has exited{when}{status}"), true)
+    }
+
+    fn error(&mut self, what: String, has_exited: bool) -> AdapterError {
+        self.process.end();
+        let last_words = self.error_lines.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect();
+        AdapterError { what, has_exited, last_words }
+    }
+}
+
+impl Greeting {
+    /// What usually helps a client of this library to meet a check.
+    pub(crate) fn advice(&self, check: Check) -> &str {
+        self.advice.get(&check).map_or(check.usual_advice(), String::as_str)
+    }
+
+    pub(crate) fn parse(line: &str) -> Result<Greeting, String> {
+        let fields = object(line)?;
+        let required = |name: &str| text(&fields[name]).ok_or(format!("a greeting needs \"{name}\" as text"));
+        let flag = |name: &str, default| match &fields[name] {
+            Value::Null => Ok(default),
+            value => value.as_bool().ok_or(format!("\"{name}\" must be true or false")),
+        };
+        let (client, version) = (required("client")?, required("version")?);
+        let names = fields["workloads"].as_array().filter(|names| !names.is_empty());
+        let names = names.ok_or("a greeting needs a list of \"workloads\"")?;
+        let workloads = names.iter().map(|name| Workload::named(name.as_str().unwrap_or_default()));
+        let workloads = workloads.collect::<Result<BTreeSet<_>, _>>()?.into_iter().collect();
+        let advice = fields["advice"].as_object().into_iter().flatten().map(|(check, advice)| {
+            Ok((Check::named(check)?, text(advice).ok_or(format!("the advice for {check} must be text"))?))
+        });
+        Ok(Greeting {
+            client,
+            version,
+            options: text(&fields["options"]).filter(|options| !options.is_empty()),
+            workloads,
+            is_concurrent: flag("concurrent", true)?,
+            resends: flag("resends", false)?,
+            advice: advice.collect::<Result<_, String>>()?,
+        })
+    }
+}
+
+/// A string or a number, which the protocol does not tell apart.
+pub(crate) fn text(value: &Value) -> Option<String> {
+    value.as_str().map(str::to_owned).or_else(|| value.as_number().map(ToString::to_string))
+}
+
+/// The beginning of a text, in one line.
+pub(crate) fn shortened(text: &str) -> String {
+    let text = text.trim().replace(['\r', '\n'], " ");
+    match text.char_indices().nth(QUOTED_LENGTH) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    }
+}
+
+fn object(line: &str) -> Result<Value, String> {
+    // Some languages begin their output with a byte order mark.
+    let value: Option<Value> = serde_json::from_str(line.trim_start_matches('\u{feff}')).ok();
+    value.filter(Value::is_object).ok_or_else(|| "that is not a JSON object".to_owned())
+}
+
+/// The lines of a stream. One that is too long comes in pieces.
+fn lines_of(stream: impl Read) -> impl Iterator<Item = String> {
+    let mut stream = BufReader::new(stream);
+    std::iter::from_fn(move || {
+        let mut line = Vec::new();
+        let length = stream.by_ref().take(MAX_LINE_BYTES).read_until(b'\n', &mut line).ok()?;
+        (length > 0).then(|| String::from_utf8_lossy(&line).into_owned())
+    })
+    .filter(|line| !line.trim().is_empty())
+}
+
+fn pass_lines(stream: impl Read, sender: &SyncSender<(String, Instant)>) {
+    // An error means that the adapter is no longer needed.
+    let _ = lines_of(stream).try_for_each(|line| sender.send((line, Instant::now())));
+}
+
+fn keep_last_lines(stream: impl Read, kept: &Mutex<VecDeque<String>>) {
+    for line in lines_of(stream) {
+        let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
+        if kept.len() == KEPT_ERROR_LINES {
+            kept.pop_front();
+        }
+        kept.push_back(shortened(&line));
+    }
+}
+
+#[expect(clippy::disallowed_methods, reason = "pipes can only be waited for; the thread ends with its pipe")]
+fn in_thread(work: impl FnOnce() + Send + 'static) {
+    std::thread::spawn(work);
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    const GREETING: &str = r#"echo '{"client": "c", "version": 1, "workloads": ["scans", "commands"]}'"#;
+
+    fn start(script: &str) -> Result<(Adapter, Greeting), AdapterError> {
+        Adapter::start(&["sh", "-c", script].map(str::to_owned), &AtomicBool::new(false))
+    }
+
+    /// The error that ends the conversation with an adapter that answers a request with this script.
+    fn error_after(script: &str) -> AdapterError {
+        let (mut adapter, _) = start(&format!("{GREETING}; read request; {script}")).expect("it greets");
+        adapter.send(1, json!({ "op": "close" }));
+        loop {
+            match adapter.take_output() {
+                Ok(_) => std::thread::yield_now(),
+                Err(error) => return error,
+            }
+        }
+    }
+
+    #[test]
+    fn a_greeting_is_checked() {
+        let (_, greeting) = start(GREETING).expect("it greets");
+        assert_eq!(greeting.workloads, [Workload::Commands, Workload::Scans]);
+        for (line, why) in [
+            ("hello", "not a JSON object"),
+            (r#"{"client": "c", "workloads": ["scans"]}"#, "needs \"version\""),
+            (r#"{"client": "c", "version": "1", "workloads": ["pubsub"]}"#, "did you mean \"pub-sub\""),
+            (r#"{"client": "c", "version": "1", "workloads": ["scans"], "resends": 1}"#, "true or false"),
+        ] {
+            let error = Greeting::parse(line).expect_err(line);
+            assert!(error.contains(why), "{error}");
+        }
+    }
+
+    #[test]
+    fn an_adapter_that_exits_leaves_its_status_and_its_last_words() {
+        let error = error_after("echo no module redis >&2; exit 3");
+        assert!(error.has_exited && error.to_string().contains("exit status: 3"), "{error}");
+        assert_eq!(error.last_words, ["no module redis"]);
+    }
+
+    #[test]
+    fn nonsense_is_quoted() {
+        for (script, why) in [
+            ("echo connected; sleep 60", "wrote `connected`"),
+            (r#"echo '{"id": 1}'; echo '{"id": 1}'; sleep 60"#, "no open request"),
+            ("yes | tr -d '\\n'", "yyy…`"),
+        ] {
+            let error = error_after(script);
+            assert!(!error.has_exited && error.to_string().contains(why), "{error}");
+        }
+    }
+
+    #[test]
+    fn the_children_of_an_adapter_end_with_it() {
+        let (mut adapter, _) = start(&format!("sleep 600 & {GREETING}; wait")).expect("it greets");
+        adapter.process.end();
+        // The pipe stays open as long as `sleep` has it.
+        assert_eq!(adapter.lines.recv_timeout(Duration::from_secs(60)), Err(RecvTimeoutError::Disconnected));
+    }
+}

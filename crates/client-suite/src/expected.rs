@@ -1,0 +1,110 @@
+//! The file of expected failures, with which a project can adopt the suite before its client passes.
+
+use rcsim_gateway::Situation;
+
+use crate::{Check, Test, TestResult, Workload};
+
+/// The lines `SITUATION WORKLOAD CHECK` of a file. `*` stands for any, and so does a word that is left out at the end.
+#[derive(Clone, Debug, Default)]
+pub struct ExpectedFailures(Vec<Entry>);
+
+#[derive(Clone, Debug)]
+struct Entry {
+    situation: Option<String>,
+    workload: Option<Workload>,
+    check: Option<Check>,
+}
+
+impl ExpectedFailures {
+    /// Reads the text of a file, in which `#` begins a comment.
+    ///
+    /// # Errors
+    /// The number of the first wrong line, and what is wrong with it.
+    pub fn parse(text: &str) -> Result<ExpectedFailures, (usize, String)> {
+        let mut entries = Vec::new();
+        for (line, number) in text.lines().zip(1..) {
+            let words: Vec<&str> = line.split('#').next().unwrap_or_default().split_whitespace().collect();
+            if !words.is_empty() {
+                entries.push(Entry::parse(&words).map_err(|why| (number, why))?);
+            }
+        }
+        Ok(ExpectedFailures(entries))
+    }
+
+    /// The text of a file that expects exactly the failures of these results.
+    pub fn text_for(results: &[TestResult]) -> String {
+        let mut text = "# Expected failures of `rcsim test-client`: situation, workload, check\n".to_owned();
+        for result in results {
+            result.failures().for_each(|it| text += &format!("{} {}\n", result.test.name(), it.check.name()));
+        }
+        text
+    }
+
+    /// Whether any failure of this test is expected.
+    pub(crate) fn lists(&self, test: &Test) -> bool {
+        self.0.iter().any(|entry| entry.is_for(test))
+    }
+
+    /// Whether the test is listed, and has no failure that is not.
+    pub(crate) fn covers(&self, result: &TestResult) -> bool {
+        let expects = |check| self.0.iter().any(|it| it.is_for(&result.test) && it.check.is_none_or(|it| it == check));
+        self.lists(&result.test) && result.failures().all(|failure| expects(failure.check))
+    }
+}
+
+impl Entry {
+    fn parse(words: &[&str]) -> Result<Entry, String> {
+        if let Some(extra) = words.get(3) {
+            return Err(format!("\"{extra}\" is one word too many; a line is SITUATION WORKLOAD CHECK, then # for a comment"));
+        }
+        let word = |index: usize| words.get(index).copied().filter(|word| *word != "*");
+        let names = |word: &str| word.split('+').map(|name| Situation::named(name).map(|it| it.name)).collect();
+        let names: Option<Vec<&str>> = word(0).map(names).transpose()?;
+        Ok(Entry {
+            situation: names.map(|names| names.join("+")),
+            workload: word(1).map(Workload::named).transpose()?,
+            check: word(2).map(Check::named).transpose()?,
+        })
+    }
+
+    fn is_for(&self, test: &Test) -> bool {
+        self.situation.as_ref().is_none_or(|name| *name == test.situation_name())
+            && self.workload.is_none_or(|workload| workload == test.workload)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Finding;
+
+    fn failed(situation: &str, checks: &[Check]) -> TestResult {
+        let situations = vec![Situation::named(situation).expect("a situation")];
+        let result = TestResult::not_judged(Test { situations, workload: Workload::Scripts }, String::new());
+        TestResult { findings: checks.iter().map(|it| Finding::failure(*it, String::new())).collect(), ..result }
+    }
+
+    #[test]
+    fn an_expected_failure_covers_no_other() {
+        let result = failed("rollout", &[Check::Recovers]);
+        let expected = ExpectedFailures::parse(&ExpectedFailures::text_for(std::slice::from_ref(&result)));
+        let expected = expected.expect("its own text");
+        assert!(expected.covers(&result));
+        assert!(!expected.covers(&failed("rollout", &[Check::Recovers, Check::RunsOnce])));
+        assert!(!expected.covers(&failed("takeover", &[Check::Recovers])));
+    }
+
+    #[test]
+    fn stars_and_missing_words_stand_for_any() {
+        let result = failed("rollout", &[Check::NoLeak]);
+        for (text, covers) in [("* lua # a bug\r\n", true), ("Rollout", true), ("* * no-leak", true), ("* scans", false)] {
+            assert_eq!(ExpectedFailures::parse(text).expect(text).covers(&result), covers, "{text}");
+        }
+    }
+
+    #[test]
+    fn a_wrong_name_is_reported_with_its_line() {
+        let (line, why) = ExpectedFailures::parse("\nrolout scripts").expect_err("a typo");
+        assert!(line == 2 && why.contains("did you mean \"rollout\""), "{why}");
+    }
+}

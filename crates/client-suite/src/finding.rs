@@ -1,0 +1,194 @@
+//! Tests, the checks by which they judge a client, and what they found.
+
+use rcsim_gateway::Situation;
+
+use crate::Workload;
+
+/// A workload in situations that follow each other.
+#[derive(Clone, Debug)]
+pub struct Test {
+    /// One, or several for a combination.
+    pub situations: Vec<&'static Situation>,
+    /// How the client is used meanwhile.
+    pub workload: Workload,
+}
+
+/// Something that a client is judged by.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[expect(missing_docs, reason = "the table below says what each demands")]
+pub enum Check {
+    RightReplies,
+    RunsOnce,
+    StaysAlive,
+    Recovers,
+    Subscriptions,
+    Redirects,
+    HealthyShards,
+    NoStorm,
+    NoLeak,
+}
+
+/// Each with its name, and with what usually helps unless the adapter knows better.
+const CHECKS: [(Check, &str, &str); 9] = [
+    (Check::RightReplies, "right-replies", "close a connection after a timeout instead of using it again"),
+    (Check::RunsOnce, "runs-once", "switch off retries for writes, or send only writes that may be repeated"),
+    (Check::StaysAlive, "stays-alive", "handle the client's error events"),
+    (Check::Recovers, "recovers", "refresh the slot map periodically and after errors, with a short backoff"),
+    (Check::Subscriptions, "subscriptions", "ping on subscribed connections, and subscribe again after a loss"),
+    (Check::Redirects, "redirects", "allow a few redirects and retries for each request"),
+    (Check::HealthyShards, "healthy-shards", "do not demand full slot coverage, and keep the map while fetching it"),
+    (Check::NoStorm, "no-storm", "use a backoff between retries, and limit refreshes of the slot map"),
+    (Check::NoLeak, "no-leak", "close the connections that a refresh of the slot map replaces"),
+];
+
+/// A check that a client did not meet.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    /// The check.
+    pub check: Check,
+    /// Whether it fails the test; otherwise it is a remark.
+    pub is_failure: bool,
+    /// What the client did.
+    pub text: String,
+}
+
+/// A line of a test's story.
+#[derive(Clone, Debug)]
+pub(crate) struct StoryLine {
+    /// Real time since the start of the trial.
+    pub(crate) at_ms: u64,
+    pub(crate) text: String,
+    /// An order or a line of the conversation with the adapter, which only the most verbose report shows.
+    pub(crate) is_detail: bool,
+}
+
+/// What came of a test.
+#[derive(Clone, Debug)]
+pub struct TestResult {
+    /// The test.
+    pub test: Test,
+    /// At most one failure and one remark for each check.
+    pub findings: Vec<Finding>,
+    /// Why the test could not be taken to its end, if that is not the client's failure.
+    pub obstacle: Option<String>,
+    /// Whether the file of expected failures covers all its failures, or lists it although it has none.
+    pub is_expected: bool,
+    /// The seed that drew it, or the combination from which it was shrunk.
+    pub seed: Option<u64>,
+    pub(crate) story: Vec<StoryLine>,
+}
+
+/// The result of a test in a word.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Outcome {
+    /// Nothing was found.
+    Passed,
+    /// It passed, with a remark.
+    Remark,
+    /// It failed.
+    Failed,
+    /// It failed as the file of expected failures says.
+    Expected,
+    /// It could not be taken to its end.
+    NotJudged,
+}
+
+impl Test {
+    /// The situations as `--situation` takes them.
+    pub fn situation_name(&self) -> String {
+        self.situations.iter().map(|situation| situation.name).collect::<Vec<_>>().join("+")
+    }
+
+    pub(crate) fn name(&self) -> String {
+        format!("{} {}", self.situation_name(), self.workload.name())
+    }
+
+    pub(crate) fn is_baseline(&self) -> bool {
+        self.situation_name() == Situation::all()[0].name
+    }
+}
+
+impl Check {
+    pub(crate) fn named(name: &str) -> Result<Check, String> {
+        let found = CHECKS.iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name));
+        found.map(|(check, ..)| *check).ok_or_else(|| {
+            format!("there is no check \"{name}\"; allowed are {}", CHECKS.map(|(_, name, _)| name).join(", "))
+        })
+    }
+
+    /// Its name in reports.
+    pub fn name(self) -> &'static str {
+        CHECKS[self as usize].1
+    }
+
+    pub(crate) fn usual_advice(self) -> &'static str {
+        CHECKS[self as usize].2
+    }
+
+    /// Whether a slow machine can make a good client fail it.
+    pub(crate) fn depends_on_time(self) -> bool {
+        !matches!(self, Check::RightReplies | Check::RunsOnce | Check::StaysAlive | Check::NoStorm)
+    }
+}
+
+impl Finding {
+    pub(crate) fn failure(check: Check, text: String) -> Finding {
+        Finding { check, is_failure: true, text }
+    }
+
+    pub(crate) fn remark(check: Check, text: String) -> Finding {
+        Finding { check, is_failure: false, text }
+    }
+}
+
+impl TestResult {
+    pub(crate) fn not_judged(test: Test, obstacle: String) -> TestResult {
+        let obstacle = Some(obstacle);
+        TestResult { test, findings: Vec::new(), obstacle, is_expected: false, seed: None, story: Vec::new() }
+    }
+
+    /// The findings that fail it.
+    pub fn failures(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|finding| finding.is_failure)
+    }
+
+    /// Whether the client still worked at the end.
+    pub(crate) fn has_reached_end(&self) -> bool {
+        let ends = |it: &Finding| matches!(it.check, Check::StaysAlive | Check::Recovers | Check::Subscriptions);
+        self.obstacle.is_none() && !self.failures().any(ends)
+    }
+
+    /// The result in a word.
+    pub fn outcome(&self) -> Outcome {
+        match self.failures().next() {
+            Some(_) if self.is_expected => Outcome::Expected,
+            Some(_) => Outcome::Failed,
+            None if self.obstacle.is_some() => Outcome::NotJudged,
+            None if self.findings.is_empty() => Outcome::Passed,
+            None => Outcome::Remark,
+        }
+    }
+}
+
+impl Outcome {
+    pub(crate) fn name(self) -> &'static str {
+        match self {
+            Outcome::Passed => "passed",
+            Outcome::Remark => "remark",
+            Outcome::Failed => "failed",
+            Outcome::Expected => "expected-failure",
+            Outcome::NotJudged => "not-judged",
+        }
+    }
+
+    /// Its cell in the table.
+    pub(crate) fn cell(self) -> &'static str {
+        match self {
+            Outcome::Passed => "ok",
+            Outcome::Remark => "note",
+            Outcome::Failed => "FAIL",
+            Outcome::Expected => "xfail",
+            Outcome::NotJudged => "?",
+        }
+    }
+}

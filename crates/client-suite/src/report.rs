@@ -1,0 +1,175 @@
+//! The results of a run as a table with its failures: for the terminal, as a page, as JSON, and as checks for JUnit.
+
+mod page;
+mod text;
+
+use rcsim_report::checks::{self, FailedCheck};
+use serde_json::{Value, json};
+
+use crate::finding::StoryLine;
+use crate::{Outcome, Results, Test, TestResult, Workload};
+
+/// Results with what a reader needs beside them.
+pub struct Report<'a> {
+    /// The results.
+    pub results: &'a Results,
+    /// The servers, in a few words.
+    pub servers: &'a str,
+    /// The command that repeats a test.
+    pub command: &'a dyn Fn(&Test) -> String,
+}
+
+/// What a run comes to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    /// Every test passed, or failed as expected.
+    Passed,
+    /// None failed, but some were not judged.
+    Inconclusive,
+    /// A test failed that was not expected to.
+    Failed,
+}
+
+impl Report<'_> {
+    /// What the run comes to.
+    pub fn verdict(&self) -> Verdict {
+        let is_open = |it: &TestResult| it.outcome() == Outcome::NotJudged && !it.is_expected;
+        match self.with(Outcome::Failed).next() {
+            Some(_) => Verdict::Failed,
+            None if self.results.missing > 0 || self.results.tests.iter().any(is_open) => Verdict::Inconclusive,
+            None => Verdict::Passed,
+        }
+    }
+
+    /// The report as one JSON object.
+    pub fn json(&self) -> Value {
+        let greeting = &self.results.greeting;
+        let test = |result: &TestResult| {
+            let findings = result.findings.iter().map(|it| {
+                json!({ "check": it.check.name(), "fails": it.is_failure, "text": it.text, "advice": greeting.advice(it.check) })
+            });
+            json!({
+                "situation": result.test.situation_name(),
+                "workload": result.test.workload.name(),
+                "seed": result.seed,
+                "outcome": result.outcome().name(),
+                "findings": findings.collect::<Value>(),
+                "not_judged": result.obstacle,
+                "story": story(result, false),
+                "command": (self.command)(&result.test),
+            })
+        };
+        json!({
+            "format": 1,
+            "client": greeting.client,
+            "version": greeting.version,
+            "options": greeting.options,
+            "servers": self.servers,
+            "verdict": self.verdict().name(),
+            "missing": self.results.missing,
+            "tests": self.results.tests.iter().map(test).collect::<Value>(),
+        })
+    }
+
+    /// A check for each test. An expected failure is skipped.
+    pub fn checks(&self) -> Vec<checks::Check> {
+        let check = |result: &TestResult| {
+            let (outcome, summary) = (result.outcome(), summary(result));
+            let details = [story(result, false), vec![(self.command)(&result.test)]].concat().join("\n");
+            let failure = result.failures().next().filter(|_| outcome == Outcome::Failed).map(|first| {
+                FailedCheck { kind: first.check.name().to_owned(), message: summary.clone(), details }
+            });
+            let skipped = match outcome {
+                Outcome::Expected => Some(format!("expected failure: {summary}")),
+                _ => result.obstacle.clone().filter(|_| outcome == Outcome::NotJudged),
+            };
+            let warning = (outcome == Outcome::Remark).then_some(summary);
+            checks::Check { name: title(result), failure, skipped, warning, ..checks::Check::default() }
+        };
+        self.results.tests.iter().map(check).collect()
+    }
+
+    /// The client with its version.
+    pub fn client(&self) -> String {
+        format!("{} {}", self.results.greeting.client, self.results.greeting.version)
+    }
+
+    fn with(&self, outcome: Outcome) -> impl Iterator<Item = &TestResult> {
+        self.results.tests.iter().filter(move |result| result.outcome() == outcome)
+    }
+
+    /// The workloads that have a test.
+    fn columns(&self) -> Vec<Workload> {
+        Workload::all().filter(|workload| self.results.tests.iter().any(|it| it.test.workload == *workload)).collect()
+    }
+
+    /// Each situation with the index of its test in each column. Random combinations share no rows, so they have none.
+    fn rows(&self) -> Vec<(String, Vec<Option<usize>>)> {
+        let (columns, mut rows) = (self.columns(), Vec::<(String, Vec<Option<usize>>)>::new());
+        for (index, result) in self.results.tests.iter().enumerate().filter(|(_, it)| it.seed.is_none()) {
+            let name = result.test.situation_name();
+            if rows.last().is_none_or(|(last, _)| *last != name) {
+                rows.push((name, vec![None; columns.len()]));
+            }
+            let column = columns.iter().position(|it| *it == result.test.workload).expect("it has a test");
+            rows.last_mut().expect("its row").1[column] = Some(index);
+        }
+        rows
+    }
+
+    /// The lines with which every report ends: the verdict, and what it leaves open.
+    fn conclusion(&self) -> Vec<String> {
+        let kinds = [
+            (Outcome::Failed, "failed"),
+            (Outcome::Expected, "failed as expected"),
+            (Outcome::NotJudged, "not judged"),
+            (Outcome::Remark, "passed with a remark"),
+            (Outcome::Passed, "passed"),
+        ];
+        let counts = kinds.map(|(outcome, words)| (self.with(outcome).count(), words));
+        let counts = counts.iter().chain([&(self.results.missing, "not run")]).filter(|(count, _)| *count > 0);
+        let counts: Vec<String> = counts.map(|(count, words)| format!("{count} {words}")).collect();
+        let lacking = Workload::all().filter(|it| !self.results.greeting.workloads.contains(it));
+        let is_cured = |it: &&TestResult| it.is_expected && matches!(it.outcome(), Outcome::Passed | Outcome::Remark);
+        let lists = [
+            ("not tested, because the adapter lacks them", lacking.map(|it| it.name().to_owned()).collect()),
+            ("expected to fail, but passed", self.results.tests.iter().filter(is_cured).map(title).collect()),
+        ];
+        let lists = lists.into_iter().filter(|(_, list): &(_, Vec<String>)| !list.is_empty());
+        let verdict = format!("verdict: {}: {}: {}", self.verdict().name(), self.client(), counts.join(", "));
+        lists.map(|(what, list)| format!("{what}: {}", some_of(&list))).chain([verdict]).collect()
+    }
+}
+
+impl Verdict {
+    fn name(self) -> &'static str {
+        match self {
+            Verdict::Passed => "passed",
+            Verdict::Inconclusive => "inconclusive",
+            Verdict::Failed => "failed",
+        }
+    }
+}
+
+fn title(result: &TestResult) -> String {
+    format!("{}{}", result.test.name(), result.seed.map_or(String::new(), |seed| format!(" (seed {seed})")))
+}
+
+/// The findings of a test in a line.
+fn summary(result: &TestResult) -> String {
+    result.findings.iter().map(|it| format!("{}: {}", it.check.name(), it.text)).collect::<Vec<_>>().join("; ")
+}
+
+fn story(result: &TestResult, has_details: bool) -> Vec<String> {
+    let line = |line: &StoryLine| format!("{:2}.{:02}s  {}", line.at_ms / 1000, line.at_ms % 1000 / 10, line.text);
+    result.story.iter().filter(|line| has_details || !line.is_detail).map(line).collect()
+}
+
+/// The beginning of a long list.
+fn some_of(names: &[String]) -> String {
+    const SHOWN: usize = 9;
+    match names.len().saturating_sub(SHOWN) {
+        0 => names.join(", "),
+        more => format!("{} and {more} more", names[..SHOWN].join(", ")),
+    }
+}

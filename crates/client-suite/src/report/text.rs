@@ -1,0 +1,149 @@
+//! The report for a terminal: the table, the remarks, the failures, and last the verdict.
+
+use std::collections::BTreeMap;
+
+use rcsim_report::escape::in_line;
+use rcsim_report::table::{Align, table_within};
+use rcsim_report::{Interest, Paint, Style, wrap};
+
+use super::{Report, Verdict, some_of, story, title};
+use crate::{Check, Finding, Outcome, TestResult, Workload};
+
+/// With more failures than this, their stories are left to the commands that repeat them.
+const TOLD_FAILURES: usize = 3;
+const LEGEND: &str = "note: passed with a remark; xfail: failed as expected; ?: not judged; -: does not apply";
+
+/// Lines that are wrapped as they are added.
+struct Page<'a> {
+    lines: Vec<String>,
+    width: usize,
+    paint: &'a dyn Paint,
+}
+
+impl Report<'_> {
+    /// The report as text. Without a level it has only the failures and the verdict.
+    pub fn text(&self, level: Option<Interest>, width: usize, paint: &dyn Paint) -> String {
+        let mut page = Page { lines: Vec::new(), width, paint };
+        if let Some(level) = level {
+            self.add_table(&mut page);
+            self.add_stories(&mut page, level);
+            self.add_remarks(&mut page);
+        }
+        self.add_obstacles(&mut page);
+        self.add_failures(&mut page);
+        page.gap();
+        let conclusion = self.conclusion();
+        let (verdict, rest) = conclusion.split_last().expect("there is a verdict");
+        rest.iter().for_each(|line| page.add(0, line));
+        page.add_styled(if self.verdict() == Verdict::Passed { Style::Good } else { Style::Bad }, verdict);
+        page.lines.iter().map(|line| format!("{line}\n")).collect()
+    }
+
+    fn add_table(&self, page: &mut Page<'_>) {
+        let options = self.results.greeting.options.as_ref().map_or(String::new(), |it| format!(" with {it}"));
+        page.add(0, &format!("{}{options}, on {}", self.client(), self.servers));
+        let cell = |index: &Option<usize>| index.map_or("-", |it| self.results.tests[it].outcome().cell());
+        let row = |(name, cells): (String, Vec<_>)| [name].into_iter().chain(cells.iter().map(|it| cell(it).to_owned())).collect();
+        let headings = ["situation"].into_iter().chain(self.columns().into_iter().map(Workload::heading));
+        let rows: Vec<Vec<String>> =
+            [headings.map(str::to_owned).collect()].into_iter().chain(self.rows().into_iter().map(row)).collect();
+        if rows.len() > 1 {
+            page.gap();
+            let failed = page.paint.paint(Style::Bad, Outcome::Failed.cell());
+            let lines = table_within(&rows, &vec![Align::Left; rows[0].len()], page.width);
+            page.lines.extend(lines.iter().map(|line| line.replace(Outcome::Failed.cell(), &failed)));
+        }
+        if rows.iter().skip(1).flat_map(|row| &row[1..]).any(|cell| cell != "ok" && cell != "FAIL") {
+            page.add_styled(Style::Dim, LEGEND);
+        }
+    }
+
+    fn add_stories(&self, page: &mut Page<'_>, level: Interest) {
+        let are_few = self.with(Outcome::Failed).count() <= TOLD_FAILURES;
+        let is_told = |result: &&TestResult| {
+            level > Interest::Story || self.results.tests.len() == 1 || (are_few && result.outcome() == Outcome::Failed)
+        };
+        for result in self.results.tests.iter().filter(is_told) {
+            page.heading(&format!("story of {}", title(result)));
+            for line in story(result, level == Interest::Trace) {
+                page.lines.extend(wrap(&in_line(&format!("  {line}")), page.width, &" ".repeat(14)));
+            }
+        }
+    }
+
+    fn add_remarks(&self, page: &mut Page<'_>) {
+        for (check, cases) in self.groups(&|_, finding| !finding.is_failure) {
+            page.heading(&format!("remark on {}, in {}", check.name(), tests(cases.len())));
+            page.add(2, &format!("{}: {}", title(cases[0].0), cases[0].1.text));
+            page.add(2, &format!("what usually helps: {}", self.results.greeting.advice(check)));
+        }
+    }
+
+    fn add_obstacles(&self, page: &mut Page<'_>) {
+        let mut by_obstacle: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for result in self.with(Outcome::NotJudged) {
+            by_obstacle.entry(result.obstacle.as_deref().unwrap_or_default()).or_default().push(title(result));
+        }
+        for (obstacle, titles) in by_obstacle {
+            page.heading(&format!("not judged: {}", some_of(&titles)));
+            page.add(2, obstacle);
+        }
+    }
+
+    /// The failures of a check in a workload mostly have one cause, so only the first is shown.
+    fn add_failures(&self, page: &mut Page<'_>) {
+        for (check, cases) in self.groups(&|result, finding| finding.is_failure && !result.is_expected) {
+            page.gap();
+            page.add_styled(Style::Bad, &format!("failed {}, in {}", check.name(), tests(cases.len())));
+            for workload in self.columns() {
+                let mut cases = cases.iter().filter(|(result, _)| result.test.workload == workload);
+                let Some((first, finding)) = cases.next() else { continue };
+                page.add(2, &format!("{}: {}", title(first), finding.text));
+                let others: Vec<String> = cases.map(|(result, _)| result.test.situation_name()).collect();
+                if !others.is_empty() {
+                    page.add(4, &format!("also in {}", some_of(&others)));
+                }
+                // Not wrapped, so that it can be copied.
+                page.lines.push(format!("    {}", in_line(&(self.command)(&first.test))));
+            }
+            page.add(2, &format!("what usually helps: {}", self.results.greeting.advice(check)));
+        }
+    }
+
+    /// The chosen findings by their check.
+    fn groups(&self, is_chosen: &dyn Fn(&TestResult, &Finding) -> bool) -> BTreeMap<Check, Vec<(&TestResult, &Finding)>> {
+        let mut groups: BTreeMap<Check, Vec<_>> = BTreeMap::new();
+        for result in &self.results.tests {
+            for finding in result.findings.iter().filter(|finding| is_chosen(result, finding)) {
+                groups.entry(finding.check).or_default().push((result, finding));
+            }
+        }
+        groups
+    }
+}
+
+impl Page<'_> {
+    fn add(&mut self, indent: usize, text: &str) {
+        let line = format!("{}{}", " ".repeat(indent), in_line(text));
+        self.lines.extend(wrap(&line, self.width, &" ".repeat(indent + 2)));
+    }
+
+    fn add_styled(&mut self, style: Style, text: &str) {
+        self.lines.extend(wrap(&in_line(text), self.width, "  ").iter().map(|line| self.paint.paint(style, line)));
+    }
+
+    fn heading(&mut self, text: &str) {
+        self.gap();
+        self.add_styled(Style::Heading, text);
+    }
+
+    fn gap(&mut self) {
+        if !self.lines.is_empty() {
+            self.lines.push(String::new());
+        }
+    }
+}
+
+fn tests(count: usize) -> String {
+    format!("{count} test{}", if count == 1 { "" } else { "s" })
+}

@@ -1,0 +1,283 @@
+//! Chooses the tests, runs them in parallel, repeats failures, and shrinks those of random combinations.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use rcsim_engine::Streams;
+use rcsim_gateway::Situation;
+use thiserror::Error;
+
+use crate::adapter::Adapter;
+use crate::trial::{self, Conditions};
+use crate::{AdapterError, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload};
+
+/// The least and the most situations in a random combination.
+const COMBINED: (u64, u64) = (2, 4);
+
+/// A run of the suite.
+pub struct Suite<'a> {
+    /// The adapter's program and its arguments.
+    pub command: &'a [String],
+    /// Opens the cluster of each trial.
+    pub open: OpenCluster<'a>,
+    /// The tests to run.
+    pub selection: Selection,
+    /// Failures that are neither repeated nor counted.
+    pub expected: ExpectedFailures,
+    /// The time in which a client must work again.
+    pub limit: Duration,
+    /// The number of trials at once. Each mostly waits.
+    pub jobs: usize,
+    /// Ends the run early.
+    pub stop: &'a AtomicBool,
+    /// Is told how many of all tests are done.
+    pub progress: &'a (dyn Fn(usize, usize) + Sync),
+}
+
+/// Which tests to run. An empty list means all.
+#[derive(Clone, Debug, Default)]
+pub struct Selection {
+    /// Single situations, or combinations.
+    pub situations: Vec<Vec<&'static Situation>>,
+    /// The workloads.
+    pub workloads: Vec<Workload>,
+    /// Each of these seeds draws a workload and a combination of the situations.
+    pub seeds: Option<Range<u64>>,
+}
+
+/// What came of a run.
+#[derive(Clone, Debug)]
+pub struct Results {
+    /// What the adapter said about itself.
+    pub greeting: Greeting,
+    /// The tests that were finished, in the order of the selection.
+    pub tests: Vec<TestResult>,
+    /// The number of tests that an interruption has left out.
+    pub missing: usize,
+}
+
+/// Why a run has no results.
+#[derive(Debug, Error)]
+pub enum SuiteError {
+    /// The adapter does not start, or breaks the protocol.
+    #[error(transparent)]
+    Adapter(#[from] AdapterError),
+    /// The selection asks for what the adapter lacks, or has no test.
+    #[error("{0}")]
+    Selection(String),
+}
+
+impl Suite<'_> {
+    /// Runs the selected tests.
+    ///
+    /// # Errors
+    /// See [`SuiteError`].
+    pub fn run(&self) -> Result<Results, SuiteError> {
+        let (adapter, greeting) = Adapter::start(self.command, self.stop)?;
+        let tests = self.selection.tests(&greeting, &self.expected).map_err(SuiteError::Selection)?;
+        let conditions = Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
+        let idle_adapters = Mutex::new(vec![adapter]);
+        let run = Run { suite: self, conditions, idle_adapters, done: AtomicUsize::new(0), all: tests.len() };
+        // A workload that does not work without faults would only waste the time limit of each situation.
+        let (baselines, others): (Vec<_>, Vec<_>) = tests.into_iter().partition(|(test, _)| test.is_baseline());
+        let mut results = run.in_parallel(&baselines, &[])?;
+        let is_unfit = |it: &&TestResult| !it.has_reached_end();
+        let unfit: Vec<Workload> = results.iter().filter(is_unfit).map(|it| it.test.workload).collect();
+        results.extend(run.in_parallel(&others, &unfit)?);
+        let missing = run.all - results.len();
+        drop(run);
+        Ok(Results { greeting, tests: results, missing })
+    }
+}
+
+/// A test, with the seed that drew it.
+type Chosen = (Test, Option<u64>);
+
+impl Selection {
+    fn tests(&self, greeting: &Greeting, expected: &ExpectedFailures) -> Result<Vec<Chosen>, String> {
+        if let Some(lacking) = self.workloads.iter().find(|it| !greeting.workloads.contains(it)) {
+            let names: Vec<&str> = greeting.workloads.iter().map(|it| it.name()).collect();
+            return Err(format!("the adapter has no workload {}; it has {}", lacking.name(), names.join(", ")));
+        }
+        let is_chosen = |it: &&Workload| self.workloads.is_empty() || self.workloads.contains(it);
+        let workloads: Vec<Workload> = greeting.workloads.iter().filter(is_chosen).copied().collect();
+        let all: Vec<_> = Situation::all().iter().map(|situation| vec![situation]).collect();
+        let rows = if self.situations.is_empty() { &all } else { &self.situations };
+        let table = rows.iter().flat_map(|situations| {
+            workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
+        });
+        let table = table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it.needs)));
+        let tests: Vec<Chosen> = match self.seeds.clone() {
+            None => table.map(|test| (test, None)).collect(),
+            Some(seeds) => {
+                // A combination with a known failure would only show that failure again.
+                let parts: Vec<Test> = table.filter(|test| !test.is_baseline() && !expected.lists(test)).collect();
+                seeds.filter_map(|seed| Some((combination(&parts, seed)?, Some(seed)))).collect()
+            }
+        };
+        match tests.is_empty() {
+            true => Err("no chosen situation applies to a chosen workload; leave out --situation or --workload".into()),
+            false => Ok(tests),
+        }
+    }
+}
+
+/// Draws a workload, and situations from its tests.
+fn combination(parts: &[Test], seed: u64) -> Option<Test> {
+    let mut stream = Streams::new(seed).stream("client suite", &[]);
+    let workload = stream.pick(parts)?.workload;
+    let parts: Vec<&Test> = parts.iter().filter(|test| test.workload == workload).collect();
+    let count = stream.between(COMBINED.0, COMBINED.1);
+    let situations = (0..count).filter_map(|_| stream.pick(&parts)).flat_map(|it| it.situations.clone());
+    Some(Test { situations: situations.collect(), workload })
+}
+
+/// What the threads of a run share.
+struct Run<'a> {
+    suite: &'a Suite<'a>,
+    conditions: Conditions<'a>,
+    /// Processes whose last trial has ended well. Starting one for each trial would take most of the time.
+    idle_adapters: Mutex<Vec<Adapter>>,
+    done: AtomicUsize,
+    all: usize,
+}
+
+/// The result of a test; `None` after an interruption.
+type Judged = Result<Option<TestResult>, AdapterError>;
+
+impl Run<'_> {
+    /// Judges tests, except those of `unfit` workloads. After an error of the adapter no further test begins.
+    fn in_parallel(&self, tests: &[Chosen], unfit: &[Workload]) -> Result<Vec<TestResult>, AdapterError> {
+        let (next, results) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
+        let work = || loop {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some((test, seed)) = tests.get(index) else { return };
+            let judged = match unfit.contains(&test.workload) {
+                true => Ok(Some(self.skipped(test))),
+                false => self.judge(test, *seed),
+            };
+            if !matches!(judged, Ok(Some(_))) {
+                next.store(tests.len(), Ordering::Relaxed);
+            }
+            results.lock().unwrap_or_else(PoisonError::into_inner).push((index, judged));
+            (self.suite.progress)(self.done.fetch_add(1, Ordering::Relaxed) + 1, self.all);
+        };
+        std::thread::scope(|scope| (0..self.suite.jobs.min(tests.len())).for_each(|_| drop(scope.spawn(work))));
+        let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
+        results.sort_by_key(|(index, _)| *index);
+        results.into_iter().filter_map(|(_, judged)| judged.transpose()).collect()
+    }
+
+    fn skipped(&self, test: &Test) -> TestResult {
+        let baseline = Test { situations: vec![&Situation::all()[0]], ..test.clone() };
+        let result = TestResult::not_judged(test.clone(), "the workload does not pass without faults".to_owned());
+        TestResult { is_expected: self.suite.expected.lists(&baseline), ..result }
+    }
+
+    fn judge(&self, test: &Test, seed: Option<u64>) -> Judged {
+        let Some(mut result) = self.confirmed(test)? else { return Ok(None) };
+        if seed.is_some() && result.outcome() == Outcome::Failed {
+            result = self.shrunk(result)?;
+        }
+        Ok(Some(TestResult { seed, ..result }))
+    }
+
+    /// Leaves out situations as long as the same check fails.
+    fn shrunk(&self, mut result: TestResult) -> Result<TestResult, AdapterError> {
+        let check = result.failures().next().expect("it has failed").check;
+        for index in (0..result.test.situations.len()).rev() {
+            let mut test = result.test.clone();
+            test.situations.remove(index);
+            let shorter = if test.situations.is_empty() { None } else { self.confirmed(&test)? };
+            result = shorter.filter(|it| it.failures().any(|it| it.check == check)).unwrap_or(result);
+        }
+        Ok(result)
+    }
+
+    /// Runs a test, and again if a slow machine may explain a bad result: two of three trials decide.
+    fn confirmed(&self, test: &Test) -> Judged {
+        let Some(first) = self.trial(test, true)? else { return Ok(None) };
+        if !is_in_doubt(&first) {
+            return Ok(Some(first));
+        }
+        let mut good = first.clone();
+        for _ in 0..2 {
+            let Some(again) = self.trial(test, false)? else { return Ok(None) };
+            match (first.outcome(), again.outcome()) {
+                (Outcome::Failed, Outcome::NotJudged) => return Ok(Some(first)),
+                (_, Outcome::Failed | Outcome::Expected | Outcome::NotJudged) => return Ok(Some(again)),
+                (Outcome::NotJudged, _) => return Ok(Some(again)),
+                _ => good = again,
+            }
+        }
+        Ok(Some(with_remarks_of(good, first)))
+    }
+
+    /// A repetition gets a new process, in which nothing is left of earlier clients.
+    fn trial(&self, test: &Test, may_reuse: bool) -> Judged {
+        let idle = || self.idle_adapters.lock().unwrap_or_else(PoisonError::into_inner);
+        let reused = if may_reuse { idle().pop() } else { None };
+        let mut adapter = match reused.map_or_else(|| self.new_adapter(), Ok) {
+            Err(_) if self.suite.stop.load(Ordering::Relaxed) => return Ok(None),
+            adapter => Some(adapter?),
+        };
+        let result = trial::run(test, &mut adapter, self.conditions)?;
+        let mut idle = idle();
+        if idle.len() < self.suite.jobs {
+            idle.extend(adapter);
+        }
+        Ok(result.map(|result| TestResult { is_expected: self.suite.expected.covers(&result), ..result }))
+    }
+
+    fn new_adapter(&self) -> Result<Adapter, AdapterError> {
+        Adapter::start(self.suite.command, self.suite.stop).map(|(adapter, _)| adapter)
+    }
+}
+
+fn is_in_doubt(result: &TestResult) -> bool {
+    match result.outcome() {
+        Outcome::Failed => result.failures().all(|failure| failure.check.depends_on_time()),
+        outcome => outcome == Outcome::NotJudged,
+    }
+}
+
+/// A test that failed once and then passed twice has remarks, and the story of its failure.
+fn with_remarks_of(good: TestResult, mut failed: TestResult) -> TestResult {
+    for finding in failed.findings.iter_mut().filter(|finding| finding.is_failure) {
+        finding.is_failure = false;
+        finding.text = format!("in one trial of three: {}", finding.text);
+    }
+    TestResult { is_expected: good.is_expected, ..failed }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn names(selection: &Selection, expected: &str) -> Result<Vec<String>, String> {
+        let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["scripts", "pub-sub"]}"#)?;
+        let tests = selection.tests(&greeting, &ExpectedFailures::parse(expected).expect("a file"))?;
+        Ok(tests.iter().map(|(test, _)| test.name()).collect())
+    }
+
+    #[test]
+    fn a_situation_is_left_out_for_a_workload_that_cannot_meet_it() {
+        let situations = vec![vec![Situation::named("lost-reply").expect("a situation")]];
+        let selection = Selection { situations, ..Selection::default() };
+        assert_eq!(names(&selection, ""), Ok(vec!["lost-reply scripts".to_owned()]));
+        for workload in [Workload::PubSub, Workload::Scans] {
+            assert!(names(&Selection { workloads: vec![workload], ..selection.clone() }, "").is_err());
+        }
+    }
+
+    #[test]
+    fn a_seed_draws_the_same_combination_each_time_and_no_expected_failure() {
+        let selection = Selection { seeds: Some(0..200), ..Selection::default() };
+        let drawn = names(&selection, "takeover scripts").expect("tests");
+        assert_eq!(names(&selection, "takeover scripts").as_ref(), Ok(&drawn));
+        let has = |workload| drawn.iter().any(|name| name.contains("takeover") && name.ends_with(workload));
+        assert!(drawn.iter().all(|name| name.contains('+')) && has("pub-sub") && !has("scripts"));
+    }
+}

@@ -1,0 +1,355 @@
+//! One run of a test: starts a client, takes it through the steps of the situations, and judges it after each.
+//!
+//! The client's time is real. The cluster's is too, except while a step's orders run: a failover takes no time at all.
+
+mod cluster;
+mod data;
+mod load;
+mod log;
+mod request;
+mod session;
+mod traffic;
+
+use std::sync::atomic::AtomicBool;
+use std::time::{Duration, Instant};
+
+pub use cluster::{OpenCluster, default_cluster};
+use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
+use serde_json::json;
+
+use crate::adapter::Adapter;
+use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
+use cluster::Cluster;
+use data::TAGS;
+use load::Load;
+use log::seconds;
+use session::{Session, Stop};
+use traffic::{Lane, Rules, Traffic};
+
+/// A fault that closes connections is kept this long. A silent one is kept for the client's timeout and then for
+/// `SILENCE`, so that a request times out, and then an attempt to connect.
+const OUTAGE: Duration = Duration::from_millis(300);
+const SILENCE: Duration = Duration::from_millis(700);
+/// The healthy shards must answer within this time. It keeps a fault shorter than the node timeout.
+const HEALTHY_LIMIT: Duration = Duration::from_secs(5);
+/// The lanes run this long before a step, so that blocking reads are blocked.
+const BEFORE_STEP: Duration = Duration::from_millis(40);
+/// The time for a client to close the connections that it no longer needs.
+const CLOSING_TIME: Duration = Duration::from_secs(2);
+/// A healthy cluster is watched this many times for overhead that does not end, and this much of it counts.
+const CALM_ROUNDS: usize = 4;
+const CALM_OVERHEAD: u64 = 3;
+
+/// What all trials share.
+#[derive(Clone, Copy)]
+pub(crate) struct Conditions<'a> {
+    pub(crate) open: OpenCluster<'a>,
+    pub(crate) greeting: &'a Greeting,
+    /// The time in which a client must work again. A third of it earns a remark.
+    pub(crate) limit: Duration,
+    pub(crate) stop: &'a AtomicBool,
+}
+
+/// Runs a test once; `None` if it was interrupted. Afterwards the adapter is only there if it can take another.
+pub(crate) fn run(
+    test: &Test,
+    adapter: &mut Option<Adapter>,
+    conditions: Conditions<'_>,
+) -> Result<Option<TestResult>, AdapterError> {
+    let cluster = match Cluster::open(conditions.open) {
+        Ok(cluster) => cluster,
+        Err(why) => return Ok(Some(TestResult::not_judged(test.clone(), why))),
+    };
+    let mut process = adapter.take().expect("the caller has started an adapter");
+    let traffic = Traffic::new(test.workload, conditions.greeting);
+    let session = Session::new(&mut process, cluster, traffic, conditions.stop);
+    let mut trial = Trial { test, conditions, session, target: TAGS[0], is_pristine: true };
+    let ending = trial.play();
+    let mut log = trial.session.log;
+    let (is_whole, mut obstacle) = (ending.is_ok(), None);
+    match ending {
+        Ok(()) | Err(Stop::GivenUp) => {}
+        Err(Stop::Interrupted) => return Ok(None),
+        Err(Stop::Obstacle(why)) => obstacle = Some(why),
+        Err(Stop::Adapter(error)) if !error.has_exited => return Err(error),
+        Err(Stop::Adapter(error)) => {
+            error.last_words.iter().for_each(|line| log.tell(format!("  stderr: {line}")));
+            log.find(Finding::failure(Check::StaysAlive, error.to_string()));
+        }
+    }
+    let (story, findings) = log.finish();
+    let result = TestResult { test: test.clone(), findings, obstacle, is_expected: false, seed: None, story };
+    *adapter = (is_whole && process.is_idle() && result.failures().next().is_none()).then_some(process);
+    Ok(Some(result))
+}
+
+struct Trial<'a> {
+    test: &'a Test,
+    conditions: Conditions<'a>,
+    session: Session<'a>,
+    /// The tag whose shard the situations hit.
+    target: &'static str,
+    /// Whether all steps so far were seamless.
+    is_pristine: bool,
+}
+
+impl Trial<'_> {
+    fn play(&mut self) -> Result<(), Stop> {
+        let mut early_steps = self.start_client()?;
+        let connections_at_start = load::most_connections(&self.session.cluster.activity()).1;
+        self.aim();
+        for situation in &self.test.situations {
+            let steps = early_steps.take().map_or_else(|| self.steps(situation), Ok)?;
+            let shard = self.session.cluster.master_of(self.target);
+            let is_spared = |tag: &&str| self.session.cluster.master_of(tag) != shard;
+            let spared: Vec<&str> = TAGS.into_iter().filter(is_spared).collect();
+            self.session.traffic.publisher_tag = spared.first().unwrap_or(&self.target);
+            steps.iter().try_for_each(|step| self.take_step(step, &spared))?;
+        }
+        self.watch_calm_cluster()?;
+        self.check_commands()?;
+        self.close_client(connections_at_start)
+    }
+
+    fn steps(&self, situation: &Situation) -> Result<Vec<Step>, Stop> {
+        self.session.cluster.steps(situation, self.target).map_err(Stop::Obstacle)
+    }
+
+    // ---- the start ------------------------------------------------------------------------------------------------
+
+    /// Creates the client, and waits until it works. If the situation begins before that, returns its other steps.
+    fn start_client(&mut self) -> Result<Option<Vec<Step>>, Stop> {
+        // After any combination, the seed port still leads to the cluster.
+        let only = if let [only] = self.test.situations[..] { Some(only) } else { None };
+        let seeds = self.session.cluster.seeds(only.map_or(Seeds::SeedPort, |it| it.seeds), self.target);
+        let seeds = seeds.map_err(Stop::Obstacle)?;
+        let mut steps = only.filter(|it| it.starts_before_client).map(|it| self.steps(it)).transpose()?;
+        if let Some(first) = steps.as_mut().map(|steps| steps.remove(0)) {
+            self.session.log.tell(first.says);
+            self.session.give(&first.orders)?;
+        }
+        self.session.log.tell("the client starts".to_owned());
+        let (timeout_ms, replicas) =
+            (self.session.traffic.timeout().as_millis() as u64, self.test.workload == Workload::ReplicaReads);
+        let connect = json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
+        match self.trouble_at_start(connect)? {
+            None => self.session.log.end_step(),
+            Some(trouble) if steps.is_some() || self.test.is_baseline() => {
+                self.session.log.find(Finding::failure(self.main_check(), format!("at its start, {trouble}")));
+                return Err(Stop::GivenUp);
+            }
+            Some(trouble) => return Err(Stop::Obstacle(format!("before any fault, {trouble}"))),
+        }
+        self.session.cluster.order("seed any").map_err(Stop::Obstacle)?;
+        Ok(steps)
+    }
+
+    fn trouble_at_start(&mut self, connect: serde_json::Value) -> Result<Option<String>, Stop> {
+        let op = if self.test.workload == Workload::PubSub { "subscribe" } else { "ssubscribe" };
+        let lanes = self.session.traffic.lanes.iter().filter(|_| self.test.workload.subscribes());
+        let subscriptions: Vec<_> = lanes.map(|lane| json!({ "op": op, "channel": lane.channel() })).collect();
+        for request in [connect].into_iter().chain(subscriptions) {
+            if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
+                return Ok(Some(trouble));
+            }
+        }
+        self.session.is_busy = true;
+        self.trouble_within(self.conditions.limit)
+    }
+
+    /// A classic subscriber may choose any node, and would not notice the fault of another shard.
+    fn aim(&mut self) {
+        let cluster = &self.session.cluster;
+        let subscribed = cluster.activity().into_iter().find(|node| load::count([node], "SUBSCRIBE") > 0);
+        if let Some(shard) = subscribed.map(|node| cluster.shard_of(&node.node)) {
+            let is_there = |tag: &&str| cluster.master_of(tag).as_ref() == Some(&shard);
+            self.target = TAGS.into_iter().find(is_there).unwrap_or(self.target);
+        }
+    }
+
+    // ---- steps ----------------------------------------------------------------------------------------------------
+
+    /// `spared` are the tags of the other shards.
+    fn take_step(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
+        if self.test.workload == Workload::BlockingReads {
+            self.session.pass(BEFORE_STEP)?;
+        }
+        let is_seamless = step.service == Service::Seamless;
+        self.is_pristine &= is_seamless;
+        let open_slot = (step.symptom == Symptom::OpenSlot).then_some(self.target);
+        self.session.traffic.set_rules(Rules { is_seamless, is_pristine: self.is_pristine, open_slot });
+        let (start, load, requests) = (Instant::now(), self.load(), self.session.traffic.requests);
+        self.session.log.tell(step.says.clone());
+        self.session.give(&step.orders)?;
+        self.session.traffic.start_count();
+        let ending = match step.service {
+            Service::Full | Service::Seamless => {
+                self.await_symptom(step.symptom, &load).and_then(|()| self.await_recovery(step))
+            }
+            _ => self.endure(step, spared),
+        };
+        let (load, log) = (self.load().since(&load), &mut self.session.log);
+        log.end_step();
+        if !load.text().is_empty() {
+            log.tell(format!("  the nodes saw {}", load.text()));
+        }
+        let storm = load.storm(self.session.traffic.requests - requests, start.elapsed());
+        storm.into_iter().for_each(|finding| log.find(finding));
+        ending
+    }
+
+    /// A fault that waits for a command proves nothing until it has struck.
+    fn await_symptom(&mut self, symptom: Symptom, before: &Load) -> Result<(), Stop> {
+        let has_struck = |session: &Session<'_>| {
+            let load = Load::of(&session.cluster.activity()).since(before);
+            if let Symptom::Error(code) = symptom { load.errors(code) > 0 } else { load.lost_replies > 0 }
+        };
+        if !matches!(symptom, Symptom::Error(_) | Symptom::LostReply) {
+            return Ok(());
+        }
+        if !self.session.wait(self.conditions.limit, &has_struck)? {
+            return Err(Stop::Obstacle("the client sent no command that the fault could strike".to_owned()));
+        }
+        self.session.traffic.start_count();
+        Ok(())
+    }
+
+    fn await_recovery(&mut self, step: &Step) -> Result<(), Stop> {
+        let (subscribes, limit) = (self.test.workload.subscribes(), self.conditions.limit);
+        // Nothing tells a subscriber that its node is out of date.
+        if subscribes && step.symptom == Symptom::StaleNode {
+            return Ok(());
+        }
+        // The specification asks for neither pings nor distrust of a node that answers.
+        let is_optional = step.symptom == Symptom::StaleNode || (subscribes && step.symptom == Symptom::Silence);
+        let start = self.session.log.now();
+        let trouble = self.trouble_within(if is_optional { limit / 3 } else { limit })?;
+        let (check, time) = (self.main_check(), self.session.log.now() - start);
+        let log = &mut self.session.log;
+        if let Some(trouble) = trouble {
+            let text = format!("{} after {}, {trouble}", seconds(time), step.says);
+            log.find(Finding { check, is_failure: !is_optional, text });
+            return Err(Stop::GivenUp);
+        }
+        log.tell(format!("  the client works after {}", seconds(time)));
+        if time > limit / 3 {
+            log.find(Finding::remark(check, format!("after {}, the client needs {}", step.says, seconds(time))));
+        }
+        Ok(())
+    }
+
+    /// Keeps a fault for a while, and then looks whether the other shards can still be used.
+    fn endure(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
+        let is_silent = step.symptom == Symptom::Silence;
+        self.session.pass(if is_silent { self.session.traffic.timeout() + SILENCE } else { OUTAGE })?;
+        // All classic subscriptions may share the connection that was hit.
+        if step.service != Service::Partial || self.test.workload == Workload::PubSub {
+            return Ok(());
+        }
+        let is_spared = |lane: &&Lane| lane.tags.iter().all(|tag| spared.contains(tag));
+        let lanes = self.session.traffic.lanes.iter();
+        let early_error = lanes.filter(is_spared).find_map(|lane| lane.progress.last_error.clone());
+        self.session.traffic.start_count();
+        let is_stuck = |lane: &&Lane| is_spared(lane) && lane.progress.successes == 0;
+        let limit = HEALTHY_LIMIT.min(self.conditions.limit);
+        self.session.wait(limit, &|session| !session.traffic.lanes.iter().any(|lane| is_stuck(&lane)))?;
+        // Without concurrency, a request for the faulty shard holds up all others.
+        let is_to_blame = |lane: &&Lane| self.conditions.greeting.is_concurrent || lane.progress.last_error.is_some();
+        let stuck = self.session.traffic.lanes.iter().filter(is_stuck).find(is_to_blame);
+        let lasting = stuck.map(|lane| self.trouble(lane, limit));
+        let is_failure = lasting.is_some();
+        if let Some(trouble) = lasting.or(early_error) {
+            let text = format!("after {}, another shard is healthy, but {trouble}", step.says);
+            self.session.log.find(Finding { check: Check::HealthyShards, is_failure, text });
+        }
+        Ok(())
+    }
+
+    /// Waits until all lanes work; otherwise returns the trouble of one that does not.
+    fn trouble_within(&mut self, limit: Duration) -> Result<Option<String>, Stop> {
+        self.session.wait(limit, &|session| session.traffic.lanes.iter().all(Lane::works))?;
+        Ok(self.session.traffic.lanes.iter().find(|lane| !lane.works()).map(|lane| self.trouble(lane, limit)))
+    }
+
+    fn trouble(&self, lane: &Lane, limit: Duration) -> String {
+        match self.test.workload.subscribes() {
+            true => format!("no messages arrive on {}", lane.channel()),
+            false => lane.trouble(limit),
+        }
+    }
+
+    fn main_check(&self) -> Check {
+        if self.test.workload.subscribes() { Check::Subscriptions } else { Check::Recovers }
+    }
+
+    fn load(&self) -> Load {
+        Load::of(&self.session.cluster.activity())
+    }
+
+    // ---- the end --------------------------------------------------------------------------------------------------
+
+    /// Looks for what does not end although the cluster is whole: overhead, and messages that arrive twice.
+    fn watch_calm_cluster(&mut self) -> Result<(), Stop> {
+        let mut lasting = None;
+        for _ in 0..CALM_ROUNDS {
+            let before = self.load();
+            self.session.traffic.start_count();
+            if let Some(trouble) = self.trouble_within(self.conditions.limit)? {
+                self.session.log.find(Finding::failure(self.main_check(), format!("in the end, {trouble}")));
+                return Err(Stop::GivenUp);
+            }
+            let load = self.load().since(&before);
+            let doubled = self.session.traffic.lanes.iter().find(|lane| lane.progress.duplicates > 1);
+            lasting = match doubled.map(Lane::channel) {
+                Some(channel) => Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice")),
+                None if load.overhead() < CALM_OVERHEAD => return Ok(()),
+                None => {
+                    let text = format!("on a whole cluster, a few requests still cause {}", load.text());
+                    Finding::remark(Check::NoStorm, text)
+                }
+            }
+            .into();
+        }
+        lasting.into_iter().for_each(|finding| self.session.log.find(finding));
+        Ok(())
+    }
+
+    /// Looks whether the nodes got what the workload stands for.
+    fn check_commands(&mut self) -> Result<(), Stop> {
+        let (nodes, masters) = (self.session.cluster.activity(), self.session.cluster.masters());
+        let reads_of_replicas = load::count(nodes.iter().filter(|node| !masters.contains(&node.node)), "GET");
+        match self.test.workload {
+            Workload::Transactions if load::count(&nodes, "INCRBY") > load::count(&nodes, "MULTI") => {
+                let text = "the commands of a transaction were sent without MULTI".to_owned();
+                self.session.log.find(Finding::failure(Check::RightReplies, text));
+            }
+            Workload::ReplicaReads if self.test.is_baseline() && reads_of_replicas == 0 => {
+                return Err(Stop::Obstacle("the client sends no read to a replica".to_owned()));
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn close_client(&mut self, connections_at_start: u64) -> Result<(), Stop> {
+        let (session, limit) = (&mut self.session, self.conditions.limit);
+        session.is_busy = false;
+        if !session.wait(limit, &|session| session.adapter.is_idle())? {
+            let text = format!("on a whole cluster, a request has had no answer for {}", seconds(limit));
+            session.log.find(Finding::failure(Check::Recovers, text));
+            return Err(Stop::GivenUp);
+        }
+        let leak = |session: &Session<'_>| load::leak(&session.cluster.activity(), connections_at_start);
+        session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
+        leak(session).into_iter().for_each(|finding| session.log.find(finding));
+        session.log.tell("the client is closed".to_owned());
+        let open = |session: &Session<'_>| session.cluster.activity().iter().map(|it| it.open_connections).sum::<u64>();
+        let trouble = session.call(json!({ "op": "close" }), limit)?;
+        if !session.wait(CLOSING_TIME, &|session| open(session) == 0)? {
+            let text = format!("{} after close, connections are still open: {}", seconds(CLOSING_TIME), open(session));
+            session.log.find(Finding::failure(Check::NoLeak, text));
+        }
+        trouble.into_iter().for_each(|trouble| session.log.find(Finding::remark(Check::NoLeak, trouble)));
+        Ok(())
+    }
+}

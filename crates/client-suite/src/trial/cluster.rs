@@ -1,0 +1,146 @@
+//! The cluster of a trial, and what the suite itself writes to it.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use rcsim::{ExternalClient, Received};
+use rcsim_gateway::{Gateway, GatewayError, NodeActivity, Pace, Seeds, Situation, Step};
+use rcsim_protocol::{Command, key_slot};
+use rcsim_scenario::Scenario;
+use serde_json::{Value, json};
+
+use super::data::{TAGS, stored_keys, value_of};
+
+/// Opens a cluster at free ports of this address, with the model or with server binaries.
+pub type OpenCluster<'a> = &'a (dyn Fn(SocketAddr, Pace) -> Result<Gateway, GatewayError> + Sync);
+
+/// Three shards that keep their data through a restart. The node timeout is longer than a trial keeps any fault, so a
+/// failover happens only when a step waits for it.
+pub fn default_cluster() -> Scenario {
+    let mut scenario = rcsim_gateway::default_cluster();
+    let settings = [("cluster-node-timeout", "10000"), ("appendonly", "yes"), ("repl-diskless-sync-delay", "0")];
+    scenario.cluster.settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
+    scenario
+}
+
+/// A cluster with the stored keys. Errors are lines that say why the trial cannot go on.
+pub(super) struct Cluster {
+    gateway: Gateway,
+    /// The suite's own host, from which it publishes and pushes. It is not counted as the client.
+    host: ExternalClient,
+    /// The host's connections to nodes, with the commands that wait until they are established.
+    connections: BTreeMap<u32, (String, Option<Vec<Command>>)>,
+}
+
+impl Cluster {
+    pub(super) fn open(open: OpenCluster<'_>) -> Result<Cluster, String> {
+        // By the machine's date, BLPOP does not time out when a step lets virtual time pass.
+        let opened = open((Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date());
+        let mut gateway = opened.map_err(|error| error.to_string())?;
+        let host = gateway.simulation_mut().add_external_client("suite");
+        let mut cluster = Cluster { gateway, host, connections: BTreeMap::new() };
+        cluster.order("until cluster-ok")?;
+        cluster.order("until replicas-attached")?;
+        for tag in TAGS {
+            let pairs = stored_keys(tag).flat_map(|key| [key.clone(), value_of(&key)]);
+            let argv: Vec<String> = ["MSET".to_owned()].into_iter().chain(pairs).collect();
+            let node = cluster.master_of(tag).ok_or(format!("no master serves {tag}"))?;
+            match cluster.gateway.simulation_mut().command(&node, argv) {
+                Ok(Some(reply)) if !reply.is_error() => {}
+                other => return Err(format!("{node} does not store the suite's keys: {other:?}")),
+            }
+        }
+        cluster.order("advance 2s")?;
+        Ok(cluster)
+    }
+
+    pub(super) fn order(&mut self, order: &str) -> Result<String, String> {
+        self.gateway.order(order).map_err(|error| error.to_string())
+    }
+
+    pub(super) fn steps(&self, situation: &Situation, tag: &str) -> Result<Vec<Step>, String> {
+        self.gateway.steps(situation, tag)
+    }
+
+    pub(super) fn activity(&self) -> Vec<NodeActivity> {
+        self.gateway.activity()
+    }
+
+    /// The startup nodes, as the request `connect` has them. The first leads to the master of `tag`.
+    pub(super) fn seeds(&mut self, seeds: Seeds, tag: &str) -> Result<Value, String> {
+        let mut masters = self.masters();
+        let first = self.master_of(tag).ok_or(format!("no master serves {tag}"))?;
+        masters.sort_by_key(|master| *master != first);
+        let addresses = self.gateway.node_addresses();
+        let address_of = |name: &String| addresses.iter().find(|(node, _)| node == name).map(|(_, it)| *it);
+        let addresses: Vec<SocketAddr> = match seeds {
+            Seeds::SeedPort => self.order(&format!("seed {first}"))?.parse().into_iter().collect(),
+            Seeds::OneMaster => address_of(&first).into_iter().collect(),
+            _ => masters.iter().filter_map(address_of).collect(),
+        };
+        Ok(addresses.iter().map(|it| json!({ "host": it.ip().to_string(), "port": it.port() })).collect())
+    }
+
+    /// The running master that has the slot of a tag.
+    pub(super) fn master_of(&self, tag: &str) -> Option<String> {
+        let (mut nodes, slot) = (self.gateway.simulation().nodes().into_iter(), key_slot(tag.as_bytes()));
+        nodes.find(|node| node.role == "master" && node.slots.contains(slot)).map(|node| node.name)
+    }
+
+    /// The master of a running node's shard.
+    pub(super) fn shard_of(&self, name: &str) -> String {
+        let node = self.gateway.simulation().nodes().into_iter().find(|node| node.name == name);
+        node.and_then(|node| node.master).unwrap_or(name.to_owned())
+    }
+
+    /// The masters that run.
+    pub(super) fn masters(&self) -> Vec<String> {
+        let nodes = self.gateway.simulation().nodes().into_iter();
+        nodes.filter(|node| node.role == "master").map(|node| node.name).collect()
+    }
+
+    /// Sends commands on a key to all masters. Only the one that serves the key executes them, so no redirect needs following.
+    pub(super) fn send_to_masters(&mut self, commands: &[Command]) {
+        self.masters().iter().for_each(|master| self.send(master, commands));
+    }
+
+    /// Sends commands from the suite's own host, and ignores their replies.
+    pub(super) fn send(&mut self, node: &str, commands: &[Command]) {
+        let simulation = self.gateway.simulation_mut();
+        match self.connections.iter_mut().find(|(_, (to, _))| to == node) {
+            Some((_, (_, Some(waiting)))) => *waiting = commands.to_vec(),
+            Some((connection, _)) => simulation.send_pipeline(self.host, *connection, commands.to_vec()),
+            None => {
+                let opened = simulation.open(self.host, node).into_iter();
+                self.connections.extend(opened.map(|it| (it, (node.to_owned(), Some(commands.to_vec())))));
+            }
+        }
+    }
+
+    /// Closes the host's connections, which a fault may have silenced.
+    pub(super) fn reconnect(&mut self) {
+        for connection in std::mem::take(&mut self.connections).into_keys() {
+            self.gateway.simulation_mut().close_connection(self.host, connection);
+        }
+    }
+
+    /// Serves the client for at most this long.
+    pub(super) fn turn(&mut self, longest: Duration) -> Result<(), String> {
+        self.gateway.turn_within(longest).map_err(|error| error.to_string())?;
+        let simulation = self.gateway.simulation_mut();
+        for received in simulation.received(self.host) {
+            match received {
+                Received::Opened(connection) => {
+                    let waiting = self.connections.get_mut(&connection).and_then(|(_, waiting)| waiting.take());
+                    waiting.into_iter().for_each(|it| simulation.send_pipeline(self.host, connection, it));
+                }
+                Received::Refused(connection) | Received::Closed(connection) => {
+                    self.connections.remove(&connection);
+                }
+                Received::Reply(..) => {}
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,113 @@
+//! The load that a client puts on the nodes: storms and leaks.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rcsim_gateway::NodeActivity;
+
+use crate::{Check, Finding};
+
+/// A client may always cause this much overhead, and as much again in each second.
+const FREE_OVERHEAD: f64 = 100.0;
+/// The overhead for each request above which a client gets a remark, and above which it fails. Libraries with a bounded
+/// number of retries stay below the second.
+const NOTED_OVERHEAD: u64 = 10;
+const STORM_OVERHEAD: u64 = 40;
+/// A pool may grow by a connection for each request in flight. Twice that, on one node, is a leak.
+const POOL_GROWTH: u64 = 8;
+
+/// What the client has done, on all nodes together.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Load {
+    connections: u64,
+    topology_requests: u64,
+    errors: BTreeMap<String, u64>,
+    pub(super) lost_replies: u64,
+}
+
+impl Load {
+    pub(super) fn of(nodes: &[NodeActivity]) -> Load {
+        let mut load = Load::default();
+        for node in nodes {
+            load.connections += node.connections;
+            load.topology_requests += node.topology_requests;
+            load.lost_replies += node.lost_replies;
+            node.errors.iter().for_each(|(code, count)| *load.errors.entry(code.clone()).or_default() += count);
+        }
+        load
+    }
+
+    pub(super) fn since(mut self, before: &Load) -> Load {
+        self.connections -= before.connections;
+        self.topology_requests -= before.topology_requests;
+        self.lost_replies -= before.lost_replies;
+        self.errors.iter_mut().for_each(|(code, count)| *count -= before.errors(code));
+        self
+    }
+
+    pub(super) fn errors(&self, code: &str) -> u64 {
+        self.errors.get(code).copied().unwrap_or(0)
+    }
+
+    /// New connections, requests for the slot map, and commands that were turned away. ASK is the price of a half-moved
+    /// slot, and libraries try optional commands on each connection, so neither ASK nor ERR counts.
+    pub(super) fn overhead(&self) -> u64 {
+        let refused = self.errors.iter().filter(|(code, _)| !["ASK", "ERR"].contains(&code.as_str()));
+        self.connections + self.topology_requests + refused.map(|(_, count)| count).sum::<u64>()
+    }
+
+    /// As in `2 new connections, 14 MOVED`; empty if there was nothing.
+    pub(super) fn text(&self) -> String {
+        let counted = |count: u64, what: &str| (count, format!("{what}{}", if count == 1 { "" } else { "s" }));
+        let work = [counted(self.connections, "new connection"), counted(self.topology_requests, "topology request")];
+        let errors = self.errors.iter().filter(|(code, _)| *code != "ERR").map(|(code, count)| (*count, code.clone()));
+        let parts = work.into_iter().chain(errors).filter(|(count, _)| *count > 0);
+        parts.map(|(count, what)| format!("{count} {what}")).collect::<Vec<_>>().join(", ")
+    }
+
+    /// Judges this as the load of so many requests in this much real time.
+    pub(super) fn storm(&self, requests: u64, time: Duration) -> Option<Finding> {
+        let free = (FREE_OVERHEAD * (1.0 + time.as_secs_f64())) as u64;
+        let exceeds = |each: u64| self.overhead() > free + each * requests;
+        exceeds(NOTED_OVERHEAD).then(|| Finding {
+            check: Check::NoStorm,
+            is_failure: exceeds(STORM_OVERHEAD),
+            text: format!("{requests} requests in {} caused {}", super::log::seconds(time), self.text()),
+        })
+    }
+}
+
+/// How often these nodes have got a command.
+pub(super) fn count<'a>(nodes: impl IntoIterator<Item = &'a NodeActivity>, command: &str) -> u64 {
+    nodes.into_iter().filter_map(|node| node.commands.get(command)).sum()
+}
+
+/// The node to which the client has most connections, and their number.
+pub(super) fn most_connections(nodes: &[NodeActivity]) -> (&str, u64) {
+    let busiest = nodes.iter().max_by_key(|node| node.open_connections);
+    busiest.map_or(("", 0), |node| (&node.node, node.open_connections))
+}
+
+/// Whether connections have piled up, if no node had more than `at_start` at first.
+pub(super) fn leak(nodes: &[NodeActivity], at_start: u64) -> Option<Finding> {
+    let (node, open) = most_connections(nodes);
+    let text = format!("the client holds {open} connections to {node}; at first it had at most {at_start} to a node");
+    (open > at_start + POOL_GROWTH).then(|| Finding::failure(Check::NoLeak, text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn overhead_is_judged_by_the_requests_that_caused_it() {
+        let weight = |code: &str, count, requests| {
+            let load = Load { errors: [(code.to_owned(), count)].into(), ..Load::default() };
+            load.storm(requests, Duration::from_secs(1)).map(|finding| finding.is_failure)
+        };
+        assert_eq!(weight("CLUSTERDOWN", 1000, 4), Some(true));
+        assert_eq!(weight("CLUSTERDOWN", 1000, 40), Some(false));
+        assert_eq!(weight("CLUSTERDOWN", 1000, 100), None);
+        assert_eq!(weight("CLUSTERDOWN", 200, 0), None);
+    }
+}

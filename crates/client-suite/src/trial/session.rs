@@ -1,0 +1,105 @@
+//! A client and its cluster while time passes: the loop that serves both, and the requests that are waited for.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::log::{Log, seconds};
+use super::traffic::Traffic;
+use crate::AdapterError;
+use crate::adapter::{Adapter, Output};
+
+/// The adapter's output is looked at this often.
+const TICK: Duration = Duration::from_millis(10);
+
+/// Why a trial ends early.
+#[derive(Debug)]
+pub(super) enum Stop {
+    /// The client does not work any more, and a finding says so.
+    GivenUp,
+    /// The cluster or the client's setup is in the way.
+    Obstacle(String),
+    Adapter(AdapterError),
+    Interrupted,
+}
+
+pub(super) struct Session<'a> {
+    pub(super) adapter: &'a mut Adapter,
+    pub(super) cluster: Cluster,
+    pub(super) traffic: Traffic,
+    pub(super) log: Log,
+    /// Whether the lanes begin new requests.
+    pub(super) is_busy: bool,
+    /// The request that [`Session::call`] waits for, and its result.
+    call: (u64, Option<Result<Value, String>>),
+    stop: &'a AtomicBool,
+}
+
+impl<'a> Session<'a> {
+    pub(super) fn new(adapter: &'a mut Adapter, cluster: Cluster, traffic: Traffic, stop: &'a AtomicBool) -> Self {
+        Session { adapter, cluster, traffic, log: Log::new(), is_busy: false, call: (0, None), stop }
+    }
+
+    /// Lets real time pass until a condition holds, for at most `limit`. Returns whether it holds.
+    pub(super) fn wait(&mut self, limit: Duration, holds: &dyn Fn(&Self) -> bool) -> Result<bool, Stop> {
+        let end = self.log.now() + limit;
+        while !holds(self) {
+            if self.log.now() >= end {
+                return Ok(false);
+            }
+            self.turn()?;
+        }
+        Ok(true)
+    }
+
+    pub(super) fn pass(&mut self, time: Duration) -> Result<(), Stop> {
+        self.wait(time, &|_| false).map(drop)
+    }
+
+    /// Sends a request that belongs to no lane, and waits for it. Returns what went wrong, if anything.
+    pub(super) fn call(&mut self, request: Value, limit: Duration) -> Result<Option<String>, Stop> {
+        let name = request["op"].as_str().unwrap_or_default().to_owned();
+        self.call = (self.adapter.next_number(), None);
+        self.adapter.send(self.call.0, request);
+        self.wait(limit, &|session| session.call.1.is_some())?;
+        Ok(match self.call.1.take() {
+            Some(Ok(_)) => None,
+            Some(Err(error)) => Some(format!("{name} fails: {error}")),
+            None => Some(format!("{name} has had no answer for {}", seconds(limit))),
+        })
+    }
+
+    /// Gives orders. The cluster serves the client meanwhile, but no lane begins a request.
+    pub(super) fn give(&mut self, orders: &[String]) -> Result<(), Stop> {
+        for order in orders {
+            self.log.detail(format!("RCSIM {order}"));
+            self.cluster.order(order).map_err(Stop::Obstacle)?;
+        }
+        self.cluster.reconnect();
+        Ok(())
+    }
+
+    fn turn(&mut self) -> Result<(), Stop> {
+        if self.stop.load(Ordering::Relaxed) {
+            return Err(Stop::Interrupted);
+        }
+        if self.is_busy {
+            self.traffic.send_due(self.log.now(), self.adapter, &mut self.cluster);
+        }
+        self.traffic.push_due(self.log.now(), &mut self.cluster);
+        self.cluster.turn(TICK).map_err(Stop::Obstacle)?;
+        self.log.tick();
+        let output = self.adapter.take_output();
+        self.adapter.take_conversation().into_iter().for_each(|line| self.log.detail(line));
+        for output in output.map_err(Stop::Adapter)? {
+            match output {
+                Output::Answer { id, result, .. } if id == self.call.0 => self.call.1 = Some(result),
+                Output::Answer { id, result, at } => self.traffic.note_answer(id, result, at, &mut self.log),
+                Output::Message { channel, message } => self.traffic.note_message(&channel, &message, &mut self.log),
+            }
+        }
+        Ok(())
+    }
+}

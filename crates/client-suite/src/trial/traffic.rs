@@ -1,0 +1,308 @@
+//! Keeps the client busy, and judges each answer and message.
+//!
+//! The traffic has four *lanes*, like four threads of an application. Each makes one request after the other on the keys of
+//! a hash tag, or follows a channel on which the suite publishes.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use rcsim_protocol::Command;
+use serde_json::Value;
+
+use super::cluster::Cluster;
+use super::data::{TAGS, value_of};
+use super::log::Log;
+use super::request::{Answer, BLOCK_SECONDS, Request};
+use crate::adapter::Adapter;
+use crate::{Check, Finding, Greeting, Workload};
+
+/// The pause of a lane between two requests or messages.
+const PAUSE: Duration = Duration::from_millis(25);
+/// BLPOP gets its element after this time, and again whenever it has passed.
+const PUSH_DELAY: Duration = Duration::from_millis(60);
+/// The client's timeout, beyond the time for which a request blocks.
+const TIMEOUT: Duration = Duration::from_millis(500);
+/// A lane works after this many successes in a row. Once it has relapsed it needs more, so that luck is not enough for a
+/// client that tries a dead node every other time.
+const STREAK: u32 = 4;
+const STREAK_AFTER_RELAPSE: u32 = 12;
+
+/// How strictly answers are judged in a step.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Rules {
+    /// All slots are served and no reply is lost, so redirects are the client's business, and no write needs repeating.
+    pub(super) is_seamless: bool,
+    /// So were all earlier steps, which leaves no reason for any error.
+    pub(super) is_pristine: bool,
+    /// The tag of a half-moved slot. Its keys may be on a master without slots, which a scan need not visit.
+    pub(super) open_slot: Option<&'static str>,
+}
+
+/// One thread of the application.
+#[derive(Debug)]
+pub(super) struct Lane {
+    pub(super) tags: Vec<&'static str>,
+    pub(super) progress: Progress,
+    pending: Option<Pending>,
+    due: Duration,
+    turn: u64,
+}
+
+/// What has come of the requests that a lane has begun since the count was last started.
+#[derive(Debug, Default)]
+pub(super) struct Progress {
+    pub(super) successes: u32,
+    pub(super) last_error: Option<String>,
+    /// The messages that came more than once.
+    pub(super) duplicates: u32,
+    streak: u32,
+    has_relapsed: bool,
+}
+
+#[derive(Debug)]
+struct Pending {
+    id: u64,
+    request: Request,
+    sent: Instant,
+    /// The count in which it began.
+    count: u32,
+    /// Whether all steps since then were seamless.
+    is_seamless: bool,
+    push_at: Duration,
+}
+
+/// The lanes of a workload.
+#[derive(Debug)]
+pub(super) struct Traffic {
+    workload: Workload,
+    is_concurrent: bool,
+    resends: bool,
+    pub(super) lanes: Vec<Lane>,
+    /// The requests so far.
+    pub(super) requests: u64,
+    /// The master on which classic messages are published. The cluster bus takes them to all other nodes.
+    pub(super) publisher_tag: &'static str,
+    rules: Rules,
+    count: u32,
+    /// The messages of this count by their text: the lane, and how often each has arrived.
+    published: BTreeMap<String, (usize, u32)>,
+}
+
+impl Traffic {
+    pub(super) fn new(workload: Workload, greeting: &Greeting) -> Traffic {
+        let spans_shards = matches!(workload, Workload::Pipelines | Workload::Scans);
+        let lane = |(index, tag)| {
+            let tags = if index == 0 && spans_shards { TAGS.to_vec() } else { vec![tag] };
+            Lane { tags, progress: Progress::default(), pending: None, due: Duration::ZERO, turn: 0 }
+        };
+        Traffic {
+            workload,
+            is_concurrent: greeting.is_concurrent,
+            resends: greeting.resends,
+            lanes: TAGS.into_iter().enumerate().map(lane).collect(),
+            requests: 0,
+            publisher_tag: TAGS[1],
+            rules: Rules::default(),
+            count: 0,
+            published: BTreeMap::new(),
+        }
+    }
+
+    /// The timeout that the client is given.
+    pub(super) fn timeout(&self) -> Duration {
+        let blocks = self.workload == Workload::BlockingReads;
+        TIMEOUT + Duration::from_secs(if blocks { BLOCK_SECONDS } else { 0 })
+    }
+
+    /// The rules for a step that is about to begin.
+    pub(super) fn set_rules(&mut self, rules: Rules) {
+        self.rules = rules;
+        let pending = self.lanes.iter_mut().filter_map(|lane| lane.pending.as_mut());
+        pending.for_each(|pending| pending.is_seamless &= rules.is_seamless);
+    }
+
+    /// From now on the progress is that of new requests and messages.
+    pub(super) fn start_count(&mut self) {
+        self.count += 1;
+        self.published.clear();
+        self.lanes.iter_mut().for_each(|lane| lane.progress = Progress::default());
+    }
+
+    /// Begins the requests that are due, or publishes the messages.
+    pub(super) fn send_due(&mut self, now: Duration, adapter: &mut Adapter, cluster: &mut Cluster) {
+        // The lane that has waited longest goes first, which matters if the adapter takes one request at a time.
+        let mut order: Vec<usize> = (0..self.lanes.len()).collect();
+        order.sort_by_key(|index| self.lanes[*index].due);
+        for index in order {
+            let lane = &mut self.lanes[index];
+            if lane.pending.is_some() || lane.due > now {
+                continue;
+            }
+            if self.workload.subscribes() {
+                lane.due = now + PAUSE;
+                self.publish(index, adapter.next_number(), cluster);
+            } else if self.is_concurrent || adapter.is_idle() {
+                let id = adapter.next_number();
+                let request = Request::new(self.workload, &lane.tags, id, lane.turn);
+                adapter.send(id, request.fields.clone());
+                let (count, is_seamless, push_at) = (self.count, self.rules.is_seamless, now + PUSH_DELAY);
+                lane.pending = Some(Pending { id, request, sent: Instant::now(), count, is_seamless, push_at });
+                (lane.turn, self.requests) = (lane.turn + 1, self.requests + 1);
+            }
+        }
+    }
+
+    /// Gives blocked requests their element. A push may be lost in a fault, so it is repeated.
+    pub(super) fn push_due(&mut self, now: Duration, cluster: &mut Cluster) {
+        for pending in self.lanes.iter_mut().filter_map(|lane| lane.pending.as_mut()) {
+            if let Some(key) = pending.request.awaited_key().filter(|_| pending.push_at <= now) {
+                cluster.send_to_masters(&[Command::new(["ASKING"]), Command::new(["RPUSH", key, &value_of(key)])]);
+                pending.push_at = now + PUSH_DELAY;
+            }
+        }
+    }
+
+    /// Judges the answer to a request of a lane.
+    pub(super) fn note_answer(&mut self, id: u64, result: Result<Value, String>, at: Instant, log: &mut Log) {
+        let is_its = |pending: &mut Pending| pending.id == id;
+        let mut lanes = self.lanes.iter_mut().enumerate();
+        let Some((index, pending)) = lanes.find_map(|(index, lane)| Some((index, lane.pending.take_if(is_its)?)))
+        else {
+            return;
+        };
+        let answer = pending.request.judge(result);
+        // On a busy machine a timeout can strike in any step, and be retried.
+        let is_seamless = pending.is_seamless && at - pending.sent < self.timeout();
+        let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
+        lane.due = log.now() + PAUSE;
+        let error = match &answer {
+            Answer::Error(error) => Some(error.clone()),
+            Answer::Incomplete(tags) if tags.iter().any(|tag| Some(*tag) != self.rules.open_slot) => {
+                Some(format!("it ends without an error, but lacks keys of {}", tags.join(" ")))
+            }
+            _ => None,
+        };
+        error.iter().for_each(|error| log.error(title, error));
+        if pending.count == self.count && answer != Answer::Empty {
+            lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
+        }
+        self.finding(title, answer, is_seamless).into_iter().for_each(|finding| log.find(finding));
+    }
+
+    /// Judges a message that a subscription has received.
+    pub(super) fn note_message(&mut self, channel: &str, message: &str, log: &mut Log) {
+        if !message.strip_prefix(channel).is_some_and(|number| number.starts_with(" #")) {
+            let text = format!("the message \"{}\" arrived on the channel {channel}", crate::adapter::shortened(message));
+            return log.find(Finding::failure(Check::RightReplies, text));
+        }
+        let Some((lane, arrivals)) = self.published.get_mut(message) else { return };
+        *arrivals += 1;
+        let progress = &mut self.lanes[*lane].progress;
+        match arrivals {
+            1 => progress.note(None),
+            2 => progress.duplicates += 1,
+            _ => {}
+        }
+    }
+
+    fn finding(&self, title: &str, answer: Answer, is_seamless: bool) -> Option<Finding> {
+        match answer {
+            Answer::Wrong(what) => Some(Finding::failure(Check::RightReplies, format!("{title} returned {what}"))),
+            Answer::Repeated(times) => {
+                let (is_failure, why) = match (is_seamless, self.resends) {
+                    (true, _) => (true, "although no reply was lost"),
+                    (false, false) => (true, "and the adapter does not announce that the client resends commands"),
+                    (false, true) => (false, "as the client resends commands"),
+                };
+                let text = format!("{title} was executed {times} times, {why}");
+                Some(Finding { check: Check::RunsOnce, is_failure, text })
+            }
+            Answer::Error(error) if is_seamless => {
+                // A master that becomes a replica disconnects its blocked clients. A scan has no key to be redirected by.
+                let may_fail = matches!(self.workload, Workload::BlockingReads | Workload::Scans);
+                let text = format!("{title} failed although its slot was served throughout: {error}");
+                let is_failure = names_redirect(&error) || (self.rules.is_pristine && !may_fail);
+                is_failure.then(|| Finding::failure(Check::Redirects, text))
+            }
+            _ => None,
+        }
+    }
+
+    fn publish(&mut self, lane: usize, number: u64, cluster: &mut Cluster) {
+        let channel = self.lanes[lane].channel();
+        let message = format!("{channel} #{number}");
+        if self.workload == Workload::ShardedPubSub {
+            cluster.send_to_masters(&[Command::new(["SPUBLISH", &channel, &message])]);
+        } else if let Some(master) = cluster.master_of(self.publisher_tag) {
+            cluster.send(&master, &[Command::new(["PUBLISH", &channel, &message])]);
+        }
+        self.published.insert(message, (lane, 0));
+    }
+}
+
+impl Lane {
+    pub(super) fn channel(&self) -> String {
+        format!("{}:news", self.tags[0])
+    }
+
+    pub(super) fn works(&self) -> bool {
+        self.progress.streak >= if self.progress.has_relapsed { STREAK_AFTER_RELAPSE } else { STREAK }
+    }
+
+    /// Why a lane of requests does not work.
+    pub(super) fn trouble(&self, limit: Duration) -> String {
+        let stuck = self.pending.as_ref().filter(|pending| pending.sent.elapsed() > limit / 2);
+        match (stuck, &self.progress.last_error) {
+            (Some(Pending { request, sent, .. }), _) => {
+                format!("{} has had no answer for {}", request.title, super::log::seconds(sent.elapsed()))
+            }
+            (None, Some(error)) => error.clone(),
+            (None, None) => format!("only {} requests on {} got a value", self.progress.successes, self.tags.join(" ")),
+        }
+    }
+}
+
+impl Progress {
+    fn note(&mut self, error: Option<String>) {
+        if error.is_some() {
+            (self.streak, self.last_error) = (0, error);
+            self.has_relapsed |= self.successes > 0;
+        } else {
+            (self.streak, self.successes) = (self.streak + 1, self.successes + 1);
+        }
+    }
+}
+
+/// Whether an error text speaks of MOVED or ASK, also as in `MovedError`.
+fn names_redirect(error: &str) -> bool {
+    let mut words = error.split(|letter: char| !letter.is_ascii_alphabetic()).map(str::to_ascii_lowercase);
+    words.any(|word| ["moved", "movederror", "ask", "askerror"].contains(&word.as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn weight(resends: bool, is_pristine: bool, answer: Answer, is_seamless: bool) -> Option<bool> {
+        let line = format!(r#"{{"client": "c", "version": "1", "workloads": ["commands"], "resends": {resends}}}"#);
+        let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(&line).expect("a greeting"));
+        traffic.set_rules(Rules { is_pristine, ..Rules::default() });
+        traffic.finding("GET", answer, is_seamless).map(|finding| finding.is_failure)
+    }
+
+    #[test]
+    fn announcing_resends_excuses_a_repeated_write_only_if_a_reply_may_have_been_lost() {
+        assert_eq!(weight(true, false, Answer::Repeated(2), false), Some(false));
+        assert_eq!(weight(true, false, Answer::Repeated(2), true), Some(true));
+        assert_eq!(weight(false, false, Answer::Repeated(2), false), Some(true));
+    }
+
+    #[test]
+    fn an_earlier_fault_excuses_a_dead_connection_but_no_redirect() {
+        let error = |text: &str| Answer::Error(text.to_owned());
+        assert_eq!(weight(false, true, error("connection closed"), true), Some(true));
+        assert_eq!(weight(false, false, error("connection to a removed node; task ended"), true), None);
+        assert_eq!(weight(false, false, error("MovedError: 3300 127.0.0.1:7001"), true), Some(true));
+        assert_eq!(weight(false, true, error("MOVED 3300 127.0.0.1:7001"), false), None);
+    }
+}

@@ -1,0 +1,84 @@
+//! The ways in which an application uses a client.
+
+use rcsim_gateway::Needs;
+use rcsim_scenario::nearest;
+
+/// One way to use a client. Each gets a client of its own, so that one cannot repair the slot map for another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Workload {
+    /// Single reads and writes.
+    Commands,
+    /// Pipelines, also across shards.
+    Pipelines,
+    /// MULTI and EXEC.
+    Transactions,
+    /// Lua scripts.
+    Scripts,
+    /// BLPOP.
+    BlockingReads,
+    /// Scans of the whole cluster, beside single reads.
+    Scans,
+    /// Single reads that may go to replicas.
+    ReplicaReads,
+    /// SUBSCRIBE.
+    PubSub,
+    /// SSUBSCRIBE.
+    ShardedPubSub,
+}
+
+/// Each with its name, and with the heading of its column.
+const NAMES: [(Workload, &str, &str); 9] = [
+    (Workload::Commands, "commands", "cmd"),
+    (Workload::Pipelines, "pipelines", "pipe"),
+    (Workload::Transactions, "transactions", "multi"),
+    (Workload::Scripts, "scripts", "lua"),
+    (Workload::BlockingReads, "blocking-reads", "block"),
+    (Workload::Scans, "scans", "scan"),
+    (Workload::ReplicaReads, "replica-reads", "repl"),
+    (Workload::PubSub, "pub-sub", "sub"),
+    (Workload::ShardedPubSub, "sharded-pub-sub", "ssub"),
+];
+
+impl Workload {
+    /// All, in the order of the report.
+    pub fn all() -> impl Iterator<Item = Workload> {
+        NAMES.iter().map(|(workload, ..)| *workload)
+    }
+
+    /// The workload with this name or heading.
+    ///
+    /// # Errors
+    /// A line with the names that exist.
+    pub fn named(name: &str) -> Result<Workload, String> {
+        let is_named = |it: &Workload| [it.name(), it.heading()].iter().any(|it| it.eq_ignore_ascii_case(name));
+        Workload::all().find(is_named).ok_or_else(|| {
+            let names: Vec<&str> = Workload::all().map(Workload::name).collect();
+            match nearest(name, names.clone()) {
+                Some(similar) => format!("there is no workload \"{name}\"; did you mean \"{similar}\"?"),
+                None => format!("there is no workload \"{name}\"; allowed are {}", names.join(", ")),
+            }
+        })
+    }
+
+    /// Its name in the protocol and on the command line.
+    pub fn name(self) -> &'static str {
+        NAMES[self as usize].1
+    }
+
+    pub(crate) fn heading(self) -> &'static str {
+        NAMES[self as usize].2
+    }
+
+    pub(crate) fn subscribes(self) -> bool {
+        matches!(self, Workload::PubSub | Workload::ShardedPubSub)
+    }
+
+    /// Whether it has the traffic that a situation needs.
+    pub(crate) fn meets(self, needs: Needs) -> bool {
+        match needs {
+            Needs::Requests => !self.subscribes(),
+            Needs::Writes => !self.subscribes() && !matches!(self, Workload::Scans | Workload::ReplicaReads),
+            _ => true,
+        }
+    }
+}
