@@ -106,7 +106,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "gateway",
         &["protocol", "observe", "scenario", "report", "runner", "rcsim"],
-        &["mio", "serde_json", "thiserror"],
+        &["mio", "serde_json", "socket2", "thiserror"],
     ),
     arrows("trace", &["protocol", "observe", "report"], &["etherparse", "pcap-file", "prost", "serde_json"]),
     arrows(

@@ -38,7 +38,10 @@ crash n1           kill n1; also: stop, power-off, pause, resume, restart
 partition n1       block all traffic to and from n1, until you type heal
 cut from n1 to n2  block the traffic in one direction only
 failover n4        promote n4; also: rollout, reboot n1, reshard n1 n2 100, move-slot 5061 n2
-lose-reply INCR    execute the next INCR, but drop its reply
+add-node           add an empty master; also: add-node replica-of n1, add-shard, remove-node n4, remove-shard n1
+lose-reply INCR    execute the next INCR, but drop its reply; also: inject-reply n1 2 -TRYAGAIN, kill-connections n1
+seed any           open a further port that leads to any running node, or to the one that you name
+activity           print the connections, commands and errors of your clients at each node
 story              print what has happened, including the errors and lost writes of your clients
 reset              replace the cluster by a new, empty one
 q                  quit
@@ -76,7 +79,11 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
     }
     let message = |error: rcsim_gateway::GatewayError| CommandError::Message(error.to_string());
     let first = SocketAddr::new(arguments.bind, arguments.port);
-    let mut gateway = Gateway::open_at(&scenario, seed, first, pace).map_err(message)?;
+    let opened = match arguments.announce.clone() {
+        Some(announcement) => Gateway::open_announcing(&scenario, seed, first, announcement, pace),
+        None => Gateway::open_at(&scenario, seed, first, pace),
+    };
+    let mut gateway = opened.map_err(message)?;
     if arguments.bus {
         gateway = gateway.with_bus().map_err(message)?;
     }
@@ -139,11 +146,10 @@ fn welcome(options: &[(String, String)], gateway: &Gateway) -> String {
     // The end of the scenario does not end the cluster.
     let options = options.iter().filter(|(name, _)| name != "until");
     let options: String = options.map(|(name, value)| format!("{name:<9} {}\n", in_line(value))).collect();
-    let ports: Vec<(&str, u16)> = gateway.ports().collect();
-    let ip = gateway.ip();
+    let nodes = gateway.node_addresses();
+    let (ip, first) = nodes.first().map_or((gateway.ip(), 0), |(_, address)| (address.ip(), address.port()));
     let host = if ip == Ipv4Addr::LOCALHOST { String::new() } else { format!(" -h {ip}") };
-    let nodes = ports.iter().map(|(node, port)| format!("  {node:<6} {}\n", SocketAddr::new(ip, *port)));
-    let first = ports.first().map_or(0, |(_, port)| *port);
+    let nodes = nodes.iter().map(|(node, address)| format!("  {node:<6} {address}\n"));
     format!(
         "{options}\n{}\nredis-cli -c{host} -p {first}\nredis-cli{host} -p {} RCSIM crash n1\n\ntype ? to \
          list the faults that you can inject\n\n",
@@ -193,6 +199,10 @@ fn execute_line(line: &str, gateway: &mut Gateway, output: &mut Output) {
         "" => {}
         "?" | "help" => output.result(format!("{HELP}\n")),
         "story" => output.result(gateway.story().into_iter().map(|line| format!("{line}\n")).collect()),
+        "activity" => match gateway.order("activity") {
+            Ok(json) => output.result(format!("{json}\n")),
+            Err(error) => output.error(error.to_string()),
+        },
         "reset" => match gateway.obstacle_to_reset() {
             Some(obstacle) => output.error(obstacle.to_owned()),
             None => gateway.reset(),

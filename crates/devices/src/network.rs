@@ -140,6 +140,11 @@ impl<P: Clone> Network<P> {
         self.hosts[host.index()].listening.contains(&port)
     }
 
+    /// Whether a connection request that arrives now is accepted: the port is open, and no rule refuses it.
+    pub fn accepts(&self, from: HostIx, to: HostIx, port: u16) -> bool {
+        self.is_listening(to, port) && !self.rules.would_refuse(from, to)
+    }
+
     /// Opens or closes a listening port. Existing connections are not affected.
     pub fn set_listening(&mut self, host: HostIx, port: u16, listening: bool) {
         let ports = &mut self.hosts[host.index()].listening;

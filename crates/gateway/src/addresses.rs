@@ -1,51 +1,110 @@
-//! Refuses scenarios and orders by which a node would announce another machine to real clients.
+//! Gives the nodes of a scenario the addresses of the gateway, and refuses scenarios and orders by which a node would
+//! announce any other to real clients.
 //!
-//! The nodes themselves refuse the commands that would do so, whoever sends them ([`Served`]).
+//! The nodes themselves refuse the commands that would announce another machine, whoever sends them ([`Served`]).
 
 use std::collections::BTreeMap;
 
 use rcsim_protocol::served::Served;
-use rcsim_scenario::{Action, Address, Entry, RestartChange, Scenario};
+use rcsim_scenario::{Action, Address, Entry, NodeOverride, RestartChange, Scenario};
 
 use crate::GatewayError;
+use crate::announcement::bus_port;
+use crate::ports::{DEFAULT_IP, Ports};
 
-/// Checks the nodes and the timeline of a scenario. The faults of a nemesis move no node.
+const ENDPOINT_TYPE: &str = "cluster-preferred-endpoint-type";
+
+/// Checks the nodes and the timeline of a scenario.
 pub(crate) fn check_scenario(scenario: &Scenario, served: &Served) -> Result<(), GatewayError> {
     let refuse = |node: String| Err(GatewayError::OwnAddress { node });
-    let leads_outside = |(name, value): &(String, String)| served.leads_outside(name, value);
-    if scenario.cluster.settings.iter().any(leads_outside) {
-        return refuse("each node".to_owned());
+    let leads_astray = |(name, value): &(String, String)| {
+        served.leads_outside(name, value) || sets_port(name) || sets_ip(name)
+    };
+    if scenario.cluster.settings.iter().any(leads_astray) {
+        return refuse(scenario.node_names().swap_remove(0));
     }
     for node in &scenario.cluster.nodes {
         let lists_outsider = node.nodes_conf.iter().any(|line| !is_on_machine(line, served));
-        if lists_outsider || node.settings.iter().any(leads_outside) {
+        if lists_outsider || node.address.is_some() || node.settings.iter().any(leads_astray) {
             return refuse(node.name.clone());
         }
     }
-    match first_move(&scenario.timeline, &scenario.cluster.restart_changes, served) {
-        Some((entry, key)) => refuse(format!("a node, by \"{key}\" in the entry {},", entry.id)),
+    match first_stray_setting(&scenario.cluster.restart_changes, served) {
+        Some((id, key)) => refuse(format!("a node, by \"{key}\" in the entry {id},")),
         None => Ok(()),
     }
 }
 
-/// The first entry that restarts a node with the address of another machine, and the key that does it.
-pub(crate) fn first_move<'a>(
-    entries: &'a [Entry],
+/// The first setting with which a restarted node would send clients past the gateway, after the id of its entry.
+pub(crate) fn first_stray_setting<'a>(
     changes: &'a BTreeMap<String, RestartChange>,
     served: &Served,
-) -> Option<(&'a Entry, &'a str)> {
-    entries.iter().find_map(|entry| {
-        let change = changes.get(&entry.id);
-        let mut settings = change.iter().flat_map(|change| &change.settings);
-        let key = match entry.action {
-            _ if change.is_some_and(|change| change.old_address_of.is_some()) => "old-address-of",
-            Action::Restart { address: Address::New, .. } | Action::Upgrade { address: Address::New, .. } => {
-                "address"
-            }
-            _ => settings.find(|(name, value)| served.leads_outside(name, value))?.0.as_str(),
-        };
-        Some((entry, key))
+) -> Option<(&'a str, &'a str)> {
+    changes.iter().find_map(|(id, change)| {
+        let mut settings = change.settings.iter();
+        let (name, _) =
+            settings.find(|(name, value)| served.leads_outside(name, value) || sets_port(name))?;
+        Some((id.as_str(), name.as_str()))
     })
+}
+
+/// Whether one of these entries restarts a node at another address.
+pub(crate) fn moves_nodes(entries: &[Entry], changes: &BTreeMap<String, RestartChange>) -> bool {
+    let is_move = |entry: &Entry| {
+        matches!(
+            entry.action,
+            Action::Restart { address: Address::New, .. } | Action::Upgrade { address: Address::New, .. }
+        )
+    };
+    entries.iter().any(is_move) || changes.values().any(|change| change.old_address_of.is_some())
+}
+
+/// The scenario with its nodes at their ports, so that redirections lead clients there.
+pub(crate) fn with_addresses(scenario: &Scenario, ports: &Ports) -> Scenario {
+    let mut served = scenario.clone();
+    for (name, port) in scenario.node_names().into_iter().zip(ports.of_first_nodes()) {
+        let nodes = &mut served.cluster.nodes;
+        let own = nodes.iter().position(|node| node.name == name).unwrap_or_else(|| {
+            nodes.push(NodeOverride { name, ..NodeOverride::default() });
+            nodes.len() - 1
+        });
+        place_node(&mut nodes[own], port, scenario, ports);
+    }
+    served
+}
+
+/// Puts a node of `scenario` at an announced port.
+pub(crate) fn place_node(node: &mut NodeOverride, port: u16, scenario: &Scenario, ports: &Ports) {
+    let ip = ports.simulated_ip();
+    node.address = Some(ip);
+    let mut settings = vec![("port", port.to_string())];
+    if bus_port(port) < port {
+        settings.push(("cluster-port", bus_port(port).to_string()));
+    }
+    if ip != DEFAULT_IP {
+        // Otherwise real servers take the source of a connection, which the system chooses, for the node's address.
+        settings.push(("cluster-announce-ip", ip.to_string()));
+    }
+    if let Some(name) = ports.announcement().host_name() {
+        node.settings.retain(|(name, _)| !name.eq_ignore_ascii_case("cluster-announce-hostname"));
+        settings.push(("cluster-announce-hostname", name.to_owned()));
+        let mut given = scenario.cluster.settings.iter().chain(&node.settings);
+        if !given.any(|(name, _)| name.eq_ignore_ascii_case(ENDPOINT_TYPE)) {
+            settings.push((ENDPOINT_TYPE, "hostname".to_owned()));
+        }
+    }
+    node.settings.extend(settings.into_iter().map(|(name, value)| (name.to_owned(), value)));
+}
+
+fn sets_port(setting: &str) -> bool {
+    let name = setting.to_ascii_lowercase();
+    ["port", "cluster-port"].contains(&&*name)
+        || (name.starts_with("cluster-announce-") && name.ends_with("-port"))
+}
+
+fn sets_ip(setting: &str) -> bool {
+    let name = setting.to_ascii_lowercase();
+    name.starts_with("cluster-announce-") && name.contains("-ip")
 }
 
 /// Whether all hosts in a line of nodes.conf are this machine. Its second word is `ip:port@bus,hostname,name=value,…`.

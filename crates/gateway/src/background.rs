@@ -11,8 +11,9 @@ use rcsim::Simulation;
 use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Distribution, Scenario, Span};
+use serde_json::Value;
 
-use crate::{Gateway, GatewayError, LostWrite, OrderError, Pace};
+use crate::{Gateway, GatewayError, LostWrite, NodeActivity, OrderError, Pace};
 
 /// The one-way latency between the nodes of the default cluster. Its clients are on this machine, and find a write on a
 /// replica as soon as if the servers were there, too.
@@ -78,9 +79,7 @@ impl Gateway {
         while !self.is_ready() {
             self.turn()?;
         }
-        let address = |port| SocketAddr::new(self.ip(), port);
-        let nodes = self.ports().map(|(name, port)| (name.to_owned(), address(port))).collect();
-        let order_port = address(self.order_port());
+        let (nodes, order_port) = (self.node_addresses(), self.order_address());
         let is_stopped = Arc::new(AtomicBool::new(false));
         let stop = Arc::clone(&is_stopped);
         let thread = std::thread::Builder::new().name("rcsim-gateway".to_owned()).spawn(move || {
@@ -96,19 +95,29 @@ impl Gateway {
 }
 
 impl BackgroundGateway {
-    /// The addresses of all nodes. One is enough for a client that fetches the map of the cluster.
+    /// The present addresses of all nodes. One is enough for a client that fetches the map of the cluster.
     pub fn addresses(&self) -> Vec<SocketAddr> {
-        self.nodes.iter().map(|(_, address)| *address).collect()
+        self.node_addresses().into_iter().map(|(_, address)| address).collect()
     }
 
     /// The same as URLs: `redis://127.0.0.1:7000`.
     pub fn urls(&self) -> Vec<String> {
-        self.nodes.iter().map(|(_, address)| format!("redis://{address}")).collect()
+        self.addresses().iter().map(|address| format!("redis://{address}")).collect()
     }
 
-    /// The nodes by name.
+    /// The nodes by name as they were at the start. [`BackgroundGateway::node_addresses`] follows their changes.
     pub fn nodes(&self) -> &[(String, SocketAddr)] {
         &self.nodes
+    }
+
+    /// The nodes that have not been removed, with their present addresses.
+    pub fn node_addresses(&self) -> Vec<(String, SocketAddr)> {
+        let read = |node: &Value| {
+            let address = SocketAddr::new(self.order_port.ip(), node["port"].as_u64()?.try_into().ok()?);
+            Some((node["name"].as_str()?.to_owned(), address))
+        };
+        // If the gateway has ended, no address leads anywhere, and the next order says why.
+        self.ask_for_list("nodes", "/nodes", &read).unwrap_or_else(|_| self.nodes.clone())
     }
 
     /// Gives an `RCSIM` order, such as `crash n1`, `until promoted` or `advance 20s` (`docs/gateway.md`), and returns the
@@ -143,10 +152,28 @@ impl BackgroundGateway {
     /// # Errors
     /// [`OrderError::Refused`] if rcsim cannot tell.
     pub fn lost_writes(&self) -> Result<Vec<LostWrite>, OrderError> {
-        let json: Vec<serde_json::Value> =
-            serde_json::from_str(&self.order("lost-writes")?).map_err(io::Error::from)?;
-        let lost: Option<Vec<LostWrite>> = json.iter().map(LostWrite::from_json).collect();
-        Ok(lost.ok_or(io::Error::from(io::ErrorKind::InvalidData))?)
+        self.ask_for_list("lost-writes", "", &LostWrite::from_json)
+    }
+
+    /// What real clients have done at each node: see [`Gateway::activity`].
+    ///
+    /// # Errors
+    /// The gateway does not answer.
+    pub fn activity(&self) -> Result<Vec<NodeActivity>, OrderError> {
+        self.ask_for_list("activity", "", &NodeActivity::from_json)
+    }
+
+    /// Gives an order whose reply has a list at this JSON pointer, and reads the elements.
+    fn ask_for_list<T>(
+        &self,
+        order: &str,
+        pointer: &str,
+        read: &dyn Fn(&Value) -> Option<T>,
+    ) -> Result<Vec<T>, OrderError> {
+        let json: Value = serde_json::from_str(&self.order(order)?).map_err(io::Error::from)?;
+        let list =
+            json.pointer(pointer).and_then(Value::as_array).and_then(|list| list.iter().map(read).collect());
+        Ok(list.ok_or(io::Error::from(io::ErrorKind::InvalidData))?)
     }
 
     /// Ends the gateway and returns the cluster, to judge it or to look at its events.

@@ -187,8 +187,19 @@ impl ClientConnection {
         !self.is_open || self.unanswered > 0 || self.is_syncing
     }
 
-    /// The number of replies that the client still expects.
-    pub(crate) fn expected_replies(&self) -> usize {
+    /// Whether the client waits for its node, and not for an order.
+    pub(crate) fn is_waiting_for_node(&self) -> bool {
+        self.connection.is_some() && !self.awaits_order && (!self.is_open || self.unanswered > 0)
+    }
+
+    /// Whether neither side has closed the connection.
+    pub(crate) fn is_held(&self) -> bool {
+        !(self.is_half_closed || self.closes_when_sent || self.is_aborted)
+    }
+
+    /// Notes that this many replies will not come. Returns the number of those that the client still expects.
+    pub(crate) fn expect_fewer_replies(&mut self, lapsed: usize) -> usize {
+        self.unanswered = self.unanswered.saturating_sub(lapsed);
         self.unanswered
     }
 
@@ -320,11 +331,7 @@ impl ClientConnection {
         if self.reply_mode == SuppressedReplies::Next {
             self.reply_mode = SuppressedReplies::None;
         }
-        match (is_heard, is_subscription(command.name())) {
-            (false, _) => 0,
-            (true, true) => command.len().saturating_sub(1).max(1),
-            (true, false) => 1,
-        }
+        if is_heard { reply_count(command) } else { 0 }
     }
 
     /// Passes on what happened on the simulated connection.
@@ -352,6 +359,12 @@ impl ClientConnection {
             self.version = version;
         }
         self.write(reply);
+    }
+
+    /// Passes on a reply that is encoded already.
+    pub(crate) fn answer_with_bytes(&mut self, bytes: Vec<u8>) {
+        self.expect_fewer_replies(1);
+        self.unsent.add_bytes(bytes);
     }
 
     /// Passes on a part of a snapshot or of the replication stream.
@@ -427,6 +440,11 @@ impl ClientConnection {
 /// connection is closed at the first that no Redis client sends, without an answer.
 fn is_http(command: &Command) -> bool {
     command.is(0, "POST") || command.is(0, "HOST:")
+}
+
+/// The number of replies to a command that succeeds: one, or one for each channel of a subscribe command.
+pub(crate) fn reply_count(command: &Command) -> usize {
+    if is_subscription(command.name()) { command.len().saturating_sub(1).max(1) } else { 1 }
 }
 
 fn is_subscription(name: &[u8]) -> bool {

@@ -1,11 +1,13 @@
-//! The connections and error replies of real clients, as lines for the story.
+//! The connections and error replies of real clients, as lines for the story and as counts.
 
 use std::collections::VecDeque;
 
 use rcsim::Received;
-use rcsim_protocol::Reply;
+use rcsim_observe::Place;
+use rcsim_protocol::{Command, Reply};
 use rcsim_report::{Interest, Sentence, StoryLine, Symbol};
 
+use crate::activity::NodeActivity;
 use crate::gateway::CLIENTS_NAME;
 
 /// The number of lines that are kept; the oldest go first.
@@ -20,11 +22,14 @@ pub(crate) struct ClientLog {
     /// Indexed by the number of the simulated connection.
     connections: Vec<LoggedConnection>,
     lines: VecDeque<StoryLine>,
+    /// Indexed by place.
+    activity: Vec<NodeActivity>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct LoggedConnection {
-    node: Box<str>,
+    /// The place of its node, whose name is in [`ClientLog::activity`].
+    place: u32,
     /// The replies and messages that were passed on to the client.
     replies: u64,
     /// The client has closed its side while it waited. Later replies are not counted, because it has most likely timed out.
@@ -33,10 +38,35 @@ struct LoggedConnection {
 
 impl ClientLog {
     /// Notes that a client has dialled a node.
-    pub(crate) fn add_connection(&mut self, connection: u32, node: &str) {
+    pub(crate) fn add_connection(&mut self, connection: u32, place: Place, node: &str) {
         let index = connection as usize;
         self.connections.resize(self.connections.len().max(index + 1), LoggedConnection::default());
-        self.connections[index].node = node.into();
+        self.connections[index].place = place.0;
+        self.activity.resize(self.activity.len().max(place.index() + 1), NodeActivity::default());
+        node.clone_into(&mut self.activity[place.index()].node);
+        self.activity[place.index()].connections += 1;
+    }
+
+    /// Notes the commands that a client has sent to its node.
+    pub(crate) fn note_commands(&mut self, connection: u32, commands: &[Command]) {
+        let place = self.place_of(connection);
+        self.activity[place.index()].count_commands(commands);
+    }
+
+    /// Notes that a fault has lost a reply.
+    pub(crate) fn note_lost_reply(&mut self, connection: u32) {
+        let place = self.place_of(connection);
+        self.activity[place.index()].lost_replies += 1;
+    }
+
+    /// The counts for a node, without its name and its open connections.
+    pub(crate) fn activity(&self, place: Place) -> NodeActivity {
+        self.activity.get(place.index()).cloned().unwrap_or_default()
+    }
+
+    /// The node that a connection of a real client leads to.
+    pub(crate) fn place_of(&self, connection: u32) -> Place {
+        Place(self.connections[connection as usize].place)
     }
 
     /// Notes that a client has closed its side of a connection before all replies had arrived.
@@ -46,7 +76,7 @@ impl ClientLog {
 
     /// The name of the node that a connection leads to.
     pub(crate) fn node_of(&self, connection: u32) -> &str {
-        self.connections.get(connection as usize).map_or("", |it| &it.node)
+        &self.activity[self.place_of(connection).index()].node
     }
 
     /// The number of replies and messages that the client has got on a connection.
@@ -56,12 +86,17 @@ impl ClientLog {
 
     /// Notes what is passed on to a client.
     pub(crate) fn note(&mut self, received: &Received, at_ns: u64) {
-        let Some(LoggedConnection { node, replies, has_left }) =
+        let Some(LoggedConnection { place, replies, has_left }) =
             self.connections.get_mut(received.connection() as usize)
         else {
             return;
         };
         *replies += u64::from(matches!(received, Received::Reply(..)) && !*has_left);
+        let activity = &mut self.activity[*place as usize];
+        if let Received::Reply(_, Reply::Error(text)) = received {
+            activity.count_error(text);
+        }
+        let node = &activity.node;
         let (symbol, what, why) = match received {
             Received::Opened(_) => (Symbol::Rest, format!("connect to {node}"), String::new()),
             Received::Refused(_) => (Symbol::Down, format!("cannot connect to {node}"), String::new()),

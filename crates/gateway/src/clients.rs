@@ -59,6 +59,11 @@ impl GatewayClients {
         self.tokens.get(&connection).copied()
     }
 
+    /// The clients of nodes, each after its simulated connection.
+    pub(crate) fn of_nodes(&self) -> impl Iterator<Item = (u32, &ClientConnection)> {
+        self.all.values().filter_map(|client| Some((client.connection?, client)))
+    }
+
     /// Changes a client, which then has something to do; `None` if it has disconnected.
     pub(crate) fn change<R>(
         &mut self,

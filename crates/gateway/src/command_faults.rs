@@ -2,26 +2,34 @@
 //!
 //! A fault strikes when a node has executed the command, and its reply is about to reach the client.
 
+use std::collections::{BTreeMap, VecDeque};
+
 use rcsim_protocol::{Command, Reply};
 use rcsim_report::{StoryLine, Symbol};
 use serde_json::Value;
 
 use crate::client_log::client_line;
+use crate::command_filter::{CommandFilter, Request};
+
+/// The writes that may wait for long. They are always watched, because a fault may be ordered meanwhile.
+const BLOCKING_WRITES: [&str; 9] =
+    ["BLPOP", "BRPOP", "BLMOVE", "BLMPOP", "BRPOPLPUSH", "BZPOPMIN", "BZPOPMAX", "BZMPOP", "XREADGROUP"];
+/// The number of commands of a transaction that are looked at. A MULTI that was refused would never end otherwise.
+const MAX_QUEUED: usize = 10_000;
 
 /// The faults that wait for a command, and the commands in flight that may trigger one.
 #[derive(Debug, Default)]
 pub(crate) struct CommandFaults {
     waiting: Vec<CommandFault>,
-    /// The commands whose reply was lost, and which no client has sent again.
-    unanswered: Vec<Command>,
-    in_flight: Vec<WatchedCommand>,
+    /// The requests whose reply was lost, and which no client has sent again.
+    unanswered: Vec<Request>,
+    connections: BTreeMap<u32, WatchedConnection>,
 }
 
 /// A fault that waits for a command.
 #[derive(Clone, Debug)]
 pub(crate) struct CommandFault {
-    name: String,
-    key: Option<String>,
+    filter: CommandFilter,
     /// The number of matching commands that must still be executed.
     remaining: u64,
     loses_reply: bool,
@@ -29,12 +37,14 @@ pub(crate) struct CommandFault {
     entry: Option<Value>,
 }
 
-#[derive(Debug)]
-struct WatchedCommand {
-    connection: u32,
-    /// The number of replies that come before its own.
-    earlier_replies: usize,
-    command: Command,
+#[derive(Debug, Default)]
+struct WatchedConnection {
+    /// The commands since MULTI; `None` outside of a transaction.
+    queued: Option<Vec<Command>>,
+    /// The watched requests, each after the number of its reply.
+    in_flight: VecDeque<(usize, Request)>,
+    /// The number of the next reply. Replies are only counted while a request is watched.
+    next_reply: usize,
 }
 
 /// The consequences of a reply.
@@ -49,31 +59,24 @@ pub(crate) struct Triggered {
 impl CommandFault {
     /// Reads an order that has `when.command`; `Ok(None)` for any other order.
     pub(crate) fn of(order: &Value) -> Result<Option<CommandFault>, String> {
-        let (Some(when), Some(keys)) = (order["when"].as_object(), order.as_object()) else {
+        let (Some((filter, remaining)), Some(keys)) = (CommandFilter::of(order)?, order.as_object()) else {
             return Ok(None);
         };
-        let Some(command) = when.get("command") else { return Ok(None) };
-        if let Some(other) = when.keys().find(|key| !["command", "key", "nth"].contains(&key.as_str())) {
-            return Err(format!(
-                "\"{other}\" cannot be combined with \"command\"; only \"key\" and \"nth\" can"
-            ));
-        }
-        let text =
-            |value: &Value, name| value.as_str().map(str::to_owned).ok_or(format!("\"{name}\" must be text"));
-        let nth = when.get("nth").map_or(Some(1), Value::as_u64).filter(|nth| *nth > 0);
         let mut entry = keys.clone();
         entry.remove("when");
         let loses_reply = entry.remove("lose-reply").map_or(Some(false), |flag| flag.as_bool());
         let fault = CommandFault {
-            name: text(command, "command")?,
-            key: when.get("key").map(|key| text(key, "key")).transpose()?,
-            remaining: nth.ok_or("\"nth\" must be a whole number of at least 1")?,
+            filter,
+            remaining,
             loses_reply: loses_reply.ok_or("\"lose-reply\" must be true or false")?,
             entry: (!entry.is_empty()).then_some(Value::Object(entry)),
         };
         match fault.loses_reply || fault.entry.is_some() {
             true => Ok(Some(fault)),
-            false => Err("add an action, such as \"lose-reply\": true or \"crash\": \"it\"".to_owned()),
+            false => Err(
+                "add an action, such as \"lose-reply\": true, \"reply\": \"-TRYAGAIN\" or \"crash\": \"it\""
+                    .to_owned(),
+            ),
         }
     }
 
@@ -83,11 +86,6 @@ impl CommandFault {
         replace_it(&mut entry, node);
         Some(entry)
     }
-
-    fn matches(&self, command: &Command) -> bool {
-        let has_key = |key: &String| command.words().skip(1).any(|word| word == key.as_bytes());
-        command.is(0, &self.name) && self.key.as_ref().is_none_or(has_key)
-    }
 }
 
 impl CommandFaults {
@@ -95,41 +93,47 @@ impl CommandFaults {
         self.waiting.push(fault);
     }
 
-    /// Whether commands have to be looked at.
-    pub(crate) fn is_watching(&self) -> bool {
-        !self.waiting.is_empty() || !self.unanswered.is_empty()
-    }
-
     /// Looks at commands that are sent to a node; the client expects `earlier_replies` before theirs.
     pub(crate) fn watch(&mut self, connection: u32, earlier_replies: usize, commands: &[Command]) {
-        for (earlier_replies, command) in (earlier_replies..).zip(commands) {
-            if self.unanswered.contains(command) || self.waiting.iter().any(|fault| fault.matches(command)) {
-                self.in_flight.push(WatchedCommand { connection, earlier_replies, command: command.clone() });
+        let watched = self.connections.entry(connection).or_default();
+        let watches_all = !self.waiting.is_empty() || !self.unanswered.is_empty();
+        for (reply, command) in (watched.next_reply + earlier_replies..).zip(commands) {
+            let queued = watched.follow_transaction(command);
+            let may_block = BLOCKING_WRITES.iter().any(|name| command.is(0, name));
+            if !watches_all && !may_block {
+                continue;
+            }
+            let request = Request { command: command.clone(), queued };
+            let is_awaited = self.waiting.iter().any(|fault| fault.filter.may_trigger(&request));
+            if may_block || is_awaited || self.unanswered.contains(&request) {
+                watched.in_flight.push_back((reply, request));
             }
         }
     }
 
-    /// Whether replies have to be looked at.
-    pub(crate) fn expects_replies(&self) -> bool {
-        !self.in_flight.is_empty()
+    /// Whether the replies on a connection have to be looked at.
+    pub(crate) fn expects_replies(&self, connection: u32) -> bool {
+        self.connections.get(&connection).is_some_and(|watched| !watched.in_flight.is_empty())
     }
 
     /// Forgets the commands in flight on a connection that is closed.
     pub(crate) fn forget_connection(&mut self, connection: u32) {
-        self.in_flight.retain(|watched| watched.connection != connection);
+        self.connections.remove(&connection);
     }
 
     /// Looks at a reply of `node` that is about to be passed on.
     pub(crate) fn note_reply(&mut self, connection: u32, reply: &Reply, node: &str, at_ns: u64) -> Triggered {
         let mut triggered = Triggered::default();
-        let Some(command) = self.take_command_of(connection, reply) else { return triggered };
+        let answered =
+            self.connections.get_mut(&connection).and_then(|watched| watched.take_request_of(reply));
         // A redirected, refused or queued command was not executed.
-        if reply.is_error() || *reply == Reply::simple("QUEUED") {
+        let Some(request) = answered.filter(|_| !reply.is_error() && *reply != Reply::simple("QUEUED"))
+        else {
             return triggered;
-        }
-        if let Some(index) = self.unanswered.iter().position(|lost| *lost == command) {
+        };
+        if let Some(index) = self.unanswered.iter().position(|lost| *lost == request) {
             self.unanswered.remove(index);
-            let what = format!("send {} again, so it is executed twice", beginning(&command));
+            let what = format!("send {} again, so it is executed twice", beginning(&request.command));
             triggered.lines.push(client_line(
                 at_ns,
                 Symbol::Down,
@@ -137,35 +141,41 @@ impl CommandFaults {
                 "its first reply was lost".to_owned(),
             ));
         }
-        self.waiting
-            .iter_mut()
-            .filter(|fault| fault.matches(&command))
-            .for_each(|fault| fault.remaining -= 1);
+        for fault in self.waiting.iter_mut().filter(|fault| fault.filter.triggers(&request, reply)) {
+            fault.remaining -= 1;
+        }
         for fault in self.waiting.extract_if(.., |fault| fault.remaining == 0) {
             triggered.loses_reply |= fault.loses_reply;
             triggered.entries.extend(fault.entry_for(node));
         }
         if triggered.loses_reply {
-            let what = format!("lose the reply to {}", beginning(&command));
+            let what = format!("lose the reply to {}", beginning(&request.command));
             let why = format!("{node} has executed it; the connection is closed");
             triggered.lines.push(client_line(at_ns, Symbol::Fault, what, why));
-            self.unanswered.push(command);
+            self.unanswered.push(request);
         }
         triggered
     }
+}
 
-    /// Counts a reply, and returns the command that it answers if that is watched.
-    fn take_command_of(&mut self, connection: u32, reply: &Reply) -> Option<Command> {
-        if matches!(reply, Reply::Push(_)) {
-            return None;
+impl WatchedConnection {
+    /// Notes a command that is sent. For EXEC it returns the commands of the transaction.
+    fn follow_transaction(&mut self, command: &Command) -> Vec<Command> {
+        match &mut self.queued {
+            None if command.is(0, "MULTI") => self.queued = Some(Vec::new()),
+            Some(_) if command.is(0, "EXEC") => return self.queued.take().unwrap_or_default(),
+            Some(_) if command.is(0, "DISCARD") || command.is(0, "RESET") => self.queued = None,
+            Some(queued) if queued.len() < MAX_QUEUED => queued.push(command.clone()),
+            _ => {}
         }
-        let index =
-            self.in_flight.iter().position(|it| it.connection == connection && it.earlier_replies == 0);
-        let answered = index.map(|index| self.in_flight.remove(index).command);
-        for watched in self.in_flight.iter_mut().filter(|watched| watched.connection == connection) {
-            watched.earlier_replies = watched.earlier_replies.saturating_sub(1);
-        }
-        answered
+        Vec::new()
+    }
+
+    /// Counts a reply, and returns the request that it answers if that is watched.
+    fn take_request_of(&mut self, reply: &Reply) -> Option<Request> {
+        let (number, _) = self.in_flight.front().filter(|_| !matches!(reply, Reply::Push(_)))?;
+        self.next_reply += 1;
+        if *number < self.next_reply { self.in_flight.pop_front().map(|(_, request)| request) } else { None }
     }
 }
 

@@ -34,7 +34,8 @@ pub enum GatewayError {
     /// The scenario sets the address or port of this node, so clients would be redirected past the gateway.
     #[error(
         "the scenario gives {node} its own address or port, where real clients could not reach it; leave \
-         out \"address\", \"old-address-of\", \"port\", \"…-announce-…\", and other machines in \"nodes-conf\""
+         out \"address\", \"port\", \"…-announce-…\", and other machines in \"nodes-conf\"; --announce sets another \
+         address for all nodes"
     )]
     OwnAddress {
         /// The node.

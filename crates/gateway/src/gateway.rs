@@ -1,26 +1,28 @@
 //! The main loop: passes what real sockets receive to the simulation, advances virtual time and sends the replies.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use mio::{Events, Poll, Token};
 use rcsim::{ExternalClient, Received, Simulation};
-use rcsim_observe::{Place, Process, Record, WorldView};
-use rcsim_protocol::served::Served;
+use rcsim_observe::Record;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::GatewayError;
-use crate::addresses;
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
 use crate::command_faults::{CommandFaults, Triggered};
+use crate::injected_replies::Injections;
+use crate::listening::Seed;
+use crate::membership::Removal;
 use crate::memory::MemoryLimits;
-use crate::node_listener::{DEFAULT_IP, NodeListener, with_listener_addresses};
 use crate::order_port;
-use crate::origin::{is_ready, run_until_ready, start, with_client_terminal};
+use crate::order_queue::{OWN_TOKEN, OrderQueue};
+use crate::origin::{NewCluster, Origin};
 use crate::pace::Pace;
+use crate::ports::{FIRST_CLIENT_TOKEN, Ports};
 use crate::real_servers::{RealServerSockets, address_of_replica};
 use crate::story::Story;
 use crate::timed_orders::TimedOrders;
@@ -28,28 +30,35 @@ use crate::timed_orders::TimedOrders;
 /// The name by which partitions and cuts refer to all real clients together.
 pub(crate) const CLIENTS_NAME: &str = "guests";
 /// Simulated events between two looks at the real clock.
-const STEPS_PER_CLOCK: u32 = 32;
+pub(crate) const STEPS_PER_CLOCK: u32 = 32;
 
 /// A simulated cluster whose nodes accept real clients, by default on 127.0.0.1.
 pub struct Gateway {
     /// Needed to resolve the names in `RCSIM` orders.
     pub(crate) scenario: Scenario,
-    /// What the cluster is made of, at the start and after a reset.
-    origin: (Scenario, u64),
+    pub(crate) origin: Origin,
     pub(crate) simulation: Simulation,
     pub(crate) story: Story,
     pub(crate) client_log: ClientLog,
     pub(crate) command_faults: CommandFaults,
+    pub(crate) injections: Injections,
+    pub(crate) removals: Vec<Removal>,
     /// The run that ended with the last reset.
-    ended: Option<Simulation>,
-    external_client: ExternalClient,
+    pub(crate) ended: Option<Simulation>,
+    pub(crate) external_client: ExternalClient,
     pub(crate) pace: Pace,
-    poll: Poll,
+    pub(crate) poll: Poll,
     events: Events,
-    /// One for each node, and the last one for `RCSIM` orders.
-    pub(crate) listeners: Vec<NodeListener>,
-    clients: GatewayClients,
+    pub(crate) ports: Ports,
+    /// `None` until an order has opened the seed port.
+    pub(crate) seed: Option<Seed>,
+    /// Whether an entry of the timeline gives a node a new address.
+    pub(crate) moves_nodes: bool,
+    pub(crate) clients: GatewayClients,
+    pub(crate) order_queue: OrderQueue,
     pub(crate) timed_orders: TimedOrders,
+    /// Warnings for the user.
+    pub(crate) troubles: Vec<String>,
     /// The sockets of real servers, if these may take part.
     pub(crate) real_servers: Option<RealServerSockets>,
     memory: Option<MemoryLimits>,
@@ -60,83 +69,47 @@ pub struct Gateway {
 impl std::fmt::Debug for Gateway {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut gateway = f.debug_struct("Gateway");
-        gateway.field("listeners", &self.listeners).field("clients", &self.clients).finish_non_exhaustive()
+        gateway.field("ports", &self.ports).field("clients", &self.clients).finish_non_exhaustive()
     }
 }
 
 impl Gateway {
-    /// Starts the cluster of a scenario with its timeline, and opens a port for each node: consecutive ports from
-    /// `first` on, or any free ports if `first` is 0.
-    ///
-    /// # Errors
-    /// A port cannot be opened, or the scenario sets addresses of nodes, or it uses the name reserved for real
-    /// clients.
-    pub fn open(scenario: &Scenario, seed: u64, first: u16, pace: Pace) -> Result<Gateway, GatewayError> {
-        Gateway::open_at(scenario, seed, SocketAddr::new(DEFAULT_IP, first), pace)
-    }
-
-    /// As [`Gateway::open`], at another address of this machine. Orders need no password there either.
-    ///
-    /// # Errors
-    /// As [`Gateway::open`]; or the address is not that of a single host, as 0.0.0.0.
-    pub fn open_at(
-        scenario: &Scenario,
-        seed: u64,
-        first: SocketAddr,
-        pace: Pace,
-    ) -> Result<Gateway, GatewayError> {
-        // This nemesis draws the cluster too, whose nodes need the addresses of the listeners.
-        let drawn = scenario.draws_everything().then(|| rcsim_runner::plan(scenario, seed));
-        let scenario = drawn.as_ref().unwrap_or(scenario);
-        addresses::check_scenario(scenario, &Served::at(first.ip()))?;
-        let mut listeners = NodeListener::all(scenario, first.ip(), first.port())?;
-        let scenario = with_listener_addresses(&listeners[..listeners.len() - 1], scenario)?;
-        let poll = Poll::new().map_err(GatewayError::Poll)?;
-        for (token, listener) in listeners.iter_mut().enumerate() {
-            listener.register(Token(token), poll.registry()).map_err(GatewayError::Poll)?;
-        }
-        let origin = (scenario.clone(), seed);
-        let (simulation, external_client) = start(&origin, first.ip(), &pace);
-        Ok(Gateway {
+    pub(crate) fn new(origin: Origin, cluster: NewCluster, ports: Ports, poll: Poll, pace: Pace) -> Gateway {
+        let NewCluster { simulation, external_client, scenario } = cluster;
+        let mut gateway = Gateway {
             memory: MemoryLimits::of_machine(scenario.cluster.replicas),
-            scenario: with_client_terminal(scenario)?,
+            scenario,
             origin,
             simulation,
             story: Story::default(),
             client_log: ClientLog::default(),
             command_faults: CommandFaults::default(),
+            injections: Injections::default(),
+            removals: Vec::new(),
             ended: None,
             external_client,
             pace,
             poll,
             events: Events::with_capacity(1024),
-            clients: GatewayClients::new(listeners.len()),
-            listeners,
+            ports,
+            seed: None,
+            moves_nodes: false,
+            clients: GatewayClients::new(FIRST_CLIENT_TOKEN),
+            order_queue: OrderQueue::default(),
             timed_orders: TimedOrders::default(),
+            troubles: Vec::new(),
             real_servers: None,
             buffer: Vec::new(),
-        })
-    }
-
-    /// Opens the cluster bus of each node, 10000 above its port, so that real servers can become members of the cluster.
-    ///
-    /// # Errors
-    /// A port cannot be opened, or time does not pass as it does for real servers.
-    pub fn with_bus(mut self) -> Result<Gateway, GatewayError> {
-        if !self.pace.is_real_time() {
-            return Err(GatewayError::NotRealTime);
-        }
-        let buses = NodeListener::buses(&self.listeners[..self.listeners.len() - 1])?;
-        self.real_servers = Some(RealServerSockets::new(buses, self.poll.registry())?);
-        self.simulation.admit_real_servers();
-        self.pace.skip_stalls();
-        Ok(self)
+        };
+        gateway.follow_new_cluster();
+        gateway
     }
 
     /// The warnings for the user since the last call: about real servers, a simulation that cannot keep up, and settings
     /// without effect.
     pub fn take_troubles(&mut self) -> Vec<String> {
         let mut troubles = self.story.take_notes(&self.simulation);
+        troubles.append(&mut self.troubles);
         troubles.extend(self.pace.take_lag_warning());
         if let Some(servers) = &mut self.real_servers {
             servers.note_lag(self.pace.skipped());
@@ -151,7 +124,7 @@ impl Gateway {
         &self.simulation
     }
 
-    /// The simulated cluster, to change it. A restarted node keeps its address, even if the action asks for a new one.
+    /// The simulated cluster, to change it. Nodes get new addresses only by [orders](Gateway::order).
     pub fn simulation_mut(&mut self) -> &mut Simulation {
         &mut self.simulation
     }
@@ -171,35 +144,21 @@ impl Gateway {
         self.ended.take()
     }
 
-    /// The address of all ports.
-    pub fn ip(&self) -> IpAddr {
-        self.listeners[0].ip
-    }
-
-    /// The nodes with their ports, in the order of the scenario.
-    pub fn ports(&self) -> impl Iterator<Item = (&str, u16)> {
-        self.listeners[..self.listeners.len() - 1]
-            .iter()
-            .map(|listener| (listener.node.as_str(), listener.port))
-    }
-
-    /// The port that accepts `RCSIM` orders even when all nodes are down.
-    pub fn order_port(&self) -> u16 {
-        self.listeners[self.listeners.len() - 1].port
-    }
-
-    /// Whether clients can use the cluster: it is up, or it consists of bare nodes of which a client is to make one.
-    pub fn is_ready(&self) -> bool {
-        is_ready(&self.origin.0, &self.simulation)
-    }
-
     /// Runs one iteration: waits up to 100 ms until a socket is ready or a simulated event is due, then handles some
     /// of them.
     ///
     /// # Errors
     /// The operating system cannot poll the sockets.
     pub fn turn(&mut self) -> Result<(), GatewayError> {
-        self.poll_sockets()?;
+        self.turn_within(Duration::MAX)
+    }
+
+    /// As [`Gateway::turn`], but it waits no longer than this.
+    ///
+    /// # Errors
+    /// The operating system cannot poll the sockets.
+    pub fn turn_within(&mut self, longest: Duration) -> Result<(), GatewayError> {
+        self.poll_sockets(longest)?;
         if let Some(unix_ms) = self.pace.key_clock_ms() {
             self.simulation.set_key_clock(unix_ms);
         }
@@ -226,58 +185,36 @@ impl Gateway {
         if let Some(servers) = &mut self.real_servers {
             servers.send(&mut self.simulation, self.poll.registry())?;
         }
-        self.update_listeners()?;
+        self.update_ports();
         let (simulation, client) = (&mut self.simulation, self.external_client);
         // A client that never reads is closed, as at an output buffer limit, before it fills the machine.
         let most = self.memory.as_ref().map_or(u64::MAX, |memory| memory.data.unsigned_abs());
         let overflows = |it, bytes| simulation.note_unsent_to_client(client, it, bytes) || bytes / 2 > most;
         for connection in self.clients.flush(overflows) {
-            self.simulation.close_connection(self.external_client, connection);
-            self.command_faults.forget_connection(connection);
+            self.close_simulated_connection(connection);
         }
+        self.obey_queued_orders();
         Ok(())
-    }
-
-    /// Why there can be no new cluster as at the start, if so.
-    pub fn obstacle_to_reset(&self) -> Option<&'static str> {
-        let is_in_the_way = self.real_servers.is_some() && !self.simulation.real_servers().is_empty();
-        is_in_the_way.then_some(
-            "real servers have joined this cluster, and cannot be reset; stop them and start again",
-        )
-    }
-
-    /// Replaces the cluster by one as at the start: all data, faults and virtual time are gone. Connections to nodes are
-    /// closed, as by a restart. Clients can use the new one at once.
-    pub fn reset(&mut self) {
-        for (token, reply) in self.timed_orders.cancel() {
-            self.answer(token, reply);
-        }
-        self.clients.disconnect_from_nodes();
-        self.pace.restart();
-        let (mut simulation, external_client) = start(&self.origin, self.ip(), &self.pace);
-        if self.real_servers.is_some() {
-            simulation.admit_real_servers();
-        }
-        run_until_ready(&self.origin.0, &mut simulation);
-        self.pace.jump_to(simulation.now().as_nanos());
-        (self.story, self.client_log, self.command_faults) = Default::default();
-        self.external_client = external_client;
-        self.ended = Some(std::mem::replace(&mut self.simulation, simulation));
     }
 
     // ---- sockets ------------------------------------------------------------------------------------------------
 
     /// Waits for sockets, or only polls them if there is other work.
-    fn poll_sockets(&mut self) -> Result<(), GatewayError> {
+    fn poll_sockets(&mut self, longest: Duration) -> Result<(), GatewayError> {
         let (now_ns, is_client_waiting) = (self.simulation.now().as_nanos(), self.clients.any_is_waiting());
         let is_busy = (!self.timed_orders.is_empty() && self.real_servers.is_none())
             || self.clients.any_is_active()
+            || !self.order_queue.is_empty()
             || self.pace.is_fast_forward(now_ns, is_client_waiting);
         let next_ns = self.simulation.next_at().map_or(u64::MAX, Span::as_nanos);
         let wait = if is_busy { Duration::ZERO } else { self.pace.wait(next_ns, is_client_waiting) };
-        match self.poll.poll(&mut self.events, Some(wait)) {
+        match self.poll.poll(&mut self.events, Some(wait.min(longest))) {
             Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
                 return Err(GatewayError::Poll(error));
+            }
+            // With a full list, further sockets may be ready.
+            Ok(()) if self.events.iter().count() < self.events.capacity() => {
+                self.order_queue.note_poll(self.simulation.now())
             }
             _ => {}
         }
@@ -285,26 +222,12 @@ impl Gateway {
             if self.real_servers.as_mut().is_some_and(|servers| servers.wake(event.token())) {
                 continue;
             }
-            let Token(token) = event.token();
-            match self.listeners.get_mut(token) {
-                Some(listener) => listener.readable = true,
-                None if event.is_readable() => {
+            match event.token() {
+                Token(token @ ..FIRST_CLIENT_TOKEN) => self.ports.wake(token),
+                Token(token) if event.is_readable() => {
                     self.clients.change(token, |client| client.wake(event.is_read_closed()));
                 }
-                None => self.clients.activate(token),
-            }
-        }
-        Ok(())
-    }
-
-    /// Accepts all waiting connections.
-    fn accept_clients(&mut self) -> Result<(), GatewayError> {
-        for listener in &mut self.listeners {
-            while let Some(socket) = listener.accept_client() {
-                // The last listener has no node behind it, so its clients get no simulated connection.
-                let connection = self.simulation.open(self.external_client, &listener.node).ok();
-                connection.into_iter().for_each(|it| self.client_log.add_connection(it, &listener.node));
-                self.clients.add(socket, connection, self.poll.registry()).map_err(GatewayError::Poll)?;
+                Token(token) => self.clients.activate(token),
             }
         }
         Ok(())
@@ -330,13 +253,10 @@ impl Gateway {
                     if let Some(connection) = connection {
                         self.client_log.note_left(connection);
                         self.simulation.end_input(self.external_client, connection);
+                        self.order_queue.note_unconfirmed_input(self.simulation.now());
                     }
                 }
-                ClientRequest::Obey(order) => {
-                    if let Some(reply) = self.obey(token, order) {
-                        self.answer(token, reply);
-                    }
-                }
+                ClientRequest::Obey(order) => self.submit_order(token, order),
             }
         }
         Ok(())
@@ -347,7 +267,7 @@ impl Gateway {
         &mut self,
         token: usize,
         connection: Option<u32>,
-        commands: Vec<Command>,
+        mut commands: Vec<Command>,
     ) -> Result<(), GatewayError> {
         let Some(connection) = connection else {
             for command in commands {
@@ -358,10 +278,14 @@ impl Gateway {
             }
             return Ok(());
         };
-        if self.command_faults.is_watching() {
-            let expected = self.clients.change(token, |client| client.expected_replies()).unwrap_or_default();
-            self.command_faults.watch(connection, expected.saturating_sub(commands.len()), &commands);
+        self.client_log.note_commands(connection, &commands);
+        let lapsed = self.injections.replace(connection, self.client_log.place_of(connection), &mut commands);
+        let expected =
+            self.clients.change(token, |client| client.expect_fewer_replies(lapsed)).unwrap_or_default();
+        if expected < commands.len() {
+            self.order_queue.note_unconfirmed_input(self.simulation.now());
         }
+        self.command_faults.watch(connection, expected.saturating_sub(commands.len()), &commands);
         let replica = self.replica_address(token, &commands);
         self.simulation.send_pipeline(self.external_client, connection, commands);
         replica.map_or(Ok(()), |address| self.accept_replica(token, connection, address))
@@ -395,22 +319,24 @@ impl Gateway {
         }
     }
 
-    fn answer(&mut self, token: usize, reply: Reply) {
-        self.clients.change(token, |client| client.answer(reply));
+    pub(crate) fn answer(&mut self, token: usize, reply: Reply) {
+        match token {
+            OWN_TOKEN => self.order_queue.set_own_reply(reply),
+            _ => _ = self.clients.change(token, |client| client.answer(reply)),
+        }
     }
 
-    /// Opens the port of each node that has a process, and closes the others.
-    fn update_listeners(&mut self) -> Result<(), GatewayError> {
-        let world = self.simulation.look();
-        let nodes = self.listeners.len() - 1;
-        for (place, listener) in self.listeners[..nodes].iter_mut().enumerate() {
-            let is_there = matches!(world.process(Place(place as u32)), Process::Running | Process::Paused);
-            listener.set_open(is_there, Token(place), self.poll.registry()).map_err(GatewayError::Poll)?;
-            if let Some(servers) = &mut self.real_servers {
-                servers.set_open(place, is_there, self.poll.registry())?;
-            }
-        }
-        Ok(())
+    /// Closes a real client's connection to a node at both ends, once the replies so far are sent.
+    pub(crate) fn disconnect(&mut self, connection: u32) {
+        self.clients.disconnect_from_node(connection);
+        self.close_simulated_connection(connection);
+    }
+
+    fn close_simulated_connection(&mut self, connection: u32) {
+        self.simulation.close_connection(self.external_client, connection);
+        self.order_queue.note_unconfirmed_input(self.simulation.now());
+        self.command_faults.forget_connection(connection);
+        self.injections.forget_connection(connection);
     }
 
     // ---- the simulation -----------------------------------------------------------------------------------------
@@ -438,6 +364,7 @@ impl Gateway {
         let due_ns = match self.timed_orders.end_ns() {
             // Time cannot pass faster for real servers.
             Some(end_ns) if self.real_servers.is_none() => end_ns,
+            _ if !self.order_queue.is_empty() => return self.run_until_input_has_arrived(),
             _ => self.pace.due_ns(now_ns, self.clients.any_is_waiting()),
         };
         let mut steps = 0_u32;
@@ -446,8 +373,7 @@ impl Gateway {
             if next_ns > due_ns.saturating_add(lead_ns) {
                 break;
             }
-            self.simulation.step();
-            let had_replies = self.deliver_replies();
+            let had_replies = self.step();
             let is_satisfied = had_replies && self.pace.is_on_demand() && !self.clients.any_is_waiting();
             steps += 1;
             let is_over = steps.is_multiple_of(STEPS_PER_CLOCK) && self.pace.is_time_slice_over();
@@ -460,8 +386,16 @@ impl Gateway {
         self.answer_timed_orders();
     }
 
+    /// Executes the next event and delivers its replies; returns whether there were any.
+    pub(crate) fn step(&mut self) -> bool {
+        self.simulation.step();
+        self.keep_offering_ports();
+        self.deliver_replies()
+    }
+
     /// Replies to the clients that waited for virtual time to pass, as far as it has; returns whether there were any.
     fn answer_timed_orders(&mut self) -> bool {
+        self.finish_removals();
         if self.timed_orders.is_empty() {
             return false;
         }
@@ -494,7 +428,8 @@ impl Gateway {
         self.pace.note_reply(now_ns);
         let mut received = received.into_iter().peekable();
         while let Some(connection) = received.peek().map(Received::connection) {
-            if self.command_faults.expects_replies() {
+            if self.command_faults.expects_replies(connection) || self.injections.expects_replies(connection)
+            {
                 received.next().into_iter().for_each(|it| self.deliver_with_faults(it));
                 continue;
             }
@@ -510,7 +445,7 @@ impl Gateway {
         true
     }
 
-    /// Passes on a reply unless a fault loses it, and starts the faults that its command triggers.
+    /// Passes on a reply unless a fault loses or replaces it, and starts the faults that its command triggers.
     fn deliver_with_faults(&mut self, received: Received) {
         let (connection, now_ns) = (received.connection(), self.simulation.now().as_nanos());
         let Some(token) = self.clients.token_of(connection) else { return };
@@ -522,9 +457,11 @@ impl Gateway {
         };
         triggered.lines.into_iter().for_each(|line| self.client_log.add_line(line));
         if triggered.loses_reply {
-            self.clients.disconnect_from_node(connection);
-            self.simulation.close_connection(self.external_client, connection);
-            self.command_faults.forget_connection(connection);
+            self.client_log.note_lost_reply(connection);
+            self.disconnect(connection);
+        } else if let Some(injected) = self.injections.take_reply_instead_of(&received) {
+            self.client_log.note(&Received::Reply(connection, injected.reply), now_ns);
+            self.clients.change(token, |client| client.answer_with_bytes(injected.bytes));
         } else {
             self.client_log.note(&received, now_ns);
             self.clients.change(token, |client| client.receive(received));

@@ -17,16 +17,18 @@
 //! | [`Gateway`] | the main loop: sockets, time, replies |
 //! | [`BackgroundGateway`] | the same in a thread of its own, for tests |
 //! | `control` | actions on the cluster, and its description as JSON |
-//! | `operations` | failover, reshard, move-slot and reboot |
-//! | `command_faults` | faults that a client's command triggers |
-//! | `client_log`, `lost_writes` | the clients' side of the story |
+//! | `operations`, `membership` | failover, reshard, move-slot and reboot; adding and removing nodes |
+//! | `operator` | the program that sends the commands for these |
+//! | `command_faults`, `injected_replies`, `command_filter` | faults that a client's command triggers |
+//! | `client_log`, `activity`, `lost_writes` | the clients' side of the story |
 //! | `origin` | starts the cluster, also after a reset |
-//! | `addresses`, `memory` | keep clients on this machine, and the data within its memory |
-//! | `node_listener` | the listening port of each node |
+//! | `addresses`, `announcement` | the addresses to which nodes send clients |
+//! | `memory` | keeps the data within the memory of this machine |
+//! | `listening`, `ports`, `port` | the listening ports, and the nodes that they lead to |
 //! | `clients`, `client_connection`, `output_buffer` | the connections of real clients |
 //! | [`pace`] | maps real time to virtual time |
 //! | `real_servers` | the sockets of real servers that are members of the cluster |
-//! | `order`, `timed_orders` | `RCSIM …`: commands for the gateway itself; those that let time pass |
+//! | `order`, `order_queue`, `timed_orders` | `RCSIM …`: commands for the gateway itself; when they run; those that let time pass |
 //! | `script_stacks` | the stacks of long Lua scripts that wait |
 //! | `story` | what has happened, for clients that ask |
 //! | `order_port` | other commands on the port for orders |
@@ -35,29 +37,40 @@
 //! client and knows nothing of sockets. The timing of real clients is not part of the seed, so such a run cannot be
 //! repeated exactly.
 
+mod activity;
 mod addresses;
+mod announcement;
 mod background;
 mod client_connection;
 mod client_log;
 mod clients;
 mod command_faults;
+mod command_filter;
 mod control;
 mod error;
 mod gateway;
+mod injected_replies;
+mod listening;
 mod lost_writes;
+mod membership;
 mod memory;
-mod node_listener;
 mod operations;
+mod operator;
 mod order;
 mod order_port;
+mod order_queue;
 mod origin;
 mod output_buffer;
 pub mod pace;
+mod port;
+mod ports;
 mod real_servers;
 mod script_stacks;
 mod story;
 mod timed_orders;
 
+pub use activity::NodeActivity;
+pub use announcement::Announcement;
 pub use background::{BackgroundGateway, default_cluster};
 pub use error::{GatewayError, OrderError};
 pub use gateway::Gateway;

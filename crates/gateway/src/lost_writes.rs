@@ -76,6 +76,10 @@ impl Gateway {
                 "rcsim cannot tell which writes are lost, because it cannot see the keys of real servers"
                     .to_owned(),
             ),
+            _ if self.runs_binaries() => Some(
+                "rcsim cannot tell which writes are lost, because it does not track them in server binaries"
+                    .to_owned(),
+            ),
             Some(until) => Some(format!(
                 "rcsim tracks only a million writes at a time, so it cannot tell whether more writes \
                  from before {} are lost; `RCSIM story` lists the known losses",

@@ -1,30 +1,21 @@
-//! Orders for the work of an operator: `failover`, `reshard`, `move-slot` and `reboot`. Each is answered when it is done.
+//! Orders for the work of an operator, such as `failover`, `move-slot` and `reboot`. Each is answered when it is done.
 
-use rcsim::prelude::{Connection, Program, Shell};
-use rcsim_observe::{EventKind, Process, WorldView};
-use rcsim_protocol::{Command, Reply, Slot};
+use rcsim_observe::{EventKind, Place, Process, WorldView};
+use rcsim_protocol::{Reply, Slot};
+use rcsim_report::Symbol;
 use rcsim_scenario::{Action, Script, Span};
 use serde_json::json;
 
 use crate::Gateway;
+use crate::client_log::client_line;
 use crate::control::Started;
+use crate::operator::{Endpoint, Job};
 use crate::order::Goal;
 
 /// The terminal on which these operations run, one after the other.
 const TERMINAL: &str = "operator";
 /// A replica gives up a manual failover after 5 s (MF-2).
 const FAILOVER_LIMIT: Span = Span::from_secs(6);
-/// The number of keys in one MIGRATE, and its timeout in ms, as with `redis-cli --cluster reshard`.
-const KEYS_PER_MIGRATE: &str = "10";
-const MIGRATE_TIMEOUT_MS: &str = "60000";
-
-/// One end of a slot migration.
-#[derive(Clone)]
-struct Endpoint {
-    name: String,
-    port: u16,
-    password: String,
-}
 
 impl Gateway {
     /// Starts an operation; `None` if the words are no such order.
@@ -35,8 +26,26 @@ impl Gateway {
             ("failover", _) => usage("failover <node> [force|takeover]"),
             ("reshard", [from, to, count]) => self.reshard(from, to, count),
             ("reshard", _) => usage("reshard <from node> <to node> <number of slots>"),
-            ("move-slot", [slot, to]) => self.move_slot(slot, to),
-            ("move-slot", _) => usage("move-slot <slot> <to node>"),
+            ("move-slot", [slot, to]) => self.move_slot(slot, to, false),
+            ("move-slot", [slot, to, half]) if half.eq_ignore_ascii_case("half") => {
+                self.move_slot(slot, to, true)
+            }
+            ("move-slot", _) => usage("move-slot <slot> <to node> [half]"),
+            ("add-node", []) => self.add_node(None),
+            ("add-node", [master] | ["replica-of", master]) if *master != "replica-of" => {
+                self.add_node(Some(master))
+            }
+            ("add-node", _) => usage("add-node [replica-of <node>]"),
+            ("add-shard", []) => self.add_shard(),
+            ("add-shard", _) => usage("add-shard"),
+            ("remove-node", [node]) => self.remove_node(node),
+            ("remove-node", _) => usage("remove-node <node>"),
+            ("remove-shard", [node]) => self.remove_shard(node),
+            ("remove-shard", _) => usage("remove-shard <node>"),
+            ("kill-connections", nodes @ [_, ..]) => self.kill_connections(nodes),
+            ("kill-connections", []) => usage("kill-connections <node> …"),
+            ("seed", [node]) => self.point_seed(node),
+            ("seed", _) => usage("seed <node>|any"),
             ("reboot", nodes @ [_, ..]) => self.reboot(nodes),
             ("reboot", []) => usage("reboot <node> …"),
             _ => return None,
@@ -83,30 +92,62 @@ impl Gateway {
         Ok(Started::until_end_of(id, 0))
     }
 
-    fn move_slot(&mut self, slot: &str, to: &str) -> Result<Started, String> {
+    fn move_slot(&mut self, slot: &str, to: &str, stops_halfway: bool) -> Result<Started, String> {
         let number = slot
             .parse()
             .ok()
             .and_then(Slot::new)
             .ok_or(format!("\"{slot}\" is not a slot: slots are 0 to 16383"))?;
         let (from, to) = (self.endpoint(&format!("master-of:{}", number.number()))?, self.endpoint(to)?);
+        if let Some((_, other)) =
+            self.open_moves().into_iter().find(|(it, other)| *it == number && *other != to.name)
+        {
+            return Err(format!(
+                "slot {number} is half moved to {other}; finish that first: move-slot {number} {other}"
+            ));
+        }
         if from.name == to.name {
             return Ok(Started::with_remark(format!(
                 "nothing has changed: {} has slot {number} already",
                 to.name
             )));
         }
-        let (id, title) = (self.simulation.next_entry_id("cli"), format!("move-slot {number} {}", to.name));
-        let ip = self.ip().to_string();
-        let program = Program::new(move |shell| {
-            let (from, to, ip) = (from.clone(), to.clone(), ip.clone());
-            Box::pin(async move {
-                let moved = migrate_slot(&shell, &number.to_string(), &ip, &from, &to).await;
-                moved.map_err(|why| shell.print_error(&format!("{why}\n"))).map_or(1, |()| 0)
-            })
-        });
-        self.simulation.start_program(TERMINAL, &title, program);
+        let title = format!("move-slot {number} {}{}", to.name, if stops_halfway { " half" } else { "" });
+        let id = self.start_job(&title, Job::MoveSlot { slot: number, from, to, stops_halfway });
         Ok(Started::until_end_of(id, 0))
+    }
+
+    /// The slots that running masters are migrating, each with the name of the node that it goes to.
+    pub(crate) fn open_moves(&self) -> Vec<(Slot, String)> {
+        let world = self.simulation.look();
+        let moves = self.members().filter_map(|place| world.node(place)).flat_map(|node| {
+            node.migrating().into_iter().filter(|(slot, _)| node.owner(*slot) == Some(node.me()))
+        });
+        moves.filter_map(|(slot, to)| Some((slot, self.name_of(world.place_of(to)?).to_owned()))).collect()
+    }
+
+    /// Starts a job of the operator, and returns the id of its entry.
+    pub(crate) fn start_job(&mut self, title: &str, job: Job) -> String {
+        let id = self.simulation.next_entry_id("cli");
+        self.simulation.start_program(TERMINAL, title, job.into_program());
+        id
+    }
+
+    /// Closes the connections of real clients to these nodes, whatever they are used for.
+    fn kill_connections(&mut self, targets: &[&str]) -> Result<Started, String> {
+        let (nodes, now_ns) = (self.places_of(targets)?, self.simulation.now().as_nanos());
+        let connections = self.clients.of_nodes().map(|(connection, _)| connection);
+        let killed: Vec<u32> =
+            connections.filter(|it| nodes.contains(&self.client_log.place_of(*it))).collect();
+        if killed.is_empty() {
+            return Ok(Started::with_remark("nothing has changed: no client is connected there".to_owned()));
+        }
+        for connection in killed {
+            let what = format!("lose a connection to {}", self.client_log.node_of(connection));
+            self.client_log.add_line(client_line(now_ns, Symbol::Fault, what, "kill-connections".to_owned()));
+            self.disconnect(connection);
+        }
+        Ok(Started::default())
     }
 
     /// Starts the nodes that are down; the others are stopped first.
@@ -117,7 +158,7 @@ impl Gateway {
             matches!(process, Ok(Process::Running | Process::Paused))
         };
         let (running, down): (Vec<String>, Vec<String>) = nodes.into_iter().partition(has_process);
-        let mut started = Started::with_remark("nothing has changed: the target matches no node".to_owned());
+        let mut started = Started::without_target();
         if !down.is_empty() {
             started = self.add_entry(json!({ "restart": down }))?;
         }
@@ -130,10 +171,21 @@ impl Gateway {
     }
 
     fn endpoint(&self, target: &str) -> Result<Endpoint, String> {
-        let (name, world) = (self.single_node(target)?, self.simulation.look());
-        let node = self.simulation.place(&name).ok().and_then(|place| world.node(place));
-        let settings = node.ok_or(format!("{name} is down"))?.settings();
-        Ok(Endpoint { port: settings.port, password: settings.requirepass.clone(), name })
+        self.endpoint_of(self.single_place(target)?)
+    }
+
+    pub(crate) fn endpoint_of(&self, place: Place) -> Result<Endpoint, String> {
+        let (name, world) = (self.name_of(place).to_owned(), self.simulation.look());
+        let password = world.node(place).ok_or(format!("{name} is down"))?.settings().requirepass.clone();
+        Ok(Endpoint { port: self.simulation.address_of(place).port(), password, name })
+    }
+
+    pub(crate) fn single_place(&self, target: &str) -> Result<Place, String> {
+        self.simulation.place(&self.single_node(target)?).map_err(|error| error.to_string())
+    }
+
+    pub(crate) fn places_of(&self, targets: &[&str]) -> Result<Vec<Place>, String> {
+        Ok(self.nodes_of(targets)?.iter().filter_map(|name| self.simulation.place(name).ok()).collect())
     }
 
     fn single_node(&self, target: &str) -> Result<String, String> {
@@ -144,60 +196,9 @@ impl Gateway {
     }
 
     /// The names of the nodes that these targets select now.
-    fn nodes_of(&self, targets: &[&str]) -> Result<Vec<String>, String> {
+    pub(crate) fn nodes_of(&self, targets: &[&str]) -> Result<Vec<String>, String> {
         let addition = self.read_entry(json!({ "restart": targets }))?;
         let targets = addition.entries.iter().flat_map(|entry| entry.action.targets());
         Ok(targets.flat_map(|target| self.simulation.nodes_of(target)).collect())
-    }
-}
-
-/// Moves a slot with its keys, in the steps of `redis-cli --cluster reshard`. All nodes listen at `ip`.
-async fn migrate_slot(
-    shell: &Shell,
-    slot: &str,
-    ip: &str,
-    from: &Endpoint,
-    to: &Endpoint,
-) -> Result<(), String> {
-    let (mut source, mut target) = (connect(shell, from).await?, connect(shell, to).await?);
-    let source_id = ask(&mut source, from, Command::new(["CLUSTER", "MYID"])).await?.to_string();
-    let target_id = ask(&mut target, to, Command::new(["CLUSTER", "MYID"])).await?.to_string();
-    let set_slot = |how: &str, id: &str| Command::new(["CLUSTER", "SETSLOT", slot, how, id]);
-    ask(&mut target, to, set_slot("IMPORTING", &source_id)).await?;
-    ask(&mut source, from, set_slot("MIGRATING", &target_id)).await?;
-    let port = to.port.to_string();
-    let auth = if to.password.is_empty() { Vec::new() } else { vec!["AUTH", &to.password] };
-    let head = [vec!["MIGRATE", ip, &port, "", "0", MIGRATE_TIMEOUT_MS], auth, vec!["KEYS"]].concat();
-    let list_keys = Command::new(["CLUSTER", "GETKEYSINSLOT", slot, KEYS_PER_MIGRATE]);
-    while let Reply::Array(keys) = ask(&mut source, from, list_keys.clone()).await?
-        && !keys.is_empty()
-    {
-        let keys =
-            keys.iter().filter_map(|key| if let Reply::Bulk(key) = key { Some(&key[..]) } else { None });
-        let migrate = Command::new(head.iter().map(|word| word.as_bytes()).chain(keys));
-        ask(&mut source, from, migrate).await?;
-    }
-    ask(&mut target, to, set_slot("NODE", &target_id)).await?;
-    // A source that has given away its last slot may be a replica by now, which refuses this.
-    match ask(&mut source, from, set_slot("NODE", &target_id)).await {
-        Err(why) if !why.contains("SETSLOT only with") => Err(why),
-        _ => Ok(()),
-    }
-}
-
-async fn connect(shell: &Shell, node: &Endpoint) -> Result<Connection, String> {
-    let connected = shell.connect(&node.name, node.port).await;
-    let mut connection = connected.map_err(|why| format!("cannot connect to {}: {why}", node.name))?;
-    if !node.password.is_empty() {
-        ask(&mut connection, node, Command::new(["AUTH", &node.password])).await?;
-    }
-    Ok(connection)
-}
-
-async fn ask(connection: &mut Connection, node: &Endpoint, command: Command) -> Result<Reply, String> {
-    match connection.ask(command).await {
-        Ok(Reply::Error(why)) => Err(format!("{} replies: {why}", node.name)),
-        Ok(reply) => Ok(reply),
-        Err(why) => Err(format!("{}: {why}", node.name)),
     }
 }

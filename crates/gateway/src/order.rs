@@ -4,8 +4,10 @@ use rcsim_observe::event_names;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{END_OF, Span, State, nearest};
 
+use crate::Announcement;
+
 /// The reply to `RCSIM HELP`.
-const HELP: [&str; 20] = [
+const HELP: &[&str] = &[
     "RCSIM <order>. Orders are:",
     "crash|stop|power-off|pause|resume|restart <node> …: acts on these nodes; restart starts a node that is down.",
     "partition <node> …: blocks all traffic between these nodes and the other hosts; heal ends the partition.",
@@ -13,8 +15,16 @@ const HELP: [&str; 20] = [
     "reboot <node> …: stops the nodes that are running, then starts all given nodes.",
     "failover <node> [force|takeover]: promotes this replica, or a replica of this master.",
     "reshard <from> <to> <number of slots>, move-slot <slot> <to>: move slots with their keys.",
+    "move-slot <slot> <to> half: stops when half of the keys have moved; without half it finishes the move.",
+    "add-node [replica-of <node>], add-shard: add an empty master, a replica, or both, and return the new name.",
+    "remove-node <node>: all nodes forget a node without slots, and it is stopped.",
+    "remove-shard <node>: moves the slots of its shard to the other masters, and removes the shard's nodes.",
+    "seed <node>|any: returns a further, stable address whose new connections lead to this node, or to any.",
+    "kill-connections <node> …: closes the connections of real clients to these nodes.",
+    "inject-reply <node> <count> <reply>: the next commands with keys get this reply, and are not executed.",
     "rollout [ordinal|replicas-first|failover-first]: starts a rolling restart of all nodes.",
     "lose-reply <command> [<key>]: the next such command is executed, but its client gets no reply.",
+    "lose-reply * [<key prefix>]: the same for the next write.",
     "{ … }: any timeline entry of a scenario; it acts now, unless it has a \"when\".",
     "A <node> may also be masters, replicas, master-of:{key}, replica-of:n1 …",
     "UNTIL <event or state> [WITHIN <duration>]: advances virtual time until, for example, promoted or \
@@ -23,11 +33,13 @@ const HELP: [&str; 20] = [
      program's output.",
     "ADVANCE <duration>: advances virtual time, for example by 10s, and then replies.",
     "TIME: the virtual time in milliseconds.",
-    "NODES: names, ports, roles and slots, as JSON.",
+    "NODES [<node> …]: names, ports, roles and slots, as JSON.",
+    "ACTIVITY: the connections, commands and errors of real clients at each node, as JSON.",
     "STORY: what has happened since the start or the last reset.",
     "EVENTS: the events since the start or the last reset, as JSON.",
     "LOST-WRITES: the acknowledged writes that were lost, as JSON.",
     "RESET: replaces the cluster by a new, empty one.",
+    "ANNOUNCE <host>[:<port>,…]: a reset after which the nodes send clients to this address.",
 ];
 
 /// How much virtual time `RCSIM UNTIL` lets pass at most, unless the order says otherwise.
@@ -44,6 +56,10 @@ pub(crate) enum Order {
     Time,
     /// Reply with a description of the nodes.
     Nodes,
+    /// The same for the nodes that these targets select.
+    NodesOf(Vec<String>),
+    /// Reply with what real clients have done, as JSON.
+    Activity,
     /// Reply with what has happened, as sentences.
     Story,
     /// Reply with what has happened, as JSON.
@@ -52,6 +68,8 @@ pub(crate) enum Order {
     LostWrites,
     /// Replace the cluster by one as at the start.
     Reset,
+    /// The same, with nodes that send clients to this address.
+    Announce(Announcement),
     /// Apply an action to the cluster; the text is parsed later.
     Do(String),
 }
@@ -119,10 +137,16 @@ impl Order {
         let span = |word: &str| word.parse::<Span>().map_err(|error| Reply::err(format_args!("{error}")));
         Some(match (first.as_deref(), &words[..]) {
             (None, _) | (Some("help"), [_]) => {
-                Err(Reply::Array(HELP.into_iter().map(Reply::simple).collect()))
+                Err(Reply::Array(HELP.iter().copied().map(Reply::simple).collect()))
             }
             (Some("time"), [_]) => Ok(Order::Time),
             (Some("nodes"), [_]) => Ok(Order::Nodes),
+            (Some("nodes"), [_, targets @ ..]) => {
+                Ok(Order::NodesOf(targets.iter().map(|it| (*it).to_owned()).collect()))
+            }
+            (Some("activity"), [_]) => Ok(Order::Activity),
+            (Some("announce"), [_, address]) => address.parse().map(Order::Announce).map_err(Reply::err),
+            (Some("announce"), _) => Err(Reply::err("usage: RCSIM ANNOUNCE <host>[:<port>,…]")),
             (Some("story"), [_]) => Ok(Order::Story),
             (Some("events"), [_]) => Ok(Order::Events),
             (Some("lost-writes"), [_]) => Ok(Order::LostWrites),

@@ -1,13 +1,21 @@
-//! The start of the cluster: at first, and after each reset.
+//! The start of the gateway, and of its cluster: at first, and after each reset.
 
-use std::net::IpAddr;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
 
+use mio::Poll;
 use rcsim::{ExternalClient, Simulation};
+use rcsim_protocol::served::Served;
 use rcsim_scenario::{Action, CommandLine, Entry, Scenario, Span, State, When};
 
-use crate::GatewayError;
+use crate::addresses::{check_scenario, moves_nodes, with_addresses};
 use crate::gateway::CLIENTS_NAME;
+use crate::listening::Seed;
 use crate::pace::Pace;
+use crate::ports::{DEFAULT_IP, Ports};
+use crate::real_servers::RealServerSockets;
+use crate::{Announcement, Gateway, GatewayError};
 
 /// The one-way latency between real clients and nodes, which are on the same machine.
 const CLIENT_LATENCY: Span = Span::from_micros(5);
@@ -15,44 +23,244 @@ const CLIENT_LATENCY: Span = Span::from_micros(5);
 /// that is checked.
 const READY_LIMIT: Span = Span::from_secs(60);
 const READY_INTERVAL: Span = Span::from_millis(100);
+/// The number of nodes that orders can add between two resets.
+pub(crate) const MAX_ADDED_NODES: u32 = 100;
+
+/// Creates the cluster of a scenario with a seed.
+type Starter = Arc<dyn Fn(&Scenario, u64) -> Result<Simulation, String> + Send + Sync>;
+
+/// What the cluster is made of, at the start and after a reset.
+pub(crate) struct Origin {
+    /// Without the addresses of the gateway.
+    pub(crate) scenario: Scenario,
+    seed: u64,
+    /// `None` for the model.
+    starter: Option<Starter>,
+}
+
+/// A cluster at its start.
+pub(crate) struct NewCluster {
+    pub(crate) simulation: Simulation,
+    pub(crate) external_client: ExternalClient,
+    /// Its scenario with the real clients, for the names in orders.
+    pub(crate) scenario: Scenario,
+}
+
+impl Gateway {
+    /// Starts the cluster of a scenario with its timeline, and opens a port for each node: consecutive ports from
+    /// `first` on, or any free ports if `first` is 0.
+    ///
+    /// # Errors
+    /// A port cannot be opened, or the scenario sets addresses of nodes, or it uses the name reserved for real
+    /// clients.
+    pub fn open(scenario: &Scenario, seed: u64, first: u16, pace: Pace) -> Result<Gateway, GatewayError> {
+        Gateway::open_at(scenario, seed, SocketAddr::new(DEFAULT_IP, first), pace)
+    }
+
+    /// As [`Gateway::open`], at another address of this machine. Orders need no password there either. At 0.0.0.0 or
+    /// `::` it listens on all addresses, and the nodes announce the loopback address.
+    ///
+    /// # Errors
+    /// As [`Gateway::open`]; or the address is one for multicast or broadcast.
+    pub fn open_at(
+        scenario: &Scenario,
+        seed: u64,
+        first: SocketAddr,
+        pace: Pace,
+    ) -> Result<Gateway, GatewayError> {
+        let (origin, ports, poll) = Origin::with_ports(scenario, seed, first, None)?;
+        let cluster = origin.start(&ports, &pace).expect("the model always starts");
+        Ok(Gateway::new(origin, cluster, ports, poll, pace))
+    }
+
+    /// As [`Gateway::open_at`], but the nodes send clients to another address, which must lead to the gateway's ports.
+    ///
+    /// # Errors
+    /// As [`Gateway::open_at`]; or the announced ports clash.
+    pub fn open_announcing(
+        scenario: &Scenario,
+        seed: u64,
+        first: SocketAddr,
+        announcement: Announcement,
+        pace: Pace,
+    ) -> Result<Gateway, GatewayError> {
+        let (origin, ports, poll) = Origin::with_ports(scenario, seed, first, Some(announcement))?;
+        let cluster = origin.start(&ports, &pace).expect("the model always starts");
+        Ok(Gateway::new(origin, cluster, ports, poll, pace))
+    }
+
+    /// As [`Gateway::open_at`], but `start` creates the cluster, for example with server binaries. Their clocks start at
+    /// a fixed date, and nothing keeps CONFIG SET from making them announce another machine.
+    ///
+    /// # Errors
+    /// The text of an error of [`Gateway::open_at`], or of `start`.
+    #[doc(hidden)]
+    pub fn open_with(
+        scenario: &Scenario,
+        seed: u64,
+        first: SocketAddr,
+        pace: Pace,
+        start: Starter,
+    ) -> Result<Gateway, String> {
+        let (origin, ports, poll) =
+            Origin::with_ports(scenario, seed, first, None).map_err(|it| it.to_string())?;
+        let origin = Origin { starter: Some(start), ..origin };
+        let cluster = origin.start(&ports, &pace)?;
+        Ok(Gateway::new(origin, cluster, ports, poll, pace))
+    }
+
+    /// Opens the cluster bus of each node, 10000 above its port, so that real servers can become members of the cluster.
+    ///
+    /// # Errors
+    /// A port cannot be opened, or time does not pass as it does for real servers, or the nodes do not stay at the
+    /// address that they listen on.
+    pub fn with_bus(mut self) -> Result<Gateway, GatewayError> {
+        if !self.pace.is_real_time() {
+            return Err(GatewayError::NotRealTime);
+        }
+        if self.ip().to_canonical().is_unspecified() {
+            return Err(GatewayError::NotOneHost { ip: self.ip() });
+        }
+        if self.ports.are_mapped() || self.moves_nodes {
+            return Err(GatewayError::OwnAddress { node: "a node with an open bus".to_owned() });
+        }
+        self.real_servers = Some(RealServerSockets::new(self.node_addresses(), self.poll.registry())?);
+        self.simulation.admit_real_servers();
+        self.pace.skip_stalls();
+        Ok(self)
+    }
+
+    /// Whether clients can use the cluster: it is up, or it consists of bare nodes of which a client is to make one.
+    pub fn is_ready(&self) -> bool {
+        is_ready(&self.origin.scenario, &self.simulation)
+    }
+
+    /// Why there can be no new cluster as at the start, if so.
+    pub fn obstacle_to_reset(&self) -> Option<&'static str> {
+        let is_in_the_way = self.real_servers.is_some() && !self.simulation.real_servers().is_empty();
+        is_in_the_way.then_some(
+            "real servers have joined this cluster, and cannot be reset; stop them and start again",
+        )
+    }
+
+    /// Replaces the cluster by one as at the start: all data, faults and virtual time are gone. Connections to nodes are
+    /// closed, as by a restart. Clients can use the new one at once.
+    pub fn reset(&mut self) {
+        if let Err(why) = self.try_reset() {
+            self.troubles.push(why);
+        }
+    }
+
+    /// The same; the old cluster stays if server binaries do not start.
+    pub(crate) fn try_reset(&mut self) -> Result<(), String> {
+        let mut pace = self.pace;
+        pace.restart();
+        let NewCluster { mut simulation, external_client, scenario } =
+            self.origin.start(&self.ports, &pace)?;
+        for (token, reply) in self.timed_orders.cancel() {
+            self.answer(token, reply);
+        }
+        self.clients.disconnect_from_nodes();
+        if self.real_servers.is_some() {
+            simulation.admit_real_servers();
+        }
+        run_until_ready(&self.origin.scenario, &mut simulation);
+        pace.jump_to(simulation.now().as_nanos());
+        (self.story, self.client_log, self.command_faults, self.injections, self.removals) =
+            Default::default();
+        self.order_queue.restart_time();
+        (self.pace, self.external_client, self.scenario) = (pace, external_client, scenario);
+        self.ended = Some(std::mem::replace(&mut self.simulation, simulation));
+        self.seed = self.seed.map(|_| Seed::Any(0));
+        self.ports.close_further();
+        self.follow_new_cluster();
+        Ok(())
+    }
+
+    /// The order `announce`: a reset after which the nodes send clients to this address.
+    pub(crate) fn announce(&mut self, announcement: Announcement) -> Result<(), String> {
+        if self.real_servers.is_some() {
+            return Err("with --bus the nodes announce the address that they listen on".to_owned());
+        }
+        self.ports.announce(announcement)?;
+        self.try_reset()
+    }
+
+    /// Whether nodes may run something else than the model.
+    pub(crate) fn runs_binaries(&self) -> bool {
+        self.origin.starter.is_some()
+    }
+
+    /// Adapts the ports to a cluster that has just started.
+    pub(crate) fn follow_new_cluster(&mut self) {
+        self.moves_nodes = moves_nodes(&self.scenario.timeline, &self.scenario.cluster.restart_changes);
+        self.keep_offering_ports();
+        self.update_ports();
+    }
+}
+
+impl Origin {
+    /// Checks a scenario, and opens the ports for its nodes.
+    fn with_ports(
+        scenario: &Scenario,
+        seed: u64,
+        first: SocketAddr,
+        announcement: Option<Announcement>,
+    ) -> Result<(Origin, Ports, Poll), GatewayError> {
+        // This nemesis draws the cluster too, whose nodes need ports.
+        let scenario =
+            if scenario.draws_everything() { rcsim_runner::plan(scenario, seed) } else { scenario.clone() };
+        check_reserved_name(&scenario)?;
+        let announced_ip = announcement.as_ref().and_then(Announcement::ip);
+        check_scenario(&scenario, &Served::at(announced_ip.unwrap_or(first.ip())))?;
+        let poll = Poll::new().map_err(GatewayError::Poll)?;
+        let mut ports = Ports::open(&scenario.node_names(), first, poll.registry())?;
+        if let Some(Err(why)) = announcement.map(|it| ports.announce(it)) {
+            let (node, port) = ("the gateway".to_owned(), first.port());
+            return Err(GatewayError::Port { node, port, why: io::Error::other(why) });
+        }
+        Ok((Origin { scenario, seed, starter: None }, ports, poll))
+    }
+
+    /// Starts the cluster, with a host for all real clients beside the nodes.
+    fn start(&self, ports: &Ports, pace: &Pace) -> Result<NewCluster, String> {
+        let mut scenario = with_addresses(&self.scenario, ports);
+        let simulation = match (&self.starter, pace.start_date_ms()) {
+            (Some(start), _) => start(&scenario, self.seed)?,
+            (None, Some(unix_ms)) => Simulation::from_scenario_at(&scenario, self.seed, unix_ms),
+            (None, None) => Simulation::from_scenario(&scenario, self.seed),
+        };
+        let mut simulation = simulation.reporting_panics(false);
+        simulation.make_room_for_nodes(MAX_ADDED_NODES);
+        let external_client = simulation.add_external_client_at(CLIENTS_NAME, ports.simulated_ip());
+        simulation.admit_real_clients(external_client, crate::script_stacks::STORE);
+        simulation.set_client_latency(external_client, CLIENT_LATENCY);
+        // Empty nodes boot at time 0, and their ports must be open from the start.
+        simulation.run_for(Span::ZERO);
+        // Time on demand would not pass for a program that creates the cluster.
+        if pace.is_on_demand() {
+            run_until_ready(&scenario, &mut simulation);
+        }
+        scenario.timeline.push(terminal_entry(CLIENTS_NAME));
+        Ok(NewCluster { simulation, external_client, scenario })
+    }
+}
 
 /// Whether clients can use the cluster.
-pub(crate) fn is_ready(scenario: &Scenario, simulation: &Simulation) -> bool {
+fn is_ready(scenario: &Scenario, simulation: &Simulation) -> bool {
     let has_programs = scenario.timeline.iter().any(|entry| entry.action.program().is_some());
     let stays_bare = !scenario.cluster.formed && !has_programs;
     stays_bare || simulation.holds(State::ClusterOk).is_ok()
 }
 
-/// Starts the cluster, with a host for all real clients beside the nodes.
-pub(crate) fn start(
-    (scenario, seed): &(Scenario, u64),
-    ip: IpAddr,
-    pace: &Pace,
-) -> (Simulation, ExternalClient) {
-    let simulation = match pace.start_date_ms() {
-        Some(unix_ms) => Simulation::from_scenario_at(scenario, *seed, unix_ms),
-        None => Simulation::from_scenario(scenario, *seed),
-    };
-    let mut simulation = simulation.reporting_panics(false);
-    let external_client = simulation.add_external_client_at(CLIENTS_NAME, ip);
-    simulation.admit_real_clients(external_client, crate::script_stacks::STORE);
-    simulation.set_client_latency(external_client, CLIENT_LATENCY);
-    // Time on demand would not pass for a program that creates the cluster.
-    if pace.is_on_demand() {
-        run_until_ready(scenario, &mut simulation);
-    }
-    (simulation, external_client)
-}
-
 /// Lets virtual time pass until clients can use the cluster.
-pub(crate) fn run_until_ready(scenario: &Scenario, simulation: &mut Simulation) {
+fn run_until_ready(scenario: &Scenario, simulation: &mut Simulation) {
     while !is_ready(scenario, simulation) && simulation.now() < READY_LIMIT {
         simulation.run_for(READY_INTERVAL);
     }
 }
 
-/// Adds a terminal for the real clients to the scenario, so that orders can refer to it by name.
-pub(crate) fn with_client_terminal(mut scenario: Scenario) -> Result<Scenario, GatewayError> {
+fn check_reserved_name(scenario: &Scenario) -> Result<(), GatewayError> {
     let programs = scenario.timeline.iter().filter_map(|entry| entry.action.program());
     let mut names =
         programs.map(|program| program.terminal).chain(scenario.clients.iter().map(|it| it.name.as_str()));
@@ -61,8 +269,7 @@ pub(crate) fn with_client_terminal(mut scenario: Scenario) -> Result<Scenario, G
     {
         return Err(GatewayError::ReservedName { name: CLIENTS_NAME });
     }
-    scenario.timeline.push(terminal_entry(CLIENTS_NAME));
-    Ok(scenario)
+    Ok(())
 }
 
 /// An entry that makes a terminal known by its name, and does nothing.

@@ -10,12 +10,14 @@ use std::time::Duration;
 
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
-use rcsim::{Simulation, SocketTask};
+use rcsim::{ConnectOutcome, Simulation, SocketTask};
+use rcsim_observe::{Place, Process, WorldView};
 use rcsim_protocol::Command;
 
 use crate::GatewayError;
-use crate::node_listener::NodeListener;
+use crate::announcement::bus_port;
 use crate::output_buffer::OutputBuffer;
+use crate::port::Port;
 
 /// The mio tokens of bus ports and of connections to real servers begin here, far above those of clients.
 const FIRST_TOKEN: usize = 1 << 31;
@@ -28,8 +30,8 @@ const MAX_UNKNOWN: usize = 1024 * 1024;
 /// The sockets of all real servers.
 #[derive(Debug)]
 pub(crate) struct RealServerSockets {
-    /// The bus port of each node, in the order of the nodes.
-    listeners: Vec<NodeListener>,
+    /// The name and the bus port of each node, in the order of the nodes.
+    listeners: Vec<(String, Port)>,
     /// By mio token.
     sockets: BTreeMap<usize, ServerSocket>,
     /// The mio token of each simulated connection.
@@ -62,10 +64,15 @@ struct ServerSocket {
 }
 
 impl RealServerSockets {
-    /// Begins to accept connections at these bus ports.
-    pub(crate) fn new(mut listeners: Vec<NodeListener>, registry: &Registry) -> Result<Self, GatewayError> {
-        for (index, listener) in listeners.iter_mut().enumerate() {
-            listener.register(Token(FIRST_TOKEN + index), registry).map_err(GatewayError::Poll)?;
+    /// Opens the bus ports of the nodes that accept clients at these addresses.
+    pub(crate) fn new(nodes: Vec<(String, SocketAddr)>, registry: &Registry) -> Result<Self, GatewayError> {
+        let mut listeners = Vec::new();
+        for (token, (node, address)) in (FIRST_TOKEN..).map(Token).zip(nodes) {
+            let port = bus_port(address.port());
+            match Port::open(SocketAddr::new(address.ip(), port), token, registry) {
+                Ok(opened) => listeners.push((node, opened)),
+                Err(why) => return Err(GatewayError::Port { node, port, why }),
+            }
         }
         let next_token = FIRST_TOKEN + listeners.len();
         Ok(RealServerSockets {
@@ -85,7 +92,7 @@ impl RealServerSockets {
     pub(crate) fn wake(&mut self, Token(token): Token) -> bool {
         let Some(index) = token.checked_sub(FIRST_TOKEN) else { return false };
         match self.listeners.get_mut(index) {
-            Some(listener) => listener.readable = true,
+            Some((_, port)) => port.wake(),
             None => {
                 self.readable.push_back(token);
                 self.sendable.insert(token);
@@ -124,8 +131,8 @@ impl RealServerSockets {
         registry: &Registry,
     ) -> Result<(), GatewayError> {
         for index in 0..self.listeners.len() {
-            while let Some(socket) = self.listeners[index].accept_client() {
-                let node = self.listeners[index].node.clone();
+            while let Some(socket) = self.listeners[index].1.accept() {
+                let node = self.listeners[index].0.clone();
                 self.add(socket, None, node, registry)?;
             }
         }
@@ -239,14 +246,14 @@ impl RealServerSockets {
     }
 
     /// Opens the bus port of each node that has a process, and closes the others.
-    pub(crate) fn set_open(
-        &mut self,
-        index: usize,
-        is_open: bool,
-        registry: &Registry,
-    ) -> Result<(), GatewayError> {
-        let token = Token(FIRST_TOKEN + index);
-        self.listeners[index].set_open(is_open, token, registry).map_err(GatewayError::Poll)
+    pub(crate) fn follow(&mut self, world: &dyn WorldView, registry: &Registry) {
+        for (place, (_, port)) in (0..).map(Place).zip(&mut self.listeners) {
+            let outcome = match world.process(place) {
+                Process::Running | Process::Paused => ConnectOutcome::Accepted,
+                Process::Down | Process::Off => ConnectOutcome::Refused,
+            };
+            port.set_outcome(outcome, registry);
+        }
     }
 
     fn add(

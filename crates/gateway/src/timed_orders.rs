@@ -33,13 +33,22 @@ struct TimedOrder {
     goal: Option<Goal>,
     limit: Span,
     end_ns: u64,
+    /// The reply if all goes well, instead of OK.
+    answer: Option<String>,
 }
 
 impl TimedOrders {
     /// A client waits for a time, or for a goal within a time.
-    pub(crate) fn add(&mut self, token: usize, goal: Option<Goal>, limit: Span, now: Span) {
+    pub(crate) fn add(
+        &mut self,
+        token: usize,
+        goal: Option<Goal>,
+        limit: Span,
+        answer: Option<String>,
+        now: Span,
+    ) {
         let end_ns = now.saturating_add(limit).as_nanos();
-        self.waiting.push(TimedOrder { token, goal, limit, end_ns });
+        self.waiting.push(TimedOrder { token, goal, limit, end_ns, answer });
         self.next_state_check_ns = now.as_nanos();
     }
 
@@ -98,7 +107,8 @@ impl TimedOrders {
                 },
             };
             match reached {
-                Some(reply) => finished.push((order.token, reply)),
+                Some(reply) if reply.is_error() => finished.push((order.token, reply)),
+                Some(reply) => finished.push((order.token, order.answer.map_or(reply, Reply::simple))),
                 None => self.waiting.push(order),
             }
         }

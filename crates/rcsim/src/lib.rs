@@ -75,6 +75,8 @@ pub use outcome::Outcome;
 pub use rcsim_observe::{Attribution, Explanation, InvariantOutcome, Judgement, Unjudged};
 pub use rcsim_runner::{Options, require_judged, run};
 pub use rcsim_world::real_servers::{RealServer, SocketTask};
+#[doc(hidden)]
+pub use rcsim_world::{ConnectOutcome, keys_of, may_change_keys};
 pub use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};
 pub use simulation::Simulation;
 

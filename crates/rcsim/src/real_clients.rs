@@ -1,14 +1,16 @@
 //! Real clients: an external client whose connections stand for sockets. `rcsim-gateway` owns the sockets.
 
-use rcsim_observe::MissingWrite;
-use rcsim_scenario::Span;
-use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};
+use std::net::SocketAddr;
+
+use rcsim_observe::{MissingWrite, Place};
+use rcsim_scenario::{NodeOverride, Span};
+use rcsim_world::{ConnectOutcome, ConnectionStatus, ExternalClient, StackStore};
 
 use crate::Simulation;
 
 impl Simulation {
     /// Declares that the connections of an external client stand for real sockets. Their long scripts wait in `stacks`.
-    /// From now on nodes keep their addresses, and refuse to announce another machine than the client's.
+    /// From now on a node's new address is another port, and nodes refuse to announce another machine than the client's.
     pub fn admit_real_clients(&mut self, client: ExternalClient, stacks: StackStore) {
         self.with_external_client(client, |client| client.admit_real_clients(stacks));
     }
@@ -58,5 +60,57 @@ impl Simulation {
     /// The directives that CONFIG SET has changed although they have no effect in a simulation, each once and in order.
     pub fn settings_without_effect(&self) -> &[&'static str] {
         self.run.world().settings_without_effect()
+    }
+}
+
+/// For `rcsim-gateway` only. The methods of the same names in `rcsim_world::World` have the details.
+#[doc(hidden)]
+impl Simulation {
+    /// The address at which a node accepts clients.
+    pub fn address_of(&self, place: Place) -> SocketAddr {
+        self.run.world().address_of(place)
+    }
+
+    /// What would happen now if the client connected to a node.
+    pub fn connect_outcome(&self, client: ExternalClient, place: Place) -> ConnectOutcome {
+        self.run.world().connect_outcome(client, place)
+    }
+
+    /// Makes room for this many further nodes, unless there are clients or terminals already.
+    pub fn make_room_for_nodes(&mut self, count: u32) {
+        self.run.world_mut().make_room_for_nodes(count);
+    }
+
+    /// Starts a further empty node. Returns `false` if there is no room for it.
+    pub fn add_extra_node(&mut self, spec: NodeOverride) -> bool {
+        let name = spec.name.clone();
+        let is_added = self.run.act(|world, schedule| world.add_extra_node(spec, schedule));
+        self.names.extend(is_added.then_some(name));
+        is_added
+    }
+
+    /// From now on the target `all` leaves this node out, and no entry restarts it.
+    pub fn mark_as_removed(&mut self, place: Place) {
+        self.run.world_mut().mark_as_removed(place);
+    }
+
+    /// Whether a node has left the cluster for good.
+    pub fn is_removed(&self, place: Place) -> bool {
+        self.run.world().is_removed(place)
+    }
+
+    /// The names of all nodes by their place, with the removed ones.
+    pub fn node_names(&self) -> &[String] {
+        &self.names
+    }
+
+    /// Offers a client port to the next node that restarts with a new address.
+    pub fn offer_port(&mut self, port: u16) {
+        self.run.world_mut().offer_port(port);
+    }
+
+    /// The number of offered ports that no node has taken.
+    pub fn offered_port_count(&self) -> usize {
+        self.run.world().offered_port_count()
     }
 }

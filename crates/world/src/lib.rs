@@ -46,9 +46,9 @@ pub use io::{CommandResult, EntryEdge};
 pub use quantities::{longest_latency_ns, longest_time_ns};
 pub use rcsim_binary::{Binary, Identity};
 pub use rcsim_devices::WallClock;
-pub use rcsim_node::StackStore;
+pub use rcsim_node::{StackStore, keys_of, may_change_keys};
 pub use servers::{RunningBinary, ServerError, Servers, closest_version};
-pub use terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle};
+pub use terminals::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
 pub use view::{BinariesView, holds};
 pub use world::{World, start, start_at, start_with_servers};
 

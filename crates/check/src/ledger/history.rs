@@ -84,6 +84,11 @@ impl History {
     }
 
     pub(super) fn note(&mut self, record: &Record, turn: Turn<'_>, world: &dyn WorldView) {
+        // A served cluster can get further nodes.
+        for place in places(world).skip(self.claimed.len()) {
+            self.claimed.push(SlotSet::empty());
+            self.hosts.add_empty(place, world);
+        }
         match record.event {
             Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed => {
                 self.read_clocks(world);

@@ -78,6 +78,11 @@ impl Hosts {
         Hosts { hosts: places(world).map(host).collect(), streams: world.place_count() }
     }
 
+    /// Adds the host of a node that has not run yet.
+    pub(super) fn add_empty(&mut self, place: Place, world: &dyn WorldView) {
+        self.hosts.push(Host { disk: Disk::of(place, world), ..Host::default() });
+    }
+
     /// The present position of a master.
     pub(super) fn position(&self, master: Place, world: &dyn WorldView) -> Option<Position> {
         let node = world.node(master).filter(|node| !node.is_loading() && master_of(*node).is_none())?;

@@ -103,6 +103,10 @@ pub(crate) struct ServeArguments {
     /// The local address that the nodes listen on. Anyone who can reach it can read data and inject faults
     #[arg(long, default_value = "127.0.0.1", value_name = "IP")]
     pub(crate) bind: IpAddr,
+    /// The host, and the first port or all ports, to which the nodes send clients, for a container with mapped ports
+    /// [default: the address of --bind; 127.0.0.1 for 0.0.0.0]
+    #[arg(long, value_name = "HOST[:PORT,…]", conflicts_with = "bus")]
+    pub(crate) announce: Option<rcsim_gateway::Announcement>,
     /// Virtual seconds per real second; 0: time passes only while a client waits for a reply
     #[arg(long, default_value_t = 1, value_name = "TIMES", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     pub(crate) speed: u32,

@@ -389,6 +389,12 @@ impl Rules {
         self.degrades(from, to) && self.any_worse(from, to, |_, how| how.refuse, enter)
     }
 
+    /// The same without an effect.
+    pub(super) fn would_refuse(&self, from: HostIx, to: HostIx) -> bool {
+        let mut rules = self.in_force.iter().map(|id| &self.all[*id as usize]);
+        rules.any(|rule| rule.degradation.as_ref().is_some_and(|how| how.refuse) && rule.covers(from, to))
+    }
+
     fn any_worse(
         &mut self,
         from: HostIx,

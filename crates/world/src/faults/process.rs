@@ -1,6 +1,7 @@
 //! Faults of processes and hosts: crash, stop, power-off, restart, backup, pause.
 
 use rcsim_devices::HostIx;
+use rcsim_observe::Place;
 use rcsim_protocol::Version;
 use rcsim_scenario::{Address, DiskContents, Target};
 
@@ -73,10 +74,33 @@ pub(super) fn restart_targets(
     let change =
         scenario.cluster.restart_changes.get(&scenario.timeline[run.entry].id).cloned().unwrap_or_default();
     for place in select_target_nodes(who, run, cx) {
-        if cx.hosts[place].machine().is_down() {
+        if cx.hosts[place].machine().is_down() && !cx.io.directory.is_removed(place) {
+            let heir_of = change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name));
+            if (address == Address::New || heir_of.is_some()) && cx.io.registry.served().is_some() {
+                move_to_other_port(place, heir_of, cx);
+            }
             cx.host(place).restart(disk, address, version, &change);
             cx.ledger.count_effect(run.entry, "processes", 1);
         }
+    }
+}
+
+/// Gives a node that real clients use the old port of `heir_of` if it can have that one, or else a new port. The old
+/// port of a node that is down is its present one, so these two swap.
+fn move_to_other_port(place: Place, heir_of: Option<Place>, cx: &mut ClusterContext<'_>) {
+    let port_of = |place: Place| cx.io.addresses.ports(place).client;
+    let (own, given_up) = (port_of(place), heir_of.and_then(|it| cx.io.port_moves.last_given_up_by(it)));
+    if let Some(other) = heir_of.filter(|other| *other != place && cx.hosts[*other].machine().is_down()) {
+        let port = port_of(other);
+        cx.host(other).change_port(own);
+        return cx.host(place).change_port(port);
+    }
+    if given_up == Some(own) {
+        return;
+    }
+    let inherited = given_up.filter(|port| cx.io.directory.places().all(|other| port_of(other) != *port));
+    if let Some(port) = inherited.or_else(|| cx.io.port_moves.take_offered()) {
+        cx.host(place).change_port(port);
     }
 }
 

@@ -6,6 +6,7 @@ use rcsim_devices::{Delivery, Disk, DiskFaultId, What};
 use rcsim_engine::Span;
 use rcsim_node::{Context, LongRunning, Node};
 use rcsim_observe::Event;
+use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Command, ReplicationId, Version};
 use rcsim_scenario::{Address, DiskContents, RestartChange};
 
@@ -158,7 +159,7 @@ impl<'a> HostHandle<'a> {
         cx.machine.prepare_disk_for_restart(disk);
         let heir_of =
             change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name)).map(host_of);
-        // The gateway refuses such restarts, but Rust code can reach its simulation directly.
+        // A node that real clients use stays on their machine; it has got another port instead.
         let served = cx.io.registry.served().copied();
         if (address == Address::New || heir_of.is_some()) && served.is_none() {
             cx.io.addresses.change_ip(host, heir_of);
@@ -187,6 +188,19 @@ impl<'a> HostHandle<'a> {
         self.start_process();
     }
 
+    /// Gives the next process of a host that has none another client port, and the bus port that goes with it.
+    pub(crate) fn change_port(&mut self, port: u16) {
+        let (place, cx) = (self.cx.place(), &mut self.cx);
+        cx.io.port_moves.note_given_up(place, cx.io.addresses.ports(place).client);
+        let mut settings = cx.machine.settings.clone();
+        // Where the usual bus port would be too high, it wraps around.
+        (settings.port, settings.cluster_port) = (port, port.saturating_sub(u16::MAX - BUS_PORT_DISTANCE));
+        let changed = [("port", settings.port), ("cluster-port", settings.cluster_port)];
+        let changed = changed.map(|(name, port)| (name.to_owned(), port.to_string()));
+        cx.io.binaries.change_settings(place, &changed, &cx.io.scenario);
+        cx.set_settings(settings);
+    }
+
     /// Boots the starting process, which reads its nodes.conf and its data now (BT-1).
     pub(crate) fn boot(&mut self, incarnation: u32) {
         if self.cx.machine.incarnation != incarnation || self.cx.machine.state != ProcessState::Starting {
@@ -212,7 +226,7 @@ impl<'a> HostHandle<'a> {
         *self.process = model.map(HostProcess::Model).unwrap_or_default();
     }
 
-    /// Replaces outdated IP addresses in nodes.conf, as some container images do, if the scenario asks for it.
+    /// Replaces outdated addresses in nodes.conf, as some container images do, if the scenario asks for it.
     fn update_ips_in_nodes_conf(&mut self) {
         let (io, machine) = (&*self.cx.io, &*self.cx.machine);
         let name = io.directory.name(host_of(self.cx.place()));
@@ -225,8 +239,16 @@ impl<'a> HostHandle<'a> {
             let (ip, rest) = word.split_once(':')?;
             Some(format!("{}:{rest}", io.addresses.current_ip_of_former_owner(ip.parse::<IpAddr>().ok()?)?))
         };
+        let with_new_port = |word: &str| {
+            let (address, rest) = word.split_once('@')?;
+            let (ip, port) = address.rsplit_once(':')?;
+            let ports = io.addresses.ports(io.port_moves.former_owner_of(port.parse().ok()?)?);
+            let rest = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
+            Some(format!("{ip}:{}@{}{rest}", ports.client, ports.bus))
+        };
+        let repaired = |word: &str| updated(word).or_else(|| with_new_port(word));
         let words: Vec<String> =
-            before.split(' ').map(|word| updated(word).unwrap_or_else(|| word.to_owned())).collect();
+            before.split(' ').map(|word| repaired(word).unwrap_or_else(|| word.to_owned())).collect();
         let after = words.join(" ");
         if after != before {
             self.cx.machine.install_nodes_conf(after);

@@ -73,9 +73,7 @@ impl Addresses {
         let is_free = |ip: &IpAddr| self.hosts.get(&ip_as_integer(*ip)).is_none_or(Vec::is_empty);
         let inherited = heir_of.and_then(|other| self.last_given_up.get(&other).copied()).filter(is_free);
         let old = self.ip(host);
-        if let Some(hosts) = self.hosts.get_mut(&ip_as_integer(old)) {
-            hosts.retain(|other| *other != host);
-        }
+        self.release_ip(host);
         self.former.insert(old, host);
         self.last_given_up.insert(host, old);
         if inherited.is_some() {
@@ -87,6 +85,18 @@ impl Addresses {
             if !self.reserved.contains(&ip) {
                 return self.assign_ip(host, Some(ip));
             }
+        }
+    }
+
+    /// Gives a host that nobody has contacted yet the `wanted` IP address.
+    pub(super) fn replace_ip(&mut self, host: HostIx, wanted: Option<IpAddr>) {
+        self.release_ip(host);
+        self.assign_ip(host, wanted);
+    }
+
+    fn release_ip(&mut self, host: HostIx) {
+        if let Some(hosts) = self.hosts.get_mut(&ip_as_integer(self.ips[host.0 as usize])) {
+            hosts.retain(|other| *other != host);
         }
     }
 

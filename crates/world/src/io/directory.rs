@@ -1,6 +1,7 @@
 //! The name of each host of the network, and whether it runs a node, a client, a terminal or a real server.
 //!
-//! Nodes are added before all other hosts, so a node's [`Place`] has the same number as its host.
+//! Nodes are added before all other hosts, so a node's [`Place`] has the same number as its host. Nodes that are added
+//! during a run take *spare* hosts, which directly follow those of the first nodes and are invisible until then.
 
 use rcsim_devices::HostIx;
 use rcsim_node::StackStore;
@@ -37,6 +38,9 @@ pub(crate) struct Directory {
     names: Vec<String>,
     roles: Vec<HostRole>,
     node_count: u32,
+    spare_count: u32,
+    /// The nodes that have left the cluster for good.
+    removed: Vec<Place>,
     /// The terminals that are driven by code outside the simulation.
     external_clients: Vec<HostIx>,
     /// The terminal whose connections mirror real sockets, and the store for the stacks of its clients' Lua scripts.
@@ -52,6 +56,42 @@ impl Directory {
         }
         self.names.push(name.to_owned());
         self.roles.push(role);
+    }
+
+    /// Whether there are hosts of clients, terminals or real servers, after which no spare host can be added.
+    pub(super) fn has_other_hosts(&self) -> bool {
+        self.roles.len() > (self.node_count + self.spare_count) as usize
+    }
+
+    pub(super) fn add_spare(&mut self, host: HostIx) {
+        self.names.push(String::new());
+        self.roles.push(HostRole::Node(Place(host.0)));
+        self.spare_count += 1;
+    }
+
+    pub(crate) fn has_spare(&self) -> bool {
+        self.spare_count > 0
+    }
+
+    /// Gives the next spare host to a node; `None` if there is none.
+    pub(super) fn take_spare(&mut self, name: &str) -> Option<HostIx> {
+        self.spare_count = self.spare_count.checked_sub(1)?;
+        name.clone_into(&mut self.names[self.node_count as usize]);
+        self.node_count += 1;
+        Some(HostIx(self.node_count - 1))
+    }
+
+    /// The hosts of all nodes, and of those that may still be added.
+    pub(crate) fn node_and_spare_hosts(&self) -> Vec<HostIx> {
+        (0..self.node_count + self.spare_count).map(HostIx).collect()
+    }
+
+    pub(crate) fn mark_as_removed(&mut self, place: Place) {
+        self.removed.push(place);
+    }
+
+    pub(crate) fn is_removed(&self, place: Place) -> bool {
+        self.removed.contains(&place)
     }
 
     pub(crate) fn name(&self, host: HostIx) -> &str {
@@ -79,9 +119,9 @@ impl Directory {
         (0..self.node_count).map(Place)
     }
 
-    /// All hosts of the network, in ascending order.
+    /// All hosts of the network except the spare ones, in ascending order.
     pub(crate) fn hosts(&self) -> impl Iterator<Item = HostIx> + use<> {
-        (0..self.roles.len() as u32).map(HostIx)
+        (0..self.node_count).chain(self.node_count + self.spare_count..self.roles.len() as u32).map(HostIx)
     }
 
     /// Finds the first host that has this name and a role that `is_wanted` accepts.

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `directory` | the name and the role of each host |
 //! | `addresses` | maps IP addresses and ports to hosts |
+//! | `port_moves` | the new addresses of nodes that real clients use |
 //! | `node_ids` | maps node IDs to hosts |
 //! | `real_hosts` | the hosts that represent real servers, and the roles that these servers announce |
 //! | `socket_use` | the purpose of a connection, stored in its label |
@@ -19,6 +20,7 @@ mod directory;
 mod journal;
 mod master_stream;
 mod node_ids;
+mod port_moves;
 mod real_hosts;
 mod replies;
 mod socket_use;
@@ -46,6 +48,7 @@ pub(crate) use directory::{HostRole, host_of};
 use journal::Journal;
 pub use journal::{CommandResult, EntryEdge};
 use node_ids::NodeIds;
+use port_moves::PortMoves;
 pub(crate) use real_hosts::AnnouncedRole;
 use real_hosts::RealHosts;
 pub use real_hosts::RealServer;
@@ -61,6 +64,7 @@ pub(crate) struct Io {
     pub(crate) network: Network<Payload>,
     pub(crate) directory: Directory,
     pub(crate) addresses: Addresses,
+    pub(crate) port_moves: PortMoves,
     pub(crate) node_ids: NodeIds,
     pub(crate) real_hosts: RealHosts,
     pub(crate) journal: Journal,
@@ -94,6 +98,7 @@ impl Io {
             registry: Registry::new(),
             directory: Directory::default(),
             addresses: Addresses::new(scenario),
+            port_moves: PortMoves::default(),
             node_ids: NodeIds::default(),
             real_hosts: RealHosts::default(),
             journal: Journal::default(),
@@ -136,6 +141,24 @@ impl Io {
         self.directory.add(host, name, role);
         self.addresses.assign_ip(host, ip);
         host
+    }
+
+    /// Adds the host of a node, or takes a spare one.
+    pub(crate) fn add_node_host(&mut self, name: &str, ip: Option<IpAddr>) -> HostIx {
+        let Some(host) = self.directory.take_spare(name) else {
+            return self.add_host(name, HostRole::Node(Place(self.directory.node_count())), ip);
+        };
+        self.addresses.replace_ip(host, ip);
+        host
+    }
+
+    /// Adds hosts for nodes that are added later. Does nothing if there are other hosts than those of nodes.
+    pub(crate) fn add_spare_hosts(&mut self, count: u32) {
+        for _ in 0..if self.directory.has_other_hosts() { 0 } else { count } {
+            let host = self.network.add_host();
+            self.directory.add_spare(host);
+            self.addresses.assign_ip(host, None);
+        }
     }
 
     /// Makes the names and aliases of the nodes resolve to their current IP addresses. If several nodes have the same

@@ -61,20 +61,22 @@ impl Binaries {
             return Ok(Binaries::default());
         }
         check_model_is_not_needed(servers, scenario)?;
-        let names = scenario.node_names();
         let mut binaries = Binaries {
             servers: servers.clone(),
-            nodes: names
-                .iter()
-                .map(|name| NodeServer { name: name.clone(), ..NodeServer::default() })
-                .collect(),
             has_config_file: scenario.cluster.config_file != ConfigFile::None,
             ..Binaries::default()
         };
-        for (place, name) in (0..).map(Place).zip(&names) {
-            binaries.select_server(place, initial_version(scenario, name), scenario);
-        }
+        scenario.node_names().iter().for_each(|name| binaries.add_node(name, scenario));
         Ok(binaries)
+    }
+
+    /// Selects the first server of the node at the next place.
+    pub(crate) fn add_node(&mut self, name: &str, scenario: &Scenario) {
+        if !self.servers.is_empty() {
+            let place = Place(self.nodes.len() as u32);
+            self.nodes.push(NodeServer { name: name.to_owned(), ..NodeServer::default() });
+            self.select_server(place, initial_version(scenario, name), scenario);
+        }
     }
 
     /// Selects the server for a node to which the scenario now gives `version`. Returns the version that the node really

@@ -22,7 +22,7 @@ use rcsim_protocol::{Behaviour, NodeAddress, NodeHost, NodeId, ReplicationId, Se
 use rcsim_scenario::{MemberRole, NodeOverride};
 
 use crate::host::{Hosts, Machine};
-use crate::io::{HostRole, Io, Ports, host_of};
+use crate::io::{Io, Ports, host_of};
 use crate::quantities::duration_sampler;
 use crate::servers::closest_version;
 use crate::timeline::ClusterContext;
@@ -63,10 +63,21 @@ pub(crate) fn start_empty_nodes(cx: &mut ClusterContext<'_>) {
     }
 }
 
+/// Starts a further empty node on a spare host. `spec` has the name of the scenario's next extra node.
+pub(crate) fn add_extra_node(spec: NodeOverride, cx: &mut ClusterContext<'_>) {
+    let (name, place) = (spec.name.clone(), Place(cx.io.directory.node_count()));
+    cx.io.scenario.cluster.extra += 1;
+    cx.io.scenario.cluster.nodes.push(spec);
+    cx.io.binaries.add_node(&name, &cx.io.scenario);
+    add_node_host(&name, cx.io.start_ms, cx.hosts, cx.io);
+    cx.io.register_host_names();
+    cx.host(place).start_process_after(Span::ZERO);
+}
+
 fn add_node_host(name: &str, start_ms: i64, hosts: &mut Hosts, io: &mut Io) {
     let spec = io.scenario.cluster.node(name).cloned().unwrap_or_default();
     let place = Place(io.directory.node_count());
-    let host = io.add_host(name, HostRole::Node(place), spec.address);
+    let host = io.add_node_host(name, spec.address);
     spec.published.iter().for_each(|port| io.addresses.publish_port(host, port));
     let cluster = &io.scenario.cluster;
     let binary = io.binaries.binary_of(place);

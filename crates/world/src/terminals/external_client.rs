@@ -9,7 +9,7 @@
 use std::net::IpAddr;
 
 use rcsim_client::program::{ProgramEffect, ProgramInput};
-use rcsim_devices::{ConnId, Degradation, End, HostIx};
+use rcsim_devices::{ConnId, Degradation, End};
 use rcsim_engine::{DurationSampler, Span};
 use rcsim_node::{ConnectionId, StackStore};
 use rcsim_observe::Place;
@@ -38,6 +38,17 @@ pub struct ConnectionStatus {
     pub is_blocked: bool,
 }
 
+/// What happens to an attempt to connect to a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ConnectOutcome {
+    /// The node's machine accepts it, even if the process is paused.
+    Accepted,
+    /// No process listens, or a network fault refuses it.
+    Refused,
+    /// The machine has no power, or the path is blocked in either direction.
+    Unanswered,
+}
+
 impl Terminals {
     /// Adds an external client. Without `ip` it takes over the terminal with this name if there is one.
     pub(crate) fn add_external_client(
@@ -57,6 +68,18 @@ impl Terminals {
         cx: ClusterContext<'a>,
     ) -> ExternalClientHandle<'a> {
         ExternalClientHandle { terminal: &mut self[client.0], cx }
+    }
+
+    /// What would happen now if the client connected to a node.
+    pub(crate) fn connect_outcome(&self, client: ExternalClient, place: Place, io: &Io) -> ConnectOutcome {
+        let (own, node, network) = (self[client.0].host(), host_of(place), &io.network);
+        if !network.reaches(own, node) || !network.reaches(node, own) {
+            ConnectOutcome::Unanswered
+        } else if network.accepts(own, node, io.addresses.ports(place).client) {
+            ConnectOutcome::Accepted
+        } else {
+            ConnectOutcome::Refused
+        }
     }
 
     /// The state of a connection on the node's side; the default value if the connection reaches no process.
@@ -90,7 +113,7 @@ pub struct ExternalClientHandle<'a> {
 impl ExternalClientHandle<'_> {
     /// Replaces the scenario's latency between this client and all nodes. Network faults still apply.
     pub fn set_latency(&mut self, latency: Span) {
-        let nodes: Vec<HostIx> = self.cx.io.directory.places().map(host_of).collect();
+        let nodes = self.cx.io.directory.node_and_spare_hosts();
         let latency =
             Degradation { latency: Some(DurationSampler::Constant(latency)), ..Degradation::default() };
         self.cx.io.network.degrade(&[self.terminal.host()], &nodes, latency);

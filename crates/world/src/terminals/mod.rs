@@ -22,7 +22,7 @@ use crate::event::TerminalIx;
 use crate::io::{HostRole, Io, host_of};
 use crate::timeline::ClusterContext;
 pub(crate) use command_line::expand_argument;
-pub use external_client::{ConnectionStatus, ExternalClient, ExternalClientHandle};
+pub use external_client::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
 use terminal::Terminal;
 
 /// All terminals, indexed by `TerminalIx`.

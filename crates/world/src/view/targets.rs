@@ -86,7 +86,7 @@ impl Members<'_> {
             Target::Majority => self.pick_random_masters(run, |masters| masters / 2 + 1),
             Target::Masters => self.live_masters(),
             Target::Replicas => self.live_replicas(),
-            Target::All => directory.places().map(host_of).collect(),
+            Target::All => directory.places().filter(|it| !directory.is_removed(*it)).map(host_of).collect(),
             Target::Rest => Vec::new(),
             Target::It => Vec::from_iter(run.trigger_host),
         }

@@ -18,7 +18,7 @@ use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record, RecordedWrite};
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
-use rcsim_scenario::{Action, Addition, CommandLine, Scenario, State, Target};
+use rcsim_scenario::{Action, Addition, CommandLine, NodeOverride, Scenario, State, Target};
 
 use crate::clients::Clients;
 use crate::event::Schedule;
@@ -27,7 +27,7 @@ use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::probes::Probes;
 use crate::real_servers::{RealServers, RealServersHandle};
-use crate::terminals::{ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
+use crate::terminals::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 use crate::view::{At, BinariesView};
 use crate::zones::Zones;
@@ -327,6 +327,44 @@ impl World {
     }
 }
 
+/// Nodes that are added, removed or moved while real clients use the cluster.
+impl World {
+    /// Makes room for this many further nodes. Does nothing if the world has clients or terminals already.
+    pub fn make_room_for_nodes(&mut self, count: u32) {
+        self.io.add_spare_hosts(count);
+    }
+
+    /// Starts a further empty node; `spec` has the name of the scenario's next extra node. Returns `false` if there is
+    /// no room for it.
+    pub fn add_extra_node(&mut self, spec: NodeOverride, schedule: &mut Schedule) -> bool {
+        let has_room = self.io.directory.has_spare();
+        if has_room {
+            crate::setup::add_extra_node(spec, &mut self.split_into_parts(schedule).1.cluster);
+        }
+        has_room
+    }
+
+    /// From now on the target `all` leaves this node out, and no entry restarts it.
+    pub fn mark_as_removed(&mut self, place: Place) {
+        self.io.directory.mark_as_removed(place);
+    }
+
+    /// Whether [`World::mark_as_removed`] was called for this node.
+    pub fn is_removed(&self, place: Place) -> bool {
+        self.io.directory.is_removed(place)
+    }
+
+    /// Offers a client port to the next node that restarts with a new address.
+    pub fn offer_port(&mut self, port: u16) {
+        self.io.port_moves.offer(port);
+    }
+
+    /// The number of offered ports that no node has taken.
+    pub fn offered_port_count(&self) -> usize {
+        self.io.port_moves.offered_count()
+    }
+}
+
 /// Server binaries.
 impl World {
     /// The logs, processes and errors of the nodes that run server binaries.
@@ -361,6 +399,11 @@ impl World {
     /// The state of an external client's connection on the node's side; the default value if it reaches no process.
     pub fn connection_status(&self, client: ExternalClient, connection: u32) -> ConnectionStatus {
         self.terminals.connection_status(client, connection, &self.hosts, &self.io)
+    }
+
+    /// What would happen now if an external client connected to a node.
+    pub fn connect_outcome(&self, client: ExternalClient, place: Place) -> ConnectOutcome {
+        self.terminals.connect_outcome(client, place, &self.io)
     }
 
     /// Takes the snapshot and replication stream bytes that have arrived for real clients, with the numbers of their

@@ -1,0 +1,151 @@
+//! Replies that real clients get instead of the execution of their commands: `inject-reply n1 2 -TRYAGAIN …`.
+//!
+//! The node gets a command that every server rejects in place of the real one, and the rejection is replaced by the
+//! injected reply. So that reply keeps its place in a pipeline, and the node itself aborts a transaction and uses up ASKING.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rcsim::Received;
+use rcsim_observe::Place;
+use rcsim_protocol::resp::ReplyDecoder;
+use rcsim_protocol::{Command, Reply};
+use serde_json::Value;
+
+use crate::Gateway;
+use crate::client_connection::reply_count;
+use crate::command_filter::CommandFilter;
+use crate::control::Started;
+
+/// A command that does not exist; the error quotes it.
+const STAND_IN: &str = "RCSIM-INJECTED";
+/// The error for EXEC with an argument, which stands in for EXEC because it ends the transaction.
+const EXEC_REJECTION: &str = "wrong number of arguments for 'exec'";
+
+/// The replies that wait for a command, and those whose stand-in is in flight.
+#[derive(Debug, Default)]
+pub(crate) struct Injections {
+    waiting: Vec<Injection>,
+    /// By simulated connection, in order.
+    in_flight: BTreeMap<u32, VecDeque<InjectedReply>>,
+}
+
+#[derive(Debug)]
+struct Injection {
+    /// `None` for any node.
+    node: Option<Place>,
+    filter: CommandFilter,
+    /// The number of matching commands that are still let through, and of those that get the reply afterwards.
+    skipped: u64,
+    count: u64,
+    reply: InjectedReply,
+}
+
+/// A reply, and the bytes in which the user gave it.
+#[derive(Clone, Debug)]
+pub(crate) struct InjectedReply {
+    pub(crate) reply: Reply,
+    pub(crate) bytes: Vec<u8>,
+}
+
+impl Gateway {
+    /// Executes an order that has the key `reply`.
+    pub(crate) fn inject_reply(&mut self, order: &Value) -> Result<Started, String> {
+        let (filter, nth) =
+            CommandFilter::of(order)?.ok_or("\"reply\" needs a \"when\" with a \"command\"")?;
+        let mut keys = order.as_object().into_iter().flat_map(|keys| keys.keys());
+        if let Some(other) = keys.find(|key| !["when", "reply", "node", "count"].contains(&key.as_str())) {
+            return Err(format!(
+                "\"{other}\" cannot be combined with \"reply\"; only \"node\" and \"count\" can"
+            ));
+        }
+        let reply = InjectedReply::of(order["reply"].as_str().ok_or("\"reply\" must be text")?)?;
+        let count = order.get("count").map_or(Some(1), Value::as_u64).filter(|count| *count > 0);
+        let count = count.ok_or("the count must be a whole number of at least 1")?;
+        let nodes = match order.get("node") {
+            Some(target) => self
+                .places_of(&[target.as_str().ok_or("\"node\" must be text")?])?
+                .into_iter()
+                .map(Some)
+                .collect(),
+            None => vec![None],
+        };
+        if nodes.is_empty() {
+            return Ok(Started::without_target());
+        }
+        let injection =
+            |node| Injection { node, filter: filter.clone(), skipped: nth - 1, count, reply: reply.clone() };
+        self.injections.waiting.extend(nodes.into_iter().map(injection));
+        Ok(Started::default())
+    }
+}
+
+impl InjectedReply {
+    /// Reads one reply in RESP. Its last line may lack its end, and a terminal can write the ends as `\r\n`.
+    fn of(text: &str) -> Result<InjectedReply, String> {
+        let lines = if text.contains("\r\n") { text.to_owned() } else { text.replace("\\r\\n", "\r\n") };
+        let bytes = if lines.ends_with("\r\n") { lines } else { lines + "\r\n" }.into_bytes();
+        let mut decoder = ReplyDecoder::default();
+        decoder.feed(&bytes);
+        match decoder.decode() {
+            Ok(Some(reply)) if decoder.is_empty() => Ok(InjectedReply { reply, bytes }),
+            _ => Err(format!(
+                "{text:?} is not one reply in RESP; write for example -TRYAGAIN later, +OK, :1 or $2\\r\\nhi"
+            )),
+        }
+    }
+}
+
+impl Injections {
+    /// Puts stand-ins in the place of the commands that get an injected reply. Returns how many replies fewer will come.
+    pub(crate) fn replace(&mut self, connection: u32, node: Place, commands: &mut [Command]) -> usize {
+        let mut lapsed = 0;
+        for command in commands {
+            if self.waiting.is_empty() {
+                break;
+            }
+            let Some(reply) = self.take_reply_to(command, node) else { continue };
+            self.in_flight.entry(connection).or_default().push_back(reply);
+            lapsed += reply_count(command) - 1;
+            *command = if command.is(0, "EXEC") {
+                Command::new(["EXEC", STAND_IN])
+            } else {
+                Command::new([STAND_IN])
+            };
+        }
+        lapsed
+    }
+
+    /// Counts a command towards the waiting injections, of which the oldest that is due gets it.
+    fn take_reply_to(&mut self, command: &Command, node: Place) -> Option<InjectedReply> {
+        let mut reply = None;
+        for it in &mut self.waiting {
+            if it.node.is_some_and(|other| other != node) || !it.filter.selects(command) {
+                continue;
+            }
+            if it.skipped > 0 {
+                it.skipped -= 1;
+            } else if reply.is_none() {
+                it.count -= 1;
+                reply = Some(it.reply.clone());
+            }
+        }
+        self.waiting.retain(|it| it.count > 0);
+        reply
+    }
+
+    /// Whether the replies on a connection have to be looked at.
+    pub(crate) fn expects_replies(&self, connection: u32) -> bool {
+        self.in_flight.get(&connection).is_some_and(|replies| !replies.is_empty())
+    }
+
+    /// The injected reply, if this is the rejection of a stand-in.
+    pub(crate) fn take_reply_instead_of(&mut self, received: &Received) -> Option<InjectedReply> {
+        let Received::Reply(connection, Reply::Error(text)) = received else { return None };
+        let is_rejection = text.contains(STAND_IN) || text.contains(EXEC_REJECTION);
+        self.in_flight.get_mut(connection).filter(|_| is_rejection)?.pop_front()
+    }
+
+    pub(crate) fn forget_connection(&mut self, connection: u32) {
+        self.in_flight.remove(&connection);
+    }
+}
