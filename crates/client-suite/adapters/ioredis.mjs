@@ -1,0 +1,97 @@
+// Adapter for the Cluster of ioredis, 4.0 and later. It takes the library from the current folder's project.
+//
+// Install: npm install ioredis
+// Run:     rcsim test-client -- node ioredis.mjs
+
+import { once } from "node:events";
+import { createRequire } from "node:module";
+import { createInterface } from "node:readline";
+
+const load = createRequire(`${process.cwd()}/`);
+const { Cluster } = load("ioredis");
+const { version } = load("ioredis/package.json");
+const hasShardedSubscribers = version.localeCompare("5.6.0", "en", { numeric: true }) >= 0;
+
+/** @type {any} */ let client;
+/** @type {any} */ let subscriber;
+/** @type {(options?: object) => any} */ let create;
+
+/** @type {(line: object) => void} */
+const write = (line) => void process.stdout.write(`${JSON.stringify(line)}\n`);
+/** @type {(target: any, args: string[]) => any} */
+const call = (target, [name, ...args]) => target[name.toLowerCase()](...args);
+/** @type {(batch: any, commands: string[][]) => Promise<unknown[]>} */
+const execute = async (batch, commands) => {
+  for (const args of commands) call(batch, args);
+  /** @type {[Error | null, unknown][]} */ const replies = await batch.exec();
+  return replies.map(([error, reply]) => (error ? { error: String(error) } : reply));
+};
+/** @type {(method: string, channel: string, options: object) => Promise<void>} */
+const subscribe = async (method, channel, options) => {
+  /** @type {(channel: string, message: string) => void} */
+  const deliver = (channel, message) => write({ channel, message });
+  subscriber ??= create(options).on("message", deliver).on("smessage", deliver);
+  await subscriber[method](channel);
+};
+
+/** @type {Record<string, (request: any) => unknown>} */
+const operations = {
+  connect({ seeds, timeout_ms, replicas }) {
+    const redisOptions = { connectTimeout: timeout_ms, commandTimeout: timeout_ms };
+    const common = { redisOptions, slotsRefreshTimeout: timeout_ms, scaleReads: replicas ? "slave" : "master" };
+    create = (options) => new Cluster(seeds, { ...common, ...options }).on("error", console.error);
+    [client, subscriber] = [create(), undefined];
+  },
+  close: () => [client, subscriber].forEach((cluster) => cluster?.disconnect()),
+  command: ({ args }) => call(client, args),
+  // A pipeline of ioredis goes to one node, so each hash tag gets its own.
+  /** @param {{commands: string[][]}} request */
+  async pipeline({ commands }) {
+    const tags = commands.map(([, key]) => /\{.+?\}/.exec(key)?.[0] ?? key);
+    /** @type {Record<string, unknown[]>} */ const replies = {};
+    const pipelines = [...new Set(tags)].map(async (tag) => {
+      replies[tag] = await execute(
+        client.pipeline(),
+        commands.filter((_, index) => tags[index] === tag),
+      );
+    });
+    await Promise.all(pipelines);
+    return tags.map((tag) => replies[tag].shift());
+  },
+  transaction: ({ commands }) => execute(client.multi(), commands),
+  script({ script, key, arg }) {
+    if (!client[script]) client.defineCommand(script, { numberOfKeys: 1, lua: script });
+    return client[script](key, arg);
+  },
+  blpop: ({ key, seconds }) => client.blpop(key, seconds),
+  async scan({ match }) {
+    if (client.status !== "ready") await once(client, "ready");
+    const keys = [];
+    for (const node of client.nodes("master")) for await (const page of node.scanStream({ match })) keys.push(...page);
+    return keys;
+  },
+  subscribe: ({ channel }) => subscribe("subscribe", channel, {}),
+  ssubscribe: ({ channel }) => subscribe("ssubscribe", channel, { shardedSubscribers: true }),
+};
+
+const workloads = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"];
+write({
+  client: "ioredis",
+  version,
+  workloads: [...workloads, "pub-sub", ...(hasShardedSubscribers ? ["sharded-pub-sub"] : [])],
+  options: "shardedSubscribers for SSUBSCRIBE",
+  resends: true, // see autoResendUnfulfilledCommands and retryDelayOnFailover in its README
+  advice: {
+    recovers: "slotsRefreshInterval: 1000",
+    subscriptions: "slotsRefreshInterval: 1000 and shardedSubscriberHealthCheckInterval: 1000",
+    "runs-once": "retryDelayOnFailover: 0 and redisOptions: { autoResendUnfulfilledCommands: false }",
+  },
+});
+for await (const line of createInterface({ input: process.stdin })) {
+  const { id, op, ...request } = JSON.parse(line);
+  Promise.resolve(request)
+    .then(operations[op])
+    .then((result) => write({ id, result: result ?? null }))
+    .catch((error) => write({ id, error: String(error) }));
+}
+process.exit();

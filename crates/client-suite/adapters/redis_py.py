@@ -1,0 +1,118 @@
+"""Adapter for the blocking RedisCluster of redis-py, 4.1 and later.
+
+Install: pip install redis
+Run:     rcsim test-client -- python redis_py.py
+"""
+
+import json
+import sys
+import threading
+from collections.abc import Callable
+from typing import Any
+
+import redis
+from redis import cluster
+
+HAS = {"scripts": "register_script", "transactions": "transaction"}
+WORKLOADS = ["commands", "replica-reads", "pipelines", "blocking-reads", "pub-sub"]
+WORKLOADS += [workload for workload, method in HAS.items() if hasattr(cluster.RedisCluster, method)]
+WORKLOADS += ["sharded-pub-sub"] if hasattr(cluster.ClusterPubSub, "get_sharded_message") else []
+WORKLOADS += [] if redis.__version__.startswith("4.1.") else ["scans"]
+ADVICE = {
+    "recovers": "dynamic_startup_nodes=False keeps the seeds",
+    "healthy-shards": "require_full_coverage=False",
+    "runs-once": "retry=Retry(NoBackoff(), 0)",
+    "subscriptions": "health_check_interval=1 notices a silent node",
+}
+output = threading.Lock()
+
+
+class Session:
+    """One client, from `connect` to `close`."""
+
+    def __init__(self, request: dict[str, Any]) -> None:
+        timeout = request["timeout_ms"] / 1000
+        options = {"socket_timeout": timeout, "socket_connect_timeout": timeout, "decode_responses": True}
+        if request["replicas"] and hasattr(cluster, "LoadBalancingStrategy"):
+            options["load_balancing_strategy"] = cluster.LoadBalancingStrategy.ROUND_ROBIN_REPLICAS
+        elif request["replicas"]:
+            options["read_from_replicas"] = True
+        library: Any = cluster  # its signatures differ between releases
+        seeds = [library.ClusterNode(seed["host"], seed["port"]) for seed in request["seeds"]]
+        self.client = library.RedisCluster(startup_nodes=seeds, **options)
+        self.pubsub: Any = None
+        self.pubsub_lock = threading.Lock()  # a PubSub object is not thread-safe
+        self.closed = threading.Event()
+
+    def perform(self, op: str, request: dict[str, Any]) -> Any:
+        """Returns the result of a request."""
+        if op == "command":
+            return call(self.client, request["args"])
+        if op in ("pipeline", "transaction"):
+            with self.client.pipeline(transaction=op == "transaction") as pipeline:
+                for args in request["commands"]:
+                    call(pipeline, args)
+                return pipeline.execute(raise_on_error=False)
+        if op == "script":
+            return self.client.register_script(request["script"])(keys=[request["key"]], args=[request["arg"]])
+        if op == "blpop":
+            return self.client.blpop([request["key"]], request["seconds"])
+        if op == "scan":
+            return list(self.client.scan_iter(match=request["match"]))
+        with self.pubsub_lock:
+            if op == "close":
+                self.closed.set()
+                if self.pubsub is not None:
+                    self.pubsub.close()
+                return self.client.close()
+            pubsub = self.pubsub or self.client.pubsub()
+            call(pubsub, [op, request["channel"]])
+            if self.pubsub is None:
+                self.pubsub = pubsub
+                poll = pubsub.get_message if op == "subscribe" else pubsub.get_sharded_message
+                threading.Thread(target=self._listen, args=[poll], daemon=True).start()
+        return None
+
+    def _listen(self, poll: Callable[[], Any]) -> None:
+        pause = 0.2  # an application subscribes to all its channels first; some releases depend on that
+        while not self.closed.wait(pause):
+            message = None
+            try:
+                with self.pubsub_lock:
+                    message = None if self.closed.is_set() else poll()
+            except Exception as error:
+                print(repr(error), file=sys.stderr)
+            pause = 0 if message else 0.02
+            if message and message["type"] in ("message", "smessage"):
+                write({"channel": message["channel"], "message": message["data"]})
+
+
+def call(target: Any, args: list[str]) -> Any:
+    """Calls the method that has the command's name."""
+    return getattr(target, args[0].lower())(*args[1:])
+
+
+def write(line: dict[str, Any]) -> None:
+    """Writes a line of the protocol. An exception in a list of replies becomes an object."""
+    with output:
+        print(json.dumps(line, default=lambda error: {"error": f"{type(error).__name__}: {error}"}), flush=True)
+
+
+def answer(request: dict[str, Any]) -> None:
+    """Performs a request, and writes its result or error."""
+    global session
+    try:
+        if request["op"] == "connect":
+            session, result = Session(request), None
+        else:
+            result = session.perform(request["op"], request)
+        write({"id": request["id"], "result": result})
+    except Exception as error:
+        write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
+
+
+session: Session
+# The documentation of `retry` says that a command is retried after a timeout or a connection error.
+write({"client": "redis-py", "version": redis.__version__, "workloads": WORKLOADS, "resends": True, "advice": ADVICE})
+for text in sys.stdin:
+    threading.Thread(target=answer, args=[json.loads(text)], daemon=True).start()
