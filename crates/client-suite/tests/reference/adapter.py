@@ -1,0 +1,77 @@
+"""Adapter for the reference client: rcsim test-client -- python3 adapter.py [--defect NAME]."""
+
+from __future__ import annotations
+
+import argparse
+import json
+import sys
+import threading
+from typing import Any
+
+from client import Client
+from connection import Reply, ServerError
+from defects import DEFECTS
+
+WORKLOADS = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"]
+WORKLOADS += ["pub-sub", "sharded-pub-sub"]
+
+
+class Adapter:
+    """Holds the client from `connect` to `close`."""
+
+    def __init__(self, client_type: type[Client]) -> None:
+        self._client_type = client_type
+        self._client: Client
+        self._output = threading.Lock()
+
+    def write(self, **line: Any) -> None:
+        """Writes a line of the protocol. An exception in a list of replies becomes an object."""
+        with self._output:
+            print(json.dumps(line, default=lambda error: {"error": repr(error)}), flush=True)
+
+    def answer(self, request: dict[str, Any]) -> None:
+        """Performs a request, and writes its result or error."""
+        try:
+            self.write(id=request["id"], result=self._perform(request["op"], request))
+        except (OSError, ServerError) as error:
+            self.write(id=request["id"], error=repr(error))
+
+    def _perform(self, op: str, request: dict[str, Any]) -> Reply:
+        if op == "command":
+            return self._client.command(request["key"], request["args"])
+        if op == "pipeline":
+            return self._client.pipeline(request["commands"])
+        if op == "transaction":
+            return self._client.transaction(request["key"], request["commands"])
+        if op == "script":
+            return self._client.script(request["script"], request["key"], str(request["arg"]))
+        if op == "blpop":
+            return self._client.command(request["key"], ["BLPOP", request["key"], str(request["seconds"])])
+        if op == "scan":
+            return self._client.scan(request["match"])
+        if op == "connect":
+            seeds = [(seed["host"], seed["port"]) for seed in request["seeds"]]
+            self._client = self._client_type(seeds, request["timeout_ms"] / 1000, request["replicas"])
+        elif op == "close":
+            self._client.close()
+        else:
+            self._client.subscribe(op.upper(), request["channel"], self._deliver)
+        return None
+
+    def _deliver(self, channel: str, message: str) -> None:
+        self.write(channel=channel, message=message)
+
+
+def main() -> None:
+    """Greets, and gives each request a thread."""
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--defect", choices=DEFECTS)
+    defect = parser.parse_args().defect
+    adapter = Adapter(DEFECTS.get(defect, Client))
+    adapter.write(client="reference", version=defect or "sound", workloads=WORKLOADS)
+    for line in sys.stdin:
+        threading.Thread(target=adapter.answer, args=[json.loads(line)], daemon=True).start()
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,214 @@
+"""The reference client with one defect each. `defects.txt` names a test that each of them must fail."""
+
+from __future__ import annotations
+
+import os
+import socket
+import time
+from collections.abc import Sequence
+
+from client import Client, Job
+from connection import Address, Command, Connection, Pool, Reply, ServerError
+from subscription import Subscription
+from topology import SLOTS, Topology
+
+
+class StaleMap(Topology):
+    """Asks for a new map only after MOVED, which a dead master never sends."""
+
+    def doubt(self, error: Exception) -> None:
+        """Ignores the error."""
+
+    def _wait_until_due(self) -> None:
+        self._in_doubt.wait()
+
+
+class ForgetsSeeds(Topology):
+    """Replaces its seeds with the nodes of the map."""
+
+    def _sources(self) -> list[Address]:
+        return self._nodes or self._seeds
+
+
+class NoConnectTimeout(Pool):
+    """Sets the timeout only once it is connected."""
+
+    def _dial(self, address: Address) -> socket.socket:
+        connected = socket.create_connection(address)
+        connected.settimeout(self.timeout)
+        return connected
+
+
+class DropsMap(Topology):
+    """Drops the map after a connection error, and accepts a new one only if all its masters answer."""
+
+    def doubt(self, error: Exception) -> None:
+        """Forgets all slots."""
+        if isinstance(error, OSError):
+            self._shards = [None] * SLOTS
+        super().doubt(error)
+
+    def _fetch(self, node: Address) -> list[Reply]:
+        info, ranges = super()._fetch(node)
+        for _, _, (host, port, *_), *_ in ranges if self.loaded.is_set() and isinstance(ranges, list) else []:
+            self._pool.exchange(self._pool.take((host or node[0], port)), [["PING"]])
+        return [info, ranges]
+
+
+class OneCircuitBreaker(Client):
+    """Refuses all requests for a second after a connection error, whichever node had it."""
+
+    _open_until = 0.0
+
+    def _run(self, jobs: list[Job]) -> None:
+        if time.monotonic() < self._open_until:
+            raise ConnectionError("the circuit breaker is open")
+        super()._run(jobs)
+
+    def _fail(self, jobs: list[Job], error: Exception, may_have_run: bool) -> None:
+        if isinstance(error, OSError):
+            self._open_until = time.monotonic() + 1
+        super()._fail(jobs, error, may_have_run)
+
+
+class NoAsking(Client):
+    """Follows ASK without sending ASKING."""
+
+    def _wire(self, job: Job) -> Sequence[Command]:
+        return job.commands
+
+
+class TransactionNotRedirected(Client):
+    """Learns from a redirect in a transaction, but passes it on to the caller."""
+
+    def _settle(self, job: Job, replies: list[Reply], node: Address) -> None:
+        super()._settle(job, replies, node)
+        job.done |= len(replies) > 1 and isinstance(job.outcome, ServerError) and job.outcome.code == "MOVED"
+
+
+class ReusesAfterTimeout(Pool):
+    """Keeps a connection whose reply is late, so the next request gets that reply."""
+
+    def discard(self, connection: Connection, error: Exception | None = None) -> None:
+        """Takes a timeout for harmless."""
+        if isinstance(error, socket.timeout):
+            self.release(connection)
+        else:
+            super().discard(connection, error)
+
+    def _is_usable(self, idle: Connection) -> bool:
+        return True
+
+
+class RepliesInNodeOrder(Client):
+    """Returns the replies of a pipeline node by node."""
+
+    def pipeline(self, commands: Sequence[Command]) -> list[Reply]:
+        """Groups the commands, and never restores their order."""
+        return super().pipeline(sorted(commands, key=lambda command: self._topology.shard_of(command[1]).master))
+
+
+class ResendsWrites(Client):
+    """Sends a write again when its reply is lost."""
+
+    def _fail(self, jobs: list[Job], error: Exception, may_have_run: bool) -> None:
+        super()._fail(jobs, error, may_have_run=False)
+
+
+class ResendsPipeline(Client):
+    """Sends a whole pipeline again when one of its commands is redirected."""
+
+    def pipeline(self, commands: Sequence[Command]) -> list[Reply]:
+        """Starts again after MOVED."""
+        jobs = [Job([command], command[1]) for command in commands]
+        for node, batch in self._route(jobs).items():
+            self._attempt(node, batch)
+        if any(isinstance(job.outcome, ServerError) and job.outcome.code == "MOVED" for job in jobs):
+            return super().pipeline(commands)
+        self._run([job for job in jobs if not job.done])
+        return [job.outcome for job in jobs]
+
+
+class NoResubscribe(Subscription):
+    """Gives up when its connection is closed."""
+
+    def _recover(self, error: Exception) -> None:
+        if isinstance(error, ConnectionError) and self.confirmed.is_set():
+            self._pool.closed.wait()
+        super()._recover(error)
+
+
+class IgnoresSunsubscribe(Subscription):
+    """Stays on a node that has given the channel's slot away."""
+
+    def _has_moved(self, kind: str, node: Address) -> bool:
+        return False
+
+
+class NoPause(Client):
+    """Retries as fast as it can."""
+
+    def _pause(self, attempts: int) -> float:
+        return 0
+
+
+class RefreshesUnthrottled(Topology):
+    """Asks every node for the map after each error, at once."""
+
+    def doubt(self, error: Exception) -> None:
+        """Blocks the request until all nodes have been asked."""
+        for node in self._sources():
+            self._ask(node)
+
+
+class LeaksOnRefresh(Topology):
+    """Asks for each map on a new connection, and neither closes nor reuses it."""
+
+    def _fetch(self, node: Address) -> list[Reply]:
+        return self._pool.take(node).exchange([["CLUSTER", "INFO"], ["CLUSTER", "SLOTS"]])
+
+
+class CloseLeavesConnections(Pool):
+    """Refuses new requests after `close`, but keeps its idle connections."""
+
+    def close(self) -> None:
+        """Only sets the flag."""
+        self.closed.set()
+
+
+class DiesOnConnectionError(Topology):
+    """Ends the process, like an `error` event that nobody listens to."""
+
+    def doubt(self, error: Exception) -> None:
+        """Does not return from a connection error."""
+        if isinstance(error, OSError) and not self._pool.closed.is_set():
+            os.write(2, f"unhandled error: {error!r}\n".encode())
+            os._exit(1)
+        super().doubt(error)
+
+
+def client_with(**parts: type) -> type[Client]:
+    """Returns a client that uses a defective part."""
+    return type("DefectiveClient", (Client,), parts)
+
+
+DEFECTS = {
+    "stale-map": client_with(topology_type=StaleMap),
+    "forgets-seeds": client_with(topology_type=ForgetsSeeds),
+    "no-connect-timeout": client_with(pool_type=NoConnectTimeout),
+    "drops-map": client_with(topology_type=DropsMap),
+    "one-circuit-breaker": OneCircuitBreaker,
+    "no-asking": NoAsking,
+    "transaction-not-redirected": TransactionNotRedirected,
+    "reuses-after-timeout": client_with(pool_type=ReusesAfterTimeout),
+    "replies-in-node-order": RepliesInNodeOrder,
+    "resends-writes": ResendsWrites,
+    "resends-pipeline": ResendsPipeline,
+    "no-resubscribe": client_with(subscription_type=NoResubscribe),
+    "ignores-sunsubscribe": client_with(subscription_type=IgnoresSunsubscribe),
+    "no-pause": NoPause,
+    "refreshes-unthrottled": client_with(topology_type=RefreshesUnthrottled),
+    "leaks-on-refresh": client_with(topology_type=LeaksOnRefresh),
+    "close-leaves-connections": client_with(pool_type=CloseLeavesConnections),
+    "dies-on-connection-error": client_with(topology_type=DiesOnConnectionError),
+}
