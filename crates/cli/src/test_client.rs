@@ -41,7 +41,7 @@ pub(crate) fn test_client(arguments: &TestClientArguments, terminal: &Terminal) 
     let expected = arguments.write_expected.as_deref().map(Destination::open_new).transpose()?;
     let (results, servers) = match &arguments.server {
         None => {
-            let open = |first, pace| Gateway::open_at(&scenario, seed, first, pace);
+            let open = |first, pace| Gateway::open_at(&scenario, seed, first, pace).map_err(|it| it.to_string());
             (run(arguments, &open, terminal)?, format!("rcsim's model of {}", scenario.cluster.version.name()))
         }
         Some(name) => run_with_binary(name, (&scenario, seed), arguments, terminal)?,
@@ -98,7 +98,7 @@ fn run(arguments: &TestClientArguments, open: OpenCluster<'_>, terminal: &Termin
     let expected = arguments.expect.as_deref().map(expected_failures).transpose()?.unwrap_or_default();
     // What is wrong with the cluster would be in the way of every test.
     let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    open(any_port, Pace::times(1)).map_err(|error| CommandError::from_lines(&error.to_string()))?;
+    open(any_port, Pace::times(1)).map_err(|error| CommandError::from_lines(&error))?;
     raise_file_limit();
     let spinner = Spinner::new("the adapter starts", terminal);
     let progress = |done: usize, all: usize| spinner.update(format!("{done} of {all} tests"));

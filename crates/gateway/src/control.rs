@@ -86,6 +86,8 @@ impl Gateway {
                 let places = self.places_of(&targets.iter().map(String::as_str).collect::<Vec<_>>());
                 return Some(places.map_or_else(Reply::err, |places| Reply::bulk(self.describe(&places))));
             }
+            Order::Situations => return Some(crate::situation::list_reply()),
+            Order::Situation(name, key) => return Some(self.steps_reply(&name, key.as_deref())),
             Order::Activity => {
                 let json: Value = self.activity().iter().map(NodeActivity::to_json).collect();
                 return Some(Reply::bulk(json.to_string()));

@@ -59,8 +59,7 @@ impl Gateway {
             ));
         }
         let reply = InjectedReply::of(order["reply"].as_str().ok_or("\"reply\" must be text")?)?;
-        let count = order.get("count").map_or(Some(1), Value::as_u64).filter(|count| *count > 0);
-        let count = count.ok_or("the count must be a whole number of at least 1")?;
+        let count = order.get("count").map_or(Some(1), Value::as_u64).ok_or("the count must be a whole number")?;
         let nodes = match order.get("node") {
             Some(target) => self
                 .places_of(&[target.as_str().ok_or("\"node\" must be text")?])?
@@ -71,6 +70,10 @@ impl Gateway {
         };
         if nodes.is_empty() {
             return Ok(Started::without_target());
+        }
+        if count == 0 {
+            self.injections.waiting.retain(|it| !nodes.contains(&it.node));
+            return Ok(Started::default());
         }
         let injection =
             |node| Injection { node, filter: filter.clone(), skipped: nth - 1, count, reply: reply.clone() };

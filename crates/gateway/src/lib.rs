@@ -29,6 +29,7 @@
 //! | [`pace`] | maps real time to virtual time |
 //! | `real_servers` | the sockets of real servers that are members of the cluster |
 //! | `order`, `order_queue`, `timed_orders` | `RCSIM …`: commands for the gateway itself; when they run; those that let time pass |
+//! | [`Situation`] | what a client must survive, as steps of orders |
 //! | `script_stacks` | the stacks of long Lua scripts that wait |
 //! | `story` | what has happened, for clients that ask |
 //! | `order_port` | other commands on the port for orders |
@@ -66,6 +67,7 @@ mod port;
 mod ports;
 mod real_servers;
 mod script_stacks;
+mod situation;
 mod story;
 mod timed_orders;
 
@@ -76,6 +78,7 @@ pub use error::{GatewayError, OrderError};
 pub use gateway::Gateway;
 pub use lost_writes::LostWrite;
 pub use pace::Pace;
+pub use situation::{Needs, Seeds, Service, Situation, Step, Symptom};
 
 // The tests of the public interface share the binary of the unit tests.
 #[cfg(test)]

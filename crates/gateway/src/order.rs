@@ -38,6 +38,7 @@ const HELP: &[&str] = &[
     "STORY: what has happened since the start or the last reset.",
     "EVENTS: the events since the start or the last reset, as JSON.",
     "LOST-WRITES: the acknowledged writes that were lost, as JSON.",
+    "SITUATIONS, SITUATION <name> [<key>]: the situations of the client suite, and the orders of one, as JSON.",
     "RESET: replaces the cluster by a new, empty one.",
     "ANNOUNCE <host>[:<port>,…]: a reset after which the nodes send clients to this address.",
 ];
@@ -60,6 +61,10 @@ pub(crate) enum Order {
     NodesOf(Vec<String>),
     /// Reply with what real clients have done, as JSON.
     Activity,
+    /// Reply with the list of situations.
+    Situations,
+    /// Reply with the steps of the named situation, for the shard of a key.
+    Situation(String, Option<String>),
     /// Reply with what has happened, as sentences.
     Story,
     /// Reply with what has happened, as JSON.
@@ -144,6 +149,11 @@ impl Order {
             (Some("nodes"), [_, targets @ ..]) => {
                 Ok(Order::NodesOf(targets.iter().map(|it| (*it).to_owned()).collect()))
             }
+            (Some("situations"), [_]) => Ok(Order::Situations),
+            (Some("situation"), [_, name, key @ ..]) if key.len() <= 1 => {
+                Ok(Order::Situation((*name).to_owned(), key.first().map(|key| (*key).to_owned())))
+            }
+            (Some("situation"), _) => Err(Reply::err("usage: RCSIM SITUATION <name> [<key>]")),
             (Some("activity"), [_]) => Ok(Order::Activity),
             (Some("announce"), [_, address]) => address.parse().map(Order::Announce).map_err(Reply::err),
             (Some("announce"), _) => Err(Reply::err("usage: RCSIM ANNOUNCE <host>[:<port>,…]")),

@@ -116,7 +116,7 @@ impl Situation {
     /// A line that suggests a similar name.
     pub fn named(name: &str) -> Result<&'static Situation, String> {
         Situation::all().iter().find(|it| it.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
-            let next_step = match nearest(name, Situation::all().iter().map(|it| it.name).collect::<Vec<_>>()) {
+            let next_step = match nearest(name, Situation::all().iter().map(|it| it.name)) {
                 Some(similar) => format!("did you mean \"{similar}\"?"),
                 None => "`rcsim test-client --list` shows them".to_owned(),
             };

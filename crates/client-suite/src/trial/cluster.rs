@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use rcsim::{ExternalClient, Received};
-use rcsim_gateway::{Gateway, GatewayError, NodeActivity, Pace, Seeds, Situation, Step};
+use rcsim_gateway::{Gateway, NodeActivity, Pace, Seeds, Situation, Step};
 use rcsim_protocol::{Command, key_slot};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::data::{TAGS, stored_keys, value_of};
 
 /// Opens a cluster at free ports of this address, with the model or with server binaries.
-pub type OpenCluster<'a> = &'a (dyn Fn(SocketAddr, Pace) -> Result<Gateway, GatewayError> + Sync);
+pub type OpenCluster<'a> = &'a (dyn Fn(SocketAddr, Pace) -> Result<Gateway, String> + Sync);
 
 /// Three shards that keep their data through a restart. The node timeout is longer than a trial keeps any fault, so a
 /// failover happens only when a step waits for it.
@@ -36,8 +36,7 @@ pub(super) struct Cluster {
 impl Cluster {
     pub(super) fn open(open: OpenCluster<'_>) -> Result<Cluster, String> {
         // By the machine's date, BLPOP does not time out when a step lets virtual time pass.
-        let opened = open((Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date());
-        let mut gateway = opened.map_err(|error| error.to_string())?;
+        let mut gateway = open((Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date())?;
         let host = gateway.simulation_mut().add_external_client("suite");
         let mut cluster = Cluster { gateway, host, connections: BTreeMap::new() };
         cluster.order("until cluster-ok")?;

@@ -37,7 +37,8 @@ impl Script {
         let world = simulation.look();
         let view = simulation.place(&master).ok().and_then(|place| world.node(place));
         let settings = view.ok_or(format!("the settings of {master} are not known"))?.settings().clone();
-        Ok(Script { master, slot, new_node: gateway.next_node_name(), settings, nodes, steps: Vec::new() })
+        let new_node = gateway.next_node_names().next().expect("numbers do not run out");
+        Ok(Script { master, slot, new_node, settings, nodes, steps: Vec::new() })
     }
 
     pub(super) fn into_steps(self) -> Vec<Step> {
