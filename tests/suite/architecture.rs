@@ -123,8 +123,21 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "cli",
         &[
-            "protocol", "observe", "scenario", "report", "runner", "explore", "rcsim", "doctor", "logs",
-            "gateway", "lab", "trace", "driver", "import", "client-suite",
+            "protocol",
+            "observe",
+            "scenario",
+            "report",
+            "runner",
+            "explore",
+            "rcsim",
+            "doctor",
+            "logs",
+            "gateway",
+            "lab",
+            "trace",
+            "driver",
+            "import",
+            "client-suite",
         ],
         &[
             "clap",

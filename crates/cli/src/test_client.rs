@@ -29,11 +29,16 @@ const JOBS_WITH_BINARIES: u16 = 4;
 const LEAST_LIMIT: Duration = Duration::from_secs(1);
 
 /// Runs the suite, or prints its situations or an adapter.
-pub(crate) fn test_client(arguments: &TestClientArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+pub(crate) fn test_client(
+    arguments: &TestClientArguments,
+    terminal: &Terminal,
+) -> Result<Exit, CommandError> {
     if arguments.list {
         return terminal.result(&situations(terminal.report_width())).map(|()| Exit::Done);
     }
-    if let Some((_, source)) = ADAPTERS.iter().find(|(name, _)| arguments.print_adapter.as_deref() == Some(name)) {
+    if let Some((_, source)) =
+        ADAPTERS.iter().find(|(name, _)| arguments.print_adapter.as_deref() == Some(name))
+    {
         return terminal.exact(source).map(|()| Exit::Done);
     }
     let (scenario, seed) = cluster(arguments, terminal)?;
@@ -41,20 +46,33 @@ pub(crate) fn test_client(arguments: &TestClientArguments, terminal: &Terminal) 
     let expected = arguments.write_expected.as_deref().map(Destination::open_new).transpose()?;
     let (results, servers) = match &arguments.server {
         None => {
-            let open = |first, pace| Gateway::open_at(&scenario, seed, first, pace).map_err(|it| it.to_string());
-            (run(arguments, &open, terminal)?, format!("rcsim's model of {}", scenario.cluster.version.name()))
+            let open =
+                |first, pace| Gateway::open_at(&scenario, seed, first, pace).map_err(|it| it.to_string());
+            (
+                run(arguments, &open, terminal)?,
+                format!("rcsim's model of {}", scenario.cluster.version.name()),
+            )
         }
         Some(name) => run_with_binary(name, (&scenario, seed), arguments, terminal)?,
     };
     let report = Report { results: &results, servers: &servers, command: &|test| command(arguments, test) };
     match arguments.format {
-        TestClientFormat::Human => terminal.result(&report.text(terminal.level, terminal.report_width(), &Ansi)),
+        TestClientFormat::Human => {
+            terminal.result(&report.text(terminal.level, terminal.report_width(), &Ansi))
+        }
         TestClientFormat::Json => terminal.exact(&format!("{:#}\n", report.json())),
-        format => terminal.exact(&checks::written(format == TestClientFormat::Junit, &report.client(), &report.checks())),
+        format => terminal.exact(&checks::written(
+            format == TestClientFormat::Junit,
+            &report.client(),
+            &report.checks(),
+        )),
     }?;
     page.map(|file| file.write(&report.page())).transpose()?;
     if results.missing > 0 {
-        terminal.interrupted(&format!("{} tests were not run; --situation and --workload choose fewer", results.missing));
+        terminal.interrupted(&format!(
+            "{} tests were not run; --situation and --workload choose fewer",
+            results.missing
+        ));
         return Ok(Exit::Interrupted);
     }
     expected.map(|file| file.write(&ExpectedFailures::text_for(&results.tests))).transpose()?;
@@ -90,10 +108,16 @@ fn run_with_binary(
     Ok((run(arguments, &open, terminal)?, format!("the binary of {} {}", identity.product, identity.release)))
 }
 
-fn run(arguments: &TestClientArguments, open: OpenCluster<'_>, terminal: &Terminal) -> Result<Results, CommandError> {
+fn run(
+    arguments: &TestClientArguments,
+    open: OpenCluster<'_>,
+    terminal: &Terminal,
+) -> Result<Results, CommandError> {
     let limit = Duration::from_nanos(arguments.recover_within.as_nanos());
     if limit < LEAST_LIMIT {
-        return Err(CommandError::Message("--recover-within is too short for any client; give at least 1s".to_owned()));
+        return Err(CommandError::Message(
+            "--recover-within is too short for any client; give at least 1s".to_owned(),
+        ));
     }
     let expected = arguments.expect.as_deref().map(expected_failures).transpose()?.unwrap_or_default();
     // What is wrong with the cluster would be in the way of every test.
@@ -107,17 +131,25 @@ fn run(arguments: &TestClientArguments, open: OpenCluster<'_>, terminal: &Termin
         workloads: arguments.workloads.clone(),
         seeds: arguments.seeds.map(|count| arguments.seed..arguments.seed.saturating_add(count.into())),
     };
-    let jobs = arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
+    let jobs =
+        arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
     let (command, stop) = (&arguments.command, interrupt::flag());
-    Suite { command, open, selection, expected, limit, jobs, stop, progress: &progress }.run().map_err(|error| {
-        let last_words = if let SuiteError::Adapter(error) = &error { error.last_words.clone() } else { Vec::new() };
-        CommandError::Detailed(error.to_string(), last_words.iter().map(|line| format!("  {line}")).collect())
-    })
+    Suite { command, open, selection, expected, limit, jobs, stop, progress: &progress }.run().map_err(
+        |error| {
+            let last_words =
+                if let SuiteError::Adapter(error) = &error { error.last_words.clone() } else { Vec::new() };
+            CommandError::Detailed(
+                error.to_string(),
+                last_words.iter().map(|line| format!("  {line}")).collect(),
+            )
+        },
+    )
 }
 
 fn expected_failures(path: &Path) -> Result<ExpectedFailures, CommandError> {
     let file = source::read(path)?;
-    ExpectedFailures::parse(&file.text).map_err(|(line, why)| CommandError::Message(format!("{}:{line}: {why}", file.name)))
+    ExpectedFailures::parse(&file.text)
+        .map_err(|(line, why)| CommandError::Message(format!("{}:{line}: {why}", file.name)))
 }
 
 /// Each test at work needs some dozens of sockets, and macOS allows a process 256 by default.
@@ -129,7 +161,10 @@ fn raise_file_limit() {
         let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
         if current.is_some_and(|current| current < WANTED) {
             // If the system refuses, a test that lacks a socket is not judged, and says why.
-            let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(maximum.unwrap_or(WANTED).min(WANTED)), maximum });
+            let _ = setrlimit(
+                Resource::Nofile,
+                Rlimit { current: Some(maximum.unwrap_or(WANTED).min(WANTED)), maximum },
+            );
         }
     }
 }
@@ -138,17 +173,23 @@ fn raise_file_limit() {
 fn command(arguments: &TestClientArguments, test: &Test) -> String {
     let situation = test.situation_name();
     let mut words: Vec<String> =
-        ["rcsim", "test-client", "--situation", &situation, "--workload", test.workload.name()].map(Into::into).into();
+        ["rcsim", "test-client", "--situation", &situation, "--workload", test.workload.name()]
+            .map(Into::into)
+            .into();
     if arguments.recover_within.to_string() != DEFAULT_LIMIT {
         words.extend(["--recover-within".to_owned(), arguments.recover_within.to_string()]);
     }
-    words.extend(arguments.set.iter().flat_map(|(path, value)| ["--set".to_owned(), format!("{path}={value}")]));
+    words.extend(
+        arguments.set.iter().flat_map(|(path, value)| ["--set".to_owned(), format!("{path}={value}")]),
+    );
     words.extend(arguments.server.iter().flat_map(|server| ["--server".to_owned(), server.clone()]));
     shell::command(&[words, vec!["--".to_owned()], arguments.command.clone()].concat())
 }
 
 fn situations(width: usize) -> String {
     let longest = Situation::all().iter().map(|it| it.name.len()).max().unwrap_or(0);
-    let lines = |it: &Situation| wrap(&format!("{:longest$}  {}", it.name, it.description), width, &" ".repeat(longest + 2));
+    let lines = |it: &Situation| {
+        wrap(&format!("{:longest$}  {}", it.name, it.description), width, &" ".repeat(longest + 2))
+    };
     Situation::all().iter().flat_map(lines).map(|line| line + "\n").collect()
 }

@@ -76,7 +76,9 @@ impl Adapter {
     pub(crate) fn start(command: &[String], stop: &AtomicBool) -> Result<(Adapter, Greeting), AdapterError> {
         let (program, arguments) = command.split_first().expect("a command has a program");
         let (process, pipes) = ChildProcess::start(program, arguments).map_err(|error| AdapterError {
-            what: format!("{program} cannot be started: {error}; give its command after --, as you would type it"),
+            what: format!(
+                "{program} cannot be started: {error}; give its command after --, as you would type it"
+            ),
             has_exited: false,
             last_words: Vec::new(),
         })?;
@@ -86,8 +88,15 @@ impl Adapter {
         in_thread(move || pass_lines(pipes.output, &sender));
         in_thread(move || keep_last_lines(pipes.errors, &kept));
         let (input, unanswered) = (Box::new(pipes.input), BTreeSet::new());
-        let mut adapter =
-            Adapter { process, input, lines, error_lines, last_number: 0, unanswered, conversation: Vec::new() };
+        let mut adapter = Adapter {
+            process,
+            input,
+            lines,
+            error_lines,
+            last_number: 0,
+            unanswered,
+            conversation: Vec::new(),
+        };
         let greeting = adapter.greeting(stop)?;
         Ok((adapter, greeting))
     }
@@ -142,18 +151,24 @@ impl Adapter {
             }
         }
         let limit = GREETING_LIMIT.as_secs();
-        Err(self.error(format!("has not greeted within {limit} s; it must write a line first, and flush it"), false))
+        Err(self.error(
+            format!("has not greeted within {limit} s; it must write a line first, and flush it"),
+            false,
+        ))
     }
 
     fn parse(&mut self, line: &str, at: Instant) -> Result<Output, String> {
         let mut fields = object(line)?;
         let Some(id) = fields.get("id") else {
             return match (fields["channel"].as_str(), text(&fields["message"])) {
-                (Some(channel), Some(message)) => Ok(Output::Message { channel: channel.to_owned(), message }),
+                (Some(channel), Some(message)) => {
+                    Ok(Output::Message { channel: channel.to_owned(), message })
+                }
                 _ => Err("it has neither an \"id\", nor a \"channel\" and a \"message\"".to_owned()),
             };
         };
-        let id = id.as_u64().filter(|id| self.unanswered.remove(id)).ok_or("no open request has this \"id\"")?;
+        let id =
+            id.as_u64().filter(|id| self.unanswered.remove(id)).ok_or("no open request has this \"id\"")?;
         let result = match fields.get("error").filter(|error| !error.is_null()) {
             Some(error) => Err(shortened(&text(error).unwrap_or_else(|| error.to_string()))),
             // JavaScript leaves out a result that is undefined.
@@ -175,7 +190,8 @@ impl Adapter {
 
     fn error(&mut self, what: String, has_exited: bool) -> AdapterError {
         self.process.end();
-        let last_words = self.error_lines.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect();
+        let last_words =
+            self.error_lines.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect();
         AdapterError { what, has_exited, last_words }
     }
 }

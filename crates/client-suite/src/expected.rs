@@ -47,7 +47,8 @@ impl ExpectedFailures {
 
     /// Whether the test is listed, and has no failure that is not.
     pub(crate) fn covers(&self, result: &TestResult) -> bool {
-        let expects = |check| self.0.iter().any(|it| it.is_for(&result.test) && it.check.is_none_or(|it| it == check));
+        let expects =
+            |check| self.0.iter().any(|it| it.is_for(&result.test) && it.check.is_none_or(|it| it == check));
         self.lists(&result.test) && result.failures().all(|failure| expects(failure.check))
     }
 }
@@ -55,10 +56,13 @@ impl ExpectedFailures {
 impl Entry {
     fn parse(words: &[&str]) -> Result<Entry, String> {
         if let Some(extra) = words.get(3) {
-            return Err(format!("\"{extra}\" is one word too many; a line is SITUATION WORKLOAD CHECK, then # for a comment"));
+            return Err(format!(
+                "\"{extra}\" is one word too many; a line is SITUATION WORKLOAD CHECK, then # for a comment"
+            ));
         }
         let word = |index: usize| words.get(index).copied().filter(|word| *word != "*");
-        let names = |word: &str| word.split('+').map(|name| Situation::named(name).map(|it| it.name)).collect();
+        let names =
+            |word: &str| word.split('+').map(|name| Situation::named(name).map(|it| it.name)).collect();
         let names: Option<Vec<&str>> = word(0).map(names).transpose()?;
         Ok(Entry {
             situation: names.map(|names| names.join("+")),
@@ -81,7 +85,10 @@ mod tests {
     fn failed(situation: &str, checks: &[Check]) -> TestResult {
         let situations = vec![Situation::named(situation).expect("a situation")];
         let result = TestResult::not_judged(Test { situations, workload: Workload::Scripts }, String::new());
-        TestResult { findings: checks.iter().map(|it| Finding::failure(*it, String::new())).collect(), ..result }
+        TestResult {
+            findings: checks.iter().map(|it| Finding::failure(*it, String::new())).collect(),
+            ..result
+        }
     }
 
     #[test]
@@ -97,7 +104,9 @@ mod tests {
     #[test]
     fn stars_and_missing_words_stand_for_any() {
         let result = failed("rollout", &[Check::NoLeak]);
-        for (text, covers) in [("* lua # a bug\r\n", true), ("Rollout", true), ("* * no-leak", true), ("* scans", false)] {
+        for (text, covers) in
+            [("* lua # a bug\r\n", true), ("Rollout", true), ("* * no-leak", true), ("* scans", false)]
+        {
             assert_eq!(ExpectedFailures::parse(text).expect(text).covers(&result), covers, "{text}");
         }
     }

@@ -34,9 +34,17 @@ const CHECKS: [(Check, &str, &str); 9] = [
     (Check::RunsOnce, "runs-once", "switch off retries for writes, or send only writes that may be repeated"),
     (Check::StaysAlive, "stays-alive", "handle the client's error events"),
     (Check::Recovers, "recovers", "refresh the slot map periodically and after errors, with a short backoff"),
-    (Check::Subscriptions, "subscriptions", "ping on subscribed connections, and subscribe again after a loss"),
+    (
+        Check::Subscriptions,
+        "subscriptions",
+        "ping on subscribed connections, and subscribe again after a loss",
+    ),
     (Check::Redirects, "redirects", "allow a few redirects and retries for each request"),
-    (Check::HealthyShards, "healthy-shards", "do not demand full slot coverage, and keep the map while fetching it"),
+    (
+        Check::HealthyShards,
+        "healthy-shards",
+        "do not demand full slot coverage, and keep the map while fetching it",
+    ),
     (Check::NoStorm, "no-storm", "use a backoff between retries, and limit refreshes of the slot map"),
     (Check::NoLeak, "no-leak", "close the connections that a refresh of the slot map replaces"),
 ];
@@ -112,7 +120,10 @@ impl Check {
     pub(crate) fn named(name: &str) -> Result<Check, String> {
         let found = CHECKS.iter().find(|(_, known, _)| known.eq_ignore_ascii_case(name));
         found.map(|(check, ..)| *check).ok_or_else(|| {
-            format!("there is no check \"{name}\"; allowed are {}", CHECKS.map(|(_, name, _)| name).join(", "))
+            format!(
+                "there is no check \"{name}\"; allowed are {}",
+                CHECKS.map(|(_, name, _)| name).join(", ")
+            )
         })
     }
 
@@ -154,7 +165,8 @@ impl TestResult {
 
     /// Whether the client still worked at the end.
     pub(crate) fn has_reached_end(&self) -> bool {
-        let ends = |it: &Finding| matches!(it.check, Check::StaysAlive | Check::Recovers | Check::Subscriptions);
+        let ends =
+            |it: &Finding| matches!(it.check, Check::StaysAlive | Check::Recovers | Check::Subscriptions);
         self.obstacle.is_none() && !self.failures().any(ends)
     }
 

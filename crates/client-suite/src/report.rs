@@ -36,7 +36,9 @@ impl Report<'_> {
         let is_open = |it: &TestResult| it.outcome() == Outcome::NotJudged && !it.is_expected;
         match self.with(Outcome::Failed).next() {
             Some(_) => Verdict::Failed,
-            None if self.results.missing > 0 || self.results.tests.iter().any(is_open) => Verdict::Inconclusive,
+            None if self.results.missing > 0 || self.results.tests.iter().any(is_open) => {
+                Verdict::Inconclusive
+            }
             None => Verdict::Passed,
         }
     }
@@ -100,7 +102,9 @@ impl Report<'_> {
 
     /// The workloads that have a test.
     fn columns(&self) -> Vec<Workload> {
-        Workload::all().filter(|workload| self.results.tests.iter().any(|it| it.test.workload == *workload)).collect()
+        Workload::all()
+            .filter(|workload| self.results.tests.iter().any(|it| it.test.workload == *workload))
+            .collect()
     }
 
     /// Each situation with the index of its test in each column. Random combinations share no rows, so they have none.
@@ -127,10 +131,12 @@ impl Report<'_> {
             (Outcome::Passed, "passed"),
         ];
         let counts = kinds.map(|(outcome, words)| (self.with(outcome).count(), words));
-        let counts = counts.iter().chain([&(self.results.missing, "not run")]).filter(|(count, _)| *count > 0);
+        let counts =
+            counts.into_iter().chain([(self.results.missing, "not run")]).filter(|(count, _)| *count > 0);
         let counts: Vec<String> = counts.map(|(count, words)| format!("{count} {words}")).collect();
         let lacking = Workload::all().filter(|it| !self.results.greeting.workloads.contains(it));
-        let is_cured = |it: &&TestResult| it.is_expected && matches!(it.outcome(), Outcome::Passed | Outcome::Remark);
+        let is_cured =
+            |it: &&TestResult| it.is_expected && matches!(it.outcome(), Outcome::Passed | Outcome::Remark);
         let lists = [
             ("not tested, because the adapter lacks them", lacking.map(|it| it.name().to_owned()).collect()),
             ("expected to fail, but passed", self.results.tests.iter().filter(is_cured).map(title).collect()),
@@ -157,11 +163,17 @@ fn title(result: &TestResult) -> String {
 
 /// The findings of a test in a line.
 fn summary(result: &TestResult) -> String {
-    result.findings.iter().map(|it| format!("{}: {}", it.check.name(), it.text)).collect::<Vec<_>>().join("; ")
+    result
+        .findings
+        .iter()
+        .map(|it| format!("{}: {}", it.check.name(), it.text))
+        .collect::<Vec<_>>()
+        .join("; ")
 }
 
 fn story(result: &TestResult, has_details: bool) -> Vec<String> {
-    let line = |line: &StoryLine| format!("{:2}.{:02}s  {}", line.at_ms / 1000, line.at_ms % 1000 / 10, line.text);
+    let line =
+        |line: &StoryLine| format!("{:2}.{:02}s  {}", line.at_ms / 1000, line.at_ms % 1000 / 10, line.text);
     result.story.iter().filter(|line| has_details || !line.is_detail).map(line).collect()
 }
 

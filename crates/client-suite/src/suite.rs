@@ -77,11 +77,13 @@ impl Suite<'_> {
     pub fn run(&self) -> Result<Results, SuiteError> {
         let (adapter, greeting) = Adapter::start(self.command, self.stop)?;
         let tests = self.selection.tests(&greeting, &self.expected).map_err(SuiteError::Selection)?;
-        let conditions = Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
+        let conditions =
+            Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
         let idle_adapters = Mutex::new(vec![adapter]);
         let run = Run { suite: self, conditions, idle_adapters, done: AtomicUsize::new(0), all: tests.len() };
         // A workload that does not work without faults would only waste the time limit of each situation.
-        let (baselines, others): (Vec<_>, Vec<_>) = tests.into_iter().partition(|(test, _)| test.is_baseline());
+        let (baselines, others): (Vec<_>, Vec<_>) =
+            tests.into_iter().partition(|(test, _)| test.is_baseline());
         let mut results = run.in_parallel(&baselines, &[])?;
         let is_unfit = |it: &&TestResult| !it.has_reached_end();
         let unfit: Vec<Workload> = results.iter().filter(is_unfit).map(|it| it.test.workload).collect();
@@ -99,7 +101,11 @@ impl Selection {
     fn tests(&self, greeting: &Greeting, expected: &ExpectedFailures) -> Result<Vec<Chosen>, String> {
         if let Some(lacking) = self.workloads.iter().find(|it| !greeting.workloads.contains(it)) {
             let names: Vec<&str> = greeting.workloads.iter().map(|it| it.name()).collect();
-            return Err(format!("the adapter has no workload {}; it has {}", lacking.name(), names.join(", ")));
+            return Err(format!(
+                "the adapter has no workload {}; it has {}",
+                lacking.name(),
+                names.join(", ")
+            ));
         }
         let is_chosen = |it: &&Workload| self.workloads.is_empty() || self.workloads.contains(it);
         let workloads: Vec<Workload> = greeting.workloads.iter().filter(is_chosen).copied().collect();
@@ -113,12 +119,16 @@ impl Selection {
             None => table.map(|test| (test, None)).collect(),
             Some(seeds) => {
                 // A combination with a known failure would only show that failure again.
-                let parts: Vec<Test> = table.filter(|test| !test.is_baseline() && !expected.lists(test)).collect();
+                let parts: Vec<Test> =
+                    table.filter(|test| !test.is_baseline() && !expected.lists(test)).collect();
                 seeds.filter_map(|seed| Some((combination(&parts, seed)?, Some(seed)))).collect()
             }
         };
         match tests.is_empty() {
-            true => Err("no chosen situation applies to a chosen workload; leave out --situation or --workload".into()),
+            true => {
+                Err("no chosen situation applies to a chosen workload; leave out --situation or --workload"
+                    .into())
+            }
             false => Ok(tests),
         }
     }
@@ -164,7 +174,9 @@ impl Run<'_> {
             results.lock().unwrap_or_else(PoisonError::into_inner).push((index, judged));
             (self.suite.progress)(self.done.fetch_add(1, Ordering::Relaxed) + 1, self.all);
         };
-        std::thread::scope(|scope| (0..self.suite.jobs.min(tests.len())).for_each(|_| drop(scope.spawn(work))));
+        std::thread::scope(|scope| {
+            (0..self.suite.jobs.min(tests.len())).for_each(|_| drop(scope.spawn(work)))
+        });
         let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
         results.sort_by_key(|(index, _)| *index);
         results.into_iter().filter_map(|(_, judged)| judged.transpose()).collect()
@@ -172,7 +184,8 @@ impl Run<'_> {
 
     fn skipped(&self, test: &Test) -> TestResult {
         let baseline = Test { situations: vec![&Situation::all()[0]], ..test.clone() };
-        let result = TestResult::not_judged(test.clone(), "the workload does not pass without faults".to_owned());
+        let result =
+            TestResult::not_judged(test.clone(), "the workload does not pass without faults".to_owned());
         TestResult { is_expected: self.suite.expected.lists(&baseline), ..result }
     }
 
@@ -257,7 +270,8 @@ mod tests {
     use super::*;
 
     fn names(selection: &Selection, expected: &str) -> Result<Vec<String>, String> {
-        let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["scripts", "pub-sub"]}"#)?;
+        let greeting =
+            Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["scripts", "pub-sub"]}"#)?;
         let tests = selection.tests(&greeting, &ExpectedFailures::parse(expected).expect("a file"))?;
         Ok(tests.iter().map(|(test, _)| test.name()).collect())
     }

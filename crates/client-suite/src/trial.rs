@@ -131,11 +131,14 @@ impl Trial<'_> {
         self.session.log.tell("the client starts".to_owned());
         let (timeout_ms, replicas) =
             (self.session.traffic.timeout().as_millis() as u64, self.test.workload == Workload::ReplicaReads);
-        let connect = json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
+        let connect =
+            json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
         match self.trouble_at_start(connect)? {
             None => self.session.log.end_step(),
             Some(trouble) if steps.is_some() || self.test.is_baseline() => {
-                self.session.log.find(Finding::failure(self.main_check(), format!("at its start, {trouble}")));
+                self.session
+                    .log
+                    .find(Finding::failure(self.main_check(), format!("at its start, {trouble}")));
                 return Err(Stop::GivenUp);
             }
             Some(trouble) => return Err(Stop::Obstacle(format!("before any fault, {trouble}"))),
@@ -147,7 +150,8 @@ impl Trial<'_> {
     fn trouble_at_start(&mut self, connect: serde_json::Value) -> Result<Option<String>, Stop> {
         let op = if self.test.workload == Workload::PubSub { "subscribe" } else { "ssubscribe" };
         let lanes = self.session.traffic.lanes.iter().filter(|_| self.test.workload.subscribes());
-        let subscriptions: Vec<_> = lanes.map(|lane| json!({ "op": op, "channel": lane.channel() })).collect();
+        let subscriptions: Vec<_> =
+            lanes.map(|lane| json!({ "op": op, "channel": lane.channel() })).collect();
         for request in [connect].into_iter().chain(subscriptions) {
             if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
                 return Ok(Some(trouble));
@@ -221,7 +225,8 @@ impl Trial<'_> {
             return Ok(());
         }
         // The specification asks for neither pings nor distrust of a node that answers.
-        let is_optional = step.symptom == Symptom::StaleNode || (subscribes && step.symptom == Symptom::Silence);
+        let is_optional =
+            step.symptom == Symptom::StaleNode || (subscribes && step.symptom == Symptom::Silence);
         let start = self.session.log.now();
         let trouble = self.trouble_within(if is_optional { limit / 3 } else { limit })?;
         let (check, time) = (self.main_check(), self.session.log.now() - start);
@@ -233,7 +238,10 @@ impl Trial<'_> {
         }
         log.tell(format!("  the client works after {}", seconds(time)));
         if time > limit / 3 {
-            log.find(Finding::remark(check, format!("after {}, the client needs {}", step.says, seconds(time))));
+            log.find(Finding::remark(
+                check,
+                format!("after {}, the client needs {}", step.says, seconds(time)),
+            ));
         }
         Ok(())
     }
@@ -254,7 +262,8 @@ impl Trial<'_> {
         let limit = HEALTHY_LIMIT.min(self.conditions.limit);
         self.session.wait(limit, &|session| !session.traffic.lanes.iter().any(|lane| is_stuck(&lane)))?;
         // Without concurrency, a request for the faulty shard holds up all others.
-        let is_to_blame = |lane: &&Lane| self.conditions.greeting.is_concurrent || lane.progress.last_error.is_some();
+        let is_to_blame =
+            |lane: &&Lane| self.conditions.greeting.is_concurrent || lane.progress.last_error.is_some();
         let stuck = self.session.traffic.lanes.iter().filter(is_stuck).find(is_to_blame);
         let lasting = stuck.map(|lane| self.trouble(lane, limit));
         let is_failure = lasting.is_some();
@@ -301,7 +310,9 @@ impl Trial<'_> {
             let load = self.load().since(&before);
             let doubled = self.session.traffic.lanes.iter().find(|lane| lane.progress.duplicates > 1);
             lasting = match doubled.map(Lane::channel) {
-                Some(channel) => Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice")),
+                Some(channel) => {
+                    Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
+                }
                 None if load.overhead() < CALM_OVERHEAD => return Ok(()),
                 None => {
                     let text = format!("on a whole cluster, a few requests still cause {}", load.text());
@@ -343,10 +354,16 @@ impl Trial<'_> {
         session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
         leak(session).into_iter().for_each(|finding| session.log.find(finding));
         session.log.tell("the client is closed".to_owned());
-        let open = |session: &Session<'_>| session.cluster.activity().iter().map(|it| it.open_connections).sum::<u64>();
+        let open = |session: &Session<'_>| {
+            session.cluster.activity().iter().map(|it| it.open_connections).sum::<u64>()
+        };
         let trouble = session.call(json!({ "op": "close" }), limit)?;
         if !session.wait(CLOSING_TIME, &|session| open(session) == 0)? {
-            let text = format!("{} after close, connections are still open: {}", seconds(CLOSING_TIME), open(session));
+            let text = format!(
+                "{} after close, connections are still open: {}",
+                seconds(CLOSING_TIME),
+                open(session)
+            );
             session.log.find(Finding::failure(Check::NoLeak, text));
         }
         trouble.into_iter().for_each(|trouble| session.log.find(Finding::remark(Check::NoLeak, trouble)));

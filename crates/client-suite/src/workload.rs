@@ -50,7 +50,8 @@ impl Workload {
     /// # Errors
     /// A line with the names that exist.
     pub fn named(name: &str) -> Result<Workload, String> {
-        let is_named = |it: &Workload| [it.name(), it.heading()].iter().any(|it| it.eq_ignore_ascii_case(name));
+        let is_named =
+            |it: &Workload| [it.name(), it.heading()].iter().any(|it| it.eq_ignore_ascii_case(name));
         Workload::all().find(is_named).ok_or_else(|| {
             let names: Vec<&str> = Workload::all().map(Workload::name).collect();
             match nearest(name, names.clone()) {

@@ -59,7 +59,8 @@ impl Gateway {
             ));
         }
         let reply = InjectedReply::of(order["reply"].as_str().ok_or("\"reply\" must be text")?)?;
-        let count = order.get("count").map_or(Some(1), Value::as_u64).ok_or("the count must be a whole number")?;
+        let count =
+            order.get("count").map_or(Some(1), Value::as_u64).ok_or("the count must be a whole number")?;
         let nodes = match order.get("node") {
             Some(target) => self
                 .places_of(&[target.as_str().ok_or("\"node\" must be text")?])?

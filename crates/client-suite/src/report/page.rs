@@ -48,15 +48,18 @@ impl Report<'_> {
     }
 
     fn html_table(&self) -> String {
-        let cell = |index: &Option<usize>| match index.map(|index| (index, self.results.tests[index].outcome())) {
-            None => "<td title=\"does not apply\">-</td>".to_owned(),
-            Some((_, Outcome::Passed)) => "<td class=\"passed\">ok</td>".to_owned(),
-            Some((index, outcome)) => {
-                let (name, word) = (outcome.name(), outcome.cell());
-                format!("<td class=\"{name}\" title=\"{name}\"><a href=\"#test-{index}\">{word}</a></td>")
-            }
+        let cell =
+            |index: &Option<usize>| match index.map(|index| (index, self.results.tests[index].outcome())) {
+                None => "<td title=\"does not apply\">-</td>".to_owned(),
+                Some((_, Outcome::Passed)) => "<td class=\"passed\">ok</td>".to_owned(),
+                Some((index, outcome)) => {
+                    let (name, word) = (outcome.name(), outcome.cell());
+                    format!("<td class=\"{name}\" title=\"{name}\"><a href=\"#test-{index}\">{word}</a></td>")
+                }
+            };
+        let row = |(name, cells): (String, Vec<_>)| {
+            format!("<tr><th>{name}</th>{}</tr>\n", cells.iter().map(cell).collect::<String>())
         };
-        let row = |(name, cells): (String, Vec<_>)| format!("<tr><th>{name}</th>{}</tr>\n", cells.iter().map(cell).collect::<String>());
         let headings: String = self.columns().iter().map(|it| format!("<th>{}</th>", it.name())).collect();
         match self.rows().into_iter().map(row).collect::<String>() {
             rows if rows.is_empty() => rows,
@@ -68,8 +71,16 @@ impl Report<'_> {
 
     fn section(&self, index: usize, result: &TestResult) -> String {
         let findings = result.findings.iter().map(|finding| {
-            let (word, advice) = (if finding.is_failure { "Failed" } else { "Remark on" }, self.results.greeting.advice(finding.check));
-            format!("<p><b>{word} {}:</b> {}<br>What usually helps: {}</p>", finding.check.name(), text(&finding.text), text(advice))
+            let (word, advice) = (
+                if finding.is_failure { "Failed" } else { "Remark on" },
+                self.results.greeting.advice(finding.check),
+            );
+            format!(
+                "<p><b>{word} {}:</b> {}<br>What usually helps: {}</p>",
+                finding.check.name(),
+                text(&finding.text),
+                text(advice)
+            )
         });
         let obstacle = result.obstacle.iter().map(|why| format!("<p><b>Not judged:</b> {}</p>", text(why)));
         let descriptions: Vec<&str> = result.test.situations.iter().map(|it| it.description).collect();

@@ -11,7 +11,8 @@ use crate::{Check, Finding, Outcome, TestResult, Workload};
 
 /// With more failures than this, their stories are left to the commands that repeat them.
 const TOLD_FAILURES: usize = 3;
-const LEGEND: &str = "note: passed with a remark; xfail: failed as expected; ?: not judged; -: does not apply";
+const LEGEND: &str =
+    "note: passed with a remark; xfail: failed as expected; ?: not judged; -: does not apply";
 
 /// Lines that are wrapped as they are added.
 struct Page<'a> {
@@ -40,13 +41,18 @@ impl Report<'_> {
     }
 
     fn add_table(&self, page: &mut Page<'_>) {
-        let options = self.results.greeting.options.as_ref().map_or(String::new(), |it| format!(" with {it}"));
+        let options =
+            self.results.greeting.options.as_ref().map_or(String::new(), |it| format!(" with {it}"));
         page.add(0, &format!("{}{options}, on {}", self.client(), self.servers));
         let cell = |index: &Option<usize>| index.map_or("-", |it| self.results.tests[it].outcome().cell());
-        let row = |(name, cells): (String, Vec<_>)| [name].into_iter().chain(cells.iter().map(|it| cell(it).to_owned())).collect();
+        let row = |(name, cells): (String, Vec<_>)| {
+            [name].into_iter().chain(cells.iter().map(|it| cell(it).to_owned())).collect()
+        };
         let headings = ["situation"].into_iter().chain(self.columns().into_iter().map(Workload::heading));
-        let rows: Vec<Vec<String>> =
-            [headings.map(str::to_owned).collect()].into_iter().chain(self.rows().into_iter().map(row)).collect();
+        let rows: Vec<Vec<String>> = [headings.map(str::to_owned).collect()]
+            .into_iter()
+            .chain(self.rows().into_iter().map(row))
+            .collect();
         if rows.len() > 1 {
             page.gap();
             let failed = page.paint.paint(Style::Bad, Outcome::Failed.cell());
@@ -61,7 +67,9 @@ impl Report<'_> {
     fn add_stories(&self, page: &mut Page<'_>, level: Interest) {
         let are_few = self.with(Outcome::Failed).count() <= TOLD_FAILURES;
         let is_told = |result: &&TestResult| {
-            level > Interest::Story || self.results.tests.len() == 1 || (are_few && result.outcome() == Outcome::Failed)
+            level > Interest::Story
+                || self.results.tests.len() == 1
+                || (are_few && result.outcome() == Outcome::Failed)
         };
         for result in self.results.tests.iter().filter(is_told) {
             page.heading(&format!("story of {}", title(result)));
@@ -82,7 +90,10 @@ impl Report<'_> {
     fn add_obstacles(&self, page: &mut Page<'_>) {
         let mut by_obstacle: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for result in self.with(Outcome::NotJudged) {
-            by_obstacle.entry(result.obstacle.as_deref().unwrap_or_default()).or_default().push(title(result));
+            by_obstacle
+                .entry(result.obstacle.as_deref().unwrap_or_default())
+                .or_default()
+                .push(title(result));
         }
         for (obstacle, titles) in by_obstacle {
             page.heading(&format!("not judged: {}", some_of(&titles)));
@@ -111,7 +122,10 @@ impl Report<'_> {
     }
 
     /// The chosen findings by their check.
-    fn groups(&self, is_chosen: &dyn Fn(&TestResult, &Finding) -> bool) -> BTreeMap<Check, Vec<(&TestResult, &Finding)>> {
+    fn groups(
+        &self,
+        is_chosen: &dyn Fn(&TestResult, &Finding) -> bool,
+    ) -> BTreeMap<Check, Vec<(&TestResult, &Finding)>> {
         let mut groups: BTreeMap<Check, Vec<_>> = BTreeMap::new();
         for result in &self.results.tests {
             for finding in result.findings.iter().filter(|finding| is_chosen(result, finding)) {
@@ -129,7 +143,8 @@ impl Page<'_> {
     }
 
     fn add_styled(&mut self, style: Style, text: &str) {
-        self.lines.extend(wrap(&in_line(text), self.width, "  ").iter().map(|line| self.paint.paint(style, line)));
+        self.lines
+            .extend(wrap(&in_line(text), self.width, "  ").iter().map(|line| self.paint.paint(style, line)));
     }
 
     fn heading(&mut self, text: &str) {

@@ -19,7 +19,8 @@ pub type OpenCluster<'a> = &'a (dyn Fn(SocketAddr, Pace) -> Result<Gateway, Stri
 /// failover happens only when a step waits for it.
 pub fn default_cluster() -> Scenario {
     let mut scenario = rcsim_gateway::default_cluster();
-    let settings = [("cluster-node-timeout", "10000"), ("appendonly", "yes"), ("repl-diskless-sync-delay", "0")];
+    let settings =
+        [("cluster-node-timeout", "10000"), ("appendonly", "yes"), ("repl-diskless-sync-delay", "0")];
     scenario.cluster.settings = settings.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
     scenario
 }
@@ -131,7 +132,8 @@ impl Cluster {
         for received in simulation.received(self.host) {
             match received {
                 Received::Opened(connection) => {
-                    let waiting = self.connections.get_mut(&connection).and_then(|(_, waiting)| waiting.take());
+                    let waiting =
+                        self.connections.get_mut(&connection).and_then(|(_, waiting)| waiting.take());
                     waiting.into_iter().for_each(|it| simulation.send_pipeline(self.host, connection, it));
                 }
                 Received::Refused(connection) | Received::Closed(connection) => {

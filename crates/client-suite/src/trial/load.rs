@@ -32,7 +32,9 @@ impl Load {
             load.connections += node.connections;
             load.topology_requests += node.topology_requests;
             load.lost_replies += node.lost_replies;
-            node.errors.iter().for_each(|(code, count)| *load.errors.entry(code.clone()).or_default() += count);
+            node.errors
+                .iter()
+                .for_each(|(code, count)| *load.errors.entry(code.clone()).or_default() += count);
         }
         load
     }
@@ -58,9 +60,14 @@ impl Load {
 
     /// As in `2 new connections, 14 MOVED`; empty if there was nothing.
     pub(super) fn text(&self) -> String {
-        let counted = |count: u64, what: &str| (count, format!("{what}{}", if count == 1 { "" } else { "s" }));
-        let work = [counted(self.connections, "new connection"), counted(self.topology_requests, "topology request")];
-        let errors = self.errors.iter().filter(|(code, _)| *code != "ERR").map(|(code, count)| (*count, code.clone()));
+        let counted =
+            |count: u64, what: &str| (count, format!("{what}{}", if count == 1 { "" } else { "s" }));
+        let work = [
+            counted(self.connections, "new connection"),
+            counted(self.topology_requests, "topology request"),
+        ];
+        let errors =
+            self.errors.iter().filter(|(code, _)| *code != "ERR").map(|(code, count)| (*count, code.clone()));
         let parts = work.into_iter().chain(errors).filter(|(count, _)| *count > 0);
         parts.map(|(count, what)| format!("{count} {what}")).collect::<Vec<_>>().join(", ")
     }
@@ -91,7 +98,9 @@ pub(super) fn most_connections(nodes: &[NodeActivity]) -> (&str, u64) {
 /// Whether connections have piled up, if no node had more than `at_start` at first.
 pub(super) fn leak(nodes: &[NodeActivity], at_start: u64) -> Option<Finding> {
     let (node, open) = most_connections(nodes);
-    let text = format!("the client holds {open} connections to {node}; at first it had at most {at_start} to a node");
+    let text = format!(
+        "the client holds {open} connections to {node}; at first it had at most {at_start} to a node"
+    );
     (open > at_start + POOL_GROWTH).then(|| Finding::failure(Check::NoLeak, text))
 }
 

@@ -62,20 +62,26 @@ impl Request {
             Workload::Commands => command(read(tag, turn / 2, Expected::Value)),
             Workload::ReplicaReads => command(read(tag, turn, Expected::ValueOfReplica)),
             Workload::Scans if tags.len() == 1 => command(read(tag, turn, Expected::Value)),
-            Workload::Scans => request("a scan", json!({ "op": "scan", "match": STORED_PATTERN }), Expected::Scan),
+            Workload::Scans => {
+                request("a scan", json!({ "op": "scan", "match": STORED_PATTERN }), Expected::Scan)
+            }
             Workload::Pipelines => {
                 let reads = tags.iter().map(|tag| read(tag, turn, Expected::Value));
-                let (commands, expected): (Vec<_>, _) = tags.iter().map(|tag| write(tag, id)).chain(reads).unzip();
+                let (commands, expected): (Vec<_>, _) =
+                    tags.iter().map(|tag| write(tag, id)).chain(reads).unzip();
                 let title = format!("a pipeline on {}", tags.join(" "));
                 request(&title, json!({ "op": "pipeline", "commands": commands }), Expected::List(expected))
             }
             Workload::Transactions => {
-                let fields = json!({ "op": "transaction", "key": key, "commands": [write(tag, id).0, ["GET", key]] });
-                let expected = Expected::List(vec![Expected::Increment(increment), Expected::Increment(increment)]);
+                let fields =
+                    json!({ "op": "transaction", "key": key, "commands": [write(tag, id).0, ["GET", key]] });
+                let expected =
+                    Expected::List(vec![Expected::Increment(increment), Expected::Increment(increment)]);
                 request(&format!("a transaction on {tag}"), fields, expected)
             }
             Workload::Scripts => {
-                let fields = json!({ "op": "script", "script": SCRIPT, "key": key, "arg": increment.to_string() });
+                let fields =
+                    json!({ "op": "script", "script": SCRIPT, "key": key, "arg": increment.to_string() });
                 request(&format!("a script on {tag}"), fields, Expected::Increment(increment))
             }
             Workload::BlockingReads => {
@@ -101,7 +107,8 @@ impl Expected {
         if let Some(error) = reply.get("error") {
             return Answer::Error(shortened(&text(error).unwrap_or_else(|| error.to_string())));
         }
-        let wrong = |right: &str| Answer::Wrong(format!("{} instead of {right}", shortened(&reply.to_string())));
+        let wrong =
+            |right: &str| Answer::Wrong(format!("{} instead of {right}", shortened(&reply.to_string())));
         let (word, list) = (text(reply), reply.as_array());
         match self {
             Expected::ValueOfReplica(_) | Expected::Element(_) if reply.is_null() => Answer::Empty,
@@ -115,16 +122,21 @@ impl Expected {
                 _ => wrong(&increment.to_string()),
             },
             Expected::List(parts) => match list.filter(|list| list.len() == parts.len()) {
-                Some(list) => {
-                    parts.iter().zip(list).map(|(part, reply)| part.compare(reply)).max().unwrap_or(Answer::Right)
-                }
+                Some(list) => parts
+                    .iter()
+                    .zip(list)
+                    .map(|(part, reply)| part.compare(reply))
+                    .max()
+                    .unwrap_or(Answer::Right),
                 None => wrong(&format!("a list of {} replies", parts.len())),
             },
             Expected::Element(key) => match json!([key, value_of(key)]) {
                 right if *reply == right => Answer::Right,
                 right => wrong(&right.to_string()),
             },
-            Expected::Scan => list.and_then(|keys| compare_scan(keys)).unwrap_or_else(|| wrong("the stored keys")),
+            Expected::Scan => {
+                list.and_then(|keys| compare_scan(keys)).unwrap_or_else(|| wrong("the stored keys"))
+            }
         }
     }
 }
@@ -145,7 +157,10 @@ fn read(tag: &str, turn: u64, expected: fn(String) -> Expected) -> (Vec<String>,
 
 fn write(tag: &str, id: u64) -> (Vec<String>, Expected) {
     let increment = LEAST_INCREMENT + id;
-    (vec!["INCRBY".to_owned(), format!("{tag}:new:{id}"), increment.to_string()], Expected::Increment(increment))
+    (
+        vec!["INCRBY".to_owned(), format!("{tag}:new:{id}"), increment.to_string()],
+        Expected::Increment(increment),
+    )
 }
 
 fn command((words, expected): (Vec<String>, Expected)) -> Request {

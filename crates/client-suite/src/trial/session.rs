@@ -38,7 +38,12 @@ pub(super) struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
-    pub(super) fn new(adapter: &'a mut Adapter, cluster: Cluster, traffic: Traffic, stop: &'a AtomicBool) -> Self {
+    pub(super) fn new(
+        adapter: &'a mut Adapter,
+        cluster: Cluster,
+        traffic: Traffic,
+        stop: &'a AtomicBool,
+    ) -> Self {
         Session { adapter, cluster, traffic, log: Log::new(), is_busy: false, call: (0, None), stop }
     }
 
@@ -97,7 +102,9 @@ impl<'a> Session<'a> {
             match output {
                 Output::Answer { id, result, .. } if id == self.call.0 => self.call.1 = Some(result),
                 Output::Answer { id, result, at } => self.traffic.note_answer(id, result, at, &mut self.log),
-                Output::Message { channel, message } => self.traffic.note_message(&channel, &message, &mut self.log),
+                Output::Message { channel, message } => {
+                    self.traffic.note_message(&channel, &message, &mut self.log)
+                }
             }
         }
         Ok(())

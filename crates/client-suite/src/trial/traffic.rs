@@ -146,7 +146,8 @@ impl Traffic {
                 let request = Request::new(self.workload, &lane.tags, id, lane.turn);
                 adapter.send(id, request.fields.clone());
                 let (count, is_seamless, push_at) = (self.count, self.rules.is_seamless, now + PUSH_DELAY);
-                lane.pending = Some(Pending { id, request, sent: Instant::now(), count, is_seamless, push_at });
+                lane.pending =
+                    Some(Pending { id, request, sent: Instant::now(), count, is_seamless, push_at });
                 (lane.turn, self.requests) = (lane.turn + 1, self.requests + 1);
             }
         }
@@ -156,7 +157,10 @@ impl Traffic {
     pub(super) fn push_due(&mut self, now: Duration, cluster: &mut Cluster) {
         for pending in self.lanes.iter_mut().filter_map(|lane| lane.pending.as_mut()) {
             if let Some(key) = pending.request.awaited_key().filter(|_| pending.push_at <= now) {
-                cluster.send_to_masters(&[Command::new(["ASKING"]), Command::new(["RPUSH", key, &value_of(key)])]);
+                cluster.send_to_masters(&[
+                    Command::new(["ASKING"]),
+                    Command::new(["RPUSH", key, &value_of(key)]),
+                ]);
                 pending.push_at = now + PUSH_DELAY;
             }
         }
@@ -166,7 +170,8 @@ impl Traffic {
     pub(super) fn note_answer(&mut self, id: u64, result: Result<Value, String>, at: Instant, log: &mut Log) {
         let is_its = |pending: &mut Pending| pending.id == id;
         let mut lanes = self.lanes.iter_mut().enumerate();
-        let Some((index, pending)) = lanes.find_map(|(index, lane)| Some((index, lane.pending.take_if(is_its)?)))
+        let Some((index, pending)) =
+            lanes.find_map(|(index, lane)| Some((index, lane.pending.take_if(is_its)?)))
         else {
             return;
         };
@@ -192,7 +197,10 @@ impl Traffic {
     /// Judges a message that a subscription has received.
     pub(super) fn note_message(&mut self, channel: &str, message: &str, log: &mut Log) {
         if !message.strip_prefix(channel).is_some_and(|number| number.starts_with(" #")) {
-            let text = format!("the message \"{}\" arrived on the channel {channel}", crate::adapter::shortened(message));
+            let text = format!(
+                "the message \"{}\" arrived on the channel {channel}",
+                crate::adapter::shortened(message)
+            );
             return log.find(Finding::failure(Check::RightReplies, text));
         }
         let Some((lane, arrivals)) = self.published.get_mut(message) else { return };
@@ -207,11 +215,15 @@ impl Traffic {
 
     fn finding(&self, title: &str, answer: Answer, is_seamless: bool) -> Option<Finding> {
         match answer {
-            Answer::Wrong(what) => Some(Finding::failure(Check::RightReplies, format!("{title} returned {what}"))),
+            Answer::Wrong(what) => {
+                Some(Finding::failure(Check::RightReplies, format!("{title} returned {what}")))
+            }
             Answer::Repeated(times) => {
                 let (is_failure, why) = match (is_seamless, self.resends) {
                     (true, _) => (true, "although no reply was lost"),
-                    (false, false) => (true, "and the adapter does not announce that the client resends commands"),
+                    (false, false) => {
+                        (true, "and the adapter does not announce that the client resends commands")
+                    }
                     (false, true) => (false, "as the client resends commands"),
                 };
                 let text = format!("{title} was executed {times} times, {why}");
@@ -257,7 +269,9 @@ impl Lane {
                 format!("{} has had no answer for {}", request.title, super::log::seconds(sent.elapsed()))
             }
             (None, Some(error)) => error.clone(),
-            (None, None) => format!("only {} requests on {} got a value", self.progress.successes, self.tags.join(" ")),
+            (None, None) => {
+                format!("only {} requests on {} got a value", self.progress.successes, self.tags.join(" "))
+            }
         }
     }
 }
@@ -284,7 +298,8 @@ mod tests {
     use super::*;
 
     fn weight(resends: bool, is_pristine: bool, answer: Answer, is_seamless: bool) -> Option<bool> {
-        let line = format!(r#"{{"client": "c", "version": "1", "workloads": ["commands"], "resends": {resends}}}"#);
+        let line =
+            format!(r#"{{"client": "c", "version": "1", "workloads": ["commands"], "resends": {resends}}}"#);
         let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(&line).expect("a greeting"));
         traffic.set_rules(Rules { is_pristine, ..Rules::default() });
         traffic.finding("GET", answer, is_seamless).map(|finding| finding.is_failure)

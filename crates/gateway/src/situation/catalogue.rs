@@ -66,8 +66,19 @@ pub(super) static ALL: &[Situation] = &[
         .needing(Needs::Writes),
 ];
 
-const fn situation(name: &'static str, description: &'static str, write: fn(&mut Script) -> Written) -> Situation {
-    Situation { name, description, seeds: Seeds::Masters, starts_before_client: false, needs: Needs::Nothing, write }
+const fn situation(
+    name: &'static str,
+    description: &'static str,
+    write: fn(&mut Script) -> Written,
+) -> Situation {
+    Situation {
+        name,
+        description,
+        seeds: Seeds::Masters,
+        starts_before_client: false,
+        needs: Needs::Nothing,
+        write,
+    }
 }
 
 impl Situation {
@@ -92,7 +103,12 @@ fn healthy(script: &mut Script) -> Written {
 // ---- a master fails -------------------------------------------------------------------------------------------------
 
 /// The key's master fails by the order `fault`, is replaced, and returns by the order `repair`.
-fn replaced_master(script: &mut Script, (happens, fault): (&str, &str), repair: &str, symptom: Symptom) -> Written {
+fn replaced_master(
+    script: &mut Script,
+    (happens, fault): (&str, &str),
+    repair: &str,
+    symptom: Symptom,
+) -> Written {
     let (master, replaced, whole) = (script.master.clone(), script.until_replaced()?, script.until_whole());
     script.step(Partial, format!("the master {master} {happens}"), format!("{fault} {master}")).with(symptom);
     script.step(Full, format!("a replica replaces {master}"), replaced).with(symptom);
@@ -109,7 +125,12 @@ fn master_hangs(script: &mut Script) -> Written {
 }
 
 fn master_switched_off(script: &mut Script) -> Written {
-    replaced_master(script, ("loses power", "power-off"), &format!("restart {}", script.master), Symptom::Silence)
+    replaced_master(
+        script,
+        ("loses power", "power-off"),
+        &format!("restart {}", script.master),
+        Symptom::Silence,
+    )
 }
 
 fn master_cut_off(script: &mut Script) -> Written {
@@ -119,7 +140,11 @@ fn master_cut_off(script: &mut Script) -> Written {
 fn master_stays_away(script: &mut Script) -> Written {
     let (master, replaced, whole) = (script.master.clone(), script.until_replaced()?, script.until_whole());
     let renewal = format!("remove-node {master}\nadd-node replica-of master-of:{}\n{whole}", script.slot);
-    script.step(Full, format!("the master {master} is killed and replaced"), format!("crash {master}\n{replaced}"));
+    script.step(
+        Full,
+        format!("the master {master} is killed and replaced"),
+        format!("crash {master}\n{replaced}"),
+    );
     script.step(Full, format!("{master} is forgotten, and {} becomes a replica", script.new_node), renewal);
     Ok(())
 }
@@ -133,15 +158,22 @@ fn master_restarts(script: &mut Script) -> Written {
 
 fn master_stalls(script: &mut Script) -> Written {
     let (master, whole) = (script.master.clone(), script.until_whole());
-    script.step(Partial, format!("the master {master} stalls"), format!("pause {master}")).with(Symptom::Silence);
-    script.step(Full, format!("{master} goes on, and sends its late replies"), format!("resume {master}\n{whole}"));
+    script
+        .step(Partial, format!("the master {master} stalls"), format!("pause {master}"))
+        .with(Symptom::Silence);
+    script.step(
+        Full,
+        format!("{master} goes on, and sends its late replies"),
+        format!("resume {master}\n{whole}"),
+    );
     Ok(())
 }
 
 fn master_isolated(script: &mut Script) -> Written {
     let (master, replaced, whole) = (script.master.clone(), script.until_replaced()?, script.until_whole());
     let others: Vec<String> = script.all().into_iter().filter(|node| *node != master).collect();
-    let orders = format!("{}\n{replaced}\n{}", json!({ "partition": [[master], others] }), script.until_failed());
+    let orders =
+        format!("{}\n{replaced}\n{}", json!({ "partition": [[master], others] }), script.until_failed());
     let says = format!("the master {master} loses the other nodes but not the client, and is replaced");
     script.step(Full, says, orders).with(Symptom::StaleNode);
     script.step(Full, format!("{master} returns as a replica"), format!("heal\n{whole}"));
@@ -251,7 +283,11 @@ fn address_reused(script: &mut Script) -> Written {
     let (master, other) = (script.master.clone(), script.other_master()?);
     let restart = json!({ "restart": other, "old-address-of": master });
     let orders = format!("{}\ncrash {other}\n{restart}\n{}", script.move_node(&master), script.until_whole());
-    script.step(Full, format!("{master} restarts at a new address, and {other} at the old one of {master}"), orders);
+    script.step(
+        Full,
+        format!("{master} restarts at a new address, and {other} at the old one of {master}"),
+        orders,
+    );
     Ok(())
 }
 
@@ -266,8 +302,16 @@ fn all_addresses_change(script: &mut Script) -> Written {
 fn seed_moves(script: &mut Script) -> Written {
     let (master, other, whole) = (script.master.clone(), script.other_master()?, script.until_whole());
     let orders = format!("crash {master}\nseed {other}\n{}", script.until_replaced()?);
-    script.step(Full, format!("the master {master} is replaced, and the seed address leads to {other}"), orders);
-    script.step(Full, format!("{master} returns as a replica"), format!("restart {master}\nseed any\n{whole}"));
+    script.step(
+        Full,
+        format!("the master {master} is replaced, and the seed address leads to {other}"),
+        orders,
+    );
+    script.step(
+        Full,
+        format!("{master} returns as a replica"),
+        format!("restart {master}\nseed any\n{whole}"),
+    );
     Ok(())
 }
 
@@ -319,9 +363,12 @@ fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
         script.configure("all", "cluster-require-full-coverage", if is_needed { "yes" } else { "no" })
     };
     let fault = format!("{}\ncrash {shard}\n{}", coverage(needs_coverage), script.until_failed());
-    let repair = format!("restart {shard}\n{whole}\n{}", coverage(script.settings.cluster_require_full_coverage));
+    let repair =
+        format!("restart {shard}\n{whole}\n{}", coverage(script.settings.cluster_require_full_coverage));
     let (service, result) = match needs_coverage {
-        false if script.masters().len() < 3 => return Err("the other masters would have no majority".to_owned()),
+        false if script.masters().len() < 3 => {
+            return Err("the other masters would have no majority".to_owned());
+        }
         false => (Partial, "the other shards go on"),
         true => (NoService, "the cluster is down"),
     };
@@ -344,7 +391,11 @@ fn too_many_clients(script: &mut Script) -> Written {
     let fault = format!("{}\nkill-connections {master}", script.configure(&master, "maxclients", "1"));
     let repair = script.configure(&master, "maxclients", &script.settings.maxclients.to_string());
     script.step(Partial, format!("the master {master} has too many clients"), fault);
-    script.step(Full, format!("{master} accepts clients again"), format!("{repair}\n{}", script.until_whole()));
+    script.step(
+        Full,
+        format!("{master} accepts clients again"),
+        format!("{repair}\n{}", script.until_whole()),
+    );
     Ok(())
 }
 

@@ -86,7 +86,8 @@ impl Script {
     /// The largest master of another shard.
     pub(super) fn other_master(&self) -> Result<String, String> {
         let others = self.nodes.iter().filter(|node| node.role == "master" && node.name != self.master);
-        let largest = others.filter(|node| node.slots.len() > 2 * SLOTS_OF_NEW_SHARD).max_by_key(|it| it.slots.len());
+        let largest =
+            others.filter(|node| node.slots.len() > 2 * SLOTS_OF_NEW_SHARD).max_by_key(|it| it.slots.len());
         Ok(largest.ok_or("there is no second shard")?.name.clone())
     }
 
@@ -120,7 +121,8 @@ impl Script {
 
     /// Waits until the cluster is whole, and recent writes are on the disks.
     pub(super) fn until_whole(&self) -> String {
-        let states = ["converged", "replicas-attached", "cluster-ok"].map(|it| format!("until {it} {PATIENCE}"));
+        let states =
+            ["converged", "replicas-attached", "cluster-ok"].map(|it| format!("until {it} {PATIENCE}"));
         format!("advance 3s\n{}\nadvance 2s", states.join("\n"))
     }
 
