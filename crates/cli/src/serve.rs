@@ -199,7 +199,7 @@ fn execute_line(line: &str, gateway: &mut Gateway, output: &mut Output) {
         "" => {}
         "?" | "help" => output.result(format!("{HELP}\n")),
         "story" => output.result(gateway.story().into_iter().map(|line| format!("{line}\n")).collect()),
-        "activity" => match gateway.order("activity") {
+        query @ ("activity" | "situations") => match gateway.order(query) {
             Ok(json) => output.result(format!("{json}\n")),
             Err(error) => output.error(error.to_string()),
         },

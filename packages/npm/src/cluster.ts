@@ -3,6 +3,7 @@
 import { Refusal } from "./connection.js";
 import { CallPlace, NotReachedError, OrderError, RcsimError } from "./errors.js";
 import {
+  type Activity,
   type Address,
   type ClusterEvent,
   type ClusterNode,
@@ -10,10 +11,11 @@ import {
   type Key,
   keySlot,
   type LostWrite,
-  ownsSlot,
+  readActivity,
   readEvents,
   readLostWrites,
   readNodes,
+  type Step,
 } from "./node.js";
 import { Server } from "./server.js";
 
@@ -69,6 +71,8 @@ export interface RolloutOptions {
   /** The time from the end of a process to the start of the next one. */
   away?: Span;
   disk?: "kept" | "empty";
+  /** Whether each node gets a new port, or that of the node before it. */
+  address?: "same" | "new" | "reused";
   version?: string;
   settings?: Record<string, string | number>;
   /** What must hold after a restart, before the next node is stopped. */
@@ -76,6 +80,23 @@ export interface RolloutOptions {
   minReady?: Span;
   /** With `false` the rollout only begins, and takes its virtual time while clients work. */
   wait?: boolean;
+}
+
+/** The port that starting nodes get: a new one, or the old one of a node. If that node is down, the two swap. */
+export type NewAddress = { address: "new" } | { oldAddressOf: string | ClusterNode };
+
+/** The commands that get an injected reply. */
+export interface InjectOptions {
+  /** By default any node. */
+  node?: Target;
+  /** Its name; by default any command with keys. */
+  command?: string;
+  /** An argument that the command must have. */
+  key?: string;
+  /** The first matching command that gets the reply. */
+  nth?: number;
+  /** How many get it; by default one. */
+  count?: number;
 }
 
 /** A rollout that has begun. */
@@ -88,6 +109,8 @@ export interface Rollout {
 
 /** The virtual time that a program or a rollout may take while a test waits for it. */
 const END_LIMIT = "10min";
+/** Orders after which the addresses of the nodes may change, at once or later. */
+const CHANGES_ADDRESSES = /address|add-|remove-/i;
 
 /**
  * A cluster of simulated nodes with real ports on this machine. It is empty again after `reset`, and ends with `close`,
@@ -101,10 +124,12 @@ export class Cluster implements AsyncDisposable {
 
   /** The number of entries that this object has named. */
   #namedEntries = 0;
+  #addressesMayChange: boolean;
 
   /** @internal */
   constructor(options: ClusterOptions = {}) {
     this.#options = options;
+    this.#addressesMayChange = options.scenario !== undefined || options.set !== undefined;
   }
 
   /** @internal */
@@ -112,7 +137,7 @@ export class Cluster implements AsyncDisposable {
     const { server, description } = await Server.start(serverArguments(this.#options)).catch((error: unknown) => {
       throw error instanceof RcsimError ? this.#place.giveTo(error) : error;
     });
-    this.#running = { server, startupNodes: description.nodes.map(({ host, port }) => ({ host, port })) };
+    this.#running = { server, startupNodes: addressesOf(description) };
     return this;
   }
 
@@ -132,7 +157,7 @@ export class Cluster implements AsyncDisposable {
 
   // ---- addresses ---------------------------------------------------------------------------------------------------
 
-  /** The address of every node: `new Redis.Cluster(cluster.startupNodes)`. */
+  /** The address of every node, as of the last call of a method: `new Redis.Cluster(cluster.startupNodes)`. */
   get startupNodes(): Address[] {
     return this.#started.startupNodes.map((address) => ({ ...address }));
   }
@@ -155,6 +180,16 @@ export class Cluster implements AsyncDisposable {
   /** The port of the first node. */
   get port(): number {
     return this.startupNodes[0]?.port ?? 0;
+  }
+
+  /**
+   * A further, stable address whose new connections lead to this node, or without one to any that runs. It stands for a
+   * DNS name or a load balancer. Each call returns the same address, and changes where it leads.
+   */
+  async seedAddress(target: Target = "any"): Promise<Address> {
+    const address = await this.#order(`seed ${nameOf(target)}`);
+    const colon = address.lastIndexOf(":");
+    return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };
   }
 
   // ---- faults ------------------------------------------------------------------------------------------------------
@@ -199,6 +234,12 @@ export class Cluster implements AsyncDisposable {
     await this.#break("restart", targets);
   }
 
+  /** Starts a node that is down at another port; the old one then refuses connections. */
+  async startNodeAt(target: Target, where: NewAddress): Promise<void> {
+    const address = "address" in where ? where : { "old-address-of": nameOf(where.oldAddressOf) };
+    await this.#act({ restart: nameOf(target), ...address });
+  }
+
   /**
    * Cuts these nodes off from all others, until `heal`, or for a while: `partition("n1", { for: "5s" })`. Clients are on
    * the side of the others; `"guests"` among the targets takes them to this side.
@@ -218,9 +259,45 @@ export class Cluster implements AsyncDisposable {
     await this.#act({ heal: true });
   }
 
-  /** Lets a node execute the next such command, and then closes the connection instead of passing on the reply. */
+  /**
+   * Lets a node execute the next such command, and then closes the connection instead of passing on the reply. The
+   * command `"*"` is any write; `key` is then the beginning of its key.
+   */
   async loseReply(command: string, which: { key?: string; nth?: number } = {}): Promise<void> {
-    await this.#act({ when: { command, ...which }, "lose-reply": true });
+    const { key, ...others } = which;
+    await this.#act({ when: { command, [command === "*" ? "key-prefix" : "key"]: key, ...others }, "lose-reply": true });
+  }
+
+  /** Answers the next such commands with a reply in RESP, such as `"-TRYAGAIN later"`, and does not execute them. */
+  async injectReply(reply: string, { node, command = "*", key, nth, count }: InjectOptions = {}): Promise<void> {
+    await this.#act({ when: { command, key, nth }, reply, count, node: node === undefined ? node : nameOf(node) });
+  }
+
+  /** Closes the connections of real clients to these nodes, or to `"all"`. */
+  async killConnections(...targets: Target[]): Promise<void> {
+    await this.#act(["kill-connections", ...readTargets(targets).names].join(" "));
+  }
+
+  /**
+   * Plays a situation on the shard of a key, and yields after each step so that the test can use its client:
+   * `for await (const step of cluster.situation("master-crashes", "order"))`. Afterwards the cluster is whole again.
+   *
+   * @throws OrderError if there is no such situation, or this cluster lacks something for it, such as a replica.
+   */
+  async *situation(name: string, key = "b"): AsyncGenerator<Step, void> {
+    const { steps } = JSON.parse(await this.#order(`situation ${name} ${key}`)) as { steps: (Step & { orders: string[] })[] };
+    for (const { says, service, orders } of steps) {
+      for (const order of orders) {
+        await this.#order(order);
+      }
+      yield { says, service };
+    }
+  }
+
+  /** The names of all situations, each with its description. */
+  async situations(): Promise<Record<string, string>> {
+    const all = JSON.parse(await this.#order("situations")) as { name: string; description: string }[];
+    return Object.fromEntries(all.map(({ name, description }) => [name, description]));
   }
 
   // ---- operations: each lets virtual time pass until it is done ----------------------------------------------------
@@ -235,10 +312,33 @@ export class Cluster implements AsyncDisposable {
     await this.#act(["reshard", ...readTargets([from, to]).names, String(slots)].join(" "));
   }
 
-  /** Moves a slot, or that of a key, with all its keys to another master. */
-  async moveSlot(slot: number | { key: Key }, to: Target): Promise<void> {
+  /**
+   * Moves a slot, or that of a key, with all its keys to another master. With `half` it stops after half of the keys,
+   * until a call without it finishes the move.
+   */
+  async moveSlot(slot: number | { key: Key }, to: Target, { half = false }: { half?: boolean } = {}): Promise<void> {
     const number = typeof slot === "number" ? slot : keySlot(slot.key);
-    await this.#act(["move-slot", String(number), ...readTargets([to]).names].join(" "));
+    await this.#act(`move-slot ${String(number)} ${nameOf(to)}${half ? " half" : ""}`);
+  }
+
+  /** Adds an empty master, or a replica in the shard of a node, and returns it when all nodes know it. */
+  async addNode({ replicaOf }: { replicaOf?: Target } = {}): Promise<ClusterNode> {
+    return this.node(await this.#order(replicaOf === undefined ? "add-node" : `add-node replica-of ${nameOf(replicaOf)}`));
+  }
+
+  /** Adds an empty master with a replica, and returns the master. */
+  async addShard(): Promise<ClusterNode> {
+    return this.node(await this.#order("add-shard"));
+  }
+
+  /** Makes all nodes forget a node without slots, and stops it. It may be down already. */
+  async removeNode(target: Target): Promise<void> {
+    await this.#act(`remove-node ${nameOf(target)}`);
+  }
+
+  /** Moves the slots of a node's shard with their keys to the other masters, and removes the shard's nodes. */
+  async removeShard(target: Target): Promise<void> {
+    await this.#act(`remove-shard ${nameOf(target)}`);
   }
 
   /** Restarts nodes one after the other. */
@@ -301,7 +401,7 @@ export class Cluster implements AsyncDisposable {
 
   // ---- what is and what was ----------------------------------------------------------------------------------------
 
-  /** All nodes as they are now, in the order of their names. */
+  /** All nodes as they are now: those of the scenario, then the added ones. Removed nodes are left out. */
   async nodes(): Promise<ClusterNode[]> {
     return this.#nodes();
   }
@@ -318,15 +418,20 @@ export class Cluster implements AsyncDisposable {
     return node;
   }
 
-  /** The living master that has the slot of a key. */
+  /** The living master that has the slot of a key: the one that `{ masterOf: key }` hits in a fault. */
   async masterOf(key: Key): Promise<ClusterNode> {
     const place = new CallPlace();
     const slot = keySlot(key);
-    const master = (await this.#nodes()).find((node) => ownsSlot(node, slot));
+    const [master] = await this.#nodes(`nodes master-of:${String(slot)}`);
     if (!master) {
       throw place.giveTo(new OrderError(`no living node has slot ${String(slot)}, that of the key; wait for a failover`));
     }
     return master;
+  }
+
+  /** What real clients have done since the start or the last reset, by the name of the node. */
+  async activity(): Promise<Record<string, Activity>> {
+    return readActivity(await this.#order("activity"));
   }
 
   /** What has happened since the start or the last reset; with a name, only these events. */
@@ -359,8 +464,8 @@ export class Cluster implements AsyncDisposable {
     return `${word}${String(this.#namedEntries)}`;
   }
 
-  async #nodes(): Promise<ClusterNode[]> {
-    return readNodes(JSON.parse(await this.#order("nodes")) as Description);
+  async #nodes(order = "nodes"): Promise<ClusterNode[]> {
+    return readNodes(JSON.parse(await this.#order(order)) as Description);
   }
 
   async #break(action: string, targets: (Target | Lasting)[]): Promise<void> {
@@ -382,6 +487,7 @@ export class Cluster implements AsyncDisposable {
     const place = new CallPlace();
     const line = typeof order === "string" ? order : JSON.stringify(order);
     const { server } = this.#started;
+    this.#addressesMayChange ||= CHANGES_ADDRESSES.test(line);
     try {
       return await server.ask(line);
     } catch (error) {
@@ -394,6 +500,12 @@ export class Cluster implements AsyncDisposable {
       }
       const next = why.replace(". Try RCSIM HELP.", '; order("help") shows what there is');
       throw place.giveTo(new OrderError(`${line}: ${next}`));
+    } finally {
+      // Without a server, its end is the error.
+      const nodes = this.#addressesMayChange ? await server.ask("nodes").catch(() => undefined) : undefined;
+      if (nodes !== undefined) {
+        this.#running = { server, startupNodes: addressesOf(JSON.parse(nodes) as Description) };
+      }
     }
   }
 }
@@ -428,6 +540,14 @@ function serverArguments(options: ClusterOptions): { arguments: string[]; scenar
     words.push("--", scenario);
   }
   return { arguments: words, scenario: typeof scenario === "object" ? JSON.stringify(scenario) : undefined };
+}
+
+function addressesOf(description: Description): Address[] {
+  return description.nodes.map(({ host, port }) => ({ host, port }));
+}
+
+function nameOf(target: Target): string {
+  return readTargets([target]).names.join(" ");
 }
 
 function readTargets(targets: (Target | Lasting)[]): { names: string[]; lasting: { for?: string } } {

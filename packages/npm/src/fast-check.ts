@@ -1,5 +1,5 @@
 /**
- * An arbitrary for fast-check that draws faults. It needs the package `fast-check`.
+ * Arbitraries for fast-check that draw faults and situations. They need the package `fast-check`.
  *
  * ```js
  * await fc.assert(fc.asyncProperty(faults(), async (drawn) => {
@@ -11,8 +11,11 @@
  * @module
  */
 
+import { execFileSync } from "node:child_process";
+
 import { type Arbitrary, array, constantFrom, integer, record } from "fast-check";
 
+import { findBinary } from "./binary.js";
 import type { Cluster } from "./cluster.js";
 
 /** All kinds of faults. A failing example shrinks towards the first. */
@@ -55,4 +58,40 @@ export async function startFault(cluster: Cluster, { kind, node, length }: Fault
 export async function applyFault(cluster: Cluster, fault: Fault): Promise<void> {
   await startFault(cluster, fault);
   await cluster.advance(fault.length);
+}
+
+/** The range of the drawn situations. */
+export interface SituationOptions {
+  /** The names of situations to leave out. */
+  exclude?: readonly string[];
+  /** Whether the client starts from `cluster.seedAddress()`. Some situations leave no other address. */
+  seedAddress?: boolean;
+  /** The most situations in one list; by default 3. */
+  maxLength?: number;
+}
+
+/** Lists of names for `cluster.situation`. They shrink to fewer and simpler situations. */
+export function situations({ exclude = [], seedAddress = false, maxLength = 3 }: SituationOptions = {}): Arbitrary<string[]> {
+  const known = (situationsOfBinary ??= askForSituations());
+  const unknown = exclude.find((name) => !known.some((it) => it.name === name));
+  if (unknown !== undefined) {
+    throw new TypeError(`there is no situation "${unknown}"; the situations are ${known.map((it) => it.name).join(", ")}`);
+  }
+  const drawn = known.filter((it) => !exclude.includes(it.name) && (seedAddress || !it.needs_seed_port));
+  return array(constantFrom(...drawn.map((it) => it.name)), { minLength: 1, maxLength });
+}
+
+/** An element of the reply to `RCSIM situations`. */
+interface ListedSituation {
+  name: string;
+  needs_seed_port: boolean;
+}
+
+let situationsOfBinary: ListedSituation[] | undefined;
+
+/** Types the order at a server of its own, because an arbitrary cannot wait for a socket. */
+function askForSituations(): ListedSituation[] {
+  const words = ["serve", "--quiet", "--port=0", "--speed=0", "--until-eof"];
+  const lines = execFileSync(findBinary(), words, { input: "situations\n", encoding: "utf8" }).split("\n");
+  return JSON.parse(lines.find((line) => line.startsWith("[")) ?? "") as ListedSituation[];
 }

@@ -15,7 +15,9 @@ export { findBinary } from "./binary.js";
 export {
   type Cluster,
   type ClusterOptions,
+  type InjectOptions,
   type Lasting,
+  type NewAddress,
   type Rollout,
   type RolloutOptions,
   type Span,
@@ -23,4 +25,13 @@ export {
   startCluster,
 } from "./cluster.js";
 export { NotReachedError, OrderError, RcsimError, ServerError } from "./errors.js";
-export { type Address, type ClusterEvent, type ClusterNode, type Key, type LostWrite, keySlot } from "./node.js";
+export {
+  type Activity,
+  type Address,
+  type ClusterEvent,
+  type ClusterNode,
+  type Key,
+  type LostWrite,
+  type Step,
+  keySlot,
+} from "./node.js";

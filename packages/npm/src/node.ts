@@ -1,4 +1,4 @@
-/** What a test can ask about the cluster: its nodes, its events and its lost writes. */
+/** What a test can ask about the cluster: its nodes, its events, its lost writes and the activity of its clients. */
 
 /** What clients take as a key. */
 export type Key = string | number | Uint8Array;
@@ -54,6 +54,34 @@ export interface LostWrite {
   readonly remedies: readonly string[];
 }
 
+/** What real clients have done at one node. */
+export interface Activity {
+  readonly node: string;
+  /** The connections that were opened. */
+  readonly connections: number;
+  /** Those of them that neither side has closed. */
+  readonly openConnections: number;
+  /** The commands that were sent, by names such as `GET` or `CLUSTER SLOTS`. */
+  readonly commands: Readonly<Record<string, number>>;
+  /** The error replies by their first word, such as `MOVED`. */
+  readonly errors: Readonly<Record<string, number>>;
+  /** CLUSTER SLOTS, CLUSTER SHARDS and CLUSTER NODES together. */
+  readonly topologyRequests: number;
+  /** How often `loseReply` has struck. */
+  readonly lostReplies: number;
+}
+
+/** A part of a situation that has just happened. */
+export interface Step {
+  /** What has happened, as a sentence. */
+  readonly says: string;
+  /**
+   * What the cluster offers now. `seamless`: all slots, without an interruption. `full`: all slots again, once the
+   * client has noticed. `partial`: the shard of the key may not answer. `none`: no request needs to succeed.
+   */
+  readonly service: "seamless" | "full" | "partial" | "none";
+}
+
 /** The reply to `RCSIM nodes`, and the file of `--ports-file`. */
 export interface Description {
   nodes: (Omit<ClusterNode, "slots"> & { slots: string })[];
@@ -82,9 +110,16 @@ export function readLostWrites(text: string): LostWrite[] {
   });
 }
 
-/** Whether this master has the slot. */
-export function ownsSlot(node: ClusterNode, slot: number): boolean {
-  return node.slots.some(([first, last]) => first <= slot && slot <= last);
+/** Reads the reply to `RCSIM activity`. */
+export function readActivity(text: string): Record<string, Activity> {
+  type Counts = Record<"open_connections" | "topology_requests" | "lost_replies", number>;
+  const nodes = JSON.parse(text) as (Pick<Activity, "node" | "connections" | "commands" | "errors"> & Counts)[];
+  return Object.fromEntries(
+    nodes.map(({ open_connections: openConnections, topology_requests: topologyRequests, lost_replies: lostReplies, ...same }) => [
+      same.node,
+      { ...same, openConnections, topologyRequests, lostReplies },
+    ]),
+  );
 }
 
 /** The slot of a key: that of the part in its first braces, if there is one. */

@@ -274,3 +274,45 @@ def test_the_command_is_installed() -> None:
     for command in ([rcsim.find_binary()], [sys.executable, "-m", "rcsim"]):
         done = subprocess.run([*command, "--version"], capture_output=True, text=True, check=True)
         assert done.stdout.startswith("rcsim ")
+
+
+def test_addresses_follow_nodes_that_move_join_and_leave(redis_cluster: rcsim.Cluster) -> None:
+    cluster, first = redis_cluster, redis_cluster.startup_nodes
+    cluster.crash("n1")
+    cluster.start("n1", new_address=True)
+    assert first[0]["port"] != cluster.port == cluster.node("n1").port
+    cluster.crash("n4")
+    cluster.start("n4", old_address_of="n1")
+    assert cluster.startup_nodes[3] == first[0]
+    cluster.advance("10s")
+    assert cluster.add_node(replica_of="n2").master == "n2"
+    cluster.remove_node("n5")
+    cluster.remove_shard(cluster.add_shard())
+    assert [node.port for node in cluster.nodes()] == [address["port"] for address in cluster.startup_nodes]
+    assert [node.name for node in cluster.nodes()] == ["n1", "n2", "n3", "n4", "n6", "e1"]
+    cluster.reset()
+    assert cluster.startup_nodes == first
+
+
+def test_a_client_meets_faults_and_its_activity_is_counted(redis_cluster: rcsim.Cluster) -> None:
+    client = redis.Redis(**redis_cluster.seed_address(master_of="b"), retry=None)
+    redis_cluster.inject_reply("-TRYAGAIN later", node="n1", command="GET", nth=2)
+    assert client.get("b") is None
+    with pytest.raises(redis.exceptions.TryAgainError):
+        client.get("b")
+    redis_cluster.lose_reply("*", key="b")
+    with pytest.raises(redis.ConnectionError):
+        client.incr("b")
+    redis_cluster.move_slot(key="b", to="n2", half=True)
+    with pytest.raises(redis.exceptions.AskError):
+        client.get("b")
+    redis_cluster.kill_connections("all")
+    n1 = redis_cluster.activity()["n1"]
+    assert (n1.connections, n1.open_connections, n1.lost_replies, n1.commands["GET"]) == (2, 0, 1, 3)
+    assert (n1.errors["TRYAGAIN"], n1.errors["ASK"]) == (1, 1)
+
+
+def test_the_master_of_a_key_is_the_one_that_a_fault_hits(redis_cluster: rcsim.Cluster) -> None:
+    redis_cluster.pause("n1")
+    redis_cluster.until("promoted")
+    assert redis_cluster.master_of("b").name == "n4"

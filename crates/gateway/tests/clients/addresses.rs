@@ -1,8 +1,12 @@
-//! No node announces another machine. The clients here only read the addresses in replies, and never connect to them.
+//! Nodes get other addresses, but announce no other machine unless the user says so. The clients here only read such
+//! addresses in replies, and never connect to them.
+
+use std::io::ErrorKind::ConnectionRefused;
 
 use rcsim_gateway::{Gateway, GatewayError, Pace};
 use rcsim_scenario::{Action, Address, DiskContents, Span, Target};
 
+use super::stage::{Stage, assert_connect};
 use super::{TestClient, scenario, with_client};
 
 /// Checks that a node names no host but 127.0.0.1.
@@ -14,20 +18,16 @@ fn assert_local(nodes: &str) {
 }
 
 #[test]
-fn orders_that_move_a_node_are_refused() {
+fn orders_that_lead_past_the_gateway_are_refused() {
     let mut gateway = Gateway::open(&scenario(), 7, 0, Pace::on_demand()).expect("ports are free");
     for (order, key) in [
-        (r#"{ "restart": "n1", "address": "new" }"#, "address"),
-        (r#"{ "restart": "n1", "address": "new", "version": "valkey-9.0" }"#, "address"),
-        (r#"{ "restart": "n1", "old-address-of": "n2" }"#, "old-address-of"),
+        (r#"{ "restart": "n1", "settings": { "port": 6380 } }"#, "port"),
         (r#"{ "restart": "n1", "settings": { "cluster-announce-ip": "192.0.2.1" } }"#, "cluster-announce-ip"),
-        (r#"{ "rollout": "all", "address": "new" }"#, "address"),
         (
             r#"{ "rollout": "all", "settings": { "cluster-announce-hostname": "a.example" } }"#,
             "cluster-announce-hostname",
         ),
-        (r#"{ "when": { "event": "promoted" }, "restart": "n1", "address": "new" }"#, "address"),
-        (r#"{ "when": { "command": "GET" }, "restart": "n1", "address": "new" }"#, "address"),
+        (r#"{ "when": { "command": "GET" }, "restart": "n1", "settings": { "port": 6380 } }"#, "port"),
     ] {
         let refusal = gateway.act(order).expect_err(order);
         assert!(refusal.ends_with(&format!("another machine; leave out \"{key}\"")), "{order}: {refusal}");
@@ -41,7 +41,7 @@ fn orders_that_move_a_node_are_refused() {
 }
 
 #[test]
-fn scenarios_that_move_a_node_are_refused() {
+fn scenarios_that_lead_past_the_gateway_are_refused() {
     let id = "a".repeat(40);
     let nodes_conf = |address: &str| {
         let line = format!("{id} {address} myself,master - 0 0 1 connected 0-16383");
@@ -50,8 +50,8 @@ fn scenarios_that_move_a_node_are_refused() {
         )
     };
     for keys in [
-        r#""timeline": [{ "at": "1s", "restart": "n1", "address": "new" }]"#,
-        r#""timeline": [{ "at": "1s", "rollout": "all", "address": "new" }]"#,
+        r#""cluster": { "settings": { "cluster-announce-hostname": "a.example" } }"#,
+        r#""cluster": { "settings": { "cluster-announce-port": 7000 } }"#,
         r#""timeline": [{ "at": "1s", "restart": "n1", "settings": { "cluster-announce-ip": "192.0.2.1" } }]"#,
         r#""cluster": { "settings": { "replica-announce-ip": "192.0.2.1" } }"#,
         &nodes_conf("192.0.2.1:6379@16379"),
@@ -102,4 +102,80 @@ fn a_cluster_that_the_nemesis_draws_is_refused_or_stays_on_this_machine() {
         served += 1;
     }
     assert!(served > 0);
+}
+
+#[test]
+fn a_new_address_is_a_new_port_and_the_old_one_refuses() {
+    let stage = Stage::new();
+    let [n1, n2] = ["n1", "n2"].map(|node| stage.address(node));
+    stage.play(&["crash n1", r#"{ "restart": "n1", "address": "new" }"#, "advance 3s"]);
+    let moved = stage.address("n1");
+    assert!(moved != n1 && moved.ip() == n1.ip(), "{moved}");
+    assert_connect(n1, Some(ConnectionRefused));
+    assert_eq!(stage.client("n3").ask("GET b"), format!("-MOVED 3300 {moved}"));
+    stage.play(&["crash n2", r#"{ "restart": "n2", "old-address-of": "n1" }"#, "advance 3s"]);
+    assert_eq!(stage.address("n2"), n1);
+    assert_connect(n2, Some(ConnectionRefused));
+    for swapped in [[n1, moved], [moved, n1]] {
+        let restart = |node, other| format!(r#"{{ "restart": "{node}", "old-address-of": "{other}" }}"#);
+        stage.play(&["crash n1 n2", &restart("n1", "n2"), &restart("n2", "n1"), "advance 5s"]);
+        assert_eq!(["n1", "n2"].map(|node| stage.address(node)), swapped);
+        assert!(stage.client("n1").ask("CLUSTER NODES").contains(&format!(
+            "{}@{} myself",
+            swapped[0],
+            swapped[0].port() + 10_000
+        )));
+    }
+    stage.play(&["reset"]);
+    assert_eq!(["n1", "n2"].map(|node| stage.address(node)), [n1, n2]);
+}
+
+#[test]
+fn a_rollout_moves_every_node() {
+    let stage = Stage::new();
+    assert_eq!(stage.client("n1").ask("SET b 1"), "OK");
+    for (address, kept) in [("new", 0), ("reused", 5)] {
+        let before = stage.0.addresses();
+        let rollout = format!(
+            r#"{{ "rollout": "all", "order": "failover-first", "address": "{address}", "id": "{address}" }}"#
+        );
+        stage.play(&[&rollout, &format!("until end-of:{address} within 10min")]);
+        let after = stage.0.addresses();
+        assert!(before.iter().zip(&after).all(|(old, new)| old != new), "{before:?} {after:?}");
+        assert_eq!(after.iter().filter(|it| before.contains(it)).count(), kept);
+    }
+    stage.assert_sound();
+}
+
+#[test]
+fn a_scenario_may_announce_localhost_or_no_endpoint() {
+    for (kind, host) in [("hostname", "localhost"), ("unknown-endpoint", "")] {
+        let mut scenario = scenario();
+        let settings =
+            [("cluster-announce-hostname", "localhost"), ("cluster-preferred-endpoint-type", kind)];
+        scenario.cluster.settings.extend(settings.map(|(name, value)| (name.to_owned(), value.to_owned())));
+        let stage = Stage::of(&scenario);
+        assert_eq!(
+            stage.client("n3").ask("GET b"),
+            format!("-MOVED 3300 {host}:{}", stage.address("n1").port())
+        );
+    }
+}
+
+#[test]
+fn clients_are_sent_to_announced_addresses_while_the_real_ports_stay() {
+    let first = "127.0.0.1:0".parse().expect("an address");
+    let announcement = "192.0.2.7:60000".parse().expect("it is valid");
+    let gateway = Gateway::open_announcing(&scenario(), 7, first, announcement, Pace::on_demand());
+    let stage = Stage(gateway.and_then(Gateway::into_background).expect("ports are free"));
+    let real = stage.0.addresses();
+    assert_eq!(stage.client("n1").ask("GET a"), "-MOVED 15495 192.0.2.7:60002");
+    assert_eq!([stage.order("seed any"), stage.order("add-node")], ["192.0.2.7:60007", "e1"]);
+    stage.assert_refused("announce cache.example:31,32,31", "the announced ports");
+    stage.play(&["announce cache.example:31,21,11,41", "crash n3", "until promoted", "until cluster-ok"]);
+    assert_eq!(
+        (stage.client("n1").ask("GET a"), stage.0.addresses()),
+        ("-MOVED 15495 cache.example:43".to_owned(), real)
+    );
+    assert!(stage.order("nodes n2").contains(r#""announced":"cache.example:21""#));
 }

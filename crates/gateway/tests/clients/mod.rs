@@ -1,10 +1,14 @@
 //! The gateway as clients see it, tested over real sockets on 127.0.0.1.
 
 mod addresses;
+mod connects;
 mod disconnects;
+mod injected_replies;
 mod limits;
 mod lost_writes;
+mod membership;
 mod snapshots;
+mod stage;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};

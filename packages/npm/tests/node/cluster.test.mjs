@@ -237,3 +237,41 @@ test("the binary ends with a launcher that is killed", { skip: process.platform 
   child.stdout.destroy();
   assert.equal(await isGone(port), true);
 });
+
+test("addresses follow nodes that move, join and leave", async (t) => {
+  const own = await startCluster({ speed: 0 });
+  t.after(() => own.close());
+  const first = own.startupNodes;
+  await own.crash("n1");
+  await own.startNodeAt("n1", { address: "new" });
+  assert.notEqual(own.port, first[0].port);
+  await own.crash("n4");
+  await own.startNodeAt("n4", { oldAddressOf: "n1" });
+  assert.deepEqual(own.startupNodes[3], first[0]);
+  await own.advance("10s");
+  assert.equal((await own.addNode({ replicaOf: "n2" })).master, "n2");
+  await own.removeNode("n5");
+  await own.removeShard(await own.addShard());
+  assert.deepEqual((await own.nodes()).map(({ host, port }) => ({ host, port })), own.startupNodes);
+  await own.reset();
+  assert.deepEqual(own.startupNodes, first);
+  await own.pause("n1");
+  await own.until("promoted");
+  assert.equal((await own.masterOf("b")).name, "n4");
+});
+
+test("a client meets faults, and its activity is counted", async (t) => {
+  const own = await startCluster({ speed: 0 });
+  const client = new Redis(await own.seedAddress({ masterOf: "b" }));
+  t.after(() => own.close().finally(() => client.disconnect()));
+  await own.injectReply("-TRYAGAIN later", { node: "n1", count: 1 });
+  await assert.rejects(client.get("b"), /TRYAGAIN later/);
+  await own.loseReply("*", { key: "b" });
+  assert.equal(await client.incr("b"), 2, "ioredis sends it again");
+  await own.moveSlot({ key: "b" }, "n2", { half: true });
+  await assert.rejects(client.get("b"), /ASK 3300/);
+  await own.killConnections("all");
+  await client.ping();
+  const { n1 } = await own.activity();
+  assert.deepEqual([n1.connections, n1.openConnections, n1.lostReplies, n1.errors.ASK], [3, 1, 1, 1]);
+});

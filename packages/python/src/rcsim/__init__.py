@@ -11,9 +11,10 @@ With pytest there is the fixture `redis_cluster`; elsewhere:
 from .binary import find_binary
 from .cluster import Cluster, Rollout, Span, Target
 from .errors import Error, NoEffectWarning, NotReachedError, OrderError, ServerError
-from .node import Address, Event, Key, LostWrite, Node, key_slot
+from .node import Activity, Address, Event, Key, LostWrite, Node, Step, key_slot
 
 __all__ = [
+    "Activity",
     "Address",
     "Cluster",
     "Error",
@@ -27,6 +28,7 @@ __all__ = [
     "Rollout",
     "ServerError",
     "Span",
+    "Step",
     "Target",
     "find_binary",
     "key_slot",

@@ -6,16 +6,17 @@ import contextlib
 import itertools
 import json
 import os
+import re
 import sys
 import warnings
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from datetime import timedelta
 from types import TracebackType
 from typing import Any, Literal, Union
 
 from .connection import RefusedError
 from .errors import Error, NoEffectWarning, NotReachedError, OrderError
-from .node import Address, Event, Key, LostWrite, Node, key_slot
+from .node import Activity, Address, Event, Key, LostWrite, Node, Step, key_slot
 from .server import Server
 
 # pytest shows the line of the test that has failed, not those below it here.
@@ -28,6 +29,8 @@ Target = Union[str, Node]
 
 # The virtual time that a program or a rollout may take while a test waits for it.
 _END_LIMIT = "10min"
+# Orders after which the addresses of the nodes may change, at once or later.
+_CHANGES_ADDRESSES = re.compile("address|add-|remove-", re.IGNORECASE)
 
 
 class Rollout:
@@ -100,13 +103,15 @@ class Cluster:
         text = json.dumps(scenario) if isinstance(scenario, Mapping) else None
         self._server = Server(arguments, text, port)
         self._numbers = itertools.count(1)
-        addresses = [Address(host=it["host"], port=it["port"]) for it in self._server.description["nodes"]]
-        #: The address of every node: `[ClusterNode(**address) for address in cluster.startup_nodes]`.
-        self.startup_nodes: list[Address] = addresses
+        self._addresses_may_change = scenario is not None or bool(set)
+        #: The address of every node, as of the last call of a method:
+        #: `[ClusterNode(**address) for address in cluster.startup_nodes]`.
+        self.startup_nodes: list[Address]
         #: The host of all nodes.
-        self.host: str = addresses[0]["host"]
+        self.host: str
         #: The port of the first node.
-        self.port: int = addresses[0]["port"]
+        self.port: int
+        self._note_addresses(self._server.description)
 
     def __enter__(self) -> Cluster:
         return self
@@ -142,6 +147,19 @@ class Cluster:
     def urls(self) -> list[str]:
         """The URLs of all nodes."""
         return [f"redis://{address['host']}:{address['port']}" for address in self.startup_nodes]
+
+    def seed_address(self, *node: Target, master_of: Key | None = None) -> Address:
+        """A further, stable address whose new connections lead to this node, or without one to any that runs.
+
+        It stands for a DNS name or a load balancer. Each call returns the same address, and changes where it leads.
+        """
+        targets = _targets(node, master_of, None) if node or master_of is not None else ["any"]
+        host, _, port = self.order(" ".join(["seed", *targets])).rpartition(":")
+        return Address(host=host, port=int(port))
+
+    def _note_addresses(self, description: dict[str, Any]) -> None:
+        self.startup_nodes = [Address(host=it["host"], port=it["port"]) for it in description["nodes"]]
+        self.host, self.port = self.startup_nodes[0]["host"], self.startup_nodes[0]["port"]
 
     # ---- faults ---------------------------------------------------------------------------------------------------
     # Nodes are meant by name ("n1"), by role ("masters", "replicas"), or by a key: `master_of="order"` is the master
@@ -199,9 +217,20 @@ class Cluster:
         """Stops running nodes with SIGTERM, then starts all the given nodes. The same as `RCSIM reboot`."""
         self._act(" ".join(["reboot", *_targets(nodes, master_of, replica_of)]))
 
-    def start(self, *nodes: Target) -> None:
-        """Starts nodes that are down, and leaves running nodes alone. The same as `restart` in a scenario."""
-        self._act({"restart": _targets(nodes, None, None)})
+    def start(self, *nodes: Target, new_address: bool = False, old_address_of: Target | None = None) -> None:
+        """Starts nodes that are down, and leaves running nodes alone. The same as `restart` in a scenario.
+
+        Args:
+            nodes: the nodes to start.
+            new_address: whether they get a new port; the old one then refuses connections.
+            old_address_of: the node whose old port they get. If that node is down, the two swap their ports.
+        """
+        entry: dict[str, Any] = {"restart": _targets(nodes, None, None)}
+        if new_address:
+            entry["address"] = "new"
+        if old_address_of is not None:
+            entry["old-address-of"] = _name(old_address_of)
+        self._act(entry)
 
     def partition(
         self,
@@ -225,10 +254,56 @@ class Cluster:
         self._act({"heal": True})
 
     def lose_reply(self, command: str, key: str | None = None, nth: int = 1) -> None:
-        """Lets a node execute the next such command, and then closes the connection instead of passing on the reply."""
-        self._act(
-            {"when": {"command": command, "nth": nth, **({} if key is None else {"key": key})}, "lose-reply": True}
-        )
+        """Lets a node execute the next such command, and then closes the connection instead of passing on the reply.
+
+        The command `"*"` is any write; `key` is then the beginning of its key.
+        """
+        keys = {} if key is None else {"key-prefix" if command == "*" else "key": key}
+        self._act({"when": {"command": command, "nth": nth, **keys}, "lose-reply": True})
+
+    def inject_reply(
+        self,
+        reply: str,
+        *,
+        node: Target | None = None,
+        command: str = "*",
+        key: str | None = None,
+        nth: int = 1,
+        count: int = 1,
+    ) -> None:
+        """Answers the next such commands with a reply in RESP, such as `"-TRYAGAIN later"`, and does not execute them.
+
+        Args:
+            reply: one reply, which is sent as it is.
+            node: by default any node.
+            command: its name; `"*"` is any command with keys.
+            key: an argument that the command must have.
+            nth: the first matching command that gets the reply.
+            count: how many get it.
+        """
+        when = {"command": command, "nth": nth, **({} if key is None else {"key": key})}
+        self._act({"when": when, "reply": reply, "count": count, **({} if node is None else {"node": _name(node)})})
+
+    def kill_connections(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
+        """Closes the connections of real clients to these nodes, or to `"all"`."""
+        self._act(" ".join(["kill-connections", *_targets(nodes, master_of, replica_of)]))
+
+    def situation(self, name: str, key: str = "b") -> Iterator[Step]:
+        """Plays a situation on the shard of a key, and yields after each step so that the test can use its client.
+
+        Nothing happens unless the result is iterated. After the last step the cluster is whole again.
+
+        Raises:
+            OrderError: there is no such situation, or this cluster lacks something for it, such as a replica.
+        """
+        for step in json.loads(self.order(f"situation {name} {key}"))["steps"]:
+            for order in step["orders"]:
+                self.order(order)
+            yield Step(says=step["says"], service=step["service"])
+
+    def situations(self) -> dict[str, str]:
+        """The names of all situations, each with its description."""
+        return {it["name"]: it["description"] for it in json.loads(self.order("situations"))}
 
     # ---- operations -----------------------------------------------------------------------------------------------
     # Each lets virtual time pass until it is done.
@@ -243,11 +318,30 @@ class Cluster:
         """Moves this number of slots with their keys, by `redis-cli --cluster reshard`."""
         self._act(f"reshard {_name(source)} {_name(target)} {slots}")
 
-    def move_slot(self, *, to: Target, slot: int | None = None, key: Key | None = None) -> None:
-        """Moves a slot, or that of a key, with all its keys to another master."""
+    def move_slot(self, *, to: Target, slot: int | None = None, key: Key | None = None, half: bool = False) -> None:
+        """Moves a slot, or that of a key, with all its keys to another master.
+
+        With `half` it stops after half of the keys, until a call without it finishes the move.
+        """
         if (slot is None) == (key is None):
             raise TypeError("name either a slot or a key")
-        self._act(f"move-slot {slot if key is None else key_slot(key)} {_name(to)}")
+        self._act(f"move-slot {slot if key is None else key_slot(key)} {_name(to)}{' half' if half else ''}")
+
+    def add_node(self, *, replica_of: Target | None = None) -> Node:
+        """Adds an empty master, or a replica in the shard of a node, and returns it when all nodes know it."""
+        return self.node(self.order("add-node" if replica_of is None else f"add-node replica-of {_name(replica_of)}"))
+
+    def add_shard(self) -> Node:
+        """Adds an empty master with a replica, and returns the master."""
+        return self.node(self.order("add-shard"))
+
+    def remove_node(self, node: Target) -> None:
+        """Makes all nodes forget a node without slots, and stops it. It may be down already."""
+        self._act(f"remove-node {_name(node)}")
+
+    def remove_shard(self, *node: Target, master_of: Key | None = None) -> None:
+        """Moves the slots of a node's shard with their keys to the other masters, and removes the shard's nodes."""
+        self._act(" ".join(["remove-shard", *_targets(node, master_of, None)]))
 
     def rollout(self, *nodes: Target, wait: bool = True, **options: Any) -> Rollout:
         """Restarts these nodes, or all, one after the other.
@@ -282,6 +376,16 @@ class Cluster:
         `order("help")` has a list.
         """
         line = order if isinstance(order, str) else json.dumps(order, ensure_ascii=False)
+        self._addresses_may_change |= bool(_CHANGES_ADDRESSES.search(line))
+        try:
+            return self._ask(line)
+        finally:
+            if self._addresses_may_change:
+                # Without a server, its end is the error.
+                with contextlib.suppress(Error):
+                    self._note_addresses(json.loads(self._ask("nodes")))
+
+    def _ask(self, line: str) -> str:
         try:
             return self._server.connection.ask("RCSIM", line)
         except RefusedError as refusal:
@@ -317,7 +421,7 @@ class Cluster:
     # ---- what is and what was -------------------------------------------------------------------------------------
 
     def nodes(self) -> list[Node]:
-        """All nodes as they are now, in the order of their names."""
+        """All nodes as they are now: those of the scenario, then the added ones. Removed nodes are left out."""
         return [Node.read(node) for node in json.loads(self.order("nodes"))["nodes"]]
 
     def node(self, name: str) -> Node:
@@ -329,11 +433,14 @@ class Cluster:
         raise OrderError(f'there is no node "{name}"; the nodes are {", ".join(node.name for node in nodes)}')
 
     def master_of(self, key: Key) -> Node:
-        """The living master that has the slot of a key."""
-        for node in self.nodes():
-            if node.owns(key):
-                return node
+        """The living master that has the slot of a key: the one that `master_of=` hits in a fault."""
+        for node in json.loads(self.order(f"nodes master-of:{key_slot(key)}"))["nodes"]:
+            return Node.read(node)
         raise OrderError(f"no living node has slot {key_slot(key)}, that of the key {key!r}; wait for a failover")
+
+    def activity(self) -> dict[str, Activity]:
+        """What real clients have done since the start or the last reset, by the name of the node."""
+        return {it["node"]: Activity.read(it) for it in json.loads(self.order("activity"))}
 
     def events(self, name: str | None = None) -> list[Event]:
         """What has happened since the start or the last reset; with a name, only these events."""

@@ -1,10 +1,10 @@
-"""What a test can ask about the cluster: its nodes, its events and its lost writes."""
+"""What a test can ask about the cluster: its nodes, its events, its lost writes and the activity of its clients."""
 
 from __future__ import annotations
 
 import binascii
-from dataclasses import dataclass
-from typing import Any, TypedDict, Union
+from dataclasses import dataclass, fields
+from typing import Any, Literal, TypedDict, Union
 
 # What clients take as a key.
 Key = Union[str, bytes, bytearray, memoryview, int, float]
@@ -92,6 +92,41 @@ class LostWrite:
         same = {name: write[name] for name in ("command", "node", "cause", "why", "database")}
         key, time = bytes.fromhex(write["key_hex"]), write["at_ms"] / 1000
         return cls(key=key, time=time, remedies=tuple(write["remedies"]), **same)
+
+
+@dataclass(frozen=True)
+class Activity:
+    """What real clients have done at one node."""
+
+    node: str
+    #: The connections that were opened.
+    connections: int
+    #: Those of them that neither side has closed.
+    open_connections: int
+    #: The commands that were sent, by names such as `GET` or `CLUSTER SLOTS`.
+    commands: dict[str, int]
+    #: The error replies by their first word, such as `MOVED`.
+    errors: dict[str, int]
+    #: CLUSTER SLOTS, CLUSTER SHARDS and CLUSTER NODES together.
+    topology_requests: int
+    #: How often `lose_reply` has struck.
+    lost_replies: int
+
+    @classmethod
+    def read(cls, activity: dict[str, Any]) -> Activity:
+        """Reads an element of the reply to `RCSIM activity`."""
+        return cls(**{field.name: activity[field.name] for field in fields(cls)})
+
+
+@dataclass(frozen=True)
+class Step:
+    """A part of a situation that has just happened."""
+
+    #: What has happened, as a sentence.
+    says: str
+    #: What the cluster offers now. `seamless`: all slots, without an interruption. `full`: all slots again, once the
+    #: client has noticed. `partial`: the shard of the key may not answer. `none`: no request needs to succeed.
+    service: Literal["seamless", "full", "partial", "none"]
 
 
 def key_slot(key: Key) -> int:

@@ -1,4 +1,4 @@
-"""A strategy for Hypothesis that draws faults. It needs the package `hypothesis`.
+"""Strategies for Hypothesis that draw faults and situations. They need the package `hypothesis`.
 
 @given(faults())
 def test_no_order_is_lost(redis_cluster_session, drawn):
@@ -10,8 +10,10 @@ def test_no_order_is_lost(redis_cluster_session, drawn):
 
 from __future__ import annotations
 
+import json
 from collections.abc import Sequence
 from dataclasses import dataclass
+from functools import cache
 from typing import Any, Literal
 
 from hypothesis import strategies
@@ -54,3 +56,28 @@ def faults(
     lengths = strategies.integers(1, max(1, longest_ms // 100)).map(lambda tenths: 100 * tenths)
     fault = strategies.builds(Fault, strategies.sampled_from(kinds), strategies.sampled_from(nodes), lengths)
     return strategies.lists(fault, max_size=max_size)
+
+
+def situations(
+    *, exclude: Sequence[str] = (), seed_address: bool = False, max_size: int = 3
+) -> strategies.SearchStrategy[list[str]]:
+    """Lists of names for `Cluster.situation`. They shrink to fewer and simpler situations.
+
+    Args:
+        exclude: the names of situations to leave out.
+        seed_address: whether the client starts from `Cluster.seed_address`. Some situations leave no other address.
+        max_size: the most situations in one list.
+    """
+    known = _situations_of_binary()
+    for name in exclude:
+        if name not in known:
+            raise ValueError(f'there is no situation "{name}"; the situations are {", ".join(known)}')
+    names = [name for name, needs_seed in known.items() if name not in exclude and (seed_address or not needs_seed)]
+    return strategies.lists(strategies.sampled_from(names), min_size=1, max_size=max_size)
+
+
+@cache
+def _situations_of_binary() -> dict[str, bool]:
+    """The name of each situation, and whether it needs the seed address."""
+    with Cluster(speed=0) as cluster:
+        return {it["name"]: it["needs_seed_port"] for it in json.loads(cluster.order("situations"))}
