@@ -8,6 +8,7 @@
 
 mod cluster;
 mod data;
+mod gateway;
 mod host;
 mod judge;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
