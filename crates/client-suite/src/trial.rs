@@ -232,6 +232,7 @@ impl Trial<'_> {
         let (check, time) = (self.main_check(), self.session.log.now() - start);
         let log = &mut self.session.log;
         if let Some(trouble) = trouble {
+            self.session.cluster.check_slots().map_err(Stop::Obstacle)?;
             let text = format!("{} after {}, {trouble}", seconds(time), step.says);
             log.find(Finding { check, is_failure: !is_optional, text });
             return Err(Stop::GivenUp);

@@ -7,7 +7,7 @@ use std::time::Duration;
 use rcsim::{ExternalClient, Received};
 use rcsim_gateway::{Gateway, NodeActivity, Pace, Seeds, Situation, Step};
 use rcsim_protocol::{Command, key_slot};
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Scenario, State};
 use serde_json::{Value, json};
 
 use super::data::{TAGS, stored_keys, value_of};
@@ -61,6 +61,12 @@ impl Cluster {
 
     pub(super) fn steps(&self, situation: &Situation, tag: &str) -> Result<Vec<Step>, String> {
         self.gateway.steps(situation, tag)
+    }
+
+    /// Checks that each slot has a running master that serves it.
+    pub(super) fn check_slots(&self) -> Result<(), String> {
+        let served = self.gateway.simulation().holds(State::SlotsCovered);
+        served.map_err(|why| format!("the cluster itself has not recovered: {why}"))
     }
 
     pub(super) fn activity(&self) -> Vec<NodeActivity> {

@@ -385,17 +385,12 @@ fn client_cut_off(script: &mut Script) -> Written {
     Ok(())
 }
 
-/// The links of the cluster bus count as clients, so a limit of 1 admits nobody.
+/// The links of the cluster bus count as clients, so a limit of 1 admits nobody, not even to raise it again.
 fn too_many_clients(script: &mut Script) -> Written {
-    let master = script.master.clone();
+    let (master, whole) = (script.master.clone(), script.until_whole());
     let fault = format!("{}\nkill-connections {master}", script.configure(&master, "maxclients", "1"));
-    let repair = script.configure(&master, "maxclients", &script.settings.maxclients.to_string());
     script.step(Partial, format!("the master {master} has too many clients"), fault);
-    script.step(
-        Full,
-        format!("{master} accepts clients again"),
-        format!("{repair}\n{}", script.until_whole()),
-    );
+    script.step(Full, format!("{master} restarts with its usual limit"), format!("reboot {master}\n{whole}"));
     Ok(())
 }
 
