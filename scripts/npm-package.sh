@@ -29,10 +29,12 @@ project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
 cp -r packages/npm/tests packages/npm/user-project/package{,-lock}.json "$project"
 cp tests/compatibility/npm-package.test.mts "$project/tests"
+cp -r crates/client-suite/adapters "$project"
 cd "$project"
 npm ci
 npm install --no-save "$packed"/rcsim-*.tgz
 
+npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2022 adapters/*.mjs
 npx tsc -p tests --noEmit false --outDir compiled
 node --test tests/node/*.test.mjs compiled/npm-package.test.mjs
 npx jest tests/jest

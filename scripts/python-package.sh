@@ -17,7 +17,7 @@ python3 -m venv "$place/tools"
 python3 -m venv "$place/user"
 export PATH="$place/tools/bin:$PATH" PIP_DISABLE_PIP_VERSION_CHECK=1
 export CARGO_TARGET_DIR="$root/target"
-pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' pytest hypothesis
+pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' pytest hypothesis redis valkey valkey-glide
 
 cd packages/python
 # The linter reads every Python file of the repository.
@@ -31,6 +31,8 @@ mypy ../../scripts/redis-suite
 mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/reader_cost.py
 mypy ../../scripts/planted-bugs.py
+mypy ../../crates/client-suite/tests/reference
+mypy ../../crates/client-suite/adapters
 
 rm -f "$root"/target/wheels/rcsim-*
 # It repeats cargo's advice on publishing for each crate.

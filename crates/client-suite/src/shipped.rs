@@ -15,4 +15,9 @@ adapters! {
     "ioredis" => "ioredis.mjs",
     "node-redis" => "node_redis.mjs",
     "redis-rs" => "redis_rs.rs",
+    "redisc" => "redisc.go",
+    "libvalkey" => "libvalkey.c",
+    "redis-rb" => "redis_rb.rb",
+    "phpredis" => "phpredis.php",
+    "predis" => "predis.php",
 }

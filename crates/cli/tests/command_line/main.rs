@@ -9,6 +9,7 @@
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
 //! | `serving`, `real_servers` | `rcsim serve`; with `--bus` |
+//! | `testing_clients` | `rcsim test-client` |
 //! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
@@ -55,6 +56,8 @@ mod server_binaries;
 mod server_refusals;
 mod serving;
 mod shrinking;
+#[cfg(unix)]
+mod testing_clients;
 mod texts;
 mod traces;
 mod unjudged;

@@ -7,6 +7,7 @@ mod injected_replies;
 mod limits;
 mod lost_writes;
 mod membership;
+mod situations;
 mod snapshots;
 mod stage;
 

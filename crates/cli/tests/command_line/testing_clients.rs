@@ -1,0 +1,108 @@
+//! `rcsim test-client`, with the reference client and its defects, and with adapters that misbehave.
+
+use serde_json::Value;
+
+use crate::binary::{CommandOutput, empty_folder, path, rcsim};
+
+const REFERENCE: [&str; 3] = ["python3", "-B", "crates/client-suite/tests/reference/adapter.py"];
+const DEFECTS: &str = include_str!("../../../client-suite/tests/reference/defects.txt");
+/// Its name would be markup in a page, and would clear a terminal.
+const GREETING: &str =
+    r#"printf '%s\n' '{"client": "<b>\u001b[2J", "version": "1", "workloads": ["commands"]}'"#;
+
+/// Runs the suite with options, which are separated by blanks.
+fn suite(options: &str, adapter: &[&str]) -> CommandOutput {
+    let options = options.split_whitespace();
+    rcsim(
+        &["test-client"]
+            .into_iter()
+            .chain(options)
+            .chain(["--"])
+            .chain(adapter.iter().copied())
+            .collect::<Vec<_>>(),
+    )
+}
+
+fn with_defect(options: &str, defect: &str) -> CommandOutput {
+    suite(options, &[&REFERENCE[..], &["--defect", defect]].concat())
+}
+
+/// Runs the first test with a shell script as the adapter.
+fn with_script(options: &str, script: &str) -> CommandOutput {
+    suite(&format!("--situation healthy --recover-within 1s {options}"), &["sh", "-c", script])
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_passes_everything() {
+    let output = suite("", &REFERENCE);
+    assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_with_one_defect_fails_the_check_for_it() {
+    let rows = DEFECTS.lines().filter(|line| !line.starts_with('#'));
+    let rows: Vec<Vec<&str>> = rows.map(|line| line.split_whitespace().collect()).collect();
+    assert!(rows.len() >= 9);
+    std::thread::scope(|scope| {
+        for row in &rows {
+            scope.spawn(move || {
+                let [defect, check, situation, workload] = row[..] else { panic!("four columns: {row:?}") };
+                let options = format!("--situation {situation} --workload {workload} --recover-within 5s");
+                let output = with_defect(&options, defect);
+                let has_failed =
+                    output.code == 1 && output.stdout.contains(&format!("failed {check}, in 1 test"));
+                assert!(has_failed, "{defect}:\n{}{}", output.stdout, output.stderr);
+            });
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_with_a_defect_has_its_combination_shrunk_to_the_cause() {
+    let options = "--seeds 3 --situation lost-reply,takeover --workload scripts --format json";
+    let report: Value = serde_json::from_str(&with_defect(options, "resends-writes").stdout).expect("JSON");
+    let tests = report["tests"].as_array().expect("tests");
+    let failed: Vec<&Value> = tests.iter().filter(|test| test["outcome"] == "failed").collect();
+    assert!(!failed.is_empty() && failed.iter().all(|test| test["situation"] == "lost-reply"), "{report:#}");
+}
+
+#[test]
+fn an_adapter_that_cannot_start_or_talks_nonsense_is_an_error() {
+    let missing = suite("", &["./no-such-adapter"]);
+    let broken = with_script("", "echo no module named redis >&2; exit 1");
+    let chatty = with_script("", &format!("{GREETING}; read line; echo connecting; sleep 600"));
+    for (output, words) in
+        [(missing, "cannot be started"), (broken, "no module named"), (chatty, "wrote `connecting`")]
+    {
+        assert!(output.code == 2 && output.stderr.contains(words), "{output:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_adapter_that_hangs_fails_and_leaves_the_other_situations_unjudged() {
+    let output = with_script("--situation takeover", &format!("{GREETING}; sleep 600"));
+    assert!(output.code == 1 && output.stdout.contains("connect has had no answer for 1.0 s"), "{output:?}");
+    assert!(output.last_line().ends_with("1 failed, 1 not judged"), "{output:?}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_recorded_failure_is_expected_and_the_adapters_words_stay_text() {
+    let folder = empty_folder("expected-failures");
+    let (known, page) = (folder.join("known.txt"), folder.join("client.html"));
+    let script = format!("{GREETING}; read line; echo '<script>' >&2; exit 3");
+    let first = with_script(&format!("--write-expected {} --html {}", path(&known), path(&page)), &script);
+    assert!(first.code == 1 && first.stdout.contains("failed stays-alive"), "{first:?}");
+    assert!(!first.stdout.contains('\u{1b}'), "{first:?}");
+    let page = std::fs::read_to_string(page).expect("a page");
+    assert!(page.contains("stderr: &lt;script&gt;") && !page.contains("<script") && !page.contains("<b>\\"));
+
+    let second = with_script(&format!("--expect {} --format junit", path(&known)), &script);
+    assert!(second.code == 0 && second.stdout.contains("<skipped message=\"expected failure"), "{second:?}");
+    let third = with_script(&format!("--expect {}", path(&known)), &format!("{GREETING}; sleep 600"));
+    assert_eq!(third.code, 1, "another failure of the same test: {third:?}");
+}

@@ -1,0 +1,64 @@
+//! The situations do what their steps say, and leave a cluster on which the next can be played.
+
+use rcsim_gateway::{Gateway, Pace, Service, Situation, default_cluster};
+use rcsim_scenario::{Scenario, State};
+
+const KEY: &str = "order";
+
+fn gateway(scenario: &Scenario) -> Gateway {
+    Gateway::open(scenario, 1, 0, Pace::on_demand()).unwrap_or_else(|why| panic!("{why}"))
+}
+
+/// The value of the key, if a running master returns it.
+fn stored_value(gateway: &mut Gateway) -> Option<String> {
+    let masters = gateway.simulation().nodes().into_iter().filter(|node| node.role == "master");
+    let replies =
+        masters.filter_map(|node| gateway.simulation_mut().command(&node.name, ["GET", KEY]).ok()?);
+    replies.filter(|reply| !reply.is_error()).map(|reply| reply.to_string()).next()
+}
+
+#[test]
+#[ignore = "slow"]
+fn all_situations_can_follow_each_other_and_lose_no_data() {
+    let mut gateway = gateway(&default_cluster_with_aof());
+    let set =
+        format!(r#"{{"command": {{"node": "master-of:{{{KEY}}}", "argv": ["SET", "{KEY}", "paid"]}}}}"#);
+    gateway.order(&set).and_then(|_| gateway.order("advance 2s")).expect("it is stored");
+    for situation in Situation::all() {
+        for step in gateway.steps(situation, KEY).unwrap_or_else(|why| panic!("{why}")) {
+            for order in &step.orders {
+                gateway.order(order).unwrap_or_else(|why| panic!("{}: {why}", situation.name));
+            }
+            if matches!(step.service, Service::Full | Service::Seamless) {
+                assert_eq!(gateway.simulation().holds(State::SlotsCovered), Ok(()), "{}", step.says);
+            }
+        }
+        for state in [State::ClusterOk, State::ReplicasAttached] {
+            assert_eq!(gateway.simulation().holds(state), Ok(()), "after {}", situation.name);
+        }
+        assert_eq!(stored_value(&mut gateway).as_deref(), Some("paid"), "after {}", situation.name);
+    }
+}
+
+#[test]
+fn a_cluster_without_replicas_has_no_failover() {
+    let mut scenario = default_cluster();
+    scenario.cluster.replicas = 0;
+    let refusal = gateway(&scenario).order("situation master-crashes b").expect_err("there is no replica");
+    assert!(refusal.to_string().contains("master-crashes does not apply: n1 has no replica"), "{refusal}");
+}
+
+#[test]
+fn a_test_gets_its_turn_after_each_step() {
+    let cluster = gateway(&default_cluster()).into_background().expect("sockets work");
+    let mut services = Vec::new();
+    cluster.situation("master-crashes", KEY, |_, service| services.push(service)).expect("it applies");
+    assert_eq!(services, [Service::Partial, Service::Full, Service::Full]);
+    assert!(cluster.order("story").expect("a story").contains("becomes master"));
+}
+
+fn default_cluster_with_aof() -> Scenario {
+    let mut scenario = default_cluster();
+    scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));
+    scenario
+}
