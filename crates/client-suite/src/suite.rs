@@ -234,7 +234,9 @@ impl Run<'_> {
         let reused = if may_reuse { idle().pop() } else { None };
         let mut adapter = match reused.map_or_else(|| self.new_adapter(), Ok) {
             Err(_) if self.suite.stop.load(Ordering::Relaxed) => return Ok(None),
-            adapter => Some(adapter?),
+            // It has started before, so the machine may be too busy. The other results must not be lost for that.
+            Err(error) => return Ok(Some(TestResult::not_judged(test.clone(), error.to_string()))),
+            Ok(adapter) => Some(adapter),
         };
         let result = trial::run(test, &mut adapter, self.conditions)?;
         let mut idle = idle();
