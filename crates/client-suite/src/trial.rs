@@ -31,7 +31,9 @@ use traffic::{Lane, Rules, Traffic};
 const OUTAGE: Duration = Duration::from_millis(300);
 const SILENCE: Duration = Duration::from_millis(700);
 /// The healthy shards must answer within this time. It keeps a fault shorter than the node timeout.
-const HEALTHY_LIMIT: Duration = Duration::from_secs(5);
+const HEALTHY_LIMIT: Duration = Duration::from_secs(4);
+/// What may be the beginning of a storm gets this much more time, because a busy machine slows a tight loop down.
+const STORM_TIME: Duration = Duration::from_secs(2);
 /// The lanes run this long before a step, so that blocking reads are blocked.
 const BEFORE_STEP: Duration = Duration::from_millis(40);
 /// The time for a client to close the connections that it no longer needs.
@@ -108,6 +110,7 @@ impl Trial<'_> {
         }
         self.watch_calm_cluster()?;
         self.check_commands()?;
+        self.session.traffic.check_failed_writes(&mut self.session.cluster, &mut self.session.log);
         self.close_client(connections_at_start)
     }
 
@@ -249,8 +252,12 @@ impl Trial<'_> {
 
     /// Keeps a fault for a while, and then looks whether the other shards can still be used.
     fn endure(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
-        let is_silent = step.symptom == Symptom::Silence;
+        let (is_silent, load, requests) =
+            (step.symptom == Symptom::Silence, self.load(), self.session.traffic.requests);
         self.session.pass(if is_silent { self.session.traffic.timeout() + SILENCE } else { OUTAGE })?;
+        if self.load().since(&load).is_rising(self.session.traffic.requests - requests) {
+            self.session.pass(STORM_TIME)?;
+        }
         // All classic subscriptions may share the connection that was hit.
         if step.service != Service::Partial || self.test.workload == Workload::PubSub {
             return Ok(());
@@ -259,12 +266,14 @@ impl Trial<'_> {
         let lanes = self.session.traffic.lanes.iter();
         let early_error = lanes.filter(is_spared).find_map(|lane| lane.progress.last_error.clone());
         self.session.traffic.start_count();
-        let is_stuck = |lane: &&Lane| is_spared(lane) && lane.progress.successes == 0;
+        let is_stuck = |lane: &&Lane| is_spared(lane) && !lane.works();
         let limit = HEALTHY_LIMIT.min(self.conditions.limit);
         self.session.wait(limit, &|session| !session.traffic.lanes.iter().any(|lane| is_stuck(&lane)))?;
-        // Without concurrency, a request for the faulty shard holds up all others.
-        let is_to_blame =
-            |lane: &&Lane| self.conditions.greeting.is_concurrent || lane.progress.last_error.is_some();
+        // To be slow is allowed. Without concurrency, a request for the faulty shard even holds up all others.
+        let is_concurrent = self.conditions.greeting.is_concurrent;
+        let is_to_blame = |lane: &&Lane| {
+            lane.progress.last_error.is_some() || (is_concurrent && lane.progress.successes == 0)
+        };
         let stuck = self.session.traffic.lanes.iter().filter(is_stuck).find(is_to_blame);
         let lasting = stuck.map(|lane| self.trouble(lane, limit));
         let is_failure = lasting.is_some();

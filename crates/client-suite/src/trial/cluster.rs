@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rcsim::{ExternalClient, Received};
 use rcsim_gateway::{Gateway, NodeActivity, Pace, Seeds, Situation, Step};
-use rcsim_protocol::{Command, key_slot};
+use rcsim_protocol::{Command, Reply, key_slot};
 use rcsim_scenario::{Scenario, State};
 use serde_json::{Value, json};
 
@@ -61,6 +61,16 @@ impl Cluster {
 
     pub(super) fn steps(&self, situation: &Situation, tag: &str) -> Result<Vec<Step>, String> {
         self.gateway.steps(situation, tag)
+    }
+
+    /// The values of keys with one tag; empty where there is no such string.
+    pub(super) fn values(&mut self, tag: &str, keys: Vec<String>) -> Vec<String> {
+        let Some(master) = self.master_of(tag) else { return Vec::new() };
+        let text = |value: &Reply| if let Reply::Bulk(_) = value { value.to_string() } else { String::new() };
+        match self.gateway.simulation_mut().command(&master, ["MGET".to_owned()].into_iter().chain(keys)) {
+            Ok(Some(Reply::Array(values))) => values.iter().map(text).collect(),
+            _ => Vec::new(),
+        }
     }
 
     /// Checks that each slot has a running master that serves it.

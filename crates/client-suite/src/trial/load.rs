@@ -7,12 +7,13 @@ use rcsim_gateway::NodeActivity;
 
 use crate::{Check, Finding};
 
-/// A client may always cause this much overhead, and as much again in each second.
-const FREE_OVERHEAD: f64 = 100.0;
+/// A client may always cause this much overhead, and more in each second.
+const FREE_OVERHEAD: u64 = 50;
+const FREE_OVERHEAD_PER_SECOND: u64 = 100;
 /// The overhead for each request above which a client gets a remark, and above which it fails. Libraries with a bounded
 /// number of retries stay below the second.
 const NOTED_OVERHEAD: u64 = 10;
-const STORM_OVERHEAD: u64 = 40;
+const STORM_OVERHEAD: u64 = 30;
 /// A pool may grow by a connection for each request in flight. Twice that, on one node, is a leak.
 const POOL_GROWTH: u64 = 8;
 
@@ -72,9 +73,14 @@ impl Load {
         parts.map(|(count, what)| format!("{count} {what}")).collect::<Vec<_>>().join(", ")
     }
 
+    /// Whether this may be the beginning of a storm.
+    pub(super) fn is_rising(&self, requests: u64) -> bool {
+        self.overhead() > FREE_OVERHEAD / 2 + NOTED_OVERHEAD * requests
+    }
+
     /// Judges this as the load of so many requests in this much real time.
     pub(super) fn storm(&self, requests: u64, time: Duration) -> Option<Finding> {
-        let free = (FREE_OVERHEAD * (1.0 + time.as_secs_f64())) as u64;
+        let free = FREE_OVERHEAD + FREE_OVERHEAD_PER_SECOND * time.as_millis() as u64 / 1000;
         let exceeds = |each: u64| self.overhead() > free + each * requests;
         exceeds(NOTED_OVERHEAD).then(|| Finding {
             check: Check::NoStorm,
@@ -117,6 +123,6 @@ mod tests {
         assert_eq!(weight("CLUSTERDOWN", 1000, 4), Some(true));
         assert_eq!(weight("CLUSTERDOWN", 1000, 40), Some(false));
         assert_eq!(weight("CLUSTERDOWN", 1000, 100), None);
-        assert_eq!(weight("CLUSTERDOWN", 200, 0), None);
+        assert_eq!(weight("CLUSTERDOWN", 150, 0), None);
     }
 }

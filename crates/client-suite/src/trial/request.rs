@@ -55,13 +55,16 @@ impl Request {
     /// The request with the number `id`, which is the `turn`th on these tags. Only pipelines and scans have several tags.
     pub(super) fn new(workload: Workload, tags: &[&str], id: u64, turn: u64) -> Request {
         let (tag, increment) = (tags[0], LEAST_INCREMENT + id);
-        let key = format!("{tag}:new:{id}");
+        let key = new_key(tag, id);
         let request = |title: &str, fields, expected| Request { fields, title: title.to_owned(), expected };
         match workload {
             Workload::Commands if turn % 2 == 1 => command(write(tag, id)),
             Workload::Commands => command(read(tag, turn / 2, Expected::Value)),
             Workload::ReplicaReads => command(read(tag, turn, Expected::ValueOfReplica)),
-            Workload::Scans if tags.len() == 1 => command(read(tag, turn, Expected::Value)),
+            // Only a command with a key can tell a client that its slot has moved.
+            Workload::Scans if tags.len() == 1 || turn.is_multiple_of(2) => {
+                command(read(tag, turn / 2, Expected::Value))
+            }
             Workload::Scans => {
                 request("a scan", json!({ "op": "scan", "match": STORED_PATTERN }), Expected::Scan)
             }
@@ -100,6 +103,16 @@ impl Request {
     pub(super) fn judge(&self, result: Result<Value, String>) -> Answer {
         result.map_or_else(Answer::Error, |reply| self.expected.compare(&reply))
     }
+}
+
+/// The key that the request `id` changes, if it writes to this tag.
+pub(super) fn new_key(tag: &str, id: u64) -> String {
+    format!("{tag}:new:{id}")
+}
+
+/// What the value of such a key shows.
+pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
+    Expected::Increment(LEAST_INCREMENT + id).compare(&value.into())
 }
 
 impl Expected {
@@ -157,10 +170,7 @@ fn read(tag: &str, turn: u64, expected: fn(String) -> Expected) -> (Vec<String>,
 
 fn write(tag: &str, id: u64) -> (Vec<String>, Expected) {
     let increment = LEAST_INCREMENT + id;
-    (
-        vec!["INCRBY".to_owned(), format!("{tag}:new:{id}"), increment.to_string()],
-        Expected::Increment(increment),
-    )
+    (vec!["INCRBY".to_owned(), new_key(tag, id), increment.to_string()], Expected::Increment(increment))
 }
 
 fn command((words, expected): (Vec<String>, Expected)) -> Request {

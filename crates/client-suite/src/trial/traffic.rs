@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::cluster::Cluster;
 use super::data::{TAGS, value_of};
 use super::log::Log;
-use super::request::{Answer, BLOCK_SECONDS, Request};
+use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, new_key};
 use crate::adapter::Adapter;
 use crate::{Check, Finding, Greeting, Workload};
 
@@ -84,6 +84,8 @@ pub(super) struct Traffic {
     pub(super) publisher_tag: &'static str,
     rules: Rules,
     count: u32,
+    /// The ids and titles of the requests that have ended with an error.
+    failed: Vec<(u64, String)>,
     /// The messages of this count by their text: the lane, and how often each has arrived.
     published: BTreeMap<String, (usize, u32)>,
 }
@@ -104,6 +106,7 @@ impl Traffic {
             publisher_tag: TAGS[1],
             rules: Rules::default(),
             count: 0,
+            failed: Vec::new(),
             published: BTreeMap::new(),
         }
     }
@@ -176,8 +179,9 @@ impl Traffic {
             return;
         };
         let answer = pending.request.judge(result);
-        // On a busy machine a timeout can strike in any step, and be retried.
-        let is_seamless = pending.is_seamless && at - pending.sent < self.timeout();
+        // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.
+        let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
+        let is_seamless = pending.is_seamless && (is_redirect || at - pending.sent < self.timeout());
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
         lane.due = log.now() + PAUSE;
         let error = match &answer {
@@ -187,11 +191,27 @@ impl Traffic {
             }
             _ => None,
         };
-        error.iter().for_each(|error| log.error(title, error));
+        if let Some(error) = &error {
+            log.error(title, error);
+            self.failed.push((id, title.clone()));
+        }
         if pending.count == self.count && answer != Answer::Empty {
             lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
         }
         self.finding(title, answer, is_seamless).into_iter().for_each(|finding| log.find(finding));
+    }
+
+    /// Looks at the keys of the writes whose replies could not show how often they were executed.
+    pub(super) fn check_failed_writes(&self, cluster: &mut Cluster, log: &mut Log) {
+        for tag in TAGS.into_iter().filter(|_| !self.failed.is_empty()) {
+            let values = cluster.values(tag, self.failed.iter().map(|(id, _)| new_key(tag, *id)).collect());
+            for ((id, title), value) in self.failed.iter().zip(values) {
+                if let repeated @ Answer::Repeated(_) = judge_new_value(*id, &value) {
+                    let title = format!("{title}, which ended with an error,");
+                    self.finding(&title, repeated, false).into_iter().for_each(|finding| log.find(finding));
+                }
+            }
+        }
     }
 
     /// Judges a message that a subscription has received.
