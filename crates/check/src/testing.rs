@@ -224,6 +224,7 @@ pub(crate) struct FakePlace {
     pub(crate) process: Process,
     pub(crate) node: FakeNode,
     pub(crate) durable_vote: Option<Epoch>,
+    pub(crate) nodes_conf: Option<String>,
     pub(crate) crash_report: Option<CrashReport>,
     pub(crate) stalled_until_ns: u64,
     pub(crate) emptied: u32,
@@ -266,6 +267,7 @@ impl FakeWorld {
             process: Process::Running,
             node: healthy_view(place, masters, replicas),
             durable_vote: None,
+            nodes_conf: None,
             crash_report: None,
             stalled_until_ns: 0,
             emptied: 0,
@@ -397,6 +399,9 @@ impl WorldView for FakeWorld {
     }
     fn crash_report(&self, place: Place) -> Option<&CrashReport> {
         self.places[place.index()].crash_report.as_ref()
+    }
+    fn stored_nodes_conf(&self, place: Place) -> Option<&[u8]> {
+        self.places[place.index()].nodes_conf.as_deref().map(str::as_bytes)
     }
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch> {
         self.places[place.index()].durable_vote

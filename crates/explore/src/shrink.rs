@@ -202,9 +202,12 @@ pub(crate) fn shrink_against_base(
 /// Whether a finding is an unmet expectation that the generator drew, as in a drill. Such an expectation holds only after
 /// all earlier steps: without one of them, it would fail on a correct server too.
 pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool {
-    let is_drawn = |id: &str| id.starts_with(nemesis::ID_PREFIX);
-    let is_reply = found.signature.id == REPLY_ID;
-    is_drawn(&found.signature.id) || is_reply && scenario.timeline.iter().all(|entry| is_drawn(&entry.id))
+    let id = &found.signature.id;
+    id.starts_with(nemesis::ID_PREFIX) || id == REPLY_ID && has_only_drawn_entries(scenario)
+}
+
+pub(crate) fn has_only_drawn_entries(scenario: &Scenario) -> bool {
+    scenario.timeline.iter().all(|entry| entry.id.starts_with(nemesis::ID_PREFIX))
 }
 
 /// Applies all reductions repeatedly until nothing changes.

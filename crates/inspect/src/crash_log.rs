@@ -23,11 +23,16 @@ const REPORTING_FUNCTIONS: [&str; 7] = [
 
 const SIGABRT: i32 = 6;
 
+/// Valkey logs this, and then at most so many further lines, before a crash whose stack has no names.
+const ABORTED_SYNC: (&str, u8) = ("Aborting dual channel sync. Main channel psync result", 3);
+
 /// The crash report of one process, as far as it has been written.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CrashLog {
     report: Option<ParsedReport>,
     sanitizer: SanitizerLog,
+    /// The last line with [`ABORTED_SYNC`], and how many more lines it stays relevant for.
+    aborted_sync: Option<(String, u8)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -64,14 +69,20 @@ impl CrashLog {
             self.sanitizer.read_line(line.text);
         }
         if line.text.starts_with("=== ") && line.text.contains(" BUG REPORT START") {
-            self.report = Some(ParsedReport::default());
+            let lines = Vec::from_iter(self.aborted_sync.take().map(|(line, _)| line));
+            self.report = Some(ParsedReport { lines, ..ParsedReport::default() });
         } else if let Some(report) = &mut self.report {
-            if line.role == b'C' && report.lines.is_empty() {
+            if line.role == b'C' && report.lines.iter().all(|it| it.contains(ABORTED_SYNC.0)) {
                 // A forked child has crashed, and the server continues.
                 self.report = None;
             } else {
                 report.read_line(line.text);
             }
+        } else if line.text.contains(ABORTED_SYNC.0) {
+            self.aborted_sync = Some((line.text.to_owned(), ABORTED_SYNC.1));
+        } else if !line.text.is_empty() {
+            self.aborted_sync =
+                self.aborted_sync.take().and_then(|(text, left)| Some((text, left.checked_sub(1)?)));
         }
     }
 
@@ -219,7 +230,8 @@ fn file_and_line(at: &str) -> String {
 /// The function of a frame such as `redis-server *:6379(call+0xdb)[0x55d5536db6fb]`, or its offset in the file if it has
 /// no exported name. `None` for frames in libraries, and for those that write the report.
 fn own_function(frame: &str) -> Option<String> {
-    let (object, symbol) = frame.rsplit_once(")[")?.0.rsplit_once('(')?;
+    // Some C libraries print a space before the address.
+    let (object, symbol) = frame.rsplit_once('[')?.0.trim_end().strip_suffix(')')?.rsplit_once('(')?;
     let is_library = object.ends_with(".so") || object.contains(".so.") || object.starts_with("/proc/");
     let name = symbol.split_once('+').map(|(name, _)| name).filter(|name| !name.is_empty()).unwrap_or(symbol);
     (!is_library && !name.is_empty() && !REPORTING_FUNCTIONS.contains(&name)).then(|| name.to_owned())
@@ -261,7 +273,7 @@ mod tests {
             "",
             "7 server *",
             "server *:6379 [cluster](_serverAssert+0x1)[0x10]",
-            "server *:6379 [cluster](dbDelete+0x2)[0x20]",
+            "server *:6379 [cluster](dbDelete+0x2) [0x20]",
             "server *:6379 [cluster](+0xabc)[0x30]",
             "/lib/libc.so.6(__libc_start_main+0x85)[0x40]",
             "------ CLIENT LIST OUTPUT ------",
@@ -301,5 +313,16 @@ mod tests {
         log.read_line(&LogLine { role: b'C', text: "==> rdb.c:1 'x' is not true" });
         assert_eq!(log.finish(Exit::Status(0)), None);
         assert_eq!(log.finish(Exit::Spinning).map(|(cause, _)| cause), Some(ExitCause::Watchdog));
+    }
+
+    #[test]
+    fn an_aborted_sync_belongs_to_the_cause_only_right_before_the_crash() {
+        for (others, lines) in [(3, 2), (4, 1)] {
+            let aborted = format!("# {} -1", ABORTED_SYNC.0);
+            let crash = ["", START, "# Server 1.0 crashed by signal: 11, si_code: 1"];
+            let log = [&[aborted.as_str()][..], &vec!["# Reconnecting"; others][..], &crash[..]].concat();
+            let report = finish(&log, Exit::Signal(11)).and_then(|(_, report)| report);
+            assert_eq!(report.expect("a crash").lines.len(), lines);
+        }
     }
 }

@@ -14,21 +14,38 @@ pub struct Judgement {
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub attributions: Vec<Attribution>,
+    /// For each finding about a reply or a program, its text and the id of its timeline entry.
+    entries: Vec<(String, String)>,
 }
 
 impl Judgement {
-    pub(crate) const EMPTY: &Judgement =
-        &Judgement { invariants: Vec::new(), unjudged: Vec::new(), attributions: Vec::new() };
+    pub(crate) const EMPTY: &Judgement = &Judgement {
+        invariants: Vec::new(),
+        unjudged: Vec::new(),
+        attributions: Vec::new(),
+        entries: Vec::new(),
+    };
 
     /// Combines its parts.
     pub fn new(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Judgement {
-        Judgement { invariants: Vec::new(), unjudged, attributions }
+        Judgement { invariants: Vec::new(), unjudged, attributions, entries: Vec::new() }
     }
 
     /// Adds the ids of all invariants.
     #[must_use]
     pub fn of_invariants(self, invariants: Vec<&'static str>) -> Judgement {
         Judgement { invariants, ..self }
+    }
+
+    /// Adds, for each finding about a reply or a program, its text and the id of its timeline entry.
+    #[must_use]
+    pub fn of_entries(self, entries: Vec<(String, String)>) -> Judgement {
+        Judgement { entries, ..self }
+    }
+
+    /// The id of the timeline entry whose reply, output or exit status a finding is about; `None` for other findings.
+    pub fn entry_of(&self, finding: &Finding) -> Option<&str> {
+        self.entries.iter().find(|(text, _)| *text == finding.text).map(|(_, id)| id.as_str())
     }
 
     /// The reason why this invariant was not judged; `None` if it was.

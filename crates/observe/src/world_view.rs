@@ -83,6 +83,10 @@ pub trait WorldView {
     }
     /// `lastVoteEpoch` as the durable nodes.conf there has it; `None` without a readable file.
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch>;
+    /// The nodes.conf that a process would read there; `None` without such a file.
+    fn stored_nodes_conf(&self, _place: Place) -> Option<&[u8]> {
+        None
+    }
     /// How often the disk there was emptied.
     fn disk_emptied(&self, place: Place) -> u32;
     /// How often a backup has replaced the snapshot there.

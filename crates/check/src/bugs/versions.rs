@@ -6,6 +6,16 @@ use rcsim_protocol::{Change, Series, Version};
 
 use super::{Bug, Presence};
 
+/// The bugs that only binaries have, and that no [`Change`] separates from their fix, with the release series that have
+/// shown them in real time.
+const SEEN_IN: &[(&str, &[(&str, &str)])] = &[
+    ("X-50", &[("Redis", "8.0"), ("Valkey", "8.1")]),
+    ("X-53", &[("Valkey", "8.0")]),
+    ("X-54", &[("Valkey", "8.0"), ("Valkey", "8.1")]),
+    ("X-56", &[("Redis", "8.6")]),
+    ("X-57", &[("Valkey", "8.0"), ("Valkey", "8.1")]),
+];
+
 impl Bug {
     /// Whether servers of this version or release series have the bug. Never [`Presence::Later`].
     pub fn presence_in(&self, version: impl Into<Series>) -> Presence {
@@ -13,6 +23,11 @@ impl Bug {
         let only_if = |has_it| if has_it { Presence::Yes } else { Presence::No };
         let fixed_by = |change| if version.has(change) { Presence::No } else { self.presence };
         let lessened_by = |change| if version.has(change) { Presence::Partly } else { self.presence };
+        if let Some((_, seen)) = SEEN_IN.iter().find(|(id, _)| *id == self.id) {
+            return only_if(
+                seen.iter().any(|(product, release)| Series::of_server(product, release) == version),
+            );
+        }
         match self.id {
             "EL-03" => fixed_by(Change::NewShardSyncsFully),
             "EL-05" => fixed_by(Change::RefusedLearnOwners),
@@ -54,12 +69,10 @@ impl Bug {
             "X-31" | "X-34" | "X-35" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-36" => only_if(version.has(Change::TargetsFetchSlots)),
             "X-38" => only_if(version.has(Change::SavesWaitForTurnEnd)),
-            // The model never has these three, so the changes only name the releases that do.
-            "X-50" => only_if(
-                version.has(Change::ReportsComeFromVoters) && !version.has(Change::DatabasesAreCounted),
-            ),
+            // The model never has these, so the changes only name the releases that do.
             "X-51" => fixed_by(Change::ReportsComeFromVoters),
-            "X-52" => only_if(version.has(Change::SetslotReplicatesFirst)),
+            "X-52" | "X-55" => only_if(version.has(Change::SetslotReplicatesFirst)),
+            "X-58" => only_if(version.has(Change::ConfigIsReplaced)),
             "X-33" => fixed_by(Change::RolesAreAnnounced),
             _ => self.presence,
         }
@@ -87,7 +100,8 @@ mod tests {
             let is_later = bug.presence == Presence::Later;
             let expected = if is_later { Presence::No } else { bug.presence };
             assert_eq!(bug.presence_in(Version::Redis70), expected, "{}", bug.id);
-            assert!(!is_later || versions().any(|version| bug.is_in(version)), "{}", bug.id);
+            let is_seen = SEEN_IN.iter().any(|(id, _)| *id == bug.id);
+            assert!(!is_later || is_seen || versions().any(|version| bug.is_in(version)), "{}", bug.id);
         }
     }
 

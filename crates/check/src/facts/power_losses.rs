@@ -16,6 +16,8 @@ pub(crate) enum Damage {
     Torn,
     /// The disk had lied about its last fsync.
     Lie,
+    /// It had replaced the previous file without an fsync, and the disk has kept only a part of it.
+    Cut,
     /// A promotion was written without an fsync (DV-123).
     UnsyncedPromotion,
 }
@@ -140,6 +142,8 @@ impl PowerLoss {
             Some(Damage::Lie)
         } else if !version.has(Change::ConfigIsReplaced) {
             Some(Damage::Torn)
+        } else if was_cut(place, facts, world) {
+            Some(Damage::Cut)
         } else {
             is_written.then_some(Damage::UnsyncedPromotion)
         };
@@ -180,6 +184,17 @@ impl PowerLoss {
             owners,
         }
     }
+}
+
+/// Whether the last save had no fsync, and the file has a hole or lacks the end of its last line.
+fn was_cut(place: Place, facts: &Facts, world: &dyn WorldView) -> bool {
+    let is_whole = |file: &[u8]| {
+        let last_line = file.strip_suffix(b"\n").and_then(|lines| lines.rsplit(|byte| *byte == b'\n').next());
+        last_line.is_some_and(|line| line.starts_with(b"vars ")) && !file.contains(&0)
+    };
+    let last_save = facts.journal.at(place).find(|it| matches!(it.event, Event::ConfigSaved { .. }));
+    last_save.is_some_and(|it| it.event == Event::ConfigSaved { fsync: false })
+        && world.stored_nodes_conf(place).is_some_and(|file| !is_whole(file))
 }
 
 /// Whether the disk has lied about an fsync that was reported at this time or later.

@@ -434,10 +434,12 @@ impl<'a> Copies<'a> {
             Some(heir) if heir.must_have => _ = self.copies.remove(&place),
             Some(heir) => self.delete(place, heir.fate),
             None => {
-                // A late packet can carry a claim that was true once.
+                // A late packet can carry a claim that was true once, also at an epoch that its sender took afterwards.
+                let raised = to.and_then(|to| self.history.raised_claim(to, self.write.slot, epoch));
                 let claim = self.steps.iter().rev().find_map(|(number, step)| match step.kind {
                     StepKind::Handover { epoch: real, ref how, .. }
-                        if Some(step.place) == to && real == epoch =>
+                        if Some(step.place) == to
+                            && (real == epoch || raised.is_some_and(|it| *number < it)) =>
                     {
                         Some(self.why_left_behind(*number, (place, step.place), how, &step.record))
                     }

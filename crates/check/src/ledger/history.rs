@@ -46,6 +46,8 @@ pub(super) struct History {
     pub(super) unreplicated_imports: Vec<Arc<Record>>,
     /// The atomic migrations that failed at their source.
     pub(super) failed_exports: Vec<Arc<Record>>,
+    /// The config epochs that nodes took while they claimed slots, each with those slots and the number of steps by then.
+    raised_claims: Vec<(Place, Epoch, SlotSet, usize)>,
     /// For a slot, the node at which a key last arrived, and the number of steps by then.
     arrivals: BTreeMap<Slot, (Place, usize)>,
     /// The end of the last process at a place.
@@ -293,6 +295,14 @@ impl History {
                 self.release(place, &before.without(&now), record, &|_, _| Handover::Restart);
                 self.claim(place, &now.without(&before), record, &|_, _| Handover::Restart);
             }
+            Event::ConfigEpochChanged { epoch, .. } => {
+                self.raised_claims.push((
+                    place,
+                    epoch,
+                    self.claimed[place.index()].clone(),
+                    self.steps.len(),
+                ));
+            }
             Event::Reconfigured { was_master: true, .. } => {
                 let slots = self.claimed[place.index()].clone();
                 self.release(place, &slots, record, &|_, _| Handover::Unexplained);
@@ -372,6 +382,12 @@ impl History {
     /// Whether events have reported that a node claims a slot.
     pub(super) fn has_claimed(&self, place: Place, slot: Slot) -> bool {
         self.claimed[place.index()].contains(slot)
+    }
+
+    /// The number of steps by the time when a node that claimed this slot took this config epoch.
+    pub(super) fn raised_claim(&self, place: Place, slot: Slot, epoch: Epoch) -> Option<usize> {
+        let mut raised = self.raised_claims.iter();
+        raised.find(|it| (it.0, it.1) == (place, epoch) && it.2.contains(slot)).map(|it| it.3)
     }
 
     pub(super) fn import(&self, slot: Slot, place: Place) -> Option<&Import> {

@@ -16,8 +16,12 @@ pub(crate) struct CheckBench {
 
 impl CheckBench {
     /// The weaknesses by which a power loss damages nodes.conf, each with a version that has it.
-    pub(crate) const TEARS: [(&str, Version); 3] =
-        [("X-6", Version::Redis70), ("X-27", Version::Redis74), ("X-38", Version::Valkey91)];
+    pub(crate) const TEARS: [(&str, Version); 4] = [
+        ("X-6", Version::Redis70),
+        ("X-27", Version::Redis74),
+        ("X-38", Version::Valkey91),
+        ("X-58", Version::Redis74),
+    ];
 
     /// A healthy cluster with a node timeout of 5 s.
     pub(crate) fn new(masters: u32, replicas: u32) -> CheckBench {
@@ -86,6 +90,9 @@ impl CheckBench {
         } else if weakness == "X-38" {
             self.event(place, promoted(PromotionCause::Election, place + 3, 1));
             self.event(place, Event::ConfigSaved { fsync: false });
+        } else if weakness == "X-58" {
+            self.event(place, Event::ConfigSaved { fsync: false });
+            self.world.places[place as usize].nodes_conf = Some(String::new());
         }
         self.event(place, Event::PoweredOff);
     }

@@ -48,14 +48,47 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the server failed the assertion on a key's slot while EXEC checked whether a watched key had expired",
         watched_key_in_other_slot,
     ),
+    weakness(
+        "X-53",
+        &["S21"],
+        "the server failed the assertion on a slot's output bytes while it took a replicated SELECT off that counter",
+        select_without_replicas,
+    ),
+    weakness(
+        "X-54",
+        &["S21"],
+        "the server still had a replica when it freed its backlog at the end of a full sync, and was demoted after it had \
+         served one; for two minutes after that one began",
+        lingering_channel,
+    ),
+    weakness(
+        "X-55",
+        &["S21"],
+        "the replica died of SIGSEGV in the handler of a connection, right after it logged that the PSYNC on the main \
+         channel of a dual-channel sync had failed",
+        reset_main_channel,
+    ),
+    weakness(
+        "X-56",
+        &["S21"],
+        "the server failed the assertion on the TTLs of a hash while HSETEX set a field",
+        repeated_field,
+    ),
 ];
+
+/// A master keeps the snapshot channel of a replica for 60 s after it has closed, and a sync may take as long again.
+const LINGERING_NS: u64 = 120_000_000_000;
 
 /// A binary shows no flag of a client, so the evidence is the place of the crash and its caller.
 fn lookup_outside_command(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let report = scene.world.crash_report(violation.places[0])?;
-    let is_outside =
-        |name: &String| ["getNodeByQuery", "handleClientsBlockedOnKeys"].contains(&name.as_str());
-    let is_it = report.signature == "SIGSEGV in lookupKey" && report.stack.iter().take(4).any(is_outside);
+    let is_outside = |pair: &[String]| match (pair[0].as_str(), pair[1].as_str()) {
+        ("getNodeByQuery" | "handleClientsBlockedOnKeys", _) => true,
+        // A build may lack the name of the function that wakes clients. A command would be below `call`.
+        (caller, "processCommand") => is_unnamed(caller),
+        _ => false,
+    };
+    let is_it = report.signature == "SIGSEGV in lookupKey" && report.stack.windows(2).take(4).any(is_outside);
     exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
 }
 
@@ -70,10 +103,48 @@ fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
 }
 
 fn watched_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    assertion("== server.current_client->slot", "isWatchedKeyExpired", violation, scene)
+}
+
+fn select_without_replicas(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let caller = "clusterSlotStatsDecrNetworkBytesOutForReplication";
+    assertion("network_bytes_out >= (uint64_t)llabs(len)", caller, violation, scene)
+}
+
+fn lingering_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    assertion("listLength(server.replicas) == 0", "readSyncBulkPayload", violation, scene)?;
+    let mut life = scene.records(violation.places[0]).take_while(|it| it.event.kind() != EventKind::Started);
+    life.find(|it| matches!(it.event, Event::Reconfigured { was_master: true, .. }))?;
+    let sync = life.find(|it| it.event.kind() == EventKind::FullResync)?;
+    Some(Mark::of(sync).until(sync.at_ns + LINGERING_NS))
+}
+
+/// The functions of this crash have no exported names.
+fn reset_main_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let place = violation.places[0];
+    let report = scene.world.crash_report(place)?;
+    let abort = scene.last_of(place, &[EventKind::SyncAborted])?;
+    let is_it = report.signature.starts_with("SIGSEGV")
+        && report.lines.iter().any(|line| line.contains("Main channel psync result"))
+        && report.stack.iter().find(|name| !is_unnamed(name)).is_some_and(|name| name.starts_with("ae"));
+    let mark = Mark::of(abort).until(abort.at_ns + scene.facts.timing.cron_ns);
+    exit(ExitCause::Signal, violation, scene).and(is_it.then_some(mark))
+}
+
+fn repeated_field(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    assertion("expireMeta.trash == 0", "hsetexCommand", violation, scene)
+}
+
+/// The present event, if the server has failed an assertion with this text below this function.
+fn assertion(condition: &str, caller: &str, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let report = scene.world.crash_report(violation.places[0])?;
-    let is_it = report.signature.contains("== server.current_client->slot")
-        && report.stack.iter().any(|name| name == "isWatchedKeyExpired");
+    let is_it = report.signature.contains(condition) && report.stack.iter().any(|name| name == caller);
     exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
+}
+
+/// Whether a frame is only an offset in the binary.
+fn is_unnamed(frame: &str) -> bool {
+    frame.starts_with("+0x")
 }
 
 /// The present event, if it is an exit for this reason.
@@ -88,7 +159,32 @@ mod tests {
     use rcsim_protocol::{Series, Version};
 
     use super::*;
-    use crate::testing::CheckBench;
+    use crate::testing::*;
+
+    /// A cluster whose first node runs a release such as `Redis 8.0.2`.
+    fn server(release: &str) -> CheckBench {
+        let (product, release) = release.split_once(' ').expect("two words");
+        let series = Series::of_server(product, release);
+        let mut bench = CheckBench::of_version(3, 0, series.version());
+        bench.world.places[0].node.series = Some(series);
+        bench.restart(0);
+        bench
+    }
+
+    fn report(signature: &str, stack: &str) -> CrashReport {
+        let mut report = CrashReport::new(signature);
+        report.stack = stack.split(' ').map(str::to_owned).collect();
+        report
+    }
+
+    /// The weakness that explains this crash of the first node.
+    fn crash(mut bench: CheckBench, report: CrashReport) -> Option<&'static str> {
+        let why = if report.signature.starts_with("SIG") { ExitCause::Signal } else { ExitCause::Assertion };
+        bench.world.places[0].crash_report = Some(report);
+        bench.event(0, Event::Exited { why });
+        let [known] = bench.known("S21")[..] else { panic!("one crash") };
+        known
+    }
 
     #[test]
     fn a_known_assertion_explains_no_other_crash_and_none_in_another_version() {
@@ -113,27 +209,87 @@ mod tests {
     #[test]
     fn a_release_is_judged_by_its_own_changes_and_not_by_those_of_the_closest_version() {
         for (release, expected) in [("8.0.1", Some("X-29")), ("8.1.1", None)] {
-            let mut bench = CheckBench::of_version(3, 0, Version::Valkey81);
-            bench.world.places[0].node.series = Some(Series::of_server("Valkey", release));
-            bench.restart(0);
+            let mut bench = server(&format!("Valkey {release}"));
             bench.event(0, Event::Exited { why: ExitCause::DeletionWhilePaused });
             assert_eq!(bench.known("S21"), [expected]);
         }
     }
 
     #[test]
-    fn x_50_explains_no_crash_of_a_lookup_inside_a_command_or_in_a_fixed_version() {
-        for (version, caller, expected) in [
-            (Version::Valkey81, "getNodeByQuery", Some("X-50")),
-            (Version::Valkey81, "getCommand", None),
-            (Version::Valkey91, "getNodeByQuery", None),
+    fn x_50_explains_no_crash_of_a_lookup_inside_a_command_or_in_a_fixed_release() {
+        for (release, callers, expected) in [
+            ("Valkey 8.1.1", "lookupKeyReadWithFlags getNodeByQuery processCommand", Some("X-50")),
+            ("Valkey 8.1.1", "lookupKeyReadWithFlags getCommand call processCommand", None),
+            ("Valkey 9.1.0", "lookupKeyReadWithFlags getNodeByQuery processCommand", None),
+            ("Redis 8.0.2", "+0x17 processCommand", Some("X-50")),
+            ("Redis 8.0.2", "+0x17 call processCommand", None),
+            ("Redis 8.6.2", "+0x17 processCommand", None),
         ] {
-            let mut bench = CheckBench::of_version(3, 0, version);
-            let mut report = CrashReport::new("SIGSEGV in lookupKey");
-            report.stack = ["lookupKey", "lookupKeyReadWithFlags", caller].map(str::to_owned).into();
-            bench.world.places[0].crash_report = Some(report);
-            bench.event(0, Event::Exited { why: ExitCause::Signal });
-            assert_eq!(bench.known("S21"), [expected], "{version} {caller}");
+            let report = report("SIGSEGV in lookupKey", &format!("lookupKey {callers}"));
+            assert_eq!(crash(server(release), report), expected, "{release} {callers}");
+        }
+    }
+
+    #[test]
+    fn x_53_and_x_56_explain_only_their_own_assertion_caller_and_release() {
+        let statistics = "clusterSlotStatsDecrNetworkBytesOutForReplication";
+        for (id, condition, caller, [affected, fixed]) in [
+            (
+                "X-53",
+                "network_bytes_out >= (uint64_t)llabs(len)",
+                statistics,
+                ["Valkey 8.0.1", "Valkey 8.1.1"],
+            ),
+            ("X-56", "expireMeta.trash == 0", "hsetexCommand", ["Redis 8.6.2", "Redis 8.8.0"]),
+        ] {
+            let known = |release, condition, caller| {
+                crash(server(release), report(&format!("assertion '{condition}'"), caller))
+            };
+            assert_eq!(known(affected, condition, caller), Some(id));
+            let others = [
+                known(fixed, condition, caller),
+                known(affected, "a", caller),
+                known(affected, condition, "f"),
+            ];
+            assert_eq!(others, [None; 3], "{id}");
+        }
+    }
+
+    #[test]
+    fn x_54_explains_its_assertion_only_soon_after_the_same_process_has_served_a_full_sync() {
+        for (has_served, restarts, wait_s, caller, expected) in [
+            (true, false, 50, "readSyncBulkPayload", Some("X-54")),
+            (false, false, 50, "readSyncBulkPayload", None),
+            (true, true, 50, "readSyncBulkPayload", None),
+            (true, false, 130, "readSyncBulkPayload", None),
+            (true, false, 50, "replicationCron", None),
+        ] {
+            let mut bench = server("Valkey 8.1.1");
+            has_served.then(|| bench.event(0, Event::FullResync { offset: Offset(1) }));
+            restarts.then(|| bench.restart(0));
+            bench.event(0, demoted(1));
+            bench.advance(wait_s * SECOND);
+            assert_eq!(
+                crash(bench, report("assertion 'listLength(server.replicas) == 0'", caller)),
+                expected
+            );
+        }
+    }
+
+    #[test]
+    fn x_55_explains_a_signal_only_in_the_handler_that_has_just_aborted_a_dual_channel_sync() {
+        for (is_logged, wait_ns, stack, expected) in [
+            (true, 1, "+0x1 +0x2 aeMain", Some("X-55")),
+            (false, 1, "+0x1 +0x2 aeMain", None),
+            (true, SECOND, "+0x1 +0x2 aeMain", None),
+            (true, 1, "+0x1 clusterCron aeMain", None),
+        ] {
+            let mut bench = server("Valkey 9.1.0");
+            bench.event(0, Event::SyncAborted { why: ReplicationDown::Lost, received: 0 });
+            bench.advance(wait_ns);
+            let mut report = report("SIGSEGV in +0x1", stack);
+            report.lines.extend(is_logged.then(|| "Main channel psync result -1".to_owned()));
+            assert_eq!(crash(bench, report), expected, "{is_logged} {wait_ns} {stack}");
         }
     }
 

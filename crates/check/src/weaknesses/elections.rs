@@ -52,6 +52,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     ),
     weakness("X-6", WINS, DAMAGED_WIN, |it, scene| flawed(Flaw::File(Damage::Torn), it, scene)),
     weakness("X-27", WINS, DAMAGED_WIN, |it, scene| flawed(Flaw::File(Damage::Lie), it, scene)),
+    weakness("X-58", WINS, DAMAGED_WIN, |it, scene| flawed(Flaw::File(Damage::Cut), it, scene)),
     weakness(
         "X-20",
         &["S3"],

@@ -1,8 +1,9 @@
-//! Why a node's own votes, epochs or ID went back, or were not saved (S1, S2, S5, S15, S26).
+//! Why a node's own votes, epochs or ID went back, or were not saved (S1, S2, S5, S15, S26), or why it cannot load its
+//! nodes.conf (S15, S21).
 
 use rcsim_observe::reason::{EpochCause, PromotionCause};
 use rcsim_observe::{DiskTrouble, Event, EventKind, Record};
-use rcsim_protocol::Change;
+use rcsim_protocol::{Change, nodes_conf};
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use super::tears::{self, Damage, Tear};
@@ -28,6 +29,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness("X-27", &["S2"], "the disk lied about the fsync that followed this vote", false_fsync),
     tears::detector!(Torn, &["S1"], LOST_VOTE, second_vote),
     tears::detector!(Lie, &["S1"], LOST_VOTE, second_vote),
+    tears::detector!(Cut, &["S1"], LOST_VOTE, second_vote),
     weakness(
         "X-24",
         &["S15"],
@@ -50,6 +52,14 @@ pub(super) const DETECTORS: &[Detector] = &[
             .mark_if(Damage::Torn)
     }),
     tears::detector!(Lie, &["S5", "S15"], DAMAGED, damaged_file),
+    tears::detector!(Cut, &["S5", "S15"], DAMAGED, damaged_file),
+    weakness(
+        "X-57",
+        &["S15", "S21"],
+        "the server refused its nodes.conf or died of SIGSEGV in loading it, and the file gives a replica another shard ID \
+         than its master",
+        stale_shard_id,
+    ),
     weakness(
         "EP-09",
         &["S5"],
@@ -128,6 +138,29 @@ fn saved_secret(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let has_secret =
         |at_ns| scene.facts.places().any(|other| scene.had_change(other, at_ns, Change::ClustersShareSecret));
     (is_unreadable(violation) && starts.chain([start_ns]).any(has_secret)).then(|| Mark::of(save))
+}
+
+fn stale_shard_id(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let place = violation.places[0];
+    let has_failed = match violation.invariant.id {
+        "S15" => is_unreadable(violation),
+        _ => scene.world.crash_report(place)?.signature == "SIGSEGV in clusterLoadConfig",
+    };
+    // A file that rcsim cannot parse either has another flaw.
+    let file =
+        scene.world.stored_nodes_conf(place).filter(|file| has_failed && nodes_conf::parse(file).is_ok())?;
+    let text = String::from_utf8_lossy(file);
+    let lines = Vec::from_iter(text.lines().filter_map(shard_line));
+    let differs =
+        |&(_, master, shard): &(&str, &str, &str)| lines.iter().any(|it| it.0 == master && it.2 != shard);
+    let save = scene.last_of(place, &[EventKind::ConfigSaved])?;
+    lines.iter().any(differs).then(|| Mark::of(save).at_fault(place, scene.now_ns))
+}
+
+/// The node ID, the master's ID and the shard ID in a line of nodes.conf.
+fn shard_line(line: &str) -> Option<(&str, &str, &str)> {
+    let [id, address, _, master, ..] = Vec::from_iter(line.split(' '))[..] else { return None };
+    Some((id, master, address.split(',').find_map(|field| field.strip_prefix("shard-id="))?))
 }
 
 fn late_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -75,8 +75,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "unknown-migration-partner",
         &["S28"],
-        "the replica has refused a CLUSTER SETSLOT for the node that it names, and at that moment does not know one of \
-         the masters in its own master's table as a master",
+        "the replica has refused a CLUSTER SETSLOT because it does not know the master that the command names, or \
+         because it takes a node for a replica while its own master knows such a node as a master",
         divergence::unknown_migration_partner,
     ),
     weakness(

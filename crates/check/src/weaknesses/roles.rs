@@ -24,6 +24,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     ),
     tears::detector!(Torn, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
     tears::detector!(Lie, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
+    tears::detector!(Cut, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
     tears::detector!(UnsyncedPromotion, &["S18", "L6"], LOST_PROMOTION, lost_promotion),
     weakness(
         "X-5",

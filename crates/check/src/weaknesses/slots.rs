@@ -27,6 +27,7 @@ const REPLICA_IN_FILE: &str = "after a power loss, nodes.conf gave the slots to 
 pub(super) const DETECTORS: &[Detector] = &[
     tears::detector!(Torn, &["S7"], REPLICA_IN_FILE, tables::replica_in_file),
     tears::detector!(Lie, &["S7"], REPLICA_IN_FILE, tables::replica_in_file),
+    tears::detector!(Cut, &["S7"], REPLICA_IN_FILE, tables::replica_in_file),
     weakness(
         "SL-10",
         &["S7"],
@@ -67,6 +68,7 @@ pub(super) const DETECTORS: &[Detector] = &[
     ),
     tears::detector!(Torn, OWNERS, DAMAGED_FILE, lost_claims::damaged_file),
     tears::detector!(Lie, OWNERS, DAMAGED_FILE, lost_claims::damaged_file),
+    tears::detector!(Cut, OWNERS, DAMAGED_FILE, lost_claims::damaged_file),
     tears::detector!(UnsyncedPromotion, OWNERS, DAMAGED_FILE, lost_claims::damaged_file),
     weakness(
         "MI-09",

@@ -1,4 +1,4 @@
-//! What a power loss took from a nodes.conf: the evidence for in all families of detectors.
+//! What a power loss took from a nodes.conf: the evidence for in all families of detectors.
 //!
 //! Each function asks for one effect. It returns a [`Tear`] only if the file that the next process read had this effect,
 //! compared with every state since the last fsync, and the node has not corrected it since. The mark is the power loss,
@@ -41,6 +41,7 @@ pub(super) const fn weakness_of(damage: Damage) -> &'static str {
     match damage {
         Damage::Torn => "X-6",
         Damage::Lie => "X-27",
+        Damage::Cut => "X-58",
         Damage::UnsyncedPromotion => "X-38",
     }
 }

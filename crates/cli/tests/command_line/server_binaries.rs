@@ -240,8 +240,9 @@ fn binary_seed_has_random_commands_and_is_one_run_for_plan_run_and_explore() {
     let place = Workplace::new("commands");
     let plan =
         |seed: &u64| place.run(&format!("rcsim plan library/nemesis --seed {seed} --server SERVER")).stdout;
-    let seed =
-        (1..30).find(|seed| plan(seed).contains("session:a")).expect("many seeds have random commands");
+    let seed = (1..30)
+        .find(|seed| plan(seed).contains("session:random-a"))
+        .expect("many seeds have random commands");
     fs::write(place.0.join("plan.json"), plan(&seed)).expect("a scratch file");
     place.run(&format!("rcsim explore --seed {seed} --seeds 1 --server SERVER --out sweep"));
     for scenario in ["library/nemesis", "plan.json"] {

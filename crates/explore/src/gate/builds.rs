@@ -41,7 +41,7 @@ pub(super) trait Bench: Sync {
         let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
         let mut shown = Shown::default();
         let outcome = outcome_and_summary(&scenario, &options, servers, go_on, &mut |summary, report| {
-            shown = Shown::of_summary(summary, report);
+            shown = Shown::of_summary(summary, report, plan);
         });
         Some(match outcome.transpose()? {
             Ok(result) => {

@@ -251,7 +251,11 @@ impl Finder<'_> {
             }
         }
         for (seed, pair) in pairs {
-            let is_untested = |mark: &&Mark| !tested.contains(&(*seed, *mark)) && !pair.base.has_same(mark);
+            let is_untested = |mark: &&Mark| {
+                !tested.contains(&(*seed, *mark))
+                    && !pair.base.has_same(mark)
+                    && !pair.base.lacks_first_of(mark)
+            };
             for mark in pair.patched.alarming_marks().filter(is_untested) {
                 let counts = self.marks.get(mark).copied().unwrap_or_default();
                 doubts.push(Change::of_pair(kind, (*seed, pair), mark, counts));

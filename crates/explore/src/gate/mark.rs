@@ -3,13 +3,14 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rcsim_observe::{BinaryReport, FindingKind, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary, Verdict};
+use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
 use crate::compare::RunFigures;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
-use crate::shrink::is_drawn_expectation;
+use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
 use crate::signature::Cause;
 
 /// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
@@ -60,6 +61,8 @@ pub(super) enum Kind {
     /// A violated invariant that no known weakness explains.
     Finding,
     Expectation,
+    /// A second or later unexplained violation of one invariant. The first may be one that the base shares.
+    Repeat,
     /// A finding that a known weakness explains, or that the scenario expects.
     Weakness,
     Loss,
@@ -71,10 +74,11 @@ pub(super) enum Kind {
 }
 
 impl Kind {
-    const WORDS: [(Kind, &str); 10] = [
+    const WORDS: [(Kind, &str); 11] = [
         (Kind::Crash, "crash"),
         (Kind::Finding, "finding"),
         (Kind::Expectation, "expectation"),
+        (Kind::Repeat, "repeat"),
         (Kind::Weakness, "weakness"),
         (Kind::Loss, "loss"),
         (Kind::Damage, "damage"),
@@ -125,7 +129,7 @@ impl Mark {
     /// A mark of a lower tier can cause or prevent those of higher tiers, because it changes the course of the run.
     pub(super) fn tier(&self) -> u8 {
         match self.kind {
-            Kind::Crash | Kind::Finding | Kind::Expectation => 0,
+            Kind::Crash | Kind::Finding | Kind::Expectation | Kind::Repeat => 0,
             Kind::Weakness => 1,
             _ => 2,
         }
@@ -162,12 +166,23 @@ impl Mark {
         Mark::new(kind, format!("{id}: {}", if is_crash { without_places(text) } else { text.clone() }))
     }
 
-    /// The mark of a wrong reply or output, if its entry is not a drawn one. All such findings have one ID and often one
-    /// signature, so without the entry, one that the base shares would hide the others.
-    fn of_reply(id: &str, text: &str) -> Option<Mark> {
-        let entry = text.strip_prefix("expected: ")?.split(' ').next()?;
-        let is_own = id == rcsim_runner::REPLY_ID && !entry.starts_with(rcsim_runner::nemesis::ID_PREFIX);
-        is_own.then(|| Mark::new(Kind::Expectation, format!("{id}/{entry}: another reply than expected")))
+    /// The mark of a wrong reply or output. All such findings have one ID and often one signature, so without the entry,
+    /// one that the base shares would hide the others.
+    fn of_reply(entry: &str) -> Mark {
+        Mark::new(Kind::Expectation, format!("{REPLY_ID}/{entry}: another reply than expected"))
+    }
+
+    /// The marks of the second and later violations of each invariant among these findings.
+    pub(super) fn of_repeats(findings: &[GroupedFinding]) -> Vec<Mark> {
+        let mut violations: BTreeMap<&str, u64> = BTreeMap::new();
+        for found in
+            findings.iter().filter(|it| it.weight == Weight::Counts && it.kind != FindingKind::Expectation)
+        {
+            *violations.entry(&found.signature.id).or_default() += found.times;
+        }
+        let repeat =
+            |id, nth| Mark::new(Kind::Repeat, format!("{id}/{nth}: violated {nth} times or more in one run"));
+        violations.into_iter().flat_map(|(id, times)| (2..=times).map(move |nth| repeat(id, nth))).collect()
     }
 
     pub(super) fn to_json(&self) -> Value {
@@ -184,9 +199,12 @@ impl fmt::Display for Mark {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = &self.name;
         match self.kind {
-            Kind::Crash | Kind::Finding | Kind::Expectation | Kind::Weakness | Kind::Damage => {
-                f.write_str(name)
-            }
+            Kind::Crash
+            | Kind::Finding
+            | Kind::Expectation
+            | Kind::Repeat
+            | Kind::Weakness
+            | Kind::Damage => f.write_str(name),
             Kind::Loss => write!(f, "lost writes ({name})"),
             Kind::Outage => f.write_str("a much longer outage after the loss of a master"),
             Kind::Exemption => write!(f, "the exemption {name}"),
@@ -229,12 +247,13 @@ pub(super) struct Shown {
 
 impl Shown {
     /// The marks that only the summary has.
-    pub(super) fn of_summary(run: &Summary, report: &BinaryReport) -> Shown {
+    pub(super) fn of_summary(run: &Summary, report: &BinaryReport, plan: &Scenario) -> Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, without_numbers(id)));
-        let replies =
-            run.findings.iter().filter_map(|it| Some((Mark::of_reply(&it.id, &it.text)?, it.text.clone())));
+        let judgement = run.judgement();
+        let of_reply = |it: &Finding| Some((Mark::of_reply(judgement.entry_of(it)?), it.text.clone()));
+        let replies = run.findings.iter().filter_map(of_reply).filter(|_| !has_only_drawn_entries(plan));
         Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
@@ -251,13 +270,13 @@ impl Shown {
         // After a failed drill, the later ones start from a cluster that is already wrong.
         let (drawn, others): (Vec<_>, Vec<_>) =
             result.findings.iter().partition(|found| is_drawn_expectation(found, plan));
-        let others =
-            others.into_iter().filter(|found| Mark::of_reply(&found.signature.id, &found.example).is_none());
+        let others = others.into_iter().filter(|found| found.signature.id != REPLY_ID);
         for found in others.chain(drawn.into_iter().min_by_key(|found| found.at_ns)) {
             self.marks.entry(Mark::of_finding(found)).or_insert_with(|| found.example.clone());
         }
         let exemptions = result.judgement.iter().flat_map(|it| it.exemptions.keys());
         let mut marks: Vec<Mark> = exemptions.map(|name| Mark::new(Kind::Exemption, name)).collect();
+        marks.extend(Mark::of_repeats(&result.findings));
         marks.extend(result.damage.at_the_end().map(|damage| Mark::new(Kind::Damage, damage)));
         if matches!(verdict, Verdict::Vacuous | Verdict::Unknown) {
             marks.push(Mark::new(Kind::Inconclusive, verdict.name()));
@@ -282,6 +301,12 @@ impl Shown {
     /// Like [`Shown::has_like`], but two crashes in different places are different bugs.
     pub(super) fn has_same(&self, mark: &Mark) -> bool {
         if mark.kind == Kind::Crash { self.marks.contains_key(mark) } else { self.has_like(mark) }
+    }
+
+    /// Whether the mark repeats a violation that this run does not have at all. The first violation is then the difference.
+    pub(super) fn lacks_first_of(&self, mark: &Mark) -> bool {
+        let invariant = mark.id().split('/').next();
+        mark.kind == Kind::Repeat && !self.grave_marks().any(|own| Some(own.id()) == invariant)
     }
 
     pub(super) fn grave_marks(&self) -> impl Iterator<Item = &Mark> {
@@ -343,6 +368,7 @@ impl Pair {
                 let longer_us = other.outage_us.saturating_add(other.outage_us / 2);
                 this.outage_us > longer_us.saturating_add(OUTAGE_MARGIN_US)
             }
+            _ if other.lacks_first_of(mark) => false,
             _ if this.marks.contains_key(mark) => !other.marks.contains_key(mark),
             _ => this.has_like(mark) && !other.has_like(mark),
         };

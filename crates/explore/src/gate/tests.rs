@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use rcsim_engine::Streams;
-use rcsim_observe::Verdict;
+use rcsim_observe::{FindingKind, Verdict};
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_report::{Interest, Plain};
 use rcsim_runner::Servers;
@@ -16,6 +16,8 @@ use super::builds::Bench;
 use super::mark::{Kind, Shown};
 use super::*;
 use crate::ablation::without;
+use crate::outcome::{GroupedFinding, Weight};
+use crate::signature::{Cause, Signature};
 use crate::{RunConclusion, SeedResult, Seeds, SweepDefinition, SweepStop, testing};
 
 /// What a side shows with the plan of one seed, run with another.
@@ -153,6 +155,68 @@ fn a_wrong_reply_that_the_base_shares_hides_no_other() {
     };
     let suspects = Pair { patched: shown("b"), base: shown("a") }.suspects(Side::Patched);
     assert_eq!(Vec::from_iter(suspects.iter().map(Mark::id)), ["expect-reply/command-2"]);
+}
+
+/// A run that violates S12 this often, always in the same words.
+fn violating(times: u64) -> Shown {
+    let signature = Signature { id: "S12".to_owned(), cause: Cause::Text("stray keys".to_owned()) };
+    let (weight, kind) = (Weight::Counts, FindingKind::Safety);
+    let found = GroupedFinding { signature, weight, kind, times, at_ns: 0, example: String::new() };
+    let empty = SeedResult::empty(1, RunConclusion::Judged(Verdict::Violated));
+    let result = SeedResult { findings: Vec::from_iter((times > 0).then_some(found)), ..empty };
+    Shown::default().with_result(&result, &Scenario::named("x"))
+}
+
+#[test]
+fn a_violation_that_the_base_shares_hides_no_second_one() {
+    for (patched, base, expected) in [
+        (2, 1, "violated; regression S12/2: violated 2 times or more in one run in 1"),
+        (3, 2, "violated; regression S12/3: violated 3 times or more in one run in 1"),
+        (3, 0, "violated; regression S12: stray keys in 1"),
+        (2, 2, "passed"),
+    ] {
+        let shows = move |side, _, _| violating(if side == Side::Patched { patched } else { base });
+        assert_eq!(told(&run(1, &shows).0), expected);
+    }
+    let rare_on_both = |side, plan, seed| match (side, plan, seed) {
+        (Side::Patched, 1, 1) => violating(3),
+        (Side::Base, 2, 2) => violating(1),
+        _ => violating(0),
+    };
+    assert_eq!(told(&run(2, &rare_on_both).0), "passed");
+}
+
+/// Invented results, but the pair of this seed is aborted, as one that hangs until the time is up.
+struct Aborting<'a>(u64, Invented<'a>);
+
+impl Bench for Aborting<'_> {
+    fn setup<'a>(&'a self, side: Side, plan: &'a Scenario) -> (Cow<'a, Scenario>, &'a Servers) {
+        self.1.setup(side, plan)
+    }
+
+    fn run(
+        &self,
+        side: Side,
+        plan: &Scenario,
+        seed: u64,
+        go_on: &dyn Fn() -> bool,
+    ) -> Option<(SeedResult, Shown)> {
+        self.1.run(side, plan, seed, go_on).filter(|_| plan.seed != Some(self.0))
+    }
+}
+
+#[test]
+fn a_gate_with_a_missing_pair_does_not_pass() {
+    // Seed 7 would need a trial, which no pair after a missing one gets.
+    let loses: &Shows = &|side, plan, _| showing(&[(LOSS, side == Side::Patched && plan == 7)]);
+    let nothing: &Shows = &|_, _, _| Shown::default();
+    for (missing, shows, expected) in
+        [(5, loses, "unknown"), (9, nothing, "unknown"), (10, nothing, "passed")]
+    {
+        let bench = Aborting(missing, Invented { shows, runs: AtomicU64::new(0), model: Servers::default() });
+        let gated = schedule::run(&gate_of(&definition(9)), &bench, &ONE_JOB, None, &mut |_, _| ());
+        assert_eq!(told(&gated.expect("it runs").conclusion), expected, "{missing}");
+    }
 }
 
 #[test]

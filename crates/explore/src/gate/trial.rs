@@ -174,7 +174,8 @@ impl Runs<'_> {
     fn stray(&self, tests: &[Test]) -> Option<(usize, Mark)> {
         let is_new = |mark: &&Mark| {
             let mut of_base = self.known.iter().filter_map(|[_, base]| base.as_ref());
-            !tests.iter().any(|test| test.mark.resembles(mark)) && !of_base.any(|base| base.has_same(mark))
+            let is_new_to = |base: &Shown| !base.has_same(mark) && !base.lacks_first_of(mark);
+            !tests.iter().any(|test| test.mark.resembles(mark)) && of_base.all(is_new_to)
         };
         let mut further = self.known.iter().enumerate().skip(1);
         further.find_map(|(index, [patched, _])| {

@@ -10,7 +10,8 @@ use rcsim_protocol::bus::{Body, Message};
 use rcsim_protocol::{Change, Epoch, NodeIx, Slot, SlotSet};
 
 use super::command::ClusterCommand;
-use super::evidence::{EventSink, Evidence, Packet};
+use super::evidence::{EventSink, Evidence, Observation, Packet};
+use super::statement::Statement;
 use super::table::Entry;
 
 /// Slots with the same owner before a run, and the same owner after it.
@@ -66,6 +67,7 @@ impl SlotMoves {
                     moved.slots.iter().filter(|slot| commands.iter().any(|it| it.assigns(*slot))).collect()
                 }
             };
+            let commanded = commanded.union(&assigned_before_claims(&moved, evidence));
             let rest = Move { slots: moved.slots.without(&commanded), ..moved.clone() };
             self.emit(&Move { slots: commanded, ..moved }, BindCause::Command, None, evidence, sink);
             if !rest.slots.is_empty() {
@@ -182,6 +184,28 @@ pub(super) fn contested_slots<'a>(
     let rivals = packets.filter_map(claim_of).filter(|claim| claim.owner != owner.node);
     let contested = rivals.map(|claim| claim.slots.intersection(&owner.slots));
     contested.filter(|slots| !slots.is_empty()).reduce(|all, slots| all.union(&slots))
+}
+
+/// The slots that a SETSLOT NODE has moved before the new owner's claim was read. Some versions execute the command in a
+/// later run than the one that read it (DV-23), and only their log shows when.
+fn assigned_before_claims(moved: &Move, evidence: &Evidence<'_>) -> SlotSet {
+    let (mut assigned, mut unclaimed) = (SlotSet::empty(), moved.slots.clone());
+    for observation in evidence.observations {
+        match *observation {
+            Observation::Logged(Statement::SlotAssigned(slot, to))
+                if Some(to) == moved.to && unclaimed.contains(slot) =>
+            {
+                assigned.insert(slot);
+            }
+            Observation::Read(ref packet) => {
+                if let Some(claim) = claim_in(packet).filter(|claim| Some(claim.owner) == moved.to) {
+                    unclaimed = unclaimed.without(claim.slots);
+                }
+            }
+            _ => {}
+        }
+    }
+    assigned
 }
 
 /// Whether a known replica of the new owner lists the slots, and no master or UPDATE in this run names any of them.

@@ -39,6 +39,8 @@ pub(super) enum Statement {
         sender: NodeIx,
         owner: NodeIx,
     },
+    /// The server executes a SETSLOT NODE.
+    SlotAssigned(Slot, NodeIx),
     DataTooOld,
     /// Any other reason why a replica has not replaced its master.
     CannotFailover(CannotFailover),
@@ -103,6 +105,7 @@ const PATTERNS: &[(&str, Reader)] = &[
     ("New configEpoch set to {}", |[new, ..], _| config_epoch(new, EpochCause::Bump)),
     ("configEpoch collision with node {} set to {}", |[id, new, _], ids| Some(S::EpochCollision { other: node(id, ids)?, new_epoch: epoch(new)? })),
     ("Node {} has old slots configuration{} about {}", |[id, _, owner], ids| Some(S::StaleClaim { sender: node(id, ids)?, owner: node(owner, ids)? })),
+    ("Assigning slot {} to node {}", |[slot, id, _], ids| Some(S::SlotAssigned(Slot::new(number(slot)?.try_into().ok()?)?, node(id, ids)?))),
 
     (message::DATA_TOO_OLD, |_, _| Some(S::DataTooOld)),
     ("Currently unable to failover: Waiting the delay", |_, _| Some(S::CannotFailover(CannotFailover::WaitingDelay))),

@@ -36,6 +36,8 @@ settle() {
   test -z "$is_settled$is_strict" || found=${found:-${wrong:+$1: $wrong}}
 }
 state() { tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u; for node in $nodes; do echo $node has the data $(data $node); done; }
+# A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
+ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then

@@ -77,6 +77,23 @@ impl Setup {
         binary_release: Option<Release>,
         dice: &mut Dice<'_>,
     ) -> (Setup, Scenario) {
+        let mut setup = Setup::draw_shape(template, theme, binary_release, dice);
+        if setup.is_formed {
+            setup.busy = BusySlots::draw(dice, setup.is_irregular() && setup.masters > 1);
+        }
+        setup.draw_replicas(dice);
+        let scenario = setup.draw_scenario(template, dice);
+        setup.settings.clone_from(&scenario.cluster.settings);
+        (setup, scenario)
+    }
+
+    /// Draws the theme, unless it is given, and the numbers of nodes, clients and keys.
+    fn draw_shape(
+        template: &Scenario,
+        theme: Option<&'static Theme>,
+        binary_release: Option<Release>,
+        dice: &mut Dice<'_>,
+    ) -> Setup {
         let given_timeout = template.cluster.settings.iter().find(|(name, _)| name == "cluster-node-timeout");
         let versions = template.nemesis.as_ref().map_or(Vec::new(), |nemesis| nemesis.versions.clone());
         let only_version = [template.cluster.version];
@@ -89,7 +106,7 @@ impl Setup {
         let theme = theme.unwrap_or_else(|| dice.pick_weighted(&themes));
         let drawn_timeout_ms = dice.pick(theme.timeouts_ms);
         let (masters, replicas) = dice.pick(theme.shapes);
-        let mut setup = Setup {
+        Setup {
             theme,
             masters,
             replicas,
@@ -108,26 +125,26 @@ impl Setup {
             keys: dice.pick(&[2, 4, 8]),
             versions,
             atomic_dialect,
-        };
-        if setup.is_formed {
-            setup.busy = BusySlots::draw(dice, setup.is_irregular() && masters > 1);
         }
-        setup.draw_replicas(dice);
+    }
+
+    /// Draws the settings, nodes, clients and devices.
+    fn draw_scenario(&self, template: &Scenario, dice: &mut Dice<'_>) -> Scenario {
         let cluster = Cluster {
-            masters: masters as u16,
-            replicas: replicas as u16,
-            extra: setup.extra as u16,
-            formed: setup.is_formed,
+            masters: self.masters as u16,
+            replicas: self.replicas as u16,
+            extra: self.extra as u16,
+            formed: self.is_formed,
             version: template.cluster.version,
             without: template.cluster.without,
-            settings: setup.draw_settings(dice),
-            nodes: setup.draw_nodes(dice),
+            settings: self.draw_settings(dice),
+            nodes: self.draw_nodes(dice),
             ..Cluster::default()
         };
         let mut scenario = Scenario {
-            name: format!("{}: {}", template.name, theme.name),
+            name: format!("{}: {}", template.name, self.theme.name),
             cluster,
-            clients: (0..setup.clients.len()).map(|index| setup.draw_client(index, dice)).collect(),
+            clients: (0..self.clients.len()).map(|index| self.draw_client(index, dice)).collect(),
             network: NetworkSpec::default(),
             disk: DiskSpec::default(),
             process: ProcessSpec::default(),
@@ -136,20 +153,20 @@ impl Setup {
             expect: Vec::new(),
             ..template.clone()
         };
-        if theme.sequence != Sequence::Orderly {
-            setup.draw_devices(&mut scenario, dice);
-        } else if !setup.clients.is_empty() && setup.versions.is_empty() {
+        if self.theme.sequence != Sequence::Orderly {
+            self.draw_devices(&mut scenario, dice);
+        } else if !self.clients.is_empty() && self.versions.is_empty() {
             // MIGRATE to an older version fails, and an operator who goes on then loses keys.
             let no_loss = Expectation::LostAcknowledgedWrites { count: Count::NONE, because: None };
             scenario.expect = vec![no_loss, Expectation::Linearizable(true)];
         }
-        (theme.adapt)(&mut scenario, dice);
-        setup.settings.clone_from(&scenario.cluster.settings);
+        (self.theme.adapt)(&mut scenario, dice);
         // A replica exits if its main channel breaks while it loads a snapshot (`closed-channel`).
-        if setup.setting(tunables::DUAL_CHANNEL) == Some("yes") {
+        let dual_channel = scenario.cluster.settings.iter().find(|(name, _)| name == tunables::DUAL_CHANNEL);
+        if dual_channel.is_some_and(|(_, value)| value == "yes") {
             scenario.process.load_per_key = ProcessSpec::default().load_per_key;
         }
-        (setup, scenario)
+        scenario
     }
 
     pub(super) fn has_binaries(&self) -> bool {

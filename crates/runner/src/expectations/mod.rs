@@ -9,6 +9,7 @@
 //! | `events` | counts events |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |
 //! | `unobservable` | finds the expectations and triggers that need something which a server binary does not show |
+//! | `known_crash` | finds the drawn expectations that a known crash of a server has made meaningless |
 //! | `reply` | compares replies with patterns |
 //! | `order` | linearizability of the client history |
 //! | `sentence` | describes expectations in words |
@@ -19,6 +20,7 @@
 
 mod events;
 mod instant;
+mod known_crash;
 mod miss;
 mod of_finding;
 mod order;
@@ -171,7 +173,7 @@ impl Expectations {
             Some(reply) => Err(format!("replied {:?}", reply::text_of(reply))),
         };
         let text = format!("{label} replies {}", sentence::pattern(pattern));
-        self.replies.push(Judged::new(text, command.at_ns, verdict));
+        self.replies.push(Judged::new(&entry.id, text, command.at_ns, verdict));
     }
 
     /// Executes a `check` entry: evaluates its expectations, or starts their time limits.
@@ -253,11 +255,12 @@ impl Expectations {
             let (at_ns, miss, verdict) = item.closed.clone().unwrap_or_else(|| item.verdict(end));
             let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
             let text = item.sentence();
-            match (verdict, obstacle, &derailed) {
-                (_, Some(reason), _) => all.add_unjudged(&item.label, text, reason),
-                (Ok(seen), None, _) => all.add_held(text, seen),
-                (Err(_), None, Some(reason)) => all.add_unjudged(&item.label, text, reason.clone()),
-                (Err(seen), None, None) => {
+            match (verdict, obstacle, &derailed, known_crash::before(&item.label, at_ns, end)) {
+                (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
+                (Ok(seen), None, ..) => all.add_held(text, seen),
+                (Err(_), None, Some(reason), _) => all.add_unjudged(&item.label, text, reason.clone()),
+                (Err(_), None, None, Some(crash)) => all.add_spoilt(&item.label, text, crash),
+                (Err(seen), None, None, None) => {
                     let found = finding(format!("{}{}", item.label, miss.suffix()), at_ns, &text, &seen);
                     let found = match item.first_loss(end) {
                         Some(loss) => because_of(&loss, found),
@@ -272,12 +275,14 @@ impl Expectations {
         } else {
             programs::judge(end.world.scenario(), end.world, end.now_ns)
         };
-        for Judged { text, at_ns, verdict } in self.replies.into_iter().chain(programs) {
-            match (verdict, &derailed) {
-                (Ok(seen), _) => all.add_held(text, seen),
-                (Err(_), Some(reason)) => all.add_unjudged(REPLY_ID, text, reason.clone()),
-                (Err(seen), None) => {
+        for Judged { entry, text, at_ns, verdict } in self.replies.into_iter().chain(programs) {
+            match (verdict, &derailed, known_crash::before(&entry, at_ns, end)) {
+                (Ok(seen), ..) => all.add_held(text, seen),
+                (Err(_), Some(reason), _) => all.add_unjudged(REPLY_ID, text, reason.clone()),
+                (Err(_), None, Some(crash)) => all.add_spoilt(REPLY_ID, text, crash),
+                (Err(seen), None, None) => {
                     let found = finding(REPLY_ID.to_owned(), at_ns, &text, &seen);
+                    all.entries.push((found.text.clone(), entry));
                     all.add_missed(text, seen, Miss::Broken, found);
                 }
             }
@@ -293,6 +298,10 @@ pub(crate) struct ExpectationResults {
     pub(crate) results: Vec<ExpectationResult>,
     pub(crate) missed: Vec<MissedExpectation>,
     pub(crate) unjudged: Vec<Unjudged>,
+    /// Whether one of `unjudged` keeps the run from passing.
+    pub(crate) is_inconclusive: bool,
+    /// For each finding about a reply or a program, its text and the id of its entry.
+    pub(crate) entries: Vec<(String, String)>,
 }
 
 impl ExpectationResults {
@@ -307,6 +316,12 @@ impl ExpectationResults {
     }
 
     fn add_unjudged(&mut self, id: &str, text: String, reason: String) {
+        self.is_inconclusive = true;
+        self.add_spoilt(id, text, reason);
+    }
+
+    /// Like an invariant that was not judged, it is reported and does not change the verdict.
+    fn add_spoilt(&mut self, id: &str, text: String, reason: String) {
         let seen = format!("not checked: {reason}");
         self.unjudged.push(Unjudged::new(id, &text, reason));
         self.results.push(ExpectationResult { text, held: None, seen });
@@ -327,14 +342,16 @@ fn because_of(loss: &Loss, found: Finding) -> Finding {
 /// The result for an expectation of a timeline entry about its own command or program.
 #[derive(Clone, Debug)]
 struct Judged {
+    /// The id of the entry.
+    entry: String,
     text: String,
     at_ns: u64,
     verdict: Result<String, String>,
 }
 
 impl Judged {
-    fn new(text: String, at_ns: u64, verdict: Result<String, String>) -> Judged {
-        Judged { text, at_ns, verdict }
+    fn new(entry: &str, text: String, at_ns: u64, verdict: Result<String, String>) -> Judged {
+        Judged { entry: entry.to_owned(), text, at_ns, verdict }
     }
 }
 

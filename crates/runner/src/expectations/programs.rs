@@ -16,7 +16,12 @@ pub(super) fn judge(scenario: &Scenario, world: &World, now_ns: u64) -> Vec<Judg
         let Some(ProgramSpec { exit, prints, .. }) = entry.action.program() else { continue };
         let runs: Vec<&ProgramRun> = world.programs().iter().filter(|run| run.id == entry.id).collect();
         if runs.is_empty() && (exit.is_some() || !prints.is_empty()) {
-            judged.push(Judged::new(format!("{} runs", entry.id), now_ns, Err("it never began".to_owned())));
+            judged.push(Judged::new(
+                &entry.id,
+                format!("{} runs", entry.id),
+                now_ns,
+                Err("it never began".to_owned()),
+            ));
         }
         for run in runs {
             let at_ns = run.ended.map_or(now_ns, |end| end.at_ns);
@@ -24,7 +29,7 @@ pub(super) fn judge(scenario: &Scenario, world: &World, now_ns: u64) -> Vec<Judg
             let output = run.standard_output();
             let prints = prints.iter().scan(0, |from, text| Some(printed(&entry.id, &output, from, text)));
             let all = exit.into_iter().chain(prints);
-            judged.extend(all.map(|(text, verdict)| Judged::new(text, at_ns, verdict)));
+            judged.extend(all.map(|(text, verdict)| Judged::new(&entry.id, text, at_ns, verdict)));
         }
     }
     judged

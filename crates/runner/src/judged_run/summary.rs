@@ -90,7 +90,7 @@ impl Collected {
 
         let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
         let mut verdict = verdict(counting, &faults);
-        let (mut results, mut unjudged) = (Vec::new(), Vec::new());
+        let (mut results, mut unjudged, mut entries) = (Vec::new(), Vec::new(), Vec::new());
         if let Some(expectations) = expectations {
             let judged = expectations.finish(&RunEnd {
                 world,
@@ -104,11 +104,11 @@ impl Collected {
                 blind_spots: judge.blind_spots(),
                 unjudged_invariants: &judge.unjudged_invariants(&view),
             });
-            let missed;
-            ExpectationResults { results, missed, unjudged } = judged;
+            let (missed, is_inconclusive);
+            ExpectationResults { results, missed, unjudged, is_inconclusive, entries } = judged;
             // A run that was shortened on purpose may end before its cluster exists.
             let is_void = options.until_ns.is_none() && is_void(&results, &ending, world.programs());
-            if is_void || !unjudged.is_empty() {
+            if is_void || is_inconclusive {
                 verdict = verdict.max(Verdict::Vacuous);
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);
@@ -117,6 +117,7 @@ impl Collected {
         }
 
         let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
+            .of_entries(entries)
             .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
         records.push(Record {
             at_ns: now_ns,

@@ -18,6 +18,10 @@ pub struct Session<'a> {
 }
 
 impl<'a> Session<'a> {
+    /// A session whose name begins with this promises to leave the keys of the clients alone. A server binary shows only
+    /// the slot of a write, so a write that is followed can explain the loss of any key of that slot.
+    pub const UNFOLLOWED: &'static str = "random-";
+
     /// Reads the arguments of a `command` entry; `None` for a single command on a connection of its own.
     pub fn of(argv: &'a [Argument]) -> Option<Session<'a>> {
         let (Argument::Text(first), lines) = argv.split_first()? else { return None };

@@ -111,6 +111,11 @@ impl WorldView for At<'_> {
         rcsim_protocol::nodes_conf::parse(bytes).ok().map(|saved| saved.last_vote_epoch)
     }
 
+    fn stored_nodes_conf(&self, place: Place) -> Option<&[u8]> {
+        let machine = self.machine(place);
+        machine.disk().read(&machine.settings().cluster_config_file)
+    }
+
     fn disk_emptied(&self, place: Place) -> u32 {
         self.machine(place).disk_wipe_count()
     }

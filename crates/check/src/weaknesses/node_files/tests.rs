@@ -217,3 +217,47 @@ fn dv_123_a_written_election_explains_only_its_own_missing_fsync() {
         assert_eq!(bench.known("S26"), expected);
     }
 }
+
+#[test]
+fn x_58_explains_a_lost_identity_only_if_the_last_save_had_no_fsync_and_the_file_is_cut() {
+    for (fsync, file, expected) in [
+        (false, "", Some("X-58")),
+        (false, "a\nvars currentEpoch 1 lastVote", Some("X-58")),
+        (false, "a\nvars currentEpoch 1 lastVoteEpoch 0\n", None),
+        (true, "", None),
+    ] {
+        for next in [UNREADABLE, Event::Started { node: node(77), fresh: true }] {
+            let mut bench = CheckBench::of_version(3, 1, Redis74);
+            bench.event(0, Event::ConfigSaved { fsync });
+            bench.world.places[0].nodes_conf = Some(file.to_owned());
+            bench.event(0, Event::PoweredOff);
+            bench.rename(0, 77);
+            bench.event(0, next);
+            assert_eq!(bench.known("S15"), [expected], "{fsync} {file}");
+        }
+    }
+}
+
+#[test]
+fn x_57_explains_a_failed_load_only_of_a_sound_file_with_two_shard_ids_in_one_shard() {
+    let [master, replica, shard] = ["a", "b", "c"].map(|digit| digit.repeat(40));
+    for (version, own_shard, rest, expected) in [
+        (Version::Valkey81, &replica, "", Some("X-57")),
+        (Version::Valkey81, &shard, "", None),
+        (Version::Valkey81, &replica, "garbage\n", None),
+        (Valkey91, &replica, "", None),
+    ] {
+        let mut bench = CheckBench::of_version(3, 1, version);
+        bench.event(0, SYNCED);
+        bench.world.places[0].nodes_conf = Some(format!(
+            "{replica} 10.0.0.2:6379@16379,,shard-id={own_shard} slave {master} 0 0 1 connected\n\
+             {master} 10.0.0.1:6379@16379,,shard-id={shard} myself,master - 0 0 1 connected\n{rest}"
+        ));
+        bench.event(0, UNREADABLE);
+        for signature in ["SIGSEGV in clusterLoadConfig", "SIGSEGV in clusterInit"] {
+            bench.world.places[0].crash_report = Some(CrashReport::new(signature));
+            bench.event(0, Event::Exited { why: ExitCause::Signal });
+        }
+        assert_eq!((bench.known("S15"), bench.known("S21")), (vec![expected], vec![expected, None]));
+    }
+}

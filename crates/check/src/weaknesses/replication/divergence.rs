@@ -74,15 +74,19 @@ pub(super) fn out_of_memory(violation: &Violation, scene: Scene<'_>) -> Option<M
 pub(super) fn unknown_migration_partner(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let record = violation.detail::<Record>()?;
     let Event::ReplicationError { master, command, error, .. } = &record.event else { return None };
-    let is_about_node =
-        ["Unknown node", "know about node", "not a master"].iter().any(|text| error.contains(*text));
     let (replica, (_, master)) = (scene.world.node(record.place?)?, scene.find_running((*master)?)?);
-    let is_master_for = |view: &dyn NodeView, node: NodeIx| {
-        view.peer(node).is_some_and(|peer| peer.flags.any(NodeFlags::MASTER))
+    let has_flag = |view: &dyn NodeView, node, flag| view.peer(node).is_some_and(|peer| peer.flags.any(flag));
+    let is_refused = |node: NodeIx| match error.rsplit_once(" node ") {
+        // This error names no node.
+        Some((_, "is not a master")) => has_flag(replica, node, NodeFlags::SLAVE),
+        Some((_, id)) => {
+            id == scene.world.id(node).to_string()
+                && !has_flag(replica, node, NodeFlags::MASTER | NodeFlags::SLAVE)
+        }
+        None => false,
     };
-    let differs =
-        master.table().into_iter().any(|node| is_master_for(master, node) && !is_master_for(replica, node));
-    (command.eq_ignore_ascii_case("cluster|setslot") && is_about_node && differs).then(|| Mark::of(record))
+    let mut masters = master.table().into_iter().filter(|node| has_flag(master, *node, NodeFlags::MASTER));
+    (command.eq_ignore_ascii_case("cluster|setslot") && masters.any(is_refused)).then(|| Mark::of(record))
 }
 
 /// The newest event that `harm` recognises, that concerns the violation's slot, and that only some of its nodes have in
@@ -170,16 +174,30 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_setslot_is_exempt_only_if_the_replica_lacks_a_master_that_the_error_can_be_about() {
-        for (lacks_master, error, count) in
-            [(true, "Unknown node x", 1), (false, "Unknown node x", 0), (true, "syntax error", 0)]
-        {
+    fn a_refused_setslot_is_exempt_only_for_the_master_that_the_replica_lacks() {
+        let unknown = |number| format!("ERR Unknown node {}", FakeWorld::new(1, 0).id(node(number)));
+        let no_master = || "ERR Target node is not a master".to_owned();
+        // The flags with which the replica knows the third master, if it does.
+        for (flags, error, count) in [
+            (None, unknown(2), 1),
+            (None, unknown(1), 0),
+            (None, no_master(), 0),
+            (None, "syntax error".to_owned(), 0),
+            (Some(NodeFlags::SLAVE), no_master(), 1),
+            (Some(NodeFlags::SLAVE), unknown(2), 0),
+            (Some(NodeFlags::MASTER), no_master(), 0),
+        ] {
             let mut bench = CheckBench::new(3, 3);
-            if lacks_master {
-                bench.world.places[3].node.peers.remove(&node(2));
+            let view = &mut bench.world.places[3].node;
+            match flags {
+                Some(flags) => view.peer_mut(node(2)).flags = flags,
+                None => _ = view.peers.remove(&node(2)),
             }
             let (master, command) = (Some(node(0)), "cluster|setslot".into());
-            bench.event(3, Event::ReplicationError { master, command, slot: None, error: error.into() });
+            bench.event(
+                3,
+                Event::ReplicationError { master, command, slot: None, error: error.as_str().into() },
+            );
             assert_eq!(
                 (bench.exempted("S28").len(), bench.known("S28").len()),
                 (count, 1 - count),

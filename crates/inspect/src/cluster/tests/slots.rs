@@ -146,3 +146,17 @@ fn a_move_that_only_a_replica_asked_for_is_not_taken_for_a_command_so_2() {
         assert_eq!(moves(&events), [(Some(B), Some(A), 2, 1, false, cause)]);
     }
 }
+
+#[test]
+fn a_delayed_setslot_has_moved_the_slot_only_if_it_ran_before_the_claim_was_read_dv_23() {
+    const ASSIGNED: &str = "Assigning slot 99 to node <B> () in shard 1";
+    for (is_first, cause) in [(true, BindCause::Command), (false, BindCause::Claim)] {
+        let mut bench = Bench::member(A);
+        bench.set(&["A master - 1 0-98", "B master - 2 99-199"]);
+        match is_first {
+            true => bench.log(ASSIGNED).read_heartbeat(B, &[]),
+            false => bench.read_heartbeat(B, &[]).log(ASSIGNED),
+        };
+        assert_eq!(moves(&bench.run()), [(Some(A), Some(B), 1, 2, false, cause)]);
+    }
+}

@@ -126,5 +126,7 @@ pub(super) fn expires_in_any_slot(line: &str) -> bool {
 
 /// Whether these words are a command that is known to damage data.
 pub(super) fn is_known_to_damage(words: &[String]) -> bool {
-    DAMAGING.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
+    // Without a source key, any master executes it (`unrouted-pfmerge`).
+    matches!(words, [name, _] if name == "PFMERGE")
+        || DAMAGING.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
 }

@@ -123,11 +123,17 @@ fn randomkey_has_a_connection_without_transactions() {
     for entry in (1..=10).flat_map(|seed| drawn(seed).timeline) {
         let Action::Command { argv, .. } = &entry.action else { continue };
         let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
-        let is_scanning = argv[0] == "session:scan";
+        let is_scanning = argv[0] == "session:random-scan";
         assert!(argv[1..].iter().all(|line| (line == "RANDOMKEY") == is_scanning), "{argv:?}");
         sent += usize::from(is_scanning);
     }
     assert!(sent > 0);
+}
+
+#[test]
+fn pfmerge_is_drawn_only_with_a_source() {
+    let damages = |line: &str| menu::is_known_to_damage(&Vec::from_iter(line.split(' ').map(str::to_owned)));
+    assert_eq!(["PFMERGE a", "PFMERGE a b", "PFCOUNT a"].map(damages), [true, false, false]);
 }
 
 #[test]

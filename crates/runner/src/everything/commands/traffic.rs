@@ -249,8 +249,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     fn write(&mut self, when: &When, node: &str, name: &str, lines: Vec<String>) {
-        let action = Action::Command { node: host(node), argv: Session::argv(name, lines), reply: None };
-        self.push(when.clone(), action);
+        let argv = Session::argv(&format!("{}{name}", Session::UNFOLLOWED), lines);
+        self.push(when.clone(), Action::Command { node: host(node), argv, reply: None });
     }
 
     fn command(&mut self, at_ms: u64, node: &str, line: &str, expected: Option<ReplyPattern>) {

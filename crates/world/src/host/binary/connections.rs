@@ -298,6 +298,9 @@ impl Connections {
                 None => {
                     let socket = self.next_accepted_socket();
                     server.push(Input::Accepted { socket, local, remote });
+                    if !name.starts_with(rcsim_scenario::Session::UNFOLLOWED) {
+                        server.record_writes_of(socket);
+                    }
                     socket
                 }
             };

@@ -1,7 +1,6 @@
 //! The console connections of a binary that stay open for later entries of the timeline.
 //!
-//! Their replies are only checked for valid RESP. Their writes are not recorded: a binary shows only the slot of a write,
-//! so each would excuse the loss of any key of that slot.
+//! Their replies are only checked for valid RESP.
 
 use std::collections::BTreeMap;
 
