@@ -161,3 +161,18 @@ fn binary_gossip_in_a_meet_is_no_finding() {
         assert_eq!(finding_ids(&run), [""; 0]);
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_session_explains_the_loss_of_a_key_that_it_deletes_unless_it_is_not_followed() {
+    for (name, findings) in [("a", vec![]), ("random-a", vec!["S10"])] {
+        let keys = format!(
+            r#""cluster": {{ "masters": 1, "replicas": 0 }}, "until": "600ms",
+            "clients": [ {{ "name": "c1", "workload": "lists", "prefix": "k", "keys": 1, "rate": "50/s" }} ],
+            "timeline": [ {{ "at": "300ms", "command": {{ "node": "n1", "argv": ["session:{name}", "FLUSHALL"] }} }} ]"#
+        );
+        for run in runs(&keys) {
+            assert_eq!(finding_ids(&run), findings, "{name}");
+        }
+    }
+}

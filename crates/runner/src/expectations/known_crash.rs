@@ -32,7 +32,8 @@ mod tests {
         let text = format!(
             r#"{{ "name": "x", "cluster": {{ "version": "valkey-9.1" }}, "until": "400ms", "timeline": [
                 {{ "at": "200ms", {end} }},
-                {{ "id": "{id}", "at": "{at}", "command": {{ "node": "n1", "argv": ["PING"] }}, "reply": "a" }},
+                {{ "id": "{id}", "at": "{at}", "command": {{ "node": "n1", "argv": ["PING"] }}, "reply": "a",
+                   "must-fire": false }},
                 {{ "id": "{id}-role", "at": "{at}", "check": [{{ "role": {{ "node": "n1", "is": "replica" }} }}] }} ] }}"#
         );
         let scenario = rcsim_scenario::parse(&text, "x.json", &crate::vocabulary());

@@ -137,7 +137,7 @@ impl Expectations {
             self.note_edge(edge, world);
         }
         for command in commands {
-            self.note_reply(command, world);
+            self.note_reply(command, world, now_ns);
         }
         for &entry in checks {
             self.check_now(entry as usize, &mut clients, world, now_ns);
@@ -163,7 +163,7 @@ impl Expectations {
         }
     }
 
-    fn note_reply(&mut self, command: &CommandResult, world: &World) {
+    fn note_reply(&mut self, command: &CommandResult, world: &World, now_ns: u64) {
         let entry = &world.scenario().timeline[command.entry as usize];
         let Action::Command { reply: Some(pattern), .. } = &entry.action else { return };
         let label = format!("{} on {}", entry.id, command.node);
@@ -173,7 +173,8 @@ impl Expectations {
             Some(reply) => Err(format!("replied {:?}", reply::text_of(reply))),
         };
         let text = format!("{label} replies {}", sentence::pattern(pattern));
-        self.replies.push(Judged::new(&entry.id, text, command.at_ns, verdict));
+        self.replies
+            .push(Judged { ended_ns: now_ns, ..Judged::new(&entry.id, text, command.at_ns, verdict) });
     }
 
     /// Executes a `check` entry: evaluates its expectations, or starts their time limits.
@@ -275,8 +276,8 @@ impl Expectations {
         } else {
             programs::judge(end.world.scenario(), end.world, end.now_ns)
         };
-        for Judged { entry, text, at_ns, verdict } in self.replies.into_iter().chain(programs) {
-            match (verdict, &derailed, known_crash::before(&entry, at_ns, end)) {
+        for Judged { entry, text, at_ns, ended_ns, verdict } in self.replies.into_iter().chain(programs) {
+            match (verdict, &derailed, known_crash::before(&entry, ended_ns, end)) {
                 (Ok(seen), ..) => all.add_held(text, seen),
                 (Err(_), Some(reason), _) => all.add_unjudged(REPLY_ID, text, reason.clone()),
                 (Err(_), None, Some(crash)) => all.add_spoilt(REPLY_ID, text, crash),
@@ -346,12 +347,14 @@ struct Judged {
     entry: String,
     text: String,
     at_ns: u64,
+    /// When the result was known. The `at_ns` of a command is the time at which it was sent.
+    ended_ns: u64,
     verdict: Result<String, String>,
 }
 
 impl Judged {
     fn new(entry: &str, text: String, at_ns: u64, verdict: Result<String, String>) -> Judged {
-        Judged { entry: entry.to_owned(), text, at_ns, verdict }
+        Judged { entry: entry.to_owned(), text, at_ns, ended_ns: at_ns, verdict }
     }
 }
 

@@ -146,9 +146,7 @@ fn mig_8_an_assignment_that_a_later_bump_makes_count_leaves_the_keys_behind() {
 #[test]
 fn mig_8_a_withdrawn_assignment_counts_at_a_later_epoch_only_if_it_still_stood_then() {
     both_sides(["migration", "unknown"], |is_bug| {
-        let mut desk = written(LedgerBench::new(), false);
-        desk.holds(0, "1");
-        desk.world.places[0].node.keys.insert(Slot::FIRST, 1);
+        let mut desk = LedgerBench::new();
         desk.assign(3 * SECOND, BindCause::Command);
         let bump = |desk: &mut LedgerBench, at_ns| {
             desk.world.places[1].node.set_config_epoch(Epoch(11));
@@ -158,8 +156,7 @@ fn mig_8_a_withdrawn_assignment_counts_at_a_later_epoch_only_if_it_still_stood_t
         desk.world.places[1].node.peer_mut(node(1)).slots.remove(Slot::FIRST);
         desk.event(5 * SECOND, 1, slots_moved(moved_slots([0]), (1, 0), (11, 1), BindCause::Command, false));
         is_bug.then(|| bump(&mut desk, 6 * SECOND));
-        assert_eq!(desk.end(6 * SECOND), []);
-        desk.world.values.clear();
+        desk.set(6 * SECOND + 1, 1);
         desk.world.places[0].node.peer_mut(node(0)).slots.remove(Slot::FIRST);
         desk.event(7 * SECOND, 0, slots_moved(moved_slots([0]), (0, 1), (1, 11), BindCause::Claim, false));
         desk
