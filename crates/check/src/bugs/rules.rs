@@ -508,6 +508,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
     Bug {
+        id: "X-59",
+        title: "FLUSHALL in a transaction looks for the key of a blocked client in the slot of the transaction",
+        presence: Presence::Later,
+        cured: "none is known",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -74,6 +74,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the server failed the assertion on the TTLs of a hash while HSETEX set a field",
         repeated_field,
     ),
+    weakness(
+        "X-59",
+        &["S21"],
+        "the server failed the assertion on a key's slot while a flush looked for the keys that blocked clients wait for",
+        awaited_key_in_other_slot,
+    ),
 ];
 
 /// A master keeps the snapshot channel of a replica for 60 s after it has closed, and a sync may take as long again.
@@ -133,6 +139,10 @@ fn reset_main_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 fn repeated_field(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     assertion("expireMeta.trash == 0", "hsetexCommand", violation, scene)
+}
+
+fn awaited_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    assertion("== server.current_client->slot", "scanDatabaseForDeletedKeys", violation, scene)
 }
 
 /// The present event, if the server has failed an assertion with this text below this function.
@@ -231,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn x_53_and_x_56_explain_only_their_own_assertion_caller_and_release() {
+    fn x_53_x_56_and_x_59_explain_only_their_own_assertion_caller_and_release() {
         let statistics = "clusterSlotStatsDecrNetworkBytesOutForReplication";
         for (id, condition, caller, [affected, fixed]) in [
             (
@@ -241,6 +251,12 @@ mod tests {
                 ["Valkey 8.0.1", "Valkey 8.1.1"],
             ),
             ("X-56", "expireMeta.trash == 0", "hsetexCommand", ["Redis 8.6.2", "Redis 8.8.0"]),
+            (
+                "X-59",
+                "== server.current_client->slot",
+                "scanDatabaseForDeletedKeys",
+                ["Valkey 9.1.0", "Redis 8.8.0"],
+            ),
         ] {
             let known = |release, condition, caller| {
                 crash(server(release), report(&format!("assertion '{condition}'"), caller))

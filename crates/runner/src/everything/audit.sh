@@ -48,6 +48,8 @@ elif test -n "$before"; then
   # A replica would refuse the commands of its master while it reloads.
   for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do redis-cli -h $node DEBUG RELOAD > /dev/null 2>&1; done
 fi
+# A long append-only file can load for as long as a cluster has to settle.
+for round in $(seq $rounds); do ask INFO persistence | grep -q loading:1 || break; sleep 2; done
 settle "after the restart"
 if test -n "$before" && test -z "$wrong"; then
   changed=$( (echo "$before"; state) | sort | uniq -u)
