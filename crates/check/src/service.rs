@@ -66,6 +66,16 @@ impl SlotService {
         }
     }
 
+    /// The slots that a node serves now; `None` if it was never seen.
+    pub fn served_by(&self, place: Place) -> Option<&SlotSet> {
+        self.served.get(place.index())
+    }
+
+    /// Whether a cluster has been formed.
+    pub fn has_served(&self) -> bool {
+        self.has_served
+    }
+
     fn look_at(&mut self, place: Place, now_ns: u64, world: &dyn WorldView) {
         if self.served.len() <= place.index() {
             self.served.resize(place.index() + 1, SlotSet::empty());

@@ -20,23 +20,36 @@ pub(crate) fn junit_of_error(errors: &str) -> Option<String> {
     is_asked.then(|| junit("rcsim", &[Check { name: "command".to_owned(), failure, ..Check::default() }]))
 }
 
-/// The report of a run or a sweep as a check. `verdict` is there if it failed. If it passed and `has_concerns`, its verdict
-/// line is a warning.
+/// The report of a run or a sweep as a check. `verdict` is there if it failed. Its message is the verdict line with the
+/// `concerns`; if it passed and there are any, that is a warning.
 pub(crate) fn of_run(
     name: String,
     file: Option<String>,
     verdict: Option<&str>,
-    has_concerns: bool,
+    concerns: &[String],
     report: &str,
 ) -> Check {
-    let line = report.lines().rfind(|line| line.starts_with("verdict: "));
-    let failure = verdict.map(|verdict| FailedCheck {
-        kind: verdict.to_owned(),
-        message: line.unwrap_or(verdict).to_owned(),
-        details: report.to_owned(),
-    });
-    let warning = line.filter(|_| has_concerns && failure.is_none()).map(str::to_owned);
-    Check { name, file, failure, warning, ..Check::default() }
+    let lines: Vec<&str> = report.lines().collect();
+    let start = lines.iter().rposition(|line| line.starts_with("verdict: ")).unwrap_or(0);
+    let rows = lines.iter().skip(start + 1).take_while(|line| line.starts_with(' '));
+    let answer: Vec<&str> = lines.get(start).into_iter().chain(rows).copied().collect();
+    let message = answer
+        .iter()
+        .take(1)
+        .copied()
+        .chain(concerns.iter().map(String::as_str).filter(|it| !answer[0].contains(it)))
+        .collect::<Vec<_>>()
+        .join("; ");
+    match verdict {
+        Some(verdict) => {
+            let failure = FailedCheck { kind: verdict.to_owned(), message, details: report.to_owned() };
+            Check { name, file, failure: Some(failure), ..Check::default() }
+        }
+        None => {
+            let warning = (!concerns.is_empty()).then_some(message);
+            Check { name, file, warning, output: Some(answer.join("\n")), ..Check::default() }
+        }
+    }
 }
 
 /// Invariants that were not judged, with the reason.
@@ -74,7 +87,7 @@ pub(crate) fn of_sweep(
     let verdict = text(&sweep["verdict"]);
     let failed = (sweep["exit"] != 0).then_some(&*verdict);
     let name = format!("{} seeds from {} on", sweep["done"], text(&sweep["first_seed"]));
-    vec![Check { servers, ..of_run(name, file, failed, !swept.tally.concerns().is_empty(), report) }]
+    vec![Check { servers, ..of_run(name, file, failed, &swept.tally.concerns(), report) }]
 }
 
 /// A scenario file: as one check for JUnit, and as one for each error for annotations, which stand at a line.

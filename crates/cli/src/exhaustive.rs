@@ -76,7 +76,7 @@ pub(crate) fn search(arguments: &ExploreArguments, terminal: &Terminal) -> Resul
                 "every order".to_owned(),
                 source.file(),
                 verdict,
-                searched.unjudged.is_some(),
+                searched.unjudged.as_slice(),
                 &report,
             );
             let is_junit = arguments.format == ExploreFormat::Junit;

@@ -83,9 +83,12 @@ pub(crate) fn refused(error: &clap::Error) -> ! {
     }
     let words = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned());
     if words.into_iter().all(|word| in_line(&word) == word) {
-        error.exit();
+        if !crate::terminal::print_usage(error) {
+            error.exit();
+        }
+    } else {
+        eprint!("{}", in_lines(&error.render().to_string()));
     }
-    eprint!("{}", in_lines(&error.render().to_string()));
     std::process::exit(error.exit_code())
 }
 

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use rcsim_explore::coverage::Coverage;
 use rcsim_explore::shrink::choose;
 use rcsim_explore::{SeedResult, Signature};
-use rcsim_observe::{Finding, Place, Summary};
+use rcsim_observe::{Finding, Place, Record, Summary};
 use rcsim_report::{Explanation, ExplanationRequest, Interest, NodeStates, RecordedRun};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{Expectation, Scenario, State, Target};
@@ -89,10 +89,16 @@ fn question<'a>(
         }
         None if !run.losses.is_empty() => Ok(ExplanationRequest::LostWrites),
         None => {
-            terminal.note(
-                "the run has no findings and lost no writes, so its last promotion is explained; use --event \
-             to choose another event",
-            );
+            let is_meant =
+                |record: &&Record| record.at_ns <= until_ns && (place.is_none() || record.place == place);
+            let subject = match run.records.iter().filter(is_meant).any(|it| it.event.name() == DEFAULT_EVENT)
+            {
+                true => "its last promotion is explained",
+                false => "the question is why there was no failover",
+            };
+            terminal.note(&format!(
+                "the run has no findings and lost no writes, so {subject}; use --event to choose another event"
+            ));
             Ok(ExplanationRequest::Event { name: DEFAULT_EVENT, place, until_ns })
         }
     }

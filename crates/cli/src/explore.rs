@@ -268,7 +268,8 @@ fn print(
         }
         _ => reproduction::of_sweep(description, &servers.words()),
     };
-    let about = SweepInfo { command: &command, again };
+    let width = if format == ExploreFormat::Human { terminal.report_width() } else { usize::MAX };
+    let about = SweepInfo { command: &command, again, width };
     match format {
         ExploreFormat::Json => terminal.exact(&format!("{}\n", json::to_json(description, swept, &command))),
         ExploreFormat::Human => {

@@ -131,13 +131,13 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         RunFormat::Ndjson => terminal.exactly(|stream| write_ndjson(stream, &summary, &binaries, wall_ms))?,
         RunFormat::Junit | RunFormat::Github => {
             let reproduction = reproduction::of_run(arguments, seed);
-            let has_concerns = !VerdictText::of(&summary).with_binaries(&binaries).concerns.is_empty();
+            let concerns = VerdictText::of(&summary).concerns;
             let identities = binaries.binaries.iter().map(rcsim_report::binaries::identity).collect();
             let about = RunInfo { wall_ms, reproduction, binaries, ..RunInfo::default() };
             let details = human(&summary, &about, None, &Plain);
             let verdict = (summary.verdict != Verdict::Passed).then(|| summary.verdict.name());
             let mut check =
-                checks::of_run(format!("seed {seed}"), source.file(), verdict, has_concerns, &details);
+                checks::of_run(format!("seed {seed}"), source.file(), verdict, &concerns, &details);
             check.servers = identities;
             let is_junit = arguments.format == RunFormat::Junit;
             let (mut all, unjudged) = (vec![check], UnjudgedGroup::all_of(&summary));

@@ -6,6 +6,9 @@
 //! written unchanged, except to a terminal: JSON may contain raw control characters above U+007E, and means the same
 //! with their escapes.
 //!
+//! At a terminal, text for users is [fitted](rcsim_report::screen) to its width. In a pipe or a file, only reports are
+//! wrapped, and commands stay on one line.
+//!
 //! Styles are represented by special characters, which are converted to colours only here, so text from users cannot
 //! contain colours. The stream removes colours if necessary, according to `--color`, NO_COLOR, CLICOLOR_FORCE, TERM
 //! and whether it is a terminal. A closed pipe (`| head`) is not an error.
@@ -16,7 +19,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anstream::{AutoStream, ColorChoice};
 use anstyle::{AnsiColor, Effects};
 use rcsim_report::escape::{in_line, in_lines};
-use rcsim_report::{Interest, Paint, Style};
+use rcsim_report::{Interest, Paint, Style, screen};
 use rcsim_scenario::{Colour, Diagnostics};
 
 use crate::arguments::{Arguments, ColorMode};
@@ -71,7 +74,7 @@ impl Terminal {
             ColorChoice::Auto => AutoStream::choice(&io::stdout()),
             chosen => chosen,
         };
-        let text = coloured(text);
+        let text = fitted(coloured(text), result_width());
         self.write(&mut AutoStream::new(io::stdout().lock(), colour), |stream| {
             stream.write_all(text.as_bytes())
         })
@@ -83,13 +86,13 @@ impl Terminal {
         Some((width.0.into(), height.0.into())).filter(|(width, height)| *width > 0 && *height > 0)
     }
 
-    /// The width at which reports are wrapped: COLUMNS, or that of the terminal, or [`PIPE_WIDTH`]. The output of
-    /// `--quiet` is read by scripts, so it is not wrapped.
+    /// The width at which reports are wrapped: COLUMNS, or that of the terminal, or [`PIPE_WIDTH`]. Scripts read the
+    /// output of `--quiet`, so that is wrapped only at a terminal.
     pub(crate) fn report_width(&self) -> usize {
         let chosen =
             std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok()).filter(|it| *it > 0);
-        let width = chosen.or(self.size().map(|(columns, _)| columns)).unwrap_or(PIPE_WIDTH);
-        if self.level.is_some() { width.max(LEAST_WIDTH) } else { usize::MAX }
+        let width = chosen.or_else(result_width).unwrap_or(PIPE_WIDTH);
+        if self.level.is_some() || result_width().is_some() { width.max(LEAST_WIDTH) } else { usize::MAX }
     }
 
     /// Prints a result for programs, unchanged.
@@ -195,13 +198,17 @@ impl Terminal {
             self.printed().errors += &diagnostics.render(Colour::Plain);
         }
         // The renderer removes escape characters from quoted lines, so the remaining ones are its own colours.
-        let rendered = diagnostics.render(Colour::Ansi);
+        let rendered = match error_width() {
+            Some(width) => diagnostics.render_within(Colour::Ansi, width),
+            None => diagnostics.render(Colour::Ansi),
+        };
         let pieces: Vec<_> = rendered.split('\u{1b}').map(in_lines).collect();
         self.beside(&pieces.join("\u{1b}"));
     }
 
     fn beside(&self, text: &str) {
         if !self.silent {
+            let text = fitted(text.to_owned(), error_width());
             // If standard error is closed, there is no other way to report it.
             let _ = AutoStream::new(io::stderr().lock(), self.colour).write_all(text.as_bytes());
         }
@@ -236,6 +243,41 @@ impl Paint for Ansi {
 pub(crate) fn visible(text: &str) -> usize {
     let is_mark = |letter: char| letter == END || MARKS.iter().any(|(mark, _)| *mark == letter);
     text.chars().filter(|letter| !is_mark(*letter)).count()
+}
+
+/// Prints help or an error of the argument parser, if it goes to a terminal. Returns whether it does.
+pub(crate) fn print_usage(error: &clap::Error) -> bool {
+    let width = if error.use_stderr() { error_width() } else { result_width() };
+    let Some(width) = width else { return false };
+    let text = screen::fit(&error.render().ansi().to_string(), width);
+    // There is no other way to report a closed terminal.
+    let _ = match error.use_stderr() {
+        true => AutoStream::auto(io::stderr()).write_all(text.as_bytes()),
+        false => AutoStream::auto(io::stdout()).write_all(text.as_bytes()),
+    };
+    true
+}
+
+/// The columns of the terminal to which results go; `None` if they go elsewhere.
+fn result_width() -> Option<usize> {
+    columns(terminal_size::terminal_size_of(io::stdout()))
+}
+
+/// The same for notes and errors.
+fn error_width() -> Option<usize> {
+    columns(terminal_size::terminal_size_of(io::stderr()))
+}
+
+fn columns(size: Option<(terminal_size::Width, terminal_size::Height)>) -> Option<usize> {
+    size.map(|(width, _)| width.0.into()).filter(|width| *width > 0)
+}
+
+/// Text with colours in the width of a terminal, if it goes to one.
+fn fitted(text: String, width: Option<usize>) -> String {
+    match width {
+        Some(width) => screen::fit(&text, width),
+        None => text,
+    }
 }
 
 /// Converts the marks to colours, and escapes all other control characters.

@@ -1,21 +1,28 @@
 //! Damage that the verdict of a run does not show, for one run and for a sweep.
 
-use rcsim_observe::Summary;
+use rcsim_observe::{Impact, Summary};
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::verdict::Membership;
 use serde_json::{Value, json};
 
 use crate::coverage::Runs;
+use crate::spread::Spread;
 
 const DOWN: &str = "the cluster was not up at the end";
 const LONE_NODE: &str = "a node was left in no cluster";
 const WITHOUT_REPLICA: &str = "a master was left without a replica";
 
-/// The damage at the end of one run.
+/// The damage of one run. The results of earlier releases lack the figures that are optional.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Damage {
     /// The number of acknowledged writes that were lost.
     pub lost_writes: u64,
+    /// Whether the run cannot tell how many were lost, for example without clients.
+    pub are_losses_unknown: bool,
+    /// The time in which some slot was down, in ms, rounded up; `None` if it was not measured.
+    pub down_ms: Option<u64>,
+    /// The requests that were served, and those that were not; `None` without clients.
+    pub requests: Option<(u64, u64)>,
     /// Whether a slot was not served, or a node had `cluster_state:fail`.
     pub is_down: bool,
     /// Whether a running node knew no other node.
@@ -26,9 +33,13 @@ pub struct Damage {
 
 impl Damage {
     pub(crate) fn of(run: &Summary) -> Damage {
-        let membership = Membership::of(run);
+        let (membership, impact) = (Membership::of(run), Impact::of(run));
+        let has_clients = !run.names.clients.is_empty();
         Damage {
             lost_writes: run.clients.lost_acknowledged,
+            are_losses_unknown: !has_clients || impact.why_losses_are_unknown.is_some(),
+            down_ms: impact.down_ns().filter(|_| run.ending.has_served).map(|ns| ns.div_ceil(1_000_000)),
+            requests: has_clients.then(|| (impact.requests.served, impact.requests.not_served())),
             is_down: run.ending.has_served && !run.ending.is_up(),
             has_lone_node: !membership.alone.is_empty(),
             lacks_replica: !membership.without_replica.is_empty(),
@@ -48,6 +59,10 @@ impl Damage {
             "down": self.is_down,
             "lone_node": self.has_lone_node,
             "without_replica": self.lacks_replica,
+            "losses_unknown": self.are_losses_unknown,
+            "down_ms": self.down_ms,
+            "served": self.requests.map(|(served, _)| served),
+            "not_served": self.requests.map(|(_, not_served)| not_served),
         })
     }
 
@@ -55,6 +70,9 @@ impl Damage {
     pub(crate) fn from_json(value: &Value) -> Damage {
         Damage {
             lost_writes: value["lost_writes"].as_u64().unwrap_or(0),
+            are_losses_unknown: value["losses_unknown"] == true || value.is_null(),
+            down_ms: value["down_ms"].as_u64(),
+            requests: value["served"].as_u64().zip(value["not_served"].as_u64()),
             is_down: value["down"] == true,
             has_lone_node: value["lone_node"] == true,
             lacks_replica: value["without_replica"] == true,
@@ -65,7 +83,14 @@ impl Damage {
 /// The runs of a sweep with each kind of damage.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DamageTotals {
-    lost_writes: u64,
+    /// The time down of each run, in ms.
+    pub down_ms: Spread,
+    /// The requests that each run did not serve.
+    pub not_served: Spread,
+    /// The requests that all runs served.
+    pub served: u64,
+    /// The acknowledged writes that each run lost.
+    pub lost_writes: Spread,
     with_loss: Option<Runs>,
     down: Option<Runs>,
     lone_node: Option<Runs>,
@@ -74,7 +99,16 @@ pub struct DamageTotals {
 
 impl DamageTotals {
     pub(crate) fn add(&mut self, seed: u64, damage: Damage) {
-        self.lost_writes += damage.lost_writes;
+        if damage.lost_writes > 0 || !damage.are_losses_unknown {
+            self.lost_writes.add(seed, damage.lost_writes);
+        }
+        if let Some(down_ms) = damage.down_ms {
+            self.down_ms.add(seed, down_ms);
+        }
+        if let Some((served, not_served)) = damage.requests {
+            self.served = self.served.saturating_add(served);
+            self.not_served.add(seed, not_served);
+        }
         let kinds = [
             (damage.lost_writes > 0, &mut self.with_loss),
             (damage.is_down, &mut self.down),
@@ -88,27 +122,34 @@ impl DamageTotals {
 
     /// The clauses for the verdict of the sweep.
     pub(crate) fn clauses(&self) -> Vec<String> {
-        let lost = match self.lost_writes {
+        let lost = match self.lost_writes.sum() {
             1 => "1 acknowledged write was lost".to_owned(),
             count => format!("{} acknowledged writes were lost", with_commas(count)),
         };
-        let kinds = [
-            (lost.as_str(), self.with_loss),
-            (DOWN, self.down),
-            (LONE_NODE, self.lone_node),
-            (WITHOUT_REPLICA, self.without_replica),
-        ];
+        let lost = self.with_loss.map(|runs| format!("{lost} {}", in_seeds(runs)));
+        lost.into_iter().chain(self.at_the_end()).collect()
+    }
+
+    /// A clause for each kind of damage to the cluster itself.
+    pub(crate) fn at_the_end(&self) -> Vec<String> {
+        let kinds = [(DOWN, self.down), (LONE_NODE, self.lone_node), (WITHOUT_REPLICA, self.without_replica)];
         kinds.into_iter().filter_map(|(damage, runs)| Some(format!("{damage} {}", in_seeds(runs?)))).collect()
     }
 
     pub(crate) fn to_json(&self) -> Value {
         let seen = |runs: Option<Runs>| runs.map(crate::json::seen);
         json!({
-            "lost_writes": self.lost_writes,
+            "lost_writes": self.lost_writes.sum(),
             "with_loss": seen(self.with_loss),
             "down": seen(self.down),
             "lone_node": seen(self.lone_node),
             "without_replica": seen(self.without_replica),
+            "served": self.served,
+            "per_run": {
+                "down_ms": self.down_ms.to_json(),
+                "not_served": self.not_served.to_json(),
+                "lost_writes": self.lost_writes.to_json(),
+            },
         })
     }
 }

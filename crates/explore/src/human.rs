@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use rcsim_protocol::SharedSort;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
-use rcsim_report::{Interest, Paint, Style};
+use rcsim_report::{Interest, Paint, Style, answer, wrap};
 
 use crate::binary_record::BinaryRecord;
 use crate::coverage::Runs;
@@ -27,6 +27,8 @@ pub struct SweepInfo<'a> {
     pub command: &'a dyn Fn(u64) -> String,
     /// The command that repeats or resumes the sweep.
     pub again: String,
+    /// The width at which the verdict is wrapped, in characters.
+    pub width: usize,
 }
 
 /// The report as text, with a line feed after every line. With `None` as `level` it contains only the findings and
@@ -220,9 +222,11 @@ impl SweepReport<'_> {
         };
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));
-        let concerns: String =
-            self.swept.tally.concerns().iter().map(|clause| format!("; {clause}")).collect();
-        vec![format!("{word} (exit code {code}): {meaning}{concerns}"), self.last_line()]
+        let (width, tally) = (self.about.width, &self.swept.tally);
+        let is_open = code == 0 && !tally.judgements.clauses().is_empty();
+        let open = if is_open { ", but not all was judged" } else { "" };
+        let line = wrap(&format!("{word} (exit code {code}): {meaning}{open}"), width, "    ");
+        [line, answer::lines(&crate::answer::rows(tally), width, self.paint), vec![self.last_line()]].concat()
     }
 
     fn last_line(&self) -> String {
@@ -280,7 +284,8 @@ mod tests {
     fn shown(seeds: &[u64], level: Option<Interest>) -> String {
         let (description, swept) = testing::swept(seeds);
         let command = |seed| format!("rcsim run x.json --seed {seed}");
-        let about = SweepInfo { command: &command, again: "rcsim explore x.json --seeds 2".to_owned() };
+        let about =
+            SweepInfo { command: &command, again: "rcsim explore x.json --seeds 2".to_owned(), width: 100 };
         human(&description, &swept, &about, level, &Plain)
     }
 
@@ -294,6 +299,9 @@ mod tests {
             "  – W-EL-05\n      L4 in 3 runs (first seed: 3)\n",
             "  no seed after seed 4 reached a new situation (1 tried)\n",
             "verdict: violated (exit code 1)",
+            "  lost        7,200 acknowledged writes, in 3 of 3 runs\n",
+            "per run: least 1,800, median 2,400, worst 3,000 (seed 5)\n",
+            "  down        not measured",
         ] {
             assert!(text.contains(told), "{told:?} is in\n{text}");
         }

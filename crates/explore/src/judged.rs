@@ -116,6 +116,19 @@ impl JudgementTotals {
         incomplete.into_iter().chain(self.unrecorded_clause()).collect()
     }
 
+    /// The same for the answer of the sweep, whose label says that they were not judged.
+    pub(crate) fn summary(&self) -> Vec<String> {
+        let line = |(runs, ids): (Runs, String)| {
+            format!("{ids}: some or all {}, {}", in_seeds(runs), self.share(runs.count))
+        };
+        self.incomplete
+            .zip(self.unjudged_ids())
+            .map(line)
+            .into_iter()
+            .chain(self.unrecorded_clause())
+            .collect()
+    }
+
     /// The share of the runs that judged everything, then a line for what the others did not judge.
     pub(crate) fn lines(&self) -> Vec<String> {
         let (complete, all) = (with_commas(self.complete), counted_with_commas(self.runs(), "run"));
@@ -168,12 +181,8 @@ impl JudgementTotals {
             + [self.incomplete, self.unrecorded].iter().flatten().map(|runs| runs.count).sum::<u64>()
     }
 
-    /// A percentage with one decimal, which is 0 only for no run and 100 only for all.
     fn share(&self, count: u64) -> String {
-        let all = self.runs().max(1);
-        let tenths = (count * 1000 + all / 2) / all;
-        let tenths = if count == 0 || count == all { tenths } else { tenths.clamp(1, 999) };
-        format!("{}.{} %", tenths / 10, tenths % 10)
+        rcsim_report::answer::percent(count, self.runs())
     }
 
     /// The unjudged invariants in the order of the catalogue.

@@ -12,6 +12,7 @@
 //! | [`outcome`] | the result of one run in a sweep, and its line in a file |
 //! | [`coverage`] | which events happened, and in which state of the node |
 //! | [`PatchCoverage`] | which lines of a patch have run in a server binary |
+//! | [`answer`], [`spread`] | the last lines of a sweep's report; how a figure is spread over its runs |
 //! | [`damage`] | lost writes and damage at the end, which verdicts do not show |
 //! | [`judged`] | the invariants that runs did not judge, and their exemptions |
 //! | [`tally`] | collects the results of many runs |
@@ -31,6 +32,7 @@
 //! | `threads`, `sweep_timer` | worker threads and real time, which do not affect the results |
 
 pub mod ablation;
+pub mod answer;
 mod binary_record;
 pub mod bug_trial;
 pub mod compare;
@@ -56,6 +58,7 @@ pub mod seeds;
 pub mod shown_bugs;
 pub mod shrink;
 pub mod signature;
+pub mod spread;
 pub mod swarm;
 pub mod sweep;
 pub mod sweep_definition;

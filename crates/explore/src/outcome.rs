@@ -156,7 +156,7 @@ impl SeedResult {
             events: 0,
             findings: Vec::new(),
             coverage: Coverage::default(),
-            damage: Damage::default(),
+            damage: Damage { are_losses_unknown: true, ..Damage::default() },
             judgement: None,
             unjudged: Vec::new(),
             notes: Vec::new(),

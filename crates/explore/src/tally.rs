@@ -123,11 +123,17 @@ impl Tally {
     /// The clauses after the verdict of a sweep: unjudged invariants, lost writes, damage at the end, and the most
     /// frequent known weaknesses.
     pub fn concerns(&self) -> Vec<String> {
+        let unchecked = self.unchecked_clause().into_iter().collect();
+        [self.judgements.clauses(), self.damage.clauses(), self.weakness_clauses(), unchecked].concat()
+    }
+
+    /// The effects of the most frequent known weaknesses.
+    pub(crate) fn weakness_clauses(&self) -> Vec<String> {
         let known =
             self.findings.iter().filter_map(|((_, it), group)| Some((it.weakness()?, &it.id, group.runs)));
         let mut known: Vec<_> = known.collect();
         known.shared_sort_by_key(|(name, id, runs)| (std::cmp::Reverse(runs.count), *name, *id));
-        let mut clauses = [self.judgements.clauses(), self.damage.clauses()].concat();
+        let mut clauses = Vec::new();
         for (name, id, runs) in known.iter().take(WEAKNESSES_NAMED) {
             let effect = violation_in_words(id).unwrap_or("an invariant was violated");
             clauses.push(format!("{effect} ({id}) because of the known weakness {name} {}", in_seeds(*runs)));
@@ -135,11 +141,12 @@ impl Tally {
         let hidden = known.len().saturating_sub(WEAKNESSES_NAMED);
         clauses
             .extend((hidden > 0).then(|| format!("known weaknesses caused findings of {hidden} more kinds")));
-        let ids: Vec<&str> = self.unchecked().map(|(id, _)| id.as_str()).collect();
-        if !ids.is_empty() {
-            clauses.push(format!("not checked with these binaries: {}", ids.join(", ")));
-        }
         clauses
+    }
+
+    pub(crate) fn unchecked_clause(&self) -> Option<String> {
+        let ids: Vec<&str> = self.unchecked().map(|(id, _)| id.as_str()).collect();
+        (!ids.is_empty()).then(|| format!("not checked with these binaries: {}", ids.join(", ")))
     }
 
     /// The entries of [`Tally::unjudged`] that the judgements lack: expectations, and the results of earlier releases.

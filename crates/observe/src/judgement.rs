@@ -2,6 +2,7 @@
 
 use crate::binaries::Unjudged;
 use crate::finding::Finding;
+use crate::impact::Impact;
 use crate::record::{Place, Record};
 
 /// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
@@ -14,15 +15,17 @@ pub struct Judgement {
     pub unjudged: Vec<Unjudged>,
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub attributions: Vec<Attribution>,
+    /// What the run cost its users; see `Impact::of`.
+    pub(crate) impact: Option<Impact>,
 }
 
 impl Judgement {
     pub(crate) const EMPTY: &Judgement =
-        &Judgement { invariants: Vec::new(), unjudged: Vec::new(), attributions: Vec::new() };
+        &Judgement { invariants: Vec::new(), unjudged: Vec::new(), attributions: Vec::new(), impact: None };
 
     /// Combines its parts.
     pub fn new(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Judgement {
-        Judgement { invariants: Vec::new(), unjudged, attributions }
+        Judgement { invariants: Vec::new(), unjudged, attributions, impact: None }
     }
 
     /// Adds the ids of all invariants.

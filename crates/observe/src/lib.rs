@@ -24,6 +24,7 @@
 //! | [`client_failure`] | failed operations of clients, by reason |
 //! | [`consistency`] | the result of checking the client history |
 //! | [`loss`] | lost acknowledged writes, and their causes |
+//! | [`impact`] | what a run cost its users: time down, requests not served, and the share of each fault |
 //! | [`ending`] | the state of the cluster at the end of a run |
 //!
 //! Narration, invariants, coverage and explanations all read this one stream; nothing parses text.
@@ -40,6 +41,7 @@ pub mod event;
 pub mod finding;
 pub mod fsync;
 pub mod history;
+pub mod impact;
 pub mod judgement;
 pub mod key_write;
 pub mod loss;
@@ -66,6 +68,7 @@ pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,
 };
+pub use impact::Impact;
 pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};

@@ -21,6 +21,8 @@ pub struct Check {
     pub failure: Option<FailedCheck>,
     /// A line about damage in a check that passed, such as lost writes.
     pub warning: Option<String>,
+    /// The figures of a check that passed, in several lines, for JUnit. They replace the warning there.
+    pub output: Option<String>,
     /// Why it was not judged, if it was not.
     pub skipped: Option<String>,
     /// The server binaries that were tested, each with its release and hash.
@@ -62,12 +64,13 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
             let _ = write!(file, " file=\"{}\"", text(path));
         }
         let Some(FailedCheck { kind, message, details }) = &check.failure else {
-            match (&check.skipped, &check.warning) {
+            match (&check.skipped, check.output.as_ref().or(check.warning.as_ref())) {
                 (Some(why), _) => {
                     _ = write!(file, ">\n      <skipped message=\"{}\"/>\n    </testcase>\n", text(why))
                 }
-                (None, Some(line)) => {
-                    _ = write!(file, ">\n      <system-out>{}</system-out>\n    </testcase>\n", text(line))
+                (None, Some(output)) => {
+                    let lines = output.lines().map(text).collect::<Vec<_>>().join("\n");
+                    _ = write!(file, ">\n      <system-out>{lines}</system-out>\n    </testcase>\n")
                 }
                 (None, None) => file.push_str("/>\n"),
             }

@@ -94,6 +94,10 @@ impl FailureGroup<'_> {
         failure.node.into_iter().for_each(|node| include(&mut self.nodes, node));
     }
 
+    fn count(&self) -> u64 {
+        self.failed + self.unknown + self.hanging + self.not_sent
+    }
+
     fn names(&self, names: &Names) -> Vec<String> {
         self.clients.iter().map(|client| names.client(*client)).collect()
     }
@@ -116,12 +120,18 @@ impl FailureGroup<'_> {
 }
 
 /// `13 requests failed, 2 had an unknown outcome`. Counts of 0 are left out.
-pub(crate) fn requests(counts: &[(u64, &str)]) -> String {
+fn requests(counts: &[(u64, &str)]) -> String {
     let clause = |(index, (count, what)): (usize, &(u64, &str))| match index {
         0 => format!("{} {what}", counted_with_commas(*count, "request")),
         _ => format!("{} {what}", with_commas(*count)),
     };
     counts.iter().filter(|(count, _)| *count > 0).enumerate().map(clause).collect::<Vec<_>>().join(", ")
+}
+
+/// The reason for the most requests that were not served.
+pub(crate) fn commonest_reason(summary: &Summary) -> Option<&str> {
+    let groups = groups(&summary.client_failures, Grouping::Always);
+    groups.iter().max_by_key(|group| group.count()).map(|group| &**group.why)
 }
 
 /// The lines for the story.
@@ -153,9 +163,7 @@ pub(crate) fn story(summary: &Summary) -> Vec<StoryLine> {
 /// The lines for the clients' section, one for each reason. At most `most`, those with the most operations first.
 pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String> {
     let mut groups = groups(&summary.client_failures, Grouping::Always);
-    groups.shared_sort_by_key(|group| {
-        std::cmp::Reverse(group.failed + group.unknown + group.hanging + group.not_sent)
-    });
+    groups.shared_sort_by_key(|group| std::cmp::Reverse(group.count()));
     let line = |group: &FailureGroup<'_>| {
         let who = shortened(&group.names(&summary.names));
         let nodes = group.node_names(&summary.names).map(|nodes| format!(" on {nodes}")).unwrap_or_default();

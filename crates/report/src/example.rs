@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_observe::impact::{
+    DownCause, Downtime, FaultImpact, FaultOutcome, Impact, Latency, RequestInterval, Requests, ShardDowntime,
+};
 use rcsim_observe::reason::*;
 use rcsim_observe::summary::{
     Availability, ClientTotals, ExpectationResult, Failover, FaultLedger, Millis, Names, NodeSummary,
@@ -56,6 +59,53 @@ fn at(micros: u64, place: Option<u32>, event: Event) -> Record {
 fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
     let judgement = Judgement::new(unjudged, attributions).of_invariants(vec!["S1", "S3", "L1"]);
     at(60_000_000, None, Event::Judged { judgement: judgement.into() })
+}
+
+/// The run with these figures.
+pub(crate) fn with_impact(mut run: Summary, impact: Impact) -> Summary {
+    let judgement = impact.attach_to(run.judgement().clone()).into();
+    run.records.last_mut().expect("the run is judged").event = Event::Judged { judgement };
+    run
+}
+
+/// What the crash of [`summary`] cost.
+fn impact() -> Impact {
+    let (from_ns, until_ns) = (20_000_000_000, 26_044_000_000);
+    let shard = ShardDowntime {
+        slots: SlotSet::range(Slot::FIRST, Slot::new(5460).expect("a slot")),
+        master: Some(Place(0)),
+        cause: DownCause::ProcessDown,
+        from_ns,
+        until_ns: Some(until_ns),
+        successor: Some(Place(3)),
+    };
+    let requests = Requests { served: 900, failed: 3, unanswered: 3, unsent: 40 };
+    let latency = Some(Latency { median_ns: 1_500_000, p99_ns: 4_000_000, slowest_ns: 1_250_000_000 });
+    Impact {
+        downtimes: vec![Downtime {
+            from_ns,
+            until_ns,
+            has_ended: true,
+            all_slots_ns: 942_000_000,
+            shards: vec![shard],
+        }],
+        requests,
+        slow_requests: 1,
+        interval_ns: 60_000_000_000,
+        intervals: vec![RequestInterval { requests, latency }],
+        faults: vec![FaultImpact {
+            fault: 0,
+            from_ns,
+            until_ns: 60_000_000_000,
+            overlaps: false,
+            down_ns: Some(until_ns - from_ns),
+            not_served: 46,
+            lost_writes: 1,
+            failovers: 1,
+            outcome: FaultOutcome::Failover,
+        }],
+        ..Impact::default()
+    }
 }
 
 /// A run that passed without damage, and did not judge these invariants: `S4:reason L1:500`. A number is
@@ -158,6 +208,10 @@ fn consistency() -> Consistency {
 }
 
 pub(crate) fn summary() -> Summary {
+    with_impact(results(), impact())
+}
+
+fn results() -> Summary {
     let master = |name: &str, role, epoch, slots| NodeSummary {
         name: name.to_owned(),
         role,

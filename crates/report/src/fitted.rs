@@ -11,18 +11,10 @@ use crate::paint::{Paint, Plain, Style};
 use crate::sentence::Symbol;
 use crate::time::stamp;
 
-/// Wraps a line between words. Words are not divided at hyphens, because they may be names of options. The second and
-/// later lines begin with `indent`. A width of `usize::MAX` keeps the line as it is.
+/// Wraps a line between words. A word is never divided, not even at a hyphen, because it may be an option, a path or a
+/// key that the reader copies. The second and later lines begin with `indent`. A width of `usize::MAX` keeps the line as
+/// it is.
 pub fn wrap(line: &str, width: usize, indent: &str) -> Vec<String> {
-    if line.chars().count() <= width {
-        return vec![line.to_owned()];
-    }
-    let options = Options::new(width).word_splitter(WordSplitter::NoHyphenation).subsequent_indent(indent);
-    textwrap::wrap(line, options).into_iter().map(|line| line.into_owned()).collect()
-}
-
-/// Like [`wrap`], but a word is never divided, because it may be a path or a key that the reader copies.
-pub(crate) fn wrap_words(line: &str, width: usize, indent: &str) -> Vec<String> {
     if line.chars().count() <= width {
         return vec![line.to_owned()];
     }
@@ -34,7 +26,7 @@ pub(crate) fn wrap_words(line: &str, width: usize, indent: &str) -> Vec<String> 
 pub(crate) fn wrap_all(lines: impl IntoIterator<Item = String>, width: usize) -> Vec<String> {
     let wrap_line = |line: String| {
         let indent = " ".repeat(line.len() - line.trim_start_matches(' ').len() + 4);
-        wrap_words(&in_line(&line), width, &indent)
+        wrap(&in_line(&line), width, &indent)
     };
     lines.into_iter().flat_map(wrap_line).collect()
 }

@@ -1,30 +1,29 @@
-//! The complete report for users: options, story, findings, expectations, tables, verdict, and in the last line the
+//! The complete report for users: options, story, findings, expectations, tables, verdict, answer, and in the last line the
 //! command that repeats the run.
 //!
 //! Colour never carries information alone: lines of the story have symbols (`!` fault, `^` better, `v` worse, `✗`
 //! violation, `·` others), results have ✓ (satisfied), ✗ (violated) and – (undecided).
 
 use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
-use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary};
-use rcsim_protocol::phrases::counted_with_commas;
+use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary, Verdict};
 
+use crate::answer;
 use crate::attributions::{cause_line, exemption_lines};
 use crate::binaries;
 use crate::client_failures;
 use crate::escape::in_line;
 use crate::failovers;
-use crate::fitted::{fitted, legend, wrap_all, wrap_words};
+use crate::fitted::{fitted, legend, wrap, wrap_all};
 use crate::history;
 use crate::losses;
-use crate::narration::{listed, narrate, story};
+use crate::narration::{StoryLine, listed, narrate, short_story, story};
 use crate::paint::{Paint, Style};
 use crate::programs;
 use crate::sentence::Interest;
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::table::{Align, table, table_within};
 use crate::time::{length, second_digits, stamp};
-use crate::unjudged;
-use crate::verdict::{VerdictText, finding_in_words, lost_writes_in_words, weakness_note};
+use crate::verdict::{VerdictText, finding_in_words, next_steps, weakness_note};
 
 /// Number of events before a finding, and number of nodes, that are shown without details.
 const LED_BY_SHOWN: usize = 10;
@@ -50,7 +49,7 @@ pub struct RunInfo {
 }
 
 /// The report as text, with a line feed after every line. `level` is the detail of the story; `None` shows only
-/// findings, missed expectations, the verdict and the command.
+/// findings, missed expectations, the verdict with the answer, and the command.
 pub fn human(summary: &Summary, about: &RunInfo, level: Option<Interest>, paint: &dyn Paint) -> String {
     human_within(summary, about, level, usize::MAX, paint)
 }
@@ -65,8 +64,9 @@ pub fn human_within(
 ) -> String {
     let page = RunReport { summary, about, level, width, paint };
     let mut sections = Vec::new();
-    if level.is_some() {
-        sections.extend([page.options(), page.story(0)]);
+    if let Some(level) = level {
+        let lines = if page.has_details() { story(summary, level) } else { short_story(summary) };
+        sections.extend([page.options(), page.story(&lines)]);
     }
     sections.extend([page.findings(), page.expectations()]);
     if level.is_some() {
@@ -80,6 +80,7 @@ pub fn human_within(
         sections.push(wrap_all(exemption_lines(summary, page.has_details()), width));
     }
     sections.push(page.section("servers", binaries::lines(&about.binaries, &summary.names)));
+    sections.extend(level.map(|_| page.fault_costs()));
     sections.push([page.verdict(), page.footer()].concat());
     joined(sections)
 }
@@ -89,8 +90,10 @@ pub fn introduction(summary: &Summary, width: usize, paint: &dyn Paint) -> Strin
     let page = RunReport { summary, about: &RunInfo::default(), level: Some(Interest::Story), width, paint };
     let crash = summary.records.iter().find(|record| record.event == Event::Crashed);
     let outcomes = summary.failovers.iter().map(|it| failovers::outcome(it, second_digits(summary)));
+    let mut lines = short_story(summary);
+    lines.retain(|line| line.at_ns >= crash.map_or(0, |crash| crash.at_ns));
     joined(vec![
-        page.story(crash.map_or(0, |crash| crash.at_ns)),
+        page.story(&lines),
         page.findings(),
         page.section("failovers", outcomes.collect()),
         page.nodes(),
@@ -120,18 +123,16 @@ impl RunReport<'_> {
             self.about.options.iter().map(|(name, value)| vec![name.clone(), value.clone()]).collect();
         let indent = " ".repeat(rows.iter().map(|row| row[0].len() + 2).max().unwrap_or(0));
         let lines = table(&rows, &[Align::Left, Align::Left]);
-        lines.iter().flat_map(|line| wrap_words(line, self.width, &indent)).collect()
+        lines.iter().flat_map(|line| wrap(line, self.width, &indent)).collect()
     }
 
-    /// The story from a time on, under its legend.
-    fn story(&self, from_ns: u64) -> Vec<String> {
-        let mut lines = story(self.summary, self.level.unwrap_or(Interest::Story));
-        lines.retain(|line| line.at_ns >= from_ns);
+    /// The story under its legend.
+    fn story(&self, lines: &[StoryLine]) -> Vec<String> {
         if lines.is_empty() {
             return Vec::new();
         }
-        let told = fitted(&lines, second_digits(self.summary), self.paint, self.width);
-        [wrap_all([legend("story", &lines, self.paint)], self.width), told.concat()].concat()
+        let told = fitted(lines, second_digits(self.summary), self.paint, self.width);
+        [wrap_all([legend("story", lines, self.paint)], self.width), told.concat()].concat()
     }
 
     fn findings(&self) -> Vec<String> {
@@ -257,33 +258,15 @@ impl RunReport<'_> {
         self.section("faults (id, kind, targets, start, effect)", lines.collect())
     }
 
+    /// Why requests were not served.
     fn clients(&self) -> Vec<String> {
-        let clients = self.summary.clients;
-        if clients == Default::default() {
-            return Vec::new();
-        }
-        let totals = client_failures::requests(&[
-            (clients.ok, "succeeded"),
-            (clients.failed, "failed"),
-            (clients.unknown, "had an unknown outcome"),
-            (clients.unanswered, "went unsent or unanswered"),
-        ]);
-        let lost = lost_writes_in_words(clients.lost_acknowledged);
-        let mut lines = vec![totals, lost.unwrap_or_else(|| "no acknowledged write was lost".to_owned())];
-        lines.retain(|line| !line.is_empty());
-        let (digits, all) = (second_digits(self.summary), self.has_details());
-        let most = if all { usize::MAX } else { FAILURES_SHOWN };
-        lines.extend(client_failures::lines(self.summary, digits, most));
-        if clients.unreachable_acknowledged > 0 {
-            let writes = counted_with_commas(clients.unreachable_acknowledged, "acknowledged write");
-            lines.push(format!("{writes} still stored, but unreachable for clients at the end"));
-        }
-        if clients.stale_reads > 0 {
-            let (reads, behind_ms) =
-                (counted_with_commas(clients.stale_reads, "read"), clients.stalest_ns.div_ceil(1_000_000));
-            lines.push(format!("{reads} returned stale data, up to {behind_ms} ms out of date"));
-        }
-        self.section("clients", lines)
+        let most = if self.has_details() { usize::MAX } else { FAILURES_SHOWN };
+        self.section("clients", client_failures::lines(self.summary, second_digits(self.summary), most))
+    }
+
+    fn fault_costs(&self) -> Vec<String> {
+        let lines = answer::fault_table(self.summary, self.has_details(), self.width.saturating_sub(2));
+        self.section("cost of each fault", lines)
     }
 
     fn losses(&self) -> Vec<String> {
@@ -315,48 +298,30 @@ impl RunReport<'_> {
         }
     }
 
+    /// The verdict, the answer, and the next steps.
     fn verdict(&self) -> Vec<String> {
         let text = VerdictText::of(self.summary).with_binaries(&self.about.binaries);
-        let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail());
-        let has_advice = text.details.iter().any(|line| line.contains("a later `until`"));
-        let next = unjudged::next_step(self.summary).filter(|_| !has_advice).map(str::to_owned);
-        wrap_all(
-            [line].into_iter().chain(text.details).chain(next).chain(self.known_weaknesses()),
-            self.width,
-        )
+        let reason = match self.summary.judgement().unjudged.len() {
+            count @ 1.. if text.verdict == Verdict::Passed => format!("{}; {count} not judged", text.reason),
+            _ => text.reason.clone(),
+        };
+        let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail(&reason));
+        let rows = answer::lines(&answer::rows(self.summary, self.has_details()), self.width, self.paint);
+        [wrap_all([line], self.width), rows, wrap_all(next_steps(self.summary, &text), self.width)].concat()
     }
 
     /// The size and speed of the run, and the command that repeats it. Only the first line differs between two runs.
     fn footer(&self) -> Vec<String> {
         let Summary { sim_ns, events, messages, fingerprint, .. } = self.summary;
         let wall_ns = (self.about.wall_ms.max(0.0) * 1e6) as u64;
-        let speed = sim_ns.checked_div(wall_ns).map(|times| format!(", {times} x real time"));
-        vec![
+        let (simulated, wall) = (length(*sim_ns), length(wall_ns / 100_000 * 100_000));
+        let lines = [
             format!(
-                "simulated {} ({events} events, {messages} bus messages) in {} of wall time{}",
-                length(*sim_ns),
-                length(wall_ns / 100_000 * 100_000),
-                speed.unwrap_or_default()
+                "simulated {simulated} ({events} events, {messages} bus messages) in {wall} of wall time"
             ),
-            format!("fingerprint {fingerprint}, which identifies this run; to repeat the run:"),
-            self.about.reproduction.clone(),
-        ]
-    }
-
-    /// Every occurrence of a known weakness. It may not count for the verdict, but is shown beside it.
-    fn known_weaknesses(&self) -> Option<String> {
-        let digits = second_digits(self.summary);
-        let occurrence = |similar_findings: &SimilarFindings<'_>| {
-            let (finding, weakness) = (similar_findings.first, similar_findings.first.known_as?);
-            let times = if similar_findings.count() > 1 {
-                format!(", {} times", similar_findings.count())
-            } else {
-                String::new()
-            };
-            Some(format!("W-{weakness} (violated {} at {}{times})", finding.id, stamp(finding.at_ns, digits)))
-        };
-        let all: Vec<String> = similar_findings(self.summary).iter().filter_map(occurrence).collect();
-        (!all.is_empty()).then(|| format!("known weaknesses of real servers: {}", all.join(", ")))
+            format!("fingerprint {fingerprint}; to repeat the run:"),
+        ];
+        [wrap_all(lines, self.width), vec![self.about.reproduction.clone()]].concat()
     }
 
     /// Whether the lines fit into a section without being wrapped.

@@ -58,6 +58,7 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
         "verdict_text": VerdictText::of(summary).with_binaries(binaries).sentence(),
         "invariants": outcomes_json(summary),
         "attributions": attributions_json(summary),
+        "answer": crate::answer::to_json(summary),
     });
     if !binaries.is_empty() {
         object["servers"] = crate::binaries::json(binaries, &summary.names);

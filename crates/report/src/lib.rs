@@ -20,6 +20,8 @@
 //! | `results` | findings, lost writes and the output of programs, for a page |
 //! | [`difference`] | compares two runs |
 //! | [`mod@human`] | the complete report for users |
+//! | [`answer`] | the last lines of a report: time down, requests served, writes lost, what is still wrong |
+//! | `outline` | the events that changed the outcome of a run |
 //! | [`binaries`] | the server binaries of a run, and their crashes |
 //! | [`unjudged`] | the invariants that were not judged, and why |
 //! | [`attributions`] | the events behind known weaknesses and exemptions |
@@ -36,6 +38,7 @@
 //! | [`fields`] | the fields of every event as JSON |
 //! | [`table`] | tables with aligned columns |
 //! | [`fitted`](mod@fitted) | text in the width of a terminal |
+//! | [`screen`] | breaks the lines that are still too wide, and keeps commands copyable |
 //! | [`escape`] | escapes control characters in text from users |
 //! | [`shell`] | commands that users copy into a shell |
 //! | [`markup`] | text inside HTML, and the colours of pages |
@@ -43,6 +46,7 @@
 //! The source is always the typed events of `rcsim_observe`; no text is parsed. Floating-point numbers appear only in
 //! the last step, where times become JSON numbers.
 
+pub mod answer;
 pub mod aspect;
 pub mod attributions;
 pub mod binaries;
@@ -67,10 +71,12 @@ pub mod markup;
 pub mod narration;
 pub mod ndjson;
 pub mod node_states;
+mod outline;
 pub mod paint;
 mod programs;
 pub mod reason_text;
 mod results;
+pub mod screen;
 pub mod sentence;
 pub mod shell;
 mod similar_findings;
@@ -96,6 +102,7 @@ pub use results::results;
 pub use sentence::{Interest, Sentence, Symbol, sentence};
 pub use similar_findings::statement;
 pub use stop::LessonSection;
+pub use time::rounded;
 pub use unjudged::UnjudgedGroup;
 pub use verdict::VerdictText;
 

@@ -16,6 +16,7 @@ use crate::client_failures;
 use crate::ending::{Remarks, remarks};
 use crate::escape::in_line;
 use crate::fault::PROGRAM_ENTRY;
+use crate::outline::{Forgotten, outline};
 use crate::paint::{Paint, Style};
 use crate::sentence::{Interest, Sentence, Symbol, sentence};
 use crate::slot_batches::SlotBatches;
@@ -139,7 +140,7 @@ fn whole_millis(ns: u64) -> String {
 /// The lines for these records, up to `level`, in order of time.
 pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level: Interest) -> Vec<StoryLine> {
     let (mut lines, mut batches) = (Vec::<StoryLine>::new(), SlotBatches::default());
-    let mut recent = RecentLines::default();
+    let (mut recent, mut forgotten) = (RecentLines::default(), Forgotten::default());
     let (ends_ns, mut starts_ns) = (fault_ends_ns(records), BTreeMap::new());
     let names = &mut names.clone();
     for (index, record) in records.iter().enumerate() {
@@ -150,6 +151,10 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
         }
         names.now_ns = Some(record.at_ns);
         let mut said = sentence(&record.event, names, faults);
+        if let Some(node) = forgotten.returns_with(record) {
+            let rest = format!("the forgotten node {} again", names.node(node));
+            said = Sentence { symbol: Symbol::Down, interest: Interest::Story, verb: "adds", rest, ..said };
+        }
         let told = told_by_fault(record, names, &lines) || is_over_at_once(record, &starts_ns);
         if said.interest > level || (level < Interest::Trace && told) {
             continue;
@@ -178,7 +183,11 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
 
 /// The events of a run and the failed operations of its clients, in order of time.
 pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
-    let mut lines = narrate(&summary.records, &summary.names, &summary.faults, level);
+    told_from(&summary.records, summary, level)
+}
+
+fn told_from(records: &[Record], summary: &Summary, level: Interest) -> Vec<StoryLine> {
+    let mut lines = narrate(records, &summary.names, &summary.faults, level);
     lines.extend(client_failures::story(summary));
     lines.shared_sort_by_key(|line| line.at_ns);
     lines
@@ -186,7 +195,15 @@ pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
 
 /// The story of a run: events and findings in order of time, and problems at the end, if any.
 pub fn story(summary: &Summary, level: Interest) -> Vec<StoryLine> {
-    let mut lines = told(summary, level);
+    with_results(told(summary, level), summary)
+}
+
+/// The story with only the events that changed the outcome.
+pub(crate) fn short_story(summary: &Summary) -> Vec<StoryLine> {
+    with_results(told_from(&outline(&summary.records), summary, Interest::Story), summary)
+}
+
+fn with_results(mut lines: Vec<StoryLine>, summary: &Summary) -> Vec<StoryLine> {
     lines.extend(summary.findings.iter().map(|finding| finding_line(finding, &summary.names)));
     lines.shared_sort_by_key(|line| line.at_ns);
     lines.extend(last_line(summary));

@@ -34,6 +34,13 @@ pub(crate) fn length(ns: u64) -> String {
     format!("{}{point}{decimals}{name}", ns / unit)
 }
 
+/// A duration with three significant digits, or in whole seconds: `7.03s`, `50.1s`, `1250s`, `38.1ms`, `0s`.
+pub fn rounded(ns: u64) -> String {
+    let Some(magnitude) = ns.checked_ilog10() else { return "0s".to_owned() };
+    let unit = 10_u64.pow(magnitude.saturating_sub(2).min(9));
+    length(ns.saturating_add(unit / 2) / unit * unit)
+}
+
 /// Milliseconds as a JSON number: an integer if possible, otherwise with up to three decimals.
 pub(crate) fn millis_json(value: Millis) -> Value {
     match value.0 % 1000 {
@@ -54,6 +61,7 @@ mod tests {
         assert_eq!(digits_for(120_000_000_000), 3);
         assert_eq!([length(6_000_000_000), length(1_500_000_000)], ["6s", "1.5s"]);
         assert_eq!([length(38_120_900), length(40_000)], ["38.12ms", "40us"]);
+        assert_eq!([0, 999_600_000, 50_085_000_000].map(rounded), ["0s", "1s", "50.1s"]);
         assert_eq!(millis_json(Millis(1_104_000)).to_string(), "1104");
         assert_eq!(millis_json(Millis(1_104_001)).to_string(), "1104.001");
     }

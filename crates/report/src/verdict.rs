@@ -1,5 +1,5 @@
-//! The verdict in words. The last line of a run, JUnit, GitHub annotations, JSON, `rcsim serve`, the lab and the library
-//! all take their sentence from here.
+//! The verdict in words. JUnit, GitHub annotations, JSON, `rcsim serve`, the lab and the library all take their sentence
+//! from here. A report has only its reason, and then the [answer](crate::answer).
 //!
 //! A run can pass and still leave invariants unjudged, lose writes, hit a known weakness or end with a damaged cluster.
 //! The sentence names each.
@@ -18,8 +18,8 @@ use crate::paint::Style;
 use crate::sentence::zone_risk;
 use crate::unjudged::{UnjudgedGroup, id_ranges};
 pub use membership::Membership;
-pub(crate) use violations::finding_in_words;
 pub use violations::violation_in_words;
+pub(crate) use violations::{finding_in_words, known_weaknesses};
 
 /// With more reasons why invariants were not judged, the verdict line has only the ids, and the reasons follow below it.
 pub const UNJUDGED_REASONS_IN_LINE: usize = 2;
@@ -45,7 +45,7 @@ impl VerdictText {
         let membership = Membership::of(run);
         let idle = idle_faults::of(run);
         let mut concerns: Vec<String> = lost_writes(run).into_iter().collect();
-        concerns.extend(violations::known_weaknesses(run));
+        concerns.extend(known_weaknesses(run));
         concerns.extend(ending.clause);
         concerns.extend(membership.clauses(&run.names));
         concerns.extend(zones_at_risk(run));
@@ -96,7 +96,7 @@ impl VerdictText {
 
     /// The complete line: `verdict: passed (exit code 0): no invariant was violated`.
     pub fn line(&self) -> String {
-        format!("{} {}", self.head(), self.tail())
+        format!("{} {}", self.head(), self.tail(&self.sentence()))
     }
 
     /// The start of the line, which is coloured.
@@ -104,8 +104,8 @@ impl VerdictText {
         format!("verdict: {}", self.verdict.name())
     }
 
-    pub(crate) fn tail(&self) -> String {
-        format!("(exit code {}): {}", self.verdict.exit_code(), self.sentence())
+    pub(crate) fn tail(&self, sentence: &str) -> String {
+        format!("(exit code {}): {sentence}", self.verdict.exit_code())
     }
 
     pub(crate) fn style(&self) -> Style {
@@ -115,6 +115,17 @@ impl VerdictText {
             Verdict::Violated | Verdict::Liveness | Verdict::Nondeterministic => Style::Bad,
         }
     }
+}
+
+/// The lines of a report below its answer: the faults without effect, and what to do next.
+pub(crate) fn next_steps(run: &Summary, text: &VerdictText) -> Vec<String> {
+    let mut lines = idle_faults::next_steps(&idle_faults::of(run), run.verdict);
+    let others = text.details.iter().filter(|line| line.starts_with("next: ") && !lines.contains(line));
+    lines.extend(others.cloned().collect::<Vec<_>>());
+    if !lines.iter().any(|line| line.contains("a later `until`")) {
+        lines.extend(crate::unjudged::next_step(run).map(str::to_owned));
+    }
+    lines
 }
 
 /// The clauses about the invariants that were not judged, and the lines for the reasons that the clauses leave out.
@@ -174,7 +185,7 @@ fn why_passed(run: &Summary, allowed: &[String]) -> String {
 }
 
 /// The zones whose loss would stop the cluster at the end of the run.
-fn zones_at_risk(run: &Summary) -> Vec<String> {
+pub(crate) fn zones_at_risk(run: &Summary) -> Vec<String> {
     let mut risks = BTreeMap::new();
     for record in &run.records {
         if let Event::ZoneAtRisk { zone, .. } | Event::ZoneRiskEnded { zone } = &record.event {
@@ -208,16 +219,16 @@ fn missed_expectations(run: &Summary) -> Vec<String> {
 }
 
 fn lost_writes(run: &Summary) -> Option<String> {
-    let lost = lost_writes_in_words(run.losses.len() as u64)?;
+    Some(lost_writes_in_words(run.losses.len() as u64)? + durability_note(run))
+}
+
+/// A remark after the number of lost writes, if Redis allows the loss; otherwise empty.
+pub(crate) fn durability_note(run: &Summary) -> &'static str {
     // After a violated safety invariant the loss may be a result of that. S10 and S17 check what Redis does guarantee.
     let is_by_design = run.losses.iter().all(|loss| is_by_design(loss.cause))
         && run.findings.iter().all(|finding| finding.kind != FindingKind::Safety)
         && ["S10", "S17"].iter().all(|id| run.judgement().why_unjudged(id).is_none());
-    Some(if is_by_design {
-        format!("{lost} (Redis does not guarantee durability in this case)")
-    } else {
-        lost
-    })
+    if is_by_design { " (Redis does not guarantee durability in this case)" } else { "" }
 }
 
 /// `1,556 acknowledged writes were lost`; `None` for 0.

@@ -66,7 +66,7 @@ impl ClusterFaults {
 }
 
 /// Whether an action can disturb a node or the traffic between two nodes.
-fn disturbs(action: &Action) -> bool {
+pub(crate) fn disturbs(action: &Action) -> bool {
     match action {
         Action::Crash(who) | Action::Pause { who, .. } | Action::Resume(who) => may_be_node(who),
         Action::Partition { groups, .. } => {

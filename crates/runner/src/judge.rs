@@ -131,6 +131,11 @@ impl Judge {
         self.service.ending(&self.ledger, view)
     }
 
+    /// Which node serves which slots.
+    pub(crate) fn service(&self) -> &SlotService {
+        &self.service
+    }
+
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub(crate) fn attributions(&self) -> &[Attribution] {
         self.checks.attributions()

@@ -17,6 +17,7 @@ use rcsim_world::{CommandResult, ServerError, Servers, World, WorldEvent, start_
 
 use crate::expectations::{ClientResults, Expectations};
 use crate::failovers::Failovers;
+use crate::impact::ImpactMeter;
 use crate::judge::Judge;
 use crate::options::{Keep, Options};
 use crate::run::with_model;
@@ -35,6 +36,7 @@ pub struct JudgedRun {
     /// The failures of the clients at the moment when they were stopped. Later their operations would count as overdue.
     last_client_failures: Option<Vec<ClientFailure>>,
     failovers: Failovers,
+    impact: ImpactMeter,
     records: Vec<Record>,
     story: StoryFilter,
     operations: Vec<Operation>,
@@ -94,8 +96,11 @@ impl JudgedRun {
     }
 
     fn new(engine: Engine<World>, options: Options) -> JudgedRun {
+        let (scenario, view) = (engine.world().scenario(), engine.world().at(0));
+        let judge = Judge::new(scenario, &view);
         JudgedRun {
-            judge: Judge::new(engine.world().scenario(), &engine.world().at(0)),
+            impact: ImpactMeter::new(scenario, judge.service(), &view),
+            judge,
             engine,
             options,
             expectations: None,
@@ -331,6 +336,7 @@ impl JudgedRun {
             }
             self.judge.observe(&records, index, &world.scenario().timeline, &self.operations, &view);
             self.failovers.observe(record, &view);
+            self.impact.observe(record, &world.scenario().timeline, self.judge.service(), &view);
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);
             }

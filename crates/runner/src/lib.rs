@@ -15,6 +15,7 @@
 //! | [`FaultGenerator`] | generates one random fault, for the nemesis and for property tests |
 //! | `expectations` | evaluates the expectations of the scenario |
 //! | `clients` | the statistics of the clients |
+//! | `impact` | time down and requests not served, in all and for each fault |
 //! | `failovers` | the stages of each failover |
 //! | `story` | selects the records that a story needs |
 //! | `snapshots` | reproduces the state of a run at given moments |
@@ -29,6 +30,7 @@ mod cluster_faults;
 mod everything;
 mod expectations;
 mod failovers;
+mod impact;
 mod judge;
 mod judged_run;
 mod lesson;

@@ -177,10 +177,16 @@ impl Diagnostics {
 
     /// All of them as text, with the source lines, each followed by an empty line.
     pub fn render(&self, colour: Colour) -> String {
+        self.render_within(colour, annotate_snippets::renderer::DEFAULT_TERM_WIDTH)
+    }
+
+    /// The same, with the source lines shortened to a terminal of `width` columns.
+    pub fn render_within(&self, colour: Colour, width: usize) -> String {
         let renderer = match colour {
             Colour::Plain => Renderer::plain(),
             Colour::Ansi => Renderer::styled(),
         };
+        let renderer = renderer.term_width(width);
         let mut text: String =
             self.list.iter().map(|diagnostic| renderer.render(&self.report(diagnostic)) + "\n\n").collect();
         for (severity, name) in [(Severity::Error, "errors"), (Severity::Warning, "warnings")] {

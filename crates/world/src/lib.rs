@@ -40,6 +40,7 @@ mod view;
 mod world;
 mod zones;
 
+pub use clients::OverdueRequests;
 pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;
 pub use io::{CommandResult, EntryEdge};

@@ -40,7 +40,7 @@ impl Membership {
     }
 
     /// The clauses for the verdict.
-    pub(super) fn clauses(&self, names: &Names) -> Vec<String> {
+    pub(crate) fn clauses(&self, names: &Names) -> Vec<String> {
         let clause = |places: &[Place], one: &str, many: &str| {
             let predicate = if places.len() == 1 { one } else { many };
             (!places.is_empty()).then(|| format!("{} {predicate}", named(places, names)))

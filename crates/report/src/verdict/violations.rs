@@ -85,7 +85,7 @@ pub(super) fn unexplained(run: &Summary) -> Vec<String> {
 }
 
 /// The known weaknesses that struck, each with its effects.
-pub(super) fn known_weaknesses(run: &Summary) -> Vec<String> {
+pub(crate) fn known_weaknesses(run: &Summary) -> Vec<String> {
     let names = distinct(run.findings.iter().filter_map(|finding| finding.known_as));
     let clause = |name: &str| {
         let effects = effects(run.findings.iter().filter(|finding| finding.known_as == Some(name)));

@@ -37,6 +37,7 @@ impl JudgedRun {
             });
         }
         self.last_client_failures = Some(world.client_failures(now_ns));
+        self.impact.stop_clients(now_ns);
         self.world_mut().stop_timeline_and_clients();
         self.update_deadline();
     }

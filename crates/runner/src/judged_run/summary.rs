@@ -15,6 +15,7 @@ use super::JudgedRun;
 use crate::clients::{availability, totals};
 use crate::expectations::{ExpectationResults, Expectations, RunEnd};
 use crate::failovers::Failovers;
+use crate::impact::{ImpactMeter, Results};
 use crate::judge::Judge;
 use crate::options::Options;
 use crate::verdict::{excuse, is_void, verdict};
@@ -41,7 +42,7 @@ impl JudgedRun {
         };
         let summary;
         (summary, self.unjudged_expectations) =
-            collected.summarize(&self.engine, &self.options, &mut self.judge);
+            collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge);
         summary
     }
 
@@ -54,7 +55,7 @@ impl JudgedRun {
             records: self.records.clone(),
             operations: self.operations.clone(),
         };
-        collected.summarize(&self.engine, &self.options, &mut self.judge.clone()).0
+        collected.summarize(&self.engine, &self.options, &self.impact, &mut self.judge.clone()).0
     }
 }
 
@@ -73,6 +74,7 @@ impl Collected {
         self,
         engine: &Engine<World>,
         options: &Options,
+        meter: &ImpactMeter,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
         let Collected { expectations, client_failures, failovers, mut records, operations } = self;
@@ -116,12 +118,15 @@ impl Collected {
             findings.shared_sort_by_key(|finding| finding.at_ns);
         }
 
+        let failovers = failovers.finish(world);
+        let measured = Results { operations: &operations, losses: &losses, failovers: &failovers };
+        let impact = meter.measure(&measured, judge, world, now_ns);
         let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
             .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
         records.push(Record {
             at_ns: now_ns,
             place: None,
-            event: Event::Judged { judgement: judgement.into() },
+            event: Event::Judged { judgement: impact.attach_to(judgement).into() },
         });
         let summary = Summary {
             scenario: scenario.name.clone(),
@@ -140,7 +145,7 @@ impl Collected {
             losses,
             ending,
             consistency,
-            failovers: failovers.finish(world),
+            failovers,
             nodes: world.node_summaries(),
             expectations: results,
             records,

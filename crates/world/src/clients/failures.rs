@@ -16,12 +16,34 @@ const GROUP_GAP_NS: u64 = 10_000_000_000;
 /// Failures with the same key belong to one group: client, kind, node and error text.
 type FailureKey = (u32, ClientFailureKind, Option<Place>, Arc<str>);
 
+/// Requests of one client that were overdue: sent and without a reply, or due and never sent.
+#[derive(Clone, Copy, Debug)]
+pub struct OverdueRequests {
+    /// How many.
+    pub count: u64,
+    /// Whether they were sent.
+    pub is_sent: bool,
+    /// When the first was due, in ns.
+    pub since_ns: u64,
+    /// When they were counted, in ns.
+    pub until_ns: u64,
+}
+
+impl OverdueRequests {
+    pub(super) fn of(operations: &Unanswered, until_ns: u64) -> OverdueRequests {
+        let Unanswered { count, is_sent, since_ns, .. } = *operations;
+        OverdueRequests { count, is_sent, since_ns, until_ns }
+    }
+}
+
 /// All failed client operations so far, grouped by cause.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ClientFailures {
     groups: Vec<ClientFailure>,
     /// Index of the newest group for each key.
     newest: BTreeMap<FailureKey, usize>,
+    /// The unanswered ones with their exact times, which a group does not keep.
+    overdue: Vec<OverdueRequests>,
 }
 
 impl ClientFailures {
@@ -54,6 +76,7 @@ impl ClientFailures {
         now_ns: u64,
         io: &Io,
     ) {
+        self.overdue.push(OverdueRequests::of(&operations, now_ns));
         self.add_to_group(ClientFailure {
             client: client.0,
             node: addressed_node(&operations.failure, io),
@@ -64,6 +87,10 @@ impl ClientFailures {
             first_ns: operations.since_ns.max(operations.failure.since_ns),
             last_ns: now_ns,
         });
+    }
+
+    pub(super) fn overdue(&self) -> &[OverdueRequests] {
+        &self.overdue
     }
 
     /// The groups, sorted by the time of their first failure.

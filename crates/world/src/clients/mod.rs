@@ -16,6 +16,7 @@ use crate::event::{ClientIx, Schedule, WorldEvent};
 use crate::io::{HostRole, Io, SocketUse};
 use crate::payload::Payload;
 use failures::ClientFailures;
+pub use failures::OverdueRequests;
 
 /// All clients of the scenario, and their failed operations.
 #[derive(Clone, Debug, Default)]
@@ -158,6 +159,13 @@ impl Clients {
             }
         }
         failures.into_sorted_groups()
+    }
+
+    /// The requests that clients have skipped, and those that are overdue at `now_ns`.
+    pub(crate) fn overdue_requests(&self, now_ns: u64) -> Vec<OverdueRequests> {
+        let waiting = self.hosts.iter().flat_map(|host| host.client.unanswered(now_ns));
+        let waiting = waiting.map(|operations| OverdueRequests::of(&operations, now_ns));
+        self.failures.overdue().iter().copied().chain(waiting).collect()
     }
 
     fn pass_input(&mut self, client: ClientIx, input: ClientEvent, io: &mut Io, schedule: &mut Schedule) {

@@ -49,6 +49,8 @@ impl<'a> HostHandle<'a> {
 
     #[cold]
     fn drop_process(&mut self) {
+        let blocked_since = self.process.get().and_then(|process| process.blocked_since());
+        self.cx.machine.long_blocks.note(blocked_since, self.cx.schedule.now());
         *self.process = HostProcess::None;
     }
 

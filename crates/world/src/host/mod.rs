@@ -10,6 +10,7 @@
 //! | `console` | commands that the timeline sends to a process directly |
 //! | `model` | the process that runs the simulated node: event loop, sockets, timer, disk requests |
 //! | `binary` | the process that runs a real server binary |
+//! | `long_blocks` | the periods in which a process was blocked for long |
 //! | `costs` | the virtual time that the work of either process takes |
 //! | `prefetch` | CPU prefetching for large clusters |
 
@@ -19,6 +20,7 @@ mod console;
 mod context;
 mod costs;
 mod handle;
+mod long_blocks;
 mod machine;
 mod model;
 mod prefetch;
@@ -148,6 +150,11 @@ impl Host {
     /// The time at which the process last stopped being stalled, for example by a slow disk; `now` if it still is.
     pub(crate) fn stalled_until(&self, now: Nanos) -> Nanos {
         self.machine.stalled_until(self.process.get().and_then(|process| process.blocked_since()), now)
+    }
+
+    /// The periods of at least a second in which a process was blocked, in ns.
+    pub(crate) fn long_blocks(&self, now: Nanos) -> Vec<std::ops::Range<u64>> {
+        self.machine.long_blocks.until(self.process.get().and_then(|process| process.blocked_since()), now)
     }
 
     /// The process as a simulated node, for two features that only simulated nodes have: starting in a ready-made

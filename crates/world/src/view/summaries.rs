@@ -1,11 +1,14 @@
 //! Summaries of the nodes and real servers, for reports.
 
+use std::ops::Range;
+
 use rcsim_observe::summary::{Names, NodeSummary};
 use rcsim_observe::{NodeView, Place, Process};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
 use super::At;
 use super::members::is_master;
+use crate::clients::OverdueRequests;
 use crate::io::{RealServer, host_of};
 
 impl At<'_> {
@@ -23,6 +26,17 @@ impl At<'_> {
             places: simulated.chain(io.real_hosts.servers().iter().map(|it| it.name.clone())).collect(),
             clients: io.scenario.clients.iter().map(|client| client.name.clone()).collect(),
         }
+    }
+
+    /// The requests that clients have skipped, and those that are overdue now.
+    pub fn overdue_requests(self) -> Vec<OverdueRequests> {
+        self.clients.overdue_requests(self.now.0)
+    }
+
+    /// The periods of at least a second in which a process was blocked, in ns.
+    pub fn blocked_periods(self) -> Vec<(Place, Range<u64>)> {
+        let of = |place| self.hosts[place].long_blocks(self.now).into_iter().map(move |block| (place, block));
+        self.io.directory.places().flat_map(of).collect()
     }
 
     /// The current state of each simulated node, as that node itself sees it.

@@ -353,6 +353,7 @@ impl HostedBinary {
 
     /// Notes that the main thread is not blocked any more. A long block is recorded as a stall.
     fn end_blocking_call(&mut self, cx: &mut HostContext<'_>) {
+        cx.machine.long_blocks.note(self.blocked_since, cx.schedule.now());
         cx.machine.last_stall_end = cx.machine.stalled_until(self.blocked_since.take(), cx.now());
     }
 

@@ -59,6 +59,7 @@ impl ModelProcess {
     /// Unblocks the process and returns why it was blocked. A long block is recorded as a stall.
     pub(super) fn unblock_process(&mut self, cx: &mut HostContext<'_>) -> Hold {
         cx.machine.last_stall_end = cx.machine.stalled_until(self.blocked_since(), cx.now());
+        cx.machine.long_blocks.note(self.blocked_since(), cx.schedule.now());
         std::mem::take(&mut self.hold)
     }
 

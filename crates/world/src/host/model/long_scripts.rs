@@ -36,6 +36,7 @@ impl ModelProcess {
     pub(super) fn continue_script(&mut self, deferred: VecDeque<Effect>, cx: &mut HostContext<'_>) {
         // A script counts as a stall although its time slices are short, because serverCron does not run between them.
         cx.machine.last_stall_end = cx.now();
+        cx.machine.long_blocks.note_script_slice(self.blocked_at, cx.schedule.now());
         self.pass_to_node(Input::Script, cx);
         self.apply_or_defer_effects(deferred, cx);
         if !self.runs_long_script() && !self.node.defers_bus_connections() {

@@ -1,0 +1,92 @@
+//! The lines at the end of a sweep's report, which answer the same questions as those of a run.
+
+use rcsim_protocol::phrases::{counted_with_commas, with_commas};
+use rcsim_report::answer::{AnswerRow, percent};
+use rcsim_report::{Style, rounded};
+
+use crate::damage::in_seeds;
+use crate::judged::catalogue_order;
+use crate::outcome::Weight;
+use crate::spread::Spread;
+use crate::tally::Tally;
+
+/// The rows for the runs of a sweep.
+pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
+    if tally.runs == 0 {
+        return Vec::new();
+    }
+    let at_the_end =
+        AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "up in every run");
+    let mut rows = vec![down(tally), requests(tally), lost(tally), at_the_end, findings(tally)];
+    let weaknesses = tally.weakness_clauses();
+    rows.extend(
+        (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
+    );
+    let unjudged = [tally.judgements.summary(), tally.unchecked_clause().into_iter().collect()].concat();
+    rows.push(AnswerRow::listing("not judged", Style::Doubt, unjudged, "nothing"));
+    rows
+}
+
+fn down(tally: &Tally) -> AnswerRow {
+    let spread = &tally.damage.down_ms;
+    let row = match spread.affected_runs() {
+        0 => AnswerRow::new("down", Style::Good, "never"),
+        _ => AnswerRow::new("down", Style::Down, in_runs(spread))
+            .with(spread.in_words(&|ms| rounded(ms.saturating_mul(1_000_000)))),
+    };
+    as_measured(row, spread, tally)
+}
+
+fn requests(tally: &Tally) -> AnswerRow {
+    let (spread, served) = (&tally.damage.not_served, tally.damage.served);
+    let row = match spread.sum() {
+        0 => AnswerRow::new("requests", Style::Good, format!("all {} served", with_commas(served))),
+        missed => {
+            let share = percent(served, served.saturating_add(missed));
+            let line = format!("{share} served; {} not served, {}", with_commas(missed), in_runs(spread));
+            AnswerRow::new("requests", Style::Down, line).with(spread.in_words(&with_commas))
+        }
+    };
+    as_measured(row, spread, tally)
+}
+
+fn lost(tally: &Tally) -> AnswerRow {
+    let spread = &tally.damage.lost_writes;
+    let row = match spread.sum() {
+        0 => AnswerRow::new("lost", Style::Good, "no acknowledged write"),
+        sum => {
+            let line = format!("{}, {}", counted_with_commas(sum, "acknowledged write"), in_runs(spread));
+            AnswerRow::new("lost", Style::Down, line).with(spread.in_words(&with_commas))
+        }
+    };
+    as_measured(row, spread, tally)
+}
+
+fn in_runs(spread: &Spread) -> String {
+    format!("in {} of {}", with_commas(spread.affected_runs()), counted_with_commas(spread.runs(), "run"))
+}
+
+/// Limits a row to the runs that have measured its figure.
+fn as_measured(row: AnswerRow, spread: &Spread, tally: &Tally) -> AnswerRow {
+    match tally.runs - spread.runs() {
+        0 => row,
+        _ if spread.runs() == 0 => {
+            AnswerRow::new(row.label, Style::Doubt, "not measured (`rcsim run` says why)")
+        }
+        others => row.with([format!("not measured in {}", counted_with_commas(others, "other run"))]),
+    }
+}
+
+/// The findings that count, by invariant. The report lists them in full.
+fn findings(tally: &Tally) -> AnswerRow {
+    let mut all: Vec<_> = tally.of_weight(Weight::Counts).collect();
+    all.sort_by_key(|(signature, _)| catalogue_order(&signature.id));
+    let mut ids: Vec<&str> = all.iter().map(|(signature, _)| signature.id.as_str()).collect();
+    ids.dedup();
+    let line = match all.as_slice() {
+        [] => return AnswerRow::new("findings", Style::Good, "none that counts"),
+        [(signature, group)] => format!("{} {}", signature.id, in_seeds(group.runs)),
+        _ => format!("{} kinds, listed above: {}", all.len(), ids.join(", ")),
+    };
+    AnswerRow::new("findings", Style::Bad, line)
+}

@@ -1,0 +1,246 @@
+//! The lines at the end of every report: time down, requests served, writes lost, what is still wrong, and what was not
+//! judged. The figures are those of [`Impact`].
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `downtime` | the outages in words |
+//! | `faults` | the table with the cost of each fault |
+//! | `json` | the figures and the lines as JSON |
+
+mod downtime;
+mod faults;
+mod json;
+
+use litemap::LiteMap;
+use rcsim_observe::impact::SLOW_REQUEST_NS;
+use rcsim_observe::{Impact, Place, Summary};
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::{agreeing, counted_with_commas, enumerated, with_commas};
+
+use crate::client_failures::commonest_reason;
+use crate::ending::remarks;
+use crate::escape::in_line;
+use crate::fitted::wrap;
+use crate::narration::named;
+use crate::paint::{Paint, Style};
+use crate::time::{length, rounded};
+use crate::unjudged::UnjudgedGroup;
+use crate::verdict::{self, Membership};
+pub(crate) use faults::fault_table;
+pub use faults::outcome_in_words;
+pub use json::to_json;
+
+/// The width of the labels, with the blanks around them.
+const LABEL_WIDTH: usize = 14;
+/// The causes of lost writes that are named; the others are counted.
+const CAUSES_NAMED: usize = 2;
+
+/// The answer to one question about a run or a sweep.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AnswerRow {
+    /// The question, in at most 10 characters: `down`, `requests`, `lost`, `at the end`, `not judged`.
+    pub label: &'static str,
+    /// The answer, and then its details.
+    pub lines: Vec<String>,
+    /// [`Style::Good`] if all is well, [`Style::Down`] for a cost, [`Style::Doubt`] if rcsim cannot tell.
+    pub style: Style,
+}
+
+impl AnswerRow {
+    /// A row with one line.
+    pub fn new(label: &'static str, style: Style, line: impl Into<String>) -> AnswerRow {
+        AnswerRow { label, lines: vec![line.into()], style }
+    }
+
+    /// Adds details.
+    #[must_use]
+    pub fn with(mut self, lines: impl IntoIterator<Item = String>) -> AnswerRow {
+        self.lines.extend(lines);
+        self
+    }
+
+    /// A row that lists problems, or says `otherwise` if there are none.
+    pub fn listing(label: &'static str, style: Style, lines: Vec<String>, otherwise: &str) -> AnswerRow {
+        if lines.is_empty() {
+            AnswerRow::new(label, Style::Good, otherwise)
+        } else {
+            AnswerRow { label, lines, style }
+        }
+    }
+}
+
+/// The rows for a run. Without `has_details`, only the longest of many outages are listed.
+pub fn rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
+    let weaknesses = verdict::known_weaknesses(run);
+    let mut rows = vec![downtime::row(run, has_details), requests(run), lost(run), at_the_end(run)];
+    rows.extend(
+        (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
+    );
+    rows.push(not_judged(run));
+    rows
+}
+
+/// The rows as indented lines of at most `width` characters.
+pub fn lines(rows: &[AnswerRow], width: usize, paint: &dyn Paint) -> Vec<String> {
+    let mut text = Vec::new();
+    for row in rows {
+        let room = width.saturating_sub(LABEL_WIDTH);
+        let mut margin =
+            format!("  {}{:2$}", paint.paint(row.style, row.label), "", LABEL_WIDTH - 2 - row.label.len());
+        for line in row.lines.iter().flat_map(|line| wrap(&in_line(line), room, "  ")) {
+            text.push(std::mem::replace(&mut margin, " ".repeat(LABEL_WIDTH)) + &line);
+        }
+    }
+    text
+}
+
+/// A share with one decimal, which is 0 only for none and 100 only for all: `41.9 %`.
+pub fn percent(part: u64, all: u64) -> String {
+    let tenths = (u128::from(part) * 1000 + u128::from(all / 2)) / u128::from(all.max(1));
+    let tenths = if part == 0 || part == all { tenths } else { tenths.clamp(1, 999) };
+    format!("{}.{} %", tenths / 10, tenths % 10)
+}
+
+fn requests(run: &Summary) -> AnswerRow {
+    let row = |style, line: String| AnswerRow::new("requests", style, line);
+    let impact = Impact::of(run);
+    let (requests, due) = (impact.requests, with_commas(impact.requests.due()));
+    let row = match requests.not_served() {
+        _ if run.names.clients.is_empty() => {
+            row(Style::Doubt, "not measured, because the scenario has no clients".to_owned())
+        }
+        _ if requests.due() == 0 => row(Style::Doubt, "the clients sent none".to_owned()),
+        0 => row(Style::Good, format!("all {due} served")),
+        missed => {
+            let share = percent(requests.served, requests.due());
+            let fates = [
+                (requests.failed, "failed"),
+                (requests.unanswered, "got no reply"),
+                (requests.unsent, "never sent, because the client was stuck"),
+            ];
+            let fates = fates.iter().filter(|(count, _)| *count > 0);
+            let fates: Vec<String> =
+                fates.map(|(count, fate)| format!("{} {fate}", with_commas(*count))).collect();
+            let reason = commonest_reason(run).map(|why| format!("most often: {why}"));
+            row(Style::Down, format!("{share} served; {} of {due} not served", with_commas(missed)))
+                .with([fates.join(", ")])
+                .with(reason)
+        }
+    };
+    let slow = impact.slowest_ns().filter(|_| impact.slow_requests > 0).map(|slowest_ns| {
+        let (count, limit) = (with_commas(impact.slow_requests), length(SLOW_REQUEST_NS));
+        format!("{count} of those served took over {limit}, up to {}", rounded(slowest_ns))
+    });
+    let stale = (run.clients.stale_reads > 0).then(|| {
+        let reads = counted_with_commas(run.clients.stale_reads, "read");
+        format!("{reads} returned stale data, up to {} out of date", rounded(run.clients.stalest_ns))
+    });
+    row.with(slow).with(stale)
+}
+
+fn lost(run: &Summary) -> AnswerRow {
+    let row = |style, line: String| AnswerRow::new("lost", style, line);
+    let writes = counted_with_commas(run.losses.len() as u64, "acknowledged write");
+    match (run.losses.len(), &Impact::of(run).why_losses_are_unknown) {
+        (0, _) if run.names.clients.is_empty() => {
+            row(Style::Doubt, "not measured, because the scenario has no clients".to_owned())
+        }
+        (0, Some(why)) => row(Style::Doubt, format!("not measured, because {why}")),
+        (0, None) if run.clients.unreachable_acknowledged > 0 => {
+            let count = with_commas(run.clients.unreachable_acknowledged);
+            row(Style::Down, format!("no acknowledged write so far, but {count} cannot be read"))
+        }
+        (0, None) => row(Style::Good, "no acknowledged write".to_owned()),
+        (_, unknown) => {
+            let at_least = if unknown.is_some() { "at least " } else { "" };
+            row(Style::Down, format!("{at_least}{writes}{}", verdict::durability_note(run)))
+                .with(loss_causes(run))
+        }
+    }
+}
+
+/// The most frequent causes of the lost writes, with the nodes that acknowledged them.
+fn loss_causes(run: &Summary) -> Vec<String> {
+    let mut causes: LiteMap<_, (u64, Vec<Place>)> = LiteMap::new();
+    for loss in &run.losses {
+        let (count, nodes) = causes.entry(loss.cause).or_default();
+        *count += 1;
+        nodes.extend(loss.acknowledged_by.filter(|node| !nodes.contains(node)));
+    }
+    let mut causes: Vec<_> = causes.into_iter().collect();
+    causes.shared_sort_by_key(|(_, (count, _))| std::cmp::Reverse(*count));
+    let others: u64 = causes.iter().skip(CAUSES_NAMED).map(|(_, (count, _))| count).sum();
+    let named_causes = causes.iter().take(CAUSES_NAMED).map(|(cause, (count, nodes))| {
+        let on = if nodes.is_empty() { String::new() } else { format!(" on {}", named(nodes, &run.names)) };
+        format!("{}{on}: {}", with_commas(*count), cause.sentence())
+    });
+    named_causes.chain((others > 0).then(|| format!("{} for other reasons", with_commas(others)))).collect()
+}
+
+fn at_the_end(run: &Summary) -> AnswerRow {
+    let ending = remarks(&run.ending, &run.programs, &run.names, run.sim_ns);
+    let details: Vec<String> = ending.lines.into_iter().filter(|line| !line.starts_with("next: ")).collect();
+    let mut problems = stopped_nodes(run);
+    problems.extend(Membership::of(run).clauses(&run.names));
+    problems.extend(verdict::zones_at_risk(run));
+    problems.extend(crate::outline::returned_nodes(run));
+    let state = match ending.clause {
+        Some(clause) => clause.replace(" at the end", ""),
+        None if Impact::of(run).is_still_down() => "some slots are still down".to_owned(),
+        None if problems.is_empty() && details.is_empty() => {
+            return AnswerRow::new("at the end", Style::Good, "all slots are served, and every node is up");
+        }
+        None => "all slots are served".to_owned(),
+    };
+    let line = [state].into_iter().chain(problems).collect::<Vec<_>>().join("; ");
+    AnswerRow::new("at the end", Style::Down, line).with(details)
+}
+
+/// The clauses for the nodes that do not run.
+fn stopped_nodes(run: &Summary) -> Vec<String> {
+    let clause = |roles: &[&str], state: &str| {
+        let nodes = (0..).map(Place).zip(&run.nodes).filter(|(_, node)| roles.contains(&node.role));
+        let places: Vec<Place> = nodes.map(|(place, _)| place).collect();
+        let is = agreeing(places.len(), "is", "are");
+        (!places.is_empty()).then(|| format!("{} {is} {state}", named(&places, &run.names)))
+    };
+    [clause(&["down", "off"], "down"), clause(&["paused"], "paused")].into_iter().flatten().collect()
+}
+
+fn not_judged(run: &Summary) -> AnswerRow {
+    let line = |group: &UnjudgedGroup<'_>| format!("{}, because {}", group.subject(), group.reason());
+    let mut lines: Vec<String> = UnjudgedGroup::all_of(run).iter().map(line).collect();
+    let open = run.expectations.iter().filter(|it| it.held.is_none()).count() as u64;
+    let unchecked = run.consistency.as_ref().map_or(0, |it| (it.unchecked.len() + it.undecided.len()) as u64);
+    let others = [
+        (open > 0).then(|| counted_with_commas(open, "expectation")),
+        (unchecked > 0).then(|| format!("the linearizability of {}", counted_with_commas(unchecked, "key"))),
+    ];
+    let others: Vec<String> = others.into_iter().flatten().collect();
+    lines.extend((!others.is_empty()).then(|| enumerated(&others, "and")));
+    AnswerRow::listing("not judged", Style::Doubt, lines, "nothing")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::example;
+    use crate::paint::Plain;
+
+    #[test]
+    fn a_share_is_not_rounded_to_all_or_nothing() {
+        let shares = [0, 1, 41_900, 99_999, 100_000].map(|part| percent(part, 100_000));
+        assert_eq!(shares, ["0.0 %", "0.1 %", "41.9 %", "99.9 %", "100.0 %"]);
+    }
+
+    #[test]
+    fn what_cannot_be_observed_is_not_reported_as_fine() {
+        let why = || Some("n1 is hidden".to_owned());
+        let impact =
+            Impact { why_downtime_is_unknown: why(), why_losses_are_unknown: why(), ..Impact::default() };
+        let run = example::with_impact(example::with_unjudged(""), impact);
+        let text = lines(&rows(&run, false), usize::MAX, &Plain);
+        assert_eq!(text[0], "  down        not measured, because n1 is hidden");
+        assert!(text.contains(&"  lost        not measured, because n1 is hidden".to_owned()), "{text:#?}");
+    }
+}

@@ -1,0 +1,135 @@
+//! The outages of a run in words: how long, when, which slots, and why.
+
+use rcsim_observe::impact::{DownCause, Downtime, ShardDowntime};
+use rcsim_observe::{Harm, Impact, Place, Summary};
+use rcsim_protocol::phrases::{agreeing, counted_with_commas};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
+
+use super::AnswerRow;
+use crate::ending::slots_in_words;
+use crate::narration::{named, shortened_list};
+use crate::paint::Style;
+use crate::time::{rounded, second_digits, stamp};
+
+/// The number of outages that are listed without details, and of causes for each.
+const OUTAGES_SHOWN: usize = 3;
+const CAUSES_SHOWN: usize = 2;
+
+pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
+    let row = |style, line: String| AnswerRow::new("down", style, line);
+    let impact = Impact::of(run);
+    if let Some(why) = &impact.why_downtime_is_unknown {
+        return row(Style::Doubt, format!("not measured, because {why}"));
+    }
+    let total = rounded(impact.down_ns().unwrap_or(0));
+    let so_far = if impact.is_still_down() { " so far, and still down at the end" } else { "" };
+    match impact.downtimes.as_slice() {
+        [] if !run.ending.has_served => {
+            row(Style::Doubt, "not measured, because no cluster was formed".into())
+        }
+        [] if !run.ending.outages.is_empty() => row(Style::Down, "some slots were never served".to_owned()),
+        [] => row(Style::Good, "never: every slot always had a master".to_owned()).with(caveat(run)),
+        [only] => row(Style::Down, format!("{total}{so_far}, {}", period(only, run)))
+            .with([causes(only, run)])
+            .with(caveat(run)),
+        all => {
+            let outages = counted_with_commas(all.len() as u64, "outage");
+            let most = if has_details { usize::MAX } else { OUTAGES_SHOWN };
+            row(Style::Down, format!("{total} in {outages}{so_far}"))
+                .with(longest(all, most, run))
+                .with(caveat(run))
+        }
+    }
+}
+
+/// Without clients, nothing shows the faults that leave a master running and reachable.
+fn caveat(run: &Summary) -> Option<String> {
+    let mut harms = run.faults.iter().filter_map(|fault| fault.action_kind()?.harm());
+    let is_hidden = run.names.clients.is_empty() && harms.any(|harm| harm == Harm::DegradesLinks);
+    is_hidden.then(|| "slow or lossy links do not count; add a client to measure them".to_owned())
+}
+
+/// A line for each of the longest outages, in order of time.
+fn longest(all: &[Downtime], most: usize, run: &Summary) -> Vec<String> {
+    let mut shown: Vec<&Downtime> = all.iter().collect();
+    shown.shared_sort_by_key(|downtime| (downtime.has_ended, std::cmp::Reverse(downtime.length_ns())));
+    shown.truncate(most);
+    shown.shared_sort_by_key(|downtime| downtime.from_ns);
+    let digits = second_digits(run);
+    let line = |downtime: &&Downtime| {
+        let (length, from) = (rounded(downtime.length_ns()), stamp(downtime.from_ns, digits));
+        let so_far = if downtime.has_ended { "" } else { " so far" };
+        format!("{length}{so_far} from {from}: {}", causes(downtime, run))
+    };
+    let hidden = all.len() - shown.len();
+    shown.iter().map(line).chain((hidden > 0).then(|| format!("… {hidden} more (-v shows them)"))).collect()
+}
+
+fn period(downtime: &Downtime, run: &Summary) -> String {
+    let [from, until] = [downtime.from_ns, downtime.until_ns].map(|at_ns| stamp(at_ns, second_digits(run)));
+    if downtime.has_ended { format!("from {from} to {until}") } else { format!("since {from}") }
+}
+
+/// `n1 (slots 0-5460) was down until n4 took over; all slots were down for 1.05s`.
+fn causes(downtime: &Downtime, run: &Summary) -> String {
+    let mut groups: Vec<Vec<&ShardDowntime>> = Vec::new();
+    for shard in &downtime.shards {
+        match groups.iter_mut().find(|group| group[0].cause == shard.cause) {
+            Some(group) => group.push(shard),
+            None => groups.push(vec![shard]),
+        }
+    }
+    // The other masters only follow the first with CLUSTERDOWN, which the time for all slots tells.
+    let first_cause = groups[0][0].cause;
+    let is_told =
+        |cause| cause == DownCause::ClusterDown && cause != first_cause && downtime.all_slots_ns > 0;
+    groups.retain(|group| !is_told(group[0].cause));
+    let mut clauses: Vec<String> = groups.iter().take(CAUSES_SHOWN).map(|group| cause(group, run)).collect();
+    clauses.extend((groups.len() > CAUSES_SHOWN).then(|| "more followed".to_owned()));
+    if (1..downtime.length_ns()).contains(&downtime.all_slots_ns) {
+        clauses.push(format!("all slots were down for {}", rounded(downtime.all_slots_ns)));
+    }
+    if let Some(healed_ns) = Impact::of(run).healed_ns
+        && downtime.has_ended
+        && (downtime.from_ns..=downtime.until_ns).contains(&healed_ns)
+    {
+        clauses.push(format!("rcsim ended the remaining faults at {}", stamp(healed_ns, second_digits(run))));
+    }
+    clauses.join("; ")
+}
+
+/// The clause for shards that went down for the same reason.
+fn cause(shards: &[&ShardDowntime], run: &Summary) -> String {
+    let all = shards.iter().fold(SlotSet::empty(), |slots, shard| slots.union(&shard.slots));
+    let slots = if all.len() == SLOT_COUNT { "all slots".to_owned() } else { slots_in_words(&all) };
+    let masters = distinct(shards.iter().filter_map(|shard| shard.master));
+    let was = agreeing(masters.len(), "was", "were");
+    let what = match shards[0].cause {
+        DownCause::FromStart => return format!("{slots} had no serving master at the start"),
+        DownCause::ProcessDown => format!("{was} down"),
+        DownCause::Paused => format!("{was} paused"),
+        DownCause::Blocked => format!("{was} blocked"),
+        DownCause::CutOff => format!("{was} cut off"),
+        DownCause::ClusterDown => "answered CLUSTERDOWN".to_owned(),
+        DownCause::GaveUp => "gave up the slots".to_owned(),
+    };
+    let successors =
+        shards.iter().filter_map(|shard| shard.successor.filter(|node| Some(*node) != shard.master));
+    let successors: Vec<String> =
+        distinct(successors).into_iter().map(|node| run.names.place(node)).collect();
+    let are_all_replaced =
+        shards.iter().all(|shard| shard.successor.is_some_and(|it| Some(it) != shard.master));
+    let end = match (successors.is_empty(), are_all_replaced) {
+        (true, _) => String::new(),
+        (false, true) => format!(" until {} took over", shortened_list(successors)),
+        (false, false) => format!(", and {} took over a part", shortened_list(successors)),
+    };
+    format!("{} ({slots}) {what}{end}", named(&masters, &run.names))
+}
+
+fn distinct(places: impl Iterator<Item = Place>) -> Vec<Place> {
+    let mut places: Vec<Place> = places.collect();
+    places.shared_sort();
+    places.dedup();
+    places
+}

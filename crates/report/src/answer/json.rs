@@ -1,0 +1,91 @@
+//! The value of the key `answer`, for `--format json` and for pages.
+
+use rcsim_observe::impact::{Downtime, FaultImpact, Latency, RequestInterval, ShardDowntime};
+use rcsim_observe::summary::Millis;
+use rcsim_observe::{Impact, Place, Summary};
+use serde_json::{Value, json};
+
+use super::{AnswerRow, rows};
+use crate::paint::Style;
+use crate::time::millis_json;
+
+/// The figures of a run and the lines that show them. A figure that was not measured is `null`.
+pub fn to_json(run: &Summary) -> Value {
+    let impact = Impact::of(run);
+    let (requests, has_clients) = (impact.requests, !run.names.clients.is_empty());
+    let are_losses_known = has_clients && impact.why_losses_are_unknown.is_none();
+    let row =
+        |row: &AnswerRow| json!({ "label": row.label, "lines": row.lines, "fine": row.style == Style::Good });
+    json!({
+        "down_ms": impact.down_ns().filter(|_| run.ending.has_served).map(millis),
+        "still_down": impact.is_still_down(),
+        "outages": impact.downtimes.iter().map(|it| outage(it, run)).collect::<Value>(),
+        "requests": has_clients.then(|| json!({
+            "served": requests.served,
+            "not_served": requests.not_served(),
+            "failed": requests.failed,
+            "unanswered": requests.unanswered,
+            "unsent": requests.unsent,
+            "slow": impact.slow_requests,
+        })),
+        "lost_writes": are_losses_known.then_some(run.losses.len()),
+        "faults": impact.faults.iter().map(|it| fault(it, run, are_losses_known)).collect::<Value>(),
+        "over_time": has_clients.then(|| over_time(impact)),
+        "rows": rows(run, false).iter().map(row).collect::<Value>(),
+    })
+}
+
+fn outage(downtime: &Downtime, run: &Summary) -> Value {
+    let node = |place: Option<Place>| place.map(|place| run.names.place(place));
+    let shard = |shard: &ShardDowntime| {
+        json!({
+            "slots": shard.slots.to_string(),
+            "master": node(shard.master),
+            "cause": shard.cause.word(),
+            "from_ms": millis(shard.from_ns),
+            "until_ms": shard.until_ns.map(millis),
+            "successor": node(shard.successor),
+        })
+    };
+    json!({
+        "from_ms": millis(downtime.from_ns),
+        "until_ms": downtime.has_ended.then(|| millis(downtime.until_ns)),
+        "all_slots_ms": millis(downtime.all_slots_ns),
+        "shards": downtime.shards.iter().map(shard).collect::<Value>(),
+    })
+}
+
+fn fault(fault: &FaultImpact, run: &Summary, are_losses_known: bool) -> Value {
+    let entry = &run.faults[fault.fault];
+    json!({
+        "id": entry.id,
+        "kind": entry.kind,
+        "from_ms": millis(fault.from_ns),
+        "until_ms": millis(fault.until_ns),
+        "overlaps": fault.overlaps,
+        "down_ms": fault.down_ns.map(millis),
+        "not_served": (!run.names.clients.is_empty()).then_some(fault.not_served),
+        "lost_writes": are_losses_known.then_some(fault.lost_writes),
+        "failovers": fault.failovers,
+        "outcome": fault.outcome.word(),
+    })
+}
+
+/// An array for each figure, with an element for each interval.
+fn over_time(impact: &Impact) -> Value {
+    let each =
+        |figure: &dyn Fn(&RequestInterval) -> Value| impact.intervals.iter().map(figure).collect::<Value>();
+    let latency = |ns: fn(Latency) -> u64| each(&|interval| interval.latency.map(ns).map(millis).into());
+    json!({
+        "interval_ms": millis(impact.interval_ns),
+        "served": each(&|interval| interval.requests.served.into()),
+        "not_served": each(&|interval| interval.requests.not_served().into()),
+        "median_ms": latency(|it| it.median_ns),
+        "p99_ms": latency(|it| it.p99_ns),
+        "slowest_ms": latency(|it| it.slowest_ns),
+    })
+}
+
+fn millis(ns: u64) -> Value {
+    millis_json(Millis::from_ns(ns))
+}

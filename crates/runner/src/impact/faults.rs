@@ -1,0 +1,192 @@
+//! Divides the cost of a run among its faults.
+//!
+//! A fault answers for the time from its start to the start of the first fault that comes after its end and finds all
+//! slots served. Faults that begin in between overlap it: no one can say which did what, so each gets the whole cost of
+//! its period. A command, a program or a restart counts like a fault if it meets a quiet cluster. Otherwise it is taken
+//! for a repair or an inspection.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome};
+use rcsim_observe::summary::Failover;
+use rcsim_observe::{Event, Harm, Record};
+use rcsim_protocol::SharedSort;
+use rcsim_scenario::{Action, Entry};
+
+use super::Results;
+use super::requests::RequestLog;
+use crate::cluster_faults::disturbs;
+
+/// A cluster is not quiet if a request was not served within this time, in ns.
+const QUIET_NS: u64 = 1_000_000_000;
+
+/// The executions of the timeline's entries.
+#[derive(Clone, Debug, Default)]
+pub(super) struct FaultLog {
+    /// By the number that events give an entry.
+    entries: Vec<LoggedEntry>,
+    /// The number of timeline entries that were read. A steered run adds entries.
+    entries_read: usize,
+    /// In the order of their starts.
+    executions: Vec<Execution>,
+    active_faults: usize,
+    active_cuts: usize,
+}
+
+#[derive(Clone, Debug)]
+struct LoggedEntry {
+    harm: Option<Harm>,
+    disturbs: bool,
+    /// The indexes of its executions that have not ended.
+    active: VecDeque<usize>,
+}
+
+#[derive(Clone, Debug)]
+struct Execution {
+    fault: usize,
+    is_fault: bool,
+    from_ns: u64,
+    /// `u64::MAX` while it is active.
+    until_ns: u64,
+}
+
+impl FaultLog {
+    /// Handles a record. If a partition or a cut begins or ends with it, returns whether one is active now.
+    pub(super) fn observe(&mut self, record: &Record, timeline: &[Entry]) -> Option<bool> {
+        let (Event::FaultStarted { fault } | Event::FaultEnded { fault }) = record.event else { return None };
+        self.read_new_entries(timeline);
+        let (fault, from_ns) = (fault as usize, record.at_ns);
+        let entry = &mut self.entries[fault];
+        let (is_start, is_cut) =
+            (matches!(record.event, Event::FaultStarted { .. }), entry.harm == Some(Harm::BlocksPackets));
+        if entry.harm.is_none() {
+            if is_start && entry.disturbs && self.active_faults == 0 {
+                self.executions.push(Execution { fault, is_fault: false, from_ns, until_ns: from_ns });
+            }
+        } else if is_start {
+            entry.active.push_back(self.executions.len());
+            self.executions.push(Execution { fault, is_fault: true, from_ns, until_ns: u64::MAX });
+            self.active_faults += 1;
+            self.active_cuts += usize::from(is_cut);
+        } else if let Some(index) = entry.active.pop_front() {
+            self.executions[index].until_ns = record.at_ns;
+            self.active_faults -= 1;
+            self.active_cuts -= usize::from(is_cut);
+        }
+        is_cut.then_some(self.active_cuts > 0)
+    }
+
+    fn read_new_entries(&mut self, timeline: &[Entry]) {
+        let actions = timeline[self.entries_read..].iter().map(|entry| &entry.action);
+        // A `check` entry has no number.
+        self.entries.extend(actions.filter(|action| !matches!(action, Action::Check(_))).map(|action| {
+            LoggedEntry { harm: action.kind().harm(), disturbs: disturbs(action), active: VecDeque::new() }
+        }));
+        self.entries_read = timeline.len();
+    }
+
+    /// The cost of each fault in a run that ends at `end_ns`.
+    pub(super) fn divide(&self, costs: &Costs<'_>, end_ns: u64) -> Vec<FaultImpact> {
+        let counts = |execution: &&Execution| execution.is_fault || costs.is_quiet_at(execution.from_ns);
+        let executions: Vec<&Execution> = self.executions.iter().filter(counts).collect();
+        let starts_ns: Vec<u64> = executions.iter().map(|execution| execution.from_ns).collect();
+        let (mut impacts, mut covered_ns) = (Vec::new(), 0);
+        for (index, execution) in executions.iter().enumerate() {
+            let period = execution.from_ns..end_of_period(execution, &starts_ns, costs);
+            let overlaps =
+                period.start < covered_ns || starts_ns.get(index + 1).is_some_and(|next| *next < period.end);
+            covered_ns = covered_ns.max(period.end);
+            let impact = costs.within(execution.fault, &period, overlaps, end_ns);
+            if execution.is_fault || impact.has_cost() {
+                impacts.push(impact);
+            }
+        }
+        impacts
+    }
+}
+
+/// The start of the first later fault that finds this one ended and all slots served; `u64::MAX` if there is none.
+fn end_of_period(execution: &Execution, starts_ns: &[u64], costs: &Costs<'_>) -> u64 {
+    let mut earliest_ns = execution.until_ns.max(execution.from_ns + 1);
+    while let Some(next_ns) = starts_ns.get(starts_ns.partition_point(|at_ns| *at_ns < earliest_ns)) {
+        match costs.downtime_around(*next_ns) {
+            Some(downtime) if downtime.has_ended => earliest_ns = downtime.until_ns,
+            Some(_) => break,
+            None => return *next_ns,
+        }
+    }
+    u64::MAX
+}
+
+/// All costs of a run, by time.
+pub(super) struct Costs<'a> {
+    /// `None` if they are unknown.
+    downtimes: Option<&'a [Downtime]>,
+    requests: &'a RequestLog<'a>,
+    /// Both ascending.
+    losses_ns: Vec<u64>,
+    promotions_ns: Vec<u64>,
+}
+
+impl<'a> Costs<'a> {
+    pub(super) fn new(
+        downtimes: Option<&'a [Downtime]>,
+        requests: &'a RequestLog<'a>,
+        results: &Results<'_>,
+    ) -> Costs<'a> {
+        // A promotion that triggers the next fault, and the losses that it reveals, belong to the fault before.
+        let just_before = |at_ns: u64| at_ns.saturating_sub(1);
+        let promotion_ns = |it: &Failover| Some((it.down_at_ms?.0 + it.promoted_ms?.0) * 1000);
+        let mut promotions_ns: Vec<u64> =
+            results.failovers.iter().filter_map(promotion_ns).map(just_before).collect();
+        let mut losses_ns: Vec<u64> =
+            results.losses.iter().map(|loss| just_before(loss.noticed_ns)).collect();
+        promotions_ns.shared_sort();
+        losses_ns.shared_sort();
+        Costs { downtimes, requests, losses_ns, promotions_ns }
+    }
+
+    /// The downtime that began before this time and goes on after it.
+    fn downtime_around(&self, at_ns: u64) -> Option<&Downtime> {
+        let downtimes = self.downtimes?;
+        let last = downtimes[..downtimes.partition_point(|downtime| downtime.from_ns < at_ns)].last()?;
+        (at_ns < last.until_ns || !last.has_ended).then_some(last)
+    }
+
+    fn is_quiet_at(&self, at_ns: u64) -> bool {
+        self.downtime_around(at_ns).is_none()
+            && self.requests.not_served_in(&(at_ns.saturating_sub(QUIET_NS)..at_ns)) == 0
+    }
+
+    fn within(&self, fault: usize, period: &Range<u64>, overlaps: bool, end_ns: u64) -> FaultImpact {
+        let count = |times_ns: &[u64]| {
+            let before = |ns: u64| times_ns.partition_point(|at_ns| *at_ns < ns) as u64;
+            before(period.end) - before(period.start)
+        };
+        let downtimes = self.downtimes.map(|all| {
+            let begun = &all[..all.partition_point(|downtime| downtime.from_ns < period.end)];
+            &begun
+                [begun.partition_point(|downtime| downtime.has_ended && downtime.until_ns <= period.start)..]
+        });
+        let share_ns = |downtime: &Downtime| downtime.until_ns - downtime.from_ns.max(period.start);
+        let failovers = count(&self.promotions_ns);
+        FaultImpact {
+            fault,
+            from_ns: period.start,
+            until_ns: period.end.min(end_ns),
+            overlaps,
+            down_ns: downtimes.map(|downtimes| downtimes.iter().map(share_ns).sum()),
+            not_served: self.requests.not_served_in(period),
+            lost_writes: count(&self.losses_ns),
+            failovers,
+            outcome: match downtimes {
+                Some([.., last]) if !last.has_ended => FaultOutcome::StillDown,
+                _ if failovers > 0 => FaultOutcome::Failover,
+                Some([]) => FaultOutcome::StayedUp,
+                Some(_) => FaultOutcome::RiddenOut,
+                None => FaultOutcome::Unknown,
+            },
+        }
+    }
+}

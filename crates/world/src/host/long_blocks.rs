@@ -1,0 +1,43 @@
+//! The periods in which the processes of a host were blocked for so long that they count as down.
+
+use std::ops::Range;
+
+use rcsim_engine::Nanos;
+
+/// Shorter blocks only count as latency, in ns.
+const SHORTEST_NS: u64 = 1_000_000_000;
+/// Time slices that follow each other within this time belong to one script, in ns.
+const SCRIPT_GAP_NS: u64 = 10_000_000;
+
+/// The long blocks so far, in ns.
+#[derive(Clone, Debug, Default)]
+pub(super) struct LongBlocks {
+    ended: Vec<Range<u64>>,
+    /// From the first to the latest time slice of the last long script.
+    script: Range<u64>,
+}
+
+impl LongBlocks {
+    /// Notes the end of a block, if the process was blocked.
+    pub(super) fn note(&mut self, blocked_since: Option<Nanos>, now: Nanos) {
+        self.ended.extend(blocked_since.map(|since| since.0..now.0).filter(is_long));
+    }
+
+    /// Notes the end of a script's time slice.
+    pub(super) fn note_script_slice(&mut self, since: Nanos, now: Nanos) {
+        if self.script.end + SCRIPT_GAP_NS < since.0 {
+            self.ended.extend(Some(std::mem::replace(&mut self.script, since.0..now.0)).filter(is_long));
+        }
+        self.script.end = now.0;
+    }
+
+    /// All of them, with the present one.
+    pub(super) fn until(&self, blocked_since: Option<Nanos>, now: Nanos) -> Vec<Range<u64>> {
+        let latest = blocked_since.map(|since| since.0..now.0).into_iter().chain([self.script.clone()]);
+        self.ended.iter().cloned().chain(latest.filter(is_long)).collect()
+    }
+}
+
+fn is_long(block: &Range<u64>) -> bool {
+    block.start + SHORTEST_NS <= block.end
+}
