@@ -2,6 +2,7 @@
 
 use rcsim_explore::{SweepDefinition, Swept, json};
 use rcsim_report::checks::{Check, FailedCheck, annotations, junit};
+use rcsim_report::verdict::NOT_ALL_JUDGED;
 use rcsim_scenario::{Diagnostics, Severity};
 use serde_json::Value;
 
@@ -33,13 +34,10 @@ pub(crate) fn of_run(
     let start = lines.iter().rposition(|line| line.starts_with("verdict: ")).unwrap_or(0);
     let rows = lines.iter().skip(start + 1).take_while(|line| line.starts_with(' '));
     let answer: Vec<&str> = lines.get(start).into_iter().chain(rows).copied().collect();
-    let message = answer
-        .iter()
-        .take(1)
-        .copied()
-        .chain(concerns.iter().map(String::as_str).filter(|it| !answer[0].contains(it)))
-        .collect::<Vec<_>>()
-        .join("; ");
+    let line = answer.first().copied().unwrap_or_default();
+    let new_concerns = concerns.iter().filter(|concern| !line.contains(*concern));
+    let message =
+        new_concerns.fold(line.replace(NOT_ALL_JUDGED, ""), |line, concern| format!("{line}; {concern}"));
     match verdict {
         Some(verdict) => {
             let failure = FailedCheck { kind: verdict.to_owned(), message, details: report.to_owned() };

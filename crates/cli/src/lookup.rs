@@ -41,7 +41,7 @@ const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
         "0",
         Some("passed"),
         "No finding counts, and every expectation was met. Invariants may still be unjudged, writes lost or the \
-         cluster down: the verdict line says so.",
+         cluster down: the lines below the verdict say so.",
     ),
     (
         "1",

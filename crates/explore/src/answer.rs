@@ -1,5 +1,6 @@
 //! The lines at the end of a sweep's report, which answer the same questions as those of a run.
 
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 use rcsim_report::answer::{AnswerRow, percent};
 use rcsim_report::{Style, rounded};
@@ -16,7 +17,7 @@ pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
         return Vec::new();
     }
     let at_the_end =
-        AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "up in every run");
+        AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "no damage found");
     let mut rows = vec![down(tally), requests(tally), lost(tally), at_the_end, findings(tally)];
     let weaknesses = tally.weakness_clauses();
     rows.extend(
@@ -80,7 +81,7 @@ fn as_measured(row: AnswerRow, spread: &Spread, tally: &Tally) -> AnswerRow {
 /// The findings that count, by invariant. The report lists them in full.
 fn findings(tally: &Tally) -> AnswerRow {
     let mut all: Vec<_> = tally.of_weight(Weight::Counts).collect();
-    all.sort_by_key(|(signature, _)| catalogue_order(&signature.id));
+    all.shared_sort_by_key(|(signature, _)| catalogue_order(&signature.id));
     let mut ids: Vec<&str> = all.iter().map(|(signature, _)| signature.id.as_str()).collect();
     ids.dedup();
     let line = match all.as_slice() {

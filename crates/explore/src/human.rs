@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use rcsim_protocol::SharedSort;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
+use rcsim_report::verdict::NOT_ALL_JUDGED;
 use rcsim_report::{Interest, Paint, Style, answer, wrap};
 
 use crate::binary_record::BinaryRecord;
@@ -224,7 +225,7 @@ impl SweepReport<'_> {
         let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));
         let (width, tally) = (self.about.width, &self.swept.tally);
         let is_open = code == 0 && !tally.judgements.clauses().is_empty();
-        let open = if is_open { ", but not all was judged" } else { "" };
+        let open = if is_open { NOT_ALL_JUDGED } else { "" };
         let line = wrap(&format!("{word} (exit code {code}): {meaning}{open}"), width, "    ");
         [line, answer::lines(&crate::answer::rows(tally), width, self.paint), vec![self.last_line()]].concat()
     }

@@ -119,7 +119,7 @@ impl JudgementTotals {
     /// The same for the answer of the sweep, whose label says that they were not judged.
     pub(crate) fn summary(&self) -> Vec<String> {
         let line = |(runs, ids): (Runs, String)| {
-            format!("{ids}: some or all {}, {}", in_seeds(runs), self.share(runs.count))
+            format!("some or all of {ids} {}, {}", in_seeds(runs), self.share(runs.count))
         };
         self.incomplete
             .zip(self.unjudged_ids())

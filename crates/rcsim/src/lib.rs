@@ -119,7 +119,7 @@ pub fn parse(text: &str) -> Result<rcsim_scenario::Scenario, Error> {
     rcsim_scenario::parse(text, "scenario", &rcsim_runner::vocabulary()).map_err(Error::Scenario)
 }
 
-/// The verdict of a run in words, as the `rcsim` command prints it. A run can pass and still leave invariants
+/// The verdict of a run in one line. A run can pass and still leave invariants
 /// unjudged, lose writes or end with a damaged cluster; this line says so.
 ///
 /// ```

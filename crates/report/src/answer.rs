@@ -123,19 +123,28 @@ fn requests(run: &Summary) -> AnswerRow {
                 fates.map(|(count, fate)| format!("{} {fate}", with_commas(*count))).collect();
             let reason = commonest_reason(run).map(|why| format!("most often: {why}"));
             row(Style::Down, format!("{share} served; {} of {due} not served", with_commas(missed)))
-                .with([fates.join(", ")])
+                .with([fates.join("; ")])
                 .with(reason)
+                .with(worst_client(run))
         }
     };
     let slow = impact.slowest_ns().filter(|_| impact.slow_requests > 0).map(|slowest_ns| {
-        let (count, limit) = (with_commas(impact.slow_requests), length(SLOW_REQUEST_NS));
-        format!("{count} of those served took over {limit}, up to {}", rounded(slowest_ns))
+        let (count, limit) =
+            (counted_with_commas(impact.slow_requests, "served request"), length(SLOW_REQUEST_NS));
+        format!("{count} took over {limit}, up to {}", rounded(slowest_ns))
     });
     let stale = (run.clients.stale_reads > 0).then(|| {
         let reads = counted_with_commas(run.clients.stale_reads, "read");
         format!("{reads} returned stale data, up to {} out of date", rounded(run.clients.stalest_ns))
     });
     row.with(slow).with(stale)
+}
+
+/// The client with the smallest share of served requests, if there are several.
+fn worst_client(run: &Summary) -> Option<String> {
+    let busy = run.availability.iter().filter(|it| it.operations > 0 && run.availability.len() > 1);
+    let worst = busy.min_by_key(|it| u128::from(it.answered) * 1_000_000 / u128::from(it.operations))?;
+    Some(format!("worst client: {}, {} served", worst.client, percent(worst.answered, worst.operations)))
 }
 
 fn lost(run: &Summary) -> AnswerRow {
@@ -185,7 +194,10 @@ fn at_the_end(run: &Summary) -> AnswerRow {
     problems.extend(verdict::zones_at_risk(run));
     problems.extend(crate::outline::returned_nodes(run));
     let state = match ending.clause {
-        Some(clause) => clause.replace(" at the end", ""),
+        // The details name the slots.
+        Some(clause) => {
+            clause.split_once(" at the end: ").map_or(clause.as_str(), |(state, _)| state).to_owned()
+        }
         None if Impact::of(run).is_still_down() => "some slots are still down".to_owned(),
         None if problems.is_empty() && details.is_empty() => {
             return AnswerRow::new("at the end", Style::Good, "all slots are served, and every node is up");

@@ -23,7 +23,7 @@ use crate::sentence::Interest;
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::table::{Align, table, table_within};
 use crate::time::{length, second_digits, stamp};
-use crate::verdict::{VerdictText, finding_in_words, next_steps, weakness_note};
+use crate::verdict::{NOT_ALL_JUDGED, VerdictText, finding_in_words, next_steps, weakness_note};
 
 /// Number of events before a finding, and number of nodes, that are shown without details.
 const LED_BY_SHOWN: usize = 10;
@@ -301,10 +301,8 @@ impl RunReport<'_> {
     /// The verdict, the answer, and the next steps.
     fn verdict(&self) -> Vec<String> {
         let text = VerdictText::of(self.summary).with_binaries(&self.about.binaries);
-        let reason = match self.summary.judgement().unjudged.len() {
-            count @ 1.. if text.verdict == Verdict::Passed => format!("{}; {count} not judged", text.reason),
-            _ => text.reason.clone(),
-        };
+        let is_open = text.verdict == Verdict::Passed && !self.summary.judgement().unjudged.is_empty();
+        let reason = format!("{}{}", text.reason, if is_open { NOT_ALL_JUDGED } else { "" });
         let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail(&reason));
         let rows = answer::lines(&answer::rows(self.summary, self.has_details()), self.width, self.paint);
         [wrap_all([line], self.width), rows, wrap_all(next_steps(self.summary, &text), self.width)].concat()

@@ -4,9 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::reason::{BindCause, Departure, ReplicaDropped};
+use rcsim_observe::reason::{Departure, ReplicaDropped};
 use rcsim_observe::{Event, Place, Record, Summary};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{Epoch, NodeIx};
 
 use crate::narration::named;
 
@@ -26,8 +26,8 @@ pub(crate) fn outline(records: &[Record]) -> Vec<Record> {
 struct Known {
     failed: BTreeSet<NodeIx>,
     met: BTreeSet<NodeIx>,
-    /// The masters that a replica has replaced.
-    replaced: BTreeSet<NodeIx>,
+    /// The masters that a replica has replaced, each with the config epoch of that replica.
+    replaced: BTreeSet<(NodeIx, Epoch)>,
 }
 
 impl Known {
@@ -36,16 +36,12 @@ impl Known {
             Event::Fail { subject, .. } => self.failed.insert(subject),
             Event::FailCleared { subject, .. } => self.failed.remove(&subject),
             Event::HandshakeCompleted { node, .. } => self.met.insert(node),
-            Event::Promoted { old_master, .. } => {
-                self.replaced.extend(old_master);
+            Event::Promoted { old_master, epoch, .. } => {
+                self.replaced.extend(old_master.map(|master| (master, epoch)));
                 true
             }
-            Event::SlotsMoved { from: Some(from), count: 2.., cause, .. } if cause != BindCause::Command => {
-                !self.replaced.contains(&from)
-            }
-            Event::SlotsMoved { to: Some(to), .. } => {
-                self.replaced.remove(&to);
-                true
+            Event::SlotsMoved { from: Some(from), to_epoch, .. } => {
+                !self.replaced.contains(&(from, to_epoch))
             }
             Event::FailReceived { .. }
             | Event::PfailCleared { .. }

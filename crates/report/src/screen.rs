@@ -5,55 +5,85 @@
 
 use textwrap::core::display_width as columns;
 
-/// A line that begins with one of these is a command.
-const PROMPTS: [&str; 7] = ["$ ", "rcsim ", "redis-cli ", "valkey-cli ", "docker ", "kubectl ", "cargo "];
+/// A line is a command if it begins with one of these programs, or has one of these signs outside of backticks.
+const PROGRAMS: [&str; 9] =
+    ["$", "rcsim", "redis-cli", "valkey-cli", "redis-server", "docker", "kubectl", "cargo", "printf"];
+const SHELL_SIGNS: [&str; 4] = [" | redis-cli ", "$(", " && ", "; do "];
 /// What a shell needs at the end of a line that continues.
 const CONTINUED: &str = " \\";
 
 /// The text in lines of at most `width` columns. It may contain the escape sequences of colours.
 pub fn fit(text: &str, width: usize) -> String {
-    let line = |line| match columns(line) <= width {
-        true => line.to_owned(),
-        false => broken(line, width),
-    };
-    text.split('\n').map(line).collect::<Vec<_>>().join("\n")
+    text.split('\n').map(|line| fit_line(line, width)).collect::<Vec<_>>().join("\n")
 }
 
-fn broken(line: &str, width: usize) -> String {
+fn fit_line(line: &str, width: usize) -> String {
+    if columns(line) <= width {
+        return line.to_owned();
+    }
     let text = line.trim_matches(' ');
     let margin = line.len() - line.trim_start_matches(' ').len();
-    let shell_words = is_command(text).then(|| words(text, true)).flatten();
-    let (end, indent) = match shell_words {
-        Some(_) => (CONTINUED, margin + 2),
-        None => ("", last_column(line, width / 2).unwrap_or(margin + 4).min(width / 2)),
+    if !is_command(text) {
+        let indent = last_column(line, width / 2).unwrap_or(margin + 4).min(width / 2);
+        return filled(&words(text, false).unwrap_or_default(), [margin, indent], "", width);
+    }
+    // Text after two blanks describes the command.
+    let is_whole = |command: &str| words(command, true).is_some();
+    let gap = text
+        .match_indices("  ")
+        .map(|(at, _)| at)
+        .find(|at| is_whole(&text[..*at]) && !text[..*at].ends_with([':', ' ']));
+    let (command, description) = text.split_at(gap.unwrap_or(text.len()));
+    let is_comment = |word: &&str| word.trim_start().starts_with('#');
+    let Some(arguments) =
+        words(command, true).filter(|words| !words.iter().chain([&description]).any(is_comment))
+    else {
+        // A break would change the meaning of a comment, or of an open quote.
+        return line.to_owned();
     };
-    let words = shell_words.or_else(|| words(text, false)).unwrap_or_default();
-    let (mut lines, mut used) = (" ".repeat(margin), margin);
+    let command = filled(&arguments, [margin, margin + 2], CONTINUED, width);
+    match words(description.trim_start(), false).filter(|_| gap.is_some()) {
+        Some(words) => format!("{command}\n{}", filled(&words, [margin + 4; 2], "", width)),
+        None => command,
+    }
+}
+
+/// Fills lines with words. `indents` are those of the first line and of the others; `end` ends all lines but the last.
+fn filled(words: &[&str], indents: [usize; 2], end: &str, width: usize) -> String {
+    let (mut lines, mut used) = (String::new(), 0);
     for (index, word) in words.iter().enumerate() {
-        let bare = word.trim_start_matches(' ');
         let reserved = if index + 1 == words.len() { 0 } else { end.len() };
-        if index > 0 && used + columns(word) + reserved > width {
-            // A long word gives up its indentation rather than stick out.
-            let indent = indent.min(width.saturating_sub(columns(bare) + reserved));
-            lines += &format!("{end}\n{:indent$}{bare}", "");
-            used = indent + columns(bare);
-        } else {
+        if index > 0 && used + columns(word) + reserved <= width {
             lines += word;
             used += columns(word);
+            continue;
         }
+        if index > 0 {
+            lines += &format!("{end}\n");
+        }
+        let word = word.trim_start_matches(' ');
+        // A long word gives up its indentation rather than stick out.
+        let indent = indents[index.min(1)].min(width.saturating_sub(columns(word) + reserved));
+        lines += &format!("{:indent$}{word}", "");
+        used = indent + columns(word);
     }
     lines
 }
 
-/// Two blanks in a row separate the columns of a table, and a comment would swallow the backslash.
 fn is_command(text: &str) -> bool {
     let text =
         text.strip_prefix('\u{1b}').and_then(|styled| styled.split_once('m')).map_or(text, |(_, text)| text);
-    let is_prose = text.starts_with("rcsim ") && text.contains(", ") && !text.contains(" -");
-    PROMPTS.iter().any(|prompt| text.starts_with(prompt))
-        && !is_prose
-        && !text.contains("  ")
-        && !text.contains(" # ")
+    let after_label = text.split_once(": ").map_or("", |(_, rest)| rest.trim_start());
+    // A sentence may begin with the name of a program too, but has no option and no path.
+    let runs_program = |text: &str| {
+        text.split_once(' ').is_some_and(|(first, _)| PROGRAMS.contains(&first))
+            && ["$ ", " -", "/", ".json"].iter().any(|sign| text.contains(sign))
+            && !text.ends_with('.')
+    };
+    !text.contains('`')
+        && (runs_program(text)
+            || runs_program(after_label)
+            || SHELL_SIGNS.iter().any(|sign| text.contains(sign)))
 }
 
 /// The words, each with the blanks before it. For a shell, blanks within quotes belong to their word; `None` if a quote
@@ -105,6 +135,9 @@ mod tests {
             ("S1   one vote in each epoch of a master", "S1   one vote in each\n     epoch of a master"),
             ("see /a/path/that/is/wider/than/all", "see\n/a/path/that/is/wider/than/all"),
             ("rcsim run x --set 'a b c' --seed 1", "rcsim run x --set \\\n  'a b c' --seed 1"),
+            ("for a in $(x 'b  c'); do y $a; done", "for a in $(x 'b  c'); \\\n  do y $a; done"),
+            ("redis-cli -h n1 PING # is it up?", "redis-cli -h n1 PING # is it up?"),
+            ("  rcsim run -q   prints the node's end", "  rcsim run -q\n      prints the node's\n      end"),
             ("rcsim cannot read the node's file", "rcsim cannot read the\n    node's file"),
         ] {
             assert_eq!(fit(line, 24), fitted);

@@ -21,8 +21,11 @@ pub use membership::Membership;
 pub use violations::violation_in_words;
 pub(crate) use violations::{finding_in_words, known_weaknesses};
 
-/// With more reasons why invariants were not judged, the verdict line has only the ids, and the reasons follow below it.
+/// With more reasons why invariants were not judged, the sentence has only the ids, and the details have the reasons.
 pub const UNJUDGED_REASONS_IN_LINE: usize = 2;
+
+/// What the verdict line of a report adds to a pass that left invariants unjudged.
+pub const NOT_ALL_JUDGED: &str = ", but not all was judged";
 
 /// The verdict of a run in words.
 #[derive(Clone, Debug, PartialEq, Eq)]

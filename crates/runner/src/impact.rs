@@ -55,6 +55,9 @@ impl ImpactMeter {
         view: &dyn WorldView,
     ) {
         if let Some(place) = record.place {
+            if matches!(record.event, Event::Exited { .. } | Event::Crashed | Event::PoweredOff) {
+                self.faults.note_process_end(record.at_ns);
+            }
             return self.service.look_at(place, service, view);
         }
         if record.event == Event::Healed {
@@ -82,7 +85,8 @@ impl ImpactMeter {
             .is_none()
             .then(|| downtime::find(&self.service, &view.blocked_periods(), end_ns));
         let clients_end_ns = self.clients_stopped_ns.unwrap_or(end_ns);
-        let requests = RequestLog::new(results.operations, &world.at(clients_end_ns).overdue_requests());
+        let overdue = world.at(clients_end_ns).overdue_requests();
+        let requests = RequestLog::new(results.operations, &overdue, &world.scenario().clients);
         let (interval_ns, intervals) = match world.scenario().clients.is_empty() {
             true => (0, Vec::new()),
             false => requests.intervals(clients_end_ns),

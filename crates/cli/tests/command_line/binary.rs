@@ -38,6 +38,16 @@ impl From<Output> for CommandOutput {
 }
 
 impl CommandOutput {
+    /// The row with this label among the last lines of a report, without the label.
+    pub(crate) fn row(&self, label: &str) -> String {
+        let start = format!("  {label:12}");
+        let mut lines = self.stdout.lines().skip_while(|line| !line.starts_with("verdict: "));
+        let first = lines.find_map(|line| line.strip_prefix(&start));
+        let first = first.unwrap_or_else(|| panic!("no row `{label}` in\n{}{}", self.stdout, self.stderr));
+        let others = lines.take_while(|line| line.starts_with("   ")).map(str::trim_start);
+        [first].into_iter().chain(others).collect::<Vec<_>>().join("\n")
+    }
+
     pub(crate) fn last_line(&self) -> &str {
         self.stdout.lines().last().unwrap_or_default()
     }

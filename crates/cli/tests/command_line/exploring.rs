@@ -313,11 +313,8 @@ fn known_weaknesses_are_listed_by_name_and_count_only_on_demand() {
 #[test]
 fn a_run_lists_each_known_weakness_in_its_verdict_and_may_fail_for_it() {
     let allowed = run_text(WEAKNESS, &[]);
-    let line = allowed
-        .stdout
-        .lines()
-        .find(|line| line.starts_with("known weaknesses of real servers: W-FD-02 (violated L3 at T+"));
-    assert!(allowed.code == 0 && line.is_some(), "{}", allowed.stdout);
+    assert_eq!(allowed.code, 0, "{}", allowed.stdout);
+    assert!(allowed.row("weaknesses").ends_with("(L3) because of the known weakness W-FD-02"));
     let counted = run_text(WEAKNESS, &["--known-weaknesses", "fail"]);
     assert_eq!(counted.code, 3, "{}", counted.stdout);
     assert_eq!(counted.last_line(), "rcsim run - --seed 1 --known-weaknesses fail");

@@ -125,9 +125,7 @@ fn continuous_integration_can_show_a_run_a_sweep_and_a_wrong_file() {
         rcsim(&["explore", "library/two-candidates-three-voters", "--seeds", "2", "--format", "junit"]);
     assert_eq!(sweep.code, 0, "{}", sweep.stderr);
     assert!(sweep.stdout.contains(r#"name="2 seeds from 1 on">"#), "{}", sweep.stdout);
-    assert!(
-        sweep.stdout.contains("a master was left without a replica in 2 runs (first seed: 1)</system-out>")
-    );
+    assert!(sweep.stdout.contains("a master was left without a replica in 2 runs (first seed: 1)\n"));
     let file = scratch("wrong.json");
     std::fs::write(&file, "{ \"name\": \"x\",\n  \"untill\": \"5s\" }").expect("a scratch file");
     let file = file.to_str().expect("a plain path");

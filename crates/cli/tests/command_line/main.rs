@@ -5,6 +5,8 @@
 //! | `running` | `rcsim run`: formats, options, seeds, the reproduction line, standard input, broken pipes |
 //! | `judging` | one exit code after the other, each by a small scenario |
 //! | `unjudged` | invariants that were not judged, in every format and in sweeps; `--require-judged` |
+//! | `answers` | the last lines of a report, checked against the history of the clients |
+//! | `widths` | many commands at a narrow terminal |
 //! | `exploring` | `rcsim explore`: threads, budgets, Ctrl-C, what is kept |
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
@@ -21,6 +23,7 @@
 //! | `binary` | the binary, and where its files go |
 
 mod ablating;
+mod answers;
 mod asking;
 mod binary;
 #[cfg(feature = "slow-tests")]
@@ -59,3 +62,5 @@ mod texts;
 mod traces;
 mod unjudged;
 mod verdicts;
+#[cfg(target_os = "linux")]
+mod widths;

@@ -95,7 +95,7 @@ fn reports_and_explanations_fit_the_width_but_quiet_output_is_not_wrapped() {
     let scenario = "library/forced-failover-then-crash";
     assert!((91..=100).contains(&widest(&["run", scenario], "")));
     assert!((71..=80).contains(&widest(&["explain", scenario], "80")));
-    assert!(widest(&["run", scenario, "-q"], "80") > 200);
+    assert!(widest(&["run", scenario, "-q"], "80") > 100);
 }
 
 #[test]

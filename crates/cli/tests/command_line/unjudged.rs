@@ -22,11 +22,14 @@ fn explore(scenario: &str, arguments: &[&str]) -> CommandOutput {
 
 #[test]
 fn every_format_says_once_that_recovery_was_not_judged() {
-    for arguments in
-        [&[][..], &["-q"], &["--format", "json"], &["--format", "github"], &["--format", "junit"]]
-    {
-        let ended = run_text(SHORT, arguments);
-        assert_eq!((ended.code, ended.stdout.matches(UNJUDGED).count()), (0, 1), "{}", ended.stdout);
+    for (format, words) in [
+        ("human", "\n  not judged  "),
+        ("json", UNJUDGED),
+        ("github", UNJUDGED),
+        ("junit", "\n  not judged  "),
+    ] {
+        let ended = run_text(SHORT, &["--format", format]);
+        assert_eq!((ended.code, ended.stdout.matches(words).count()), (0, 1), "{}", ended.stdout);
     }
     let report = run_text(SHORT, &["-q"]).stdout;
     assert!(report.contains("recovery (S12, L1") && report.contains("\nnext: to judge the rest"), "{report}");
@@ -59,11 +62,7 @@ fn a_sweep_gives_the_share_of_its_judged_runs() {
     {
         assert!(report.contains(wanted), "{wanted} is not in {report}");
     }
-    assert!(
-        explore(SHORT, &["-q"])
-            .stdout
-            .contains("every seed passed; not every invariant was judged in 2 runs")
-    );
+    assert!(explore(SHORT, &["-q"]).stdout.contains("every seed passed, but not all was judged"));
     assert!(
         explore(SHORT, &["--format", "junit"]).stdout.contains("<skipped message=\"not judged in 2 runs")
     );
@@ -120,9 +119,10 @@ fn stored_results_without_a_judgement_do_not_count_as_judged() {
     let lines = fs::read_to_string(&results).expect("the results");
     fs::write(&results, lines.replacen("\"judgement\"", "\"other\"", 1)).expect("target/ can be written");
     let report = rcsim(&["explore", "--resume", &path]).stdout;
-    for wanted in
-        ["all were judged in 1 of 2 runs", "; there is no record of what was judged in 1 run (seed 1)"]
-    {
+    for wanted in [
+        "all were judged in 1 of 2 runs",
+        "  not judged  there is no record of what was judged in 1 run (seed 1)",
+    ] {
         assert!(report.contains(wanted), "{wanted} is not in {report}");
     }
 }

@@ -40,22 +40,21 @@ fn every_format_names_the_lost_writes() {
     );
     let line = format!("verdict: passed (exit code 0): {sentence}");
     assert_eq!(json["verdict_text"], sentence);
+    let writes = format!("{lost} acknowledged writes");
     for arguments in [&[][..], &["-q"]] {
         let ended = run_text(ISOLATED, arguments);
-        assert_eq!((ended.code, verdict(&ended.stdout)), (0, line.as_str()));
+        assert_eq!(verdict(&ended.stdout), "verdict: passed (exit code 0): no invariant was violated");
+        assert!(ended.row("lost").starts_with(&writes), "{}", ended.stdout);
     }
     let junit = run_text(ISOLATED, &["--format", "junit"]).stdout;
     assert!(
-        junit.contains("failures=\"0\"") && junit.contains(&format!("<system-out>{line}</system-out>")),
+        junit.contains("failures=\"0\"") && junit.contains(&format!("  lost        {writes}")),
         "{junit}"
     );
     let github = run_text(ISOLATED, &["--format", "github"]).stdout;
     assert!(github.starts_with("::warning ") && github.ends_with(&format!("::{line}\n")), "{github}");
-    let sweep = rcsim_reading(ISOLATED, &["explore", "-", "--seeds", "1", "-q"]).stdout;
-    assert!(
-        verdict(&sweep).ends_with(&format!("; {lost} acknowledged writes were lost in 1 run (seed 1)")),
-        "{sweep}"
-    );
+    let sweep = rcsim_reading(ISOLATED, &["explore", "-", "--seeds", "1", "-q"]);
+    assert_eq!(sweep.row("lost"), format!("{writes}, in 1 of 1 run\nper run: always {lost}"));
 }
 
 #[test]
@@ -66,17 +65,15 @@ fn a_run_without_damage_has_no_warning() {
         "verdict: passed (exit code 0): no invariant was violated"
     );
     assert_eq!(run_text(&calm, &["--format", "github"]).stdout, "");
-    let masters_only = run_text(&scenario(r#""replicas": 0,"#, ""), &[]).stdout;
-    assert!(verdict(&masters_only).ends_with("no invariant was violated"), "{masters_only}");
+    let masters_only = run_text(&scenario(r#""replicas": 0,"#, ""), &[]);
+    assert_eq!(masters_only.row("at the end"), "all slots are served, and every node is up");
 }
 
 #[test]
 fn the_verdict_names_a_known_weakness_and_its_effect() {
-    let report = rcsim(&["run", "regressions/EL-05-a-replica-that-missed-the-last-epoch", "-q"]).stdout;
-    assert!(
-        verdict(&report).contains("no replica took over in time (L4) because of the known weakness W-EL-05"),
-        "{report}"
-    );
+    let row =
+        rcsim(&["run", "regressions/EL-05-a-replica-that-missed-the-last-epoch", "-q"]).row("weaknesses");
+    assert!(row.contains("no replica took over in time (L4) because of the known weakness W-EL-05"), "{row}");
 }
 
 #[test]
@@ -89,7 +86,7 @@ fn the_verdict_names_nodes_outside_the_cluster_and_masters_without_replica() {
     };
     let cases = [
         (r#"{ "at": "2s", "stop": "n2" }, { "at": "9s", "restart": "n2", "disk": "empty", "address": "new" }"#.to_owned(), "; n2 is in no cluster; n5 has no replica"),
-        (r#"{ "at": "2s", "crash": "n5" }"#.to_owned(), "violated; n2 has no replica"),
+        (r#"{ "at": "2s", "crash": "n5" }"#.to_owned(), "served; n5 is down; n2 has no replica"),
         (["n1", "n2", "n3", "n4", "n5"].map(forget).join(", "), "; n6 runs, but the masters have forgotten it; n3 has no replica"),
         (
             r#"{ "at": "2s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "requirepass", "x"] } },
@@ -98,8 +95,8 @@ fn the_verdict_names_nodes_outside_the_cluster_and_masters_without_replica() {
         ),
     ];
     for (timeline, expected) in cases {
-        let report = run_text(&scenario("", &timeline), &["-q"]).stdout;
-        assert!(verdict(&report).ends_with(expected), "{report}");
+        let report = run_text(&scenario("", &timeline), &["-q"]);
+        assert!(report.row("at the end").ends_with(expected), "{}", report.stdout);
     }
 }
 

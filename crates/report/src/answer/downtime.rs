@@ -22,7 +22,7 @@ pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
         return row(Style::Doubt, format!("not measured, because {why}"));
     }
     let total = rounded(impact.down_ns().unwrap_or(0));
-    let so_far = if impact.is_still_down() { " so far, and still down at the end" } else { "" };
+    let so_far = if impact.is_still_down() { " so far" } else { "" };
     match impact.downtimes.as_slice() {
         [] if !run.ending.has_served => {
             row(Style::Doubt, "not measured, because no cluster was formed".into())
@@ -34,8 +34,9 @@ pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
             .with(caveat(run)),
         all => {
             let outages = counted_with_commas(all.len() as u64, "outage");
+            let still = if impact.is_still_down() { "; still down at the end" } else { "" };
             let most = if has_details { usize::MAX } else { OUTAGES_SHOWN };
-            row(Style::Down, format!("{total} in {outages}{so_far}"))
+            row(Style::Down, format!("{total}{so_far} in {outages}{still}"))
                 .with(longest(all, most, run))
                 .with(caveat(run))
         }
@@ -67,7 +68,11 @@ fn longest(all: &[Downtime], most: usize, run: &Summary) -> Vec<String> {
 
 fn period(downtime: &Downtime, run: &Summary) -> String {
     let [from, until] = [downtime.from_ns, downtime.until_ns].map(|at_ns| stamp(at_ns, second_digits(run)));
-    if downtime.has_ended { format!("from {from} to {until}") } else { format!("since {from}") }
+    if downtime.has_ended {
+        format!("from {from} to {until}")
+    } else {
+        format!("since {from}; still down at the end")
+    }
 }
 
 /// `n1 (slots 0-5460) was down until n4 took over; all slots were down for 1.05s`.

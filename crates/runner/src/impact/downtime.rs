@@ -112,13 +112,17 @@ impl Replay {
         };
         let serving = master.serving();
         self.down.retain_mut(|(index, slots)| {
-            let shard = &mut last.shards[*index];
             *slots = slots.without(&serving);
-            if slots.is_empty() {
-                (shard.until_ns, shard.successor) = (Some(now_ns), Some(place));
-            } else if shard.from_ns == now_ns {
-                // Of the slots of a formed cluster, those that are served at time 0 were never down.
+            let shard = &mut last.shards[*index];
+            // Slots that return one by one would give thousands of parts, so only a greater part gets its own end.
+            if slots.len() < shard.slots.len().div_ceil(2)
+                || (shard.from_ns == now_ns && *slots != shard.slots)
+            {
+                let mut back =
+                    ShardDowntime { until_ns: Some(now_ns), successor: Some(place), ..shard.clone() };
+                back.slots = shard.slots.without(slots);
                 shard.slots = slots.clone();
+                last.shards.push(back);
             }
             !slots.is_empty()
         });
@@ -137,7 +141,8 @@ impl Replay {
     fn finish(mut self, end_ns: u64) -> Vec<Downtime> {
         self.pass_time(end_ns);
         for downtime in &mut self.downtimes {
-            downtime.shards.retain(|shard| shard.until_ns != Some(shard.from_ns));
+            downtime.shards.retain(|shard| !shard.slots.is_empty() && shard.until_ns != Some(shard.from_ns));
+            downtime.shards.shared_sort_by_key(|shard| (shard.from_ns, shard.master));
         }
         self.downtimes.retain(|downtime| !downtime.shards.is_empty());
         self.downtimes

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome};
 use rcsim_observe::summary::Failover;
-use rcsim_observe::{Event, Harm, Record};
+use rcsim_observe::{ActionKind, Event, Harm, Loss, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Action, Entry};
 
@@ -32,11 +32,13 @@ pub(super) struct FaultLog {
     executions: Vec<Execution>,
     active_faults: usize,
     active_cuts: usize,
+    /// The executions of `stop` whose processes still run.
+    active_stops: VecDeque<usize>,
 }
 
 #[derive(Clone, Debug)]
 struct LoggedEntry {
-    harm: Option<Harm>,
+    kind: ActionKind,
     disturbs: bool,
     /// The indexes of its executions that have not ended.
     active: VecDeque<usize>,
@@ -58,30 +60,47 @@ impl FaultLog {
         self.read_new_entries(timeline);
         let (fault, from_ns) = (fault as usize, record.at_ns);
         let entry = &mut self.entries[fault];
-        let (is_start, is_cut) =
-            (matches!(record.event, Event::FaultStarted { .. }), entry.harm == Some(Harm::BlocksPackets));
-        if entry.harm.is_none() {
+        let (is_start, is_cut) = (
+            matches!(record.event, Event::FaultStarted { .. }),
+            entry.kind.harm() == Some(Harm::BlocksPackets),
+        );
+        if !entry.kind.is_fault() {
             if is_start && entry.disturbs && self.active_faults == 0 {
                 self.executions.push(Execution { fault, is_fault: false, from_ns, until_ns: from_ns });
             }
         } else if is_start {
             entry.active.push_back(self.executions.len());
+            self.active_stops.extend((entry.kind == ActionKind::Stop).then_some(self.executions.len()));
             self.executions.push(Execution { fault, is_fault: true, from_ns, until_ns: u64::MAX });
             self.active_faults += 1;
             self.active_cuts += usize::from(is_cut);
         } else if let Some(index) = entry.active.pop_front() {
-            self.executions[index].until_ns = record.at_ns;
-            self.active_faults -= 1;
+            self.active_stops.retain(|stop| *stop != index);
+            self.end(index, record.at_ns);
             self.active_cuts -= usize::from(is_cut);
         }
         is_cut.then_some(self.active_cuts > 0)
+    }
+
+    /// A `stop` ends with its process, although its entry lasts for the whole grace period.
+    pub(super) fn note_process_end(&mut self, at_ns: u64) {
+        if let Some(index) = self.active_stops.pop_front() {
+            self.end(index, at_ns);
+        }
+    }
+
+    fn end(&mut self, index: usize, at_ns: u64) {
+        if self.executions[index].until_ns == u64::MAX {
+            self.executions[index].until_ns = at_ns;
+            self.active_faults -= 1;
+        }
     }
 
     fn read_new_entries(&mut self, timeline: &[Entry]) {
         let actions = timeline[self.entries_read..].iter().map(|entry| &entry.action);
         // A `check` entry has no number.
         self.entries.extend(actions.filter(|action| !matches!(action, Action::Check(_))).map(|action| {
-            LoggedEntry { harm: action.kind().harm(), disturbs: disturbs(action), active: VecDeque::new() }
+            LoggedEntry { kind: action.kind(), disturbs: disturbs(action), active: VecDeque::new() }
         }));
         self.entries_read = timeline.len();
     }
@@ -119,6 +138,25 @@ fn end_of_period(execution: &Execution, starts_ns: &[u64], costs: &Costs<'_>) ->
     u64::MAX
 }
 
+/// The moment of a promotion, which a [`Failover`] gives as the sum of two whole microseconds.
+struct Promotion {
+    at_ns: Range<u64>,
+    /// The time at which it counts, with the losses that it reveals: before a fault that it triggers, but not before the
+    /// command that asks for it.
+    counted_ns: u64,
+}
+
+impl Promotion {
+    fn of(failover: &Failover) -> Option<Promotion> {
+        let began_ns = failover.down_at_ms?.0 * 1000;
+        let at_ns = began_ns + failover.promoted_ms?.0 * 1000;
+        Some(Promotion {
+            at_ns: at_ns..at_ns + 2000,
+            counted_ns: at_ns.saturating_sub(1).max(began_ns + 999),
+        })
+    }
+}
+
 /// All costs of a run, by time.
 pub(super) struct Costs<'a> {
     /// `None` if they are unknown.
@@ -135,13 +173,14 @@ impl<'a> Costs<'a> {
         requests: &'a RequestLog<'a>,
         results: &Results<'_>,
     ) -> Costs<'a> {
-        // A promotion that triggers the next fault, and the losses that it reveals, belong to the fault before.
-        let just_before = |at_ns: u64| at_ns.saturating_sub(1);
-        let promotion_ns = |it: &Failover| Some((it.down_at_ms?.0 + it.promoted_ms?.0) * 1000);
-        let mut promotions_ns: Vec<u64> =
-            results.failovers.iter().filter_map(promotion_ns).map(just_before).collect();
-        let mut losses_ns: Vec<u64> =
-            results.losses.iter().map(|loss| just_before(loss.noticed_ns)).collect();
+        let mut promotions: Vec<Promotion> = results.failovers.iter().filter_map(Promotion::of).collect();
+        promotions.shared_sort_by_key(|promotion| promotion.at_ns.start);
+        let loss_ns = |loss: &Loss| {
+            let next = promotions.get(promotions.partition_point(|it| it.at_ns.end <= loss.noticed_ns));
+            next.filter(|it| it.at_ns.contains(&loss.noticed_ns)).map_or(loss.noticed_ns, |it| it.counted_ns)
+        };
+        let mut losses_ns: Vec<u64> = results.losses.iter().map(loss_ns).collect();
+        let mut promotions_ns: Vec<u64> = promotions.iter().map(|promotion| promotion.counted_ns).collect();
         promotions_ns.shared_sort();
         losses_ns.shared_sort();
         Costs { downtimes, requests, losses_ns, promotions_ns }

@@ -5,6 +5,7 @@ use std::ops::Range;
 use rcsim_observe::impact::{Latency, RequestInterval, Requests, SLOW_REQUEST_NS};
 use rcsim_observe::{Operation, OperationKind, OperationOutcome};
 use rcsim_protocol::SharedSort;
+use rcsim_scenario::{ClientSpec, Pacing};
 use rcsim_world::OverdueRequests;
 
 /// The shortest interval in ns, and the greatest number of intervals.
@@ -17,6 +18,8 @@ const SPREAD_NS: u64 = 10_000_000;
 pub(super) struct RequestLog<'a> {
     /// In the order of their ends.
     operations: &'a [Operation],
+    /// When each of them was due; empty if no client has a queue.
+    due_ns: Vec<u64>,
     /// The requests that were not served, in order of time.
     misses: Vec<(u64, Requests)>,
     /// The number of requests before each of the `misses`, and after the last.
@@ -24,7 +27,11 @@ pub(super) struct RequestLog<'a> {
 }
 
 impl<'a> RequestLog<'a> {
-    pub(super) fn new(operations: &'a [Operation], overdue: &[OverdueRequests]) -> RequestLog<'a> {
+    pub(super) fn new(
+        operations: &'a [Operation],
+        overdue: &[OverdueRequests],
+        clients: &[ClientSpec],
+    ) -> RequestLog<'a> {
         let miss = |operation: &Operation| match operation.outcome {
             OperationOutcome::Failed(_) => {
                 Some((operation.ended_ns, Requests { failed: 1, ..Requests::default() }))
@@ -41,7 +48,7 @@ impl<'a> RequestLog<'a> {
         for (index, (_, requests)) in misses.iter().enumerate() {
             missed_before.push(missed_before[index] + requests.not_served());
         }
-        RequestLog { operations, misses, missed_before }
+        RequestLog { operations, due_ns: due_times_ns(operations, clients), misses, missed_before }
     }
 
     pub(super) fn total(&self) -> Requests {
@@ -52,7 +59,16 @@ impl<'a> RequestLog<'a> {
     }
 
     pub(super) fn slow_count(&self) -> u64 {
-        self.operations.iter().filter_map(latency_ns).filter(|ns| *ns > SLOW_REQUEST_NS).count() as u64
+        self.latencies_ns(0..self.operations.len()).filter(|ns| *ns > SLOW_REQUEST_NS).count() as u64
+    }
+
+    /// The latencies of the served requests with these indexes, without commands that wait for data.
+    fn latencies_ns(&self, indexes: Range<usize>) -> impl Iterator<Item = u64> {
+        indexes.filter_map(|index| {
+            let Operation { kind, outcome, invoked_ns, told_ns, .. } = &self.operations[index];
+            let waits = matches!(kind, OperationKind::Pop | OperationKind::ReadGroup);
+            (outcome.is_ok() && !waits).then(|| told_ns - self.due_ns.get(index).unwrap_or(invoked_ns))
+        })
     }
 
     pub(super) fn not_served_in(&self, period: &Range<u64>) -> u64 {
@@ -69,11 +85,13 @@ impl<'a> RequestLog<'a> {
         for (at_ns, requests) in &self.misses {
             intervals[index(*at_ns)].requests += *requests;
         }
+        let mut first = 0;
         for operations in self.operations.chunk_by(|one, other| index(one.ended_ns) == index(other.ended_ns))
         {
             let interval = &mut intervals[index(operations[0].ended_ns)];
             interval.requests.served += operations.iter().filter(|it| it.outcome.is_ok()).count() as u64;
-            interval.latency = latency(operations.iter().filter_map(latency_ns).collect());
+            interval.latency = latency(self.latencies_ns(first..first + operations.len()).collect());
+            first += operations.len();
         }
         (interval_ns, intervals)
     }
@@ -101,10 +119,26 @@ fn round_interval_ns(least_ns: u64) -> u64 {
     decades.flat_map(|ns| [ns, 2 * ns, 5 * ns]).find(|ns| *ns >= least_ns).unwrap_or(least_ns)
 }
 
-/// The latency of a served request, unless its command waits for data.
-fn latency_ns(operation: &Operation) -> Option<u64> {
-    let waits = matches!(operation.kind, OperationKind::Pop | OperationKind::ReadGroup);
-    (operation.outcome.is_ok() && !waits).then(|| operation.told_ns - operation.invoked_ns)
+/// When each operation was due. A client with open pacing queues what it cannot send, and its users wait meanwhile.
+fn due_times_ns(operations: &[Operation], clients: &[ClientSpec]) -> Vec<u64> {
+    let mut due_ns = Vec::new();
+    for (client, spec) in (0..).zip(clients).filter(|(_, spec)| spec.pacing == Pacing::Open) {
+        if due_ns.is_empty() {
+            due_ns.extend(operations.iter().map(|operation| operation.invoked_ns));
+        }
+        let mut own: Vec<usize> =
+            (0..operations.len()).filter(|it| operations[*it].client == client).collect();
+        let ends_ns: Vec<u64> = own.iter().map(|index| operations[*index].ended_ns).collect();
+        own.shared_sort_by_key(|index| operations[*index].invoked_ns);
+        let gap_ns = spec.rate.interval().as_nanos() / u64::from(spec.burst.max(1));
+        for pair in own.windows(2) {
+            // An operation that starts at the end of another one has waited for that.
+            if ends_ns.binary_search(&due_ns[pair[1]]).is_ok() {
+                due_ns[pair[1]] = due_ns[pair[1]].min(due_ns[pair[0]] + gap_ns);
+            }
+        }
+    }
+    due_ns
 }
 
 fn latency(mut latencies_ns: Vec<u64>) -> Option<Latency> {

@@ -97,3 +97,23 @@ fn requests_that_a_stuck_client_never_sent_belong_to_the_time_in_which_they_were
     assert!(missed.map(|(index, _)| index).all(|at| (20..36).contains(&at) || (70..86).contains(&at)));
     assert_eq!((impact.interval_ns, impact.slow_requests), (100_000_000, 2));
 }
+
+#[test]
+fn a_request_that_waits_in_the_queue_of_its_client_is_slow() {
+    let client = r#"{ "name": "app", "rate": "20/s", "timeout": "5s", "pacing": "open" }"#;
+    let impact = impact(client, r#"{ "at": "2s", "pause": "all", "for": "1800ms" }"#);
+    assert_eq!(impact.requests.not_served(), 0);
+    assert!((15..=18).contains(&impact.slow_requests), "{}", impact.slow_requests);
+}
+
+#[test]
+fn a_cost_belongs_to_the_entry_that_caused_it() {
+    let timeline = r#"{ "at": "1s", "stop": "n6" },
+                      { "at": "2s", "command": { "node": "n2", "argv": ["FLUSHALL"] } },
+                      { "at": "3s", "crash": "n1" }, { "when": { "event": "promoted" }, "crash": "n5" }"#;
+    let impact = impact(CLIENT, timeline);
+    let [stop, flush, master, replica] = impact.faults.as_slice() else { panic!("{:#?}", impact.faults) };
+    assert!(!stop.has_cost() && !stop.overlaps, "{stop:?}");
+    assert!(flush.lost_writes > 0 && !flush.overlaps, "{flush:?}");
+    assert_eq!((master.failovers, replica.failovers), (1, 0));
+}
