@@ -25,10 +25,12 @@ pub const fn outcome_in_words(outcome: FaultOutcome) -> &'static str {
     }
 }
 
-/// The lines of the table; none if no fault had a cost. Without details, it has only the costliest faults.
+/// The lines of the table; none if no fault had a cost, or if the answer tells all about the only one. Without
+/// details, it has only the costliest faults.
 pub(crate) fn fault_table(run: &Summary, has_details: bool, width: usize) -> Vec<String> {
     let all = &Impact::of(run).faults;
-    if !all.iter().any(FaultImpact::has_cost) {
+    let is_told = !has_details && matches!(all.as_slice(), [only] if only.down_ns > Some(0));
+    if is_told || !all.iter().any(FaultImpact::has_cost) {
         return Vec::new();
     }
     let mut shown: Vec<&FaultImpact> = all.iter().collect();
