@@ -130,7 +130,7 @@ mod tests {
             ("short  enough", "short  enough"),
             (
                 "  a sentence with cluster-node-timeout in it",
-                "  a sentence with\n    cluster-node-timeout\n    in it",
+                "  a sentence with\n    cluster-node-timeout\n      in it",
             ),
             ("S1   one vote in each epoch of a master", "S1   one vote in each\n     epoch of a master"),
             ("see /a/path/that/is/wider/than/all", "see\n/a/path/that/is/wider/than/all"),

@@ -102,7 +102,10 @@ fn a_quiet_report_names_the_outage_whatever_the_concurrency() {
         "timeline": [{ "at": "1s", "partition": [["n1", "n4"], ["*"]], "for": "5s" }] }"#;
     for concurrency in ["clients.0.concurrency=1", "clients.0.concurrency=200"] {
         let ended = run_text(scenario, &["-q", "--set", concurrency]);
-        assert_eq!(ended.row("down"), "5s, from T+01.000s to T+06.000s\nn1 (slots 0-5460) was cut off");
+        assert_eq!(
+            ended.row("down"),
+            "5s, from T+01.000s to T+06.000s\nn1 (slots 0-5460) was cut off from clients"
+        );
         assert!(ended.row("requests").contains(" not served\n"), "{}", ended.stdout);
     }
 }

@@ -18,7 +18,7 @@ const CRASH: &str = r#"{
 }"#;
 
 /// The keys of the JSON object, in order, because scripts depend on them.
-const KEYS: [&str; 24] = [
+const KEYS: [&str; 25] = [
     "format",
     "scenario",
     "seed",
@@ -43,6 +43,7 @@ const KEYS: [&str; 24] = [
     "verdict_text",
     "invariants",
     "attributions",
+    "answer",
 ];
 
 const FAILOVER_KEYS: [&str; 14] = [

@@ -114,7 +114,8 @@ fn cause(shards: &[&ShardDowntime], run: &Summary) -> String {
         DownCause::ProcessDown => format!("{was} down"),
         DownCause::Paused => format!("{was} paused"),
         DownCause::Blocked => format!("{was} blocked"),
-        DownCause::CutOff => format!("{was} cut off"),
+        DownCause::CutOff if run.names.clients.is_empty() => format!("{was} cut off"),
+        DownCause::CutOff => format!("{was} cut off from clients"),
         DownCause::ClusterDown => "answered CLUSTERDOWN".to_owned(),
         DownCause::GaveUp => "gave up the slots".to_owned(),
     };

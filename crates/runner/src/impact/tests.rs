@@ -8,7 +8,8 @@ const CLIENT: &str = r#"{ "name": "app", "rate": "20/s", "concurrency": 100 }"#;
 /// A run of 12 s with a node timeout of 2 s.
 fn impact(clients: &str, timeline: &str) -> Impact {
     let text = format!(
-        r#"{{ "name": "x", "cluster": {{ "settings": {{ "cluster-node-timeout": "2s" }} }}, "until": "12s",
+        r#"{{ "name": "x", "until": "12s",
+              "cluster": {{ "settings": {{ "cluster-node-timeout": "2s", "enable-debug-command": "yes" }} }},
               "clients": [{clients}], "timeline": [{timeline}] }}"#
     );
     let scenario = rcsim_scenario::parse(&text, "x", &crate::vocabulary());

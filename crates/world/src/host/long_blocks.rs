@@ -20,7 +20,13 @@ pub(super) struct LongBlocks {
 impl LongBlocks {
     /// Notes the end of a block, if the process was blocked.
     pub(super) fn note(&mut self, blocked_since: Option<Nanos>, now: Nanos) {
-        self.ended.extend(blocked_since.map(|since| since.0..now.0).filter(is_long));
+        let Some(since) = blocked_since else { return };
+        if !self.script.is_empty() && since.0 == self.script.end {
+            // It is a time slice, which may be the last one of a process that is killed.
+            self.script.end = now.0;
+        } else {
+            self.ended.extend(Some(since.0..now.0).filter(is_long));
+        }
     }
 
     /// Notes the end of a script's time slice.
@@ -33,8 +39,10 @@ impl LongBlocks {
 
     /// All of them, with the present one.
     pub(super) fn until(&self, blocked_since: Option<Nanos>, now: Nanos) -> Vec<Range<u64>> {
-        let latest = blocked_since.map(|since| since.0..now.0).into_iter().chain([self.script.clone()]);
-        self.ended.iter().cloned().chain(latest.filter(is_long)).collect()
+        let mut all = self.clone();
+        all.note(blocked_since, now);
+        all.ended.extend(Some(all.script).filter(is_long));
+        all.ended
     }
 }
 
