@@ -2,6 +2,7 @@
 
 use crate::binaries::Unjudged;
 use crate::finding::Finding;
+use crate::impact::Impact;
 use crate::record::{Place, Record};
 
 /// What the findings of a run leave unsaid. An invariant held if it has no finding and is not among `unjudged`.
@@ -16,6 +17,8 @@ pub struct Judgement {
     pub attributions: Vec<Attribution>,
     /// For each finding about a reply or a program, its text and the id of its timeline entry.
     entries: Vec<(String, String)>,
+    /// What the run cost its users; see `Impact::of`.
+    pub(crate) impact: Option<Impact>,
 }
 
 impl Judgement {
@@ -24,11 +27,12 @@ impl Judgement {
         unjudged: Vec::new(),
         attributions: Vec::new(),
         entries: Vec::new(),
+        impact: None,
     };
 
     /// Combines its parts.
     pub fn new(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Judgement {
-        Judgement { invariants: Vec::new(), unjudged, attributions, entries: Vec::new() }
+        Judgement { invariants: Vec::new(), unjudged, attributions, entries: Vec::new(), impact: None }
     }
 
     /// Adds the ids of all invariants.

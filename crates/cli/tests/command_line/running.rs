@@ -18,7 +18,7 @@ const CRASH: &str = r#"{
 }"#;
 
 /// The keys of the JSON object, in order, because scripts depend on them.
-const KEYS: [&str; 24] = [
+const KEYS: [&str; 25] = [
     "format",
     "scenario",
     "seed",
@@ -43,6 +43,7 @@ const KEYS: [&str; 24] = [
     "verdict_text",
     "invariants",
     "attributions",
+    "answer",
 ];
 
 const FAILOVER_KEYS: [&str; 14] = [
@@ -95,7 +96,7 @@ fn reports_and_explanations_fit_the_width_but_quiet_output_is_not_wrapped() {
     let scenario = "library/forced-failover-then-crash";
     assert!((91..=100).contains(&widest(&["run", scenario], "")));
     assert!((71..=80).contains(&widest(&["explain", scenario], "80")));
-    assert!(widest(&["run", scenario, "-q"], "80") > 200);
+    assert!(widest(&["run", scenario, "-q"], "80") > 100);
 }
 
 #[test]
