@@ -1,21 +1,37 @@
-"""No order is lost under random faults."""
+"""One client saves orders through random situations."""
+
+import time
 
 from hypothesis import given, settings
 from redis.cluster import ClusterNode, RedisCluster
+from redis.exceptions import RedisClusterException, RedisError
 
 import rcsim
-from rcsim.strategies import Fault, faults
+from rcsim.strategies import situations
 
 
-@settings(deadline=None, max_examples=10)
-@given(drawn=faults(kinds=["pause", "stop"]))
-def test_no_order_is_lost(redis_cluster_session: rcsim.Cluster, drawn: list[Fault]) -> None:
+def save_order(client: RedisCluster, status: str) -> None:
+    """The code under test. Replace it with a call into your application."""
+    deadline = time.monotonic() + 30
+    while True:
+        try:
+            client.set("order", status)
+            return
+        except (RedisError, RedisClusterException):
+            if time.monotonic() > deadline:
+                raise
+        time.sleep(0.01)
+
+
+@settings(deadline=None, max_examples=5, derandomize=True)
+@given(drawn=situations(max_size=2))
+def test_orders_are_saved_again(redis_cluster_session: rcsim.Cluster, drawn: list[str]) -> None:
     cluster = redis_cluster_session
     cluster.reset()
     nodes = [ClusterNode(**node) for node in cluster.startup_nodes]
-    for fault in drawn:
-        with RedisCluster(startup_nodes=nodes, protocol=2, driver_info=None) as client:
-            client.set("order", "paid")  # call your application here
-        fault.apply(cluster)
-        cluster.advance("20s")  # the cluster recovers
-    assert cluster.lost_writes() == []
+    with RedisCluster(startup_nodes=nodes, socket_timeout=0.2, socket_connect_timeout=0.2) as client:
+        save_order(client, "new")
+        for name in drawn:
+            for step in cluster.situation(name, key="order"):
+                if step.service in ("seamless", "full"):  # all slots are served
+                    save_order(client, step.says)

@@ -23,6 +23,7 @@ fn a_machine_that_is_off_or_cut_off_does_not_answer_and_a_dead_process_refuses()
         ("partition n1", Some(TimedOut)),
         ("crash n1", Some(TimedOut)),
         ("heal", Some(ConnectionRefused)),
+        ("restart n1", None),
         ("power-off n1", Some(TimedOut)),
         ("restart n1", None),
     ] {

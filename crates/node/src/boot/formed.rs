@@ -4,6 +4,7 @@
 //! nodes.conf, the cluster state is ok, and every PONG is younger than half the node timeout (CR-6).
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use rcsim_protocol::{Epoch, NodeFlags, NodeId, NodeIx, Version};
 
@@ -88,5 +89,10 @@ impl Node {
     /// Sets the node ID and the version of a replica that [`Node::boot_with_synced_replica`] has added.
     pub fn set_replica_identity_at_boot(&mut self, connection: ConnectionId, node: NodeId, version: Version) {
         self.data.set_replica_identity(connection, node, version);
+    }
+
+    /// Lets the node know a member's hostname without waiting for its next heartbeat.
+    pub fn set_hostname_at_boot(&mut self, member: NodeIx, hostname: &Option<Arc<str>>) {
+        self.cluster.set_hostname_of_member(member, hostname);
     }
 }

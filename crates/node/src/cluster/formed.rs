@@ -142,6 +142,13 @@ impl Cluster {
         self.current_epoch = current_epoch;
     }
 
+    /// Sets the hostname of a node in my table, as its heartbeat would (PK-18).
+    pub(crate) fn set_hostname_of_member(&mut self, member: NodeIx, hostname: &Option<Arc<str>>) {
+        if self.knows(member) {
+            self.view.set_hostname(member, hostname);
+        }
+    }
+
     /// Computes the cluster state without emitting events, as if the node had run since `since_ms`, and clears all
     /// deferred work. `cron_iteration` sets the cron's counter.
     pub(crate) fn mark_long_running(&mut self, since_ms: i64, cron_iteration: u64, cx: &mut Context<'_>) {

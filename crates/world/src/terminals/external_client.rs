@@ -10,7 +10,7 @@ use std::net::IpAddr;
 
 use rcsim_client::program::{ProgramEffect, ProgramInput};
 use rcsim_devices::{ConnId, Degradation, End};
-use rcsim_engine::{DurationSampler, Span};
+use rcsim_engine::{DurationSampler, Nanos, Span};
 use rcsim_node::{ConnectionId, StackStore};
 use rcsim_observe::Place;
 use rcsim_protocol::Command;
@@ -147,6 +147,27 @@ impl ExternalClientHandle<'_> {
     pub fn admit_real_clients(&mut self, stacks: StackStore) {
         self.cx.io.directory.mark_as_host_of_real_clients(self.terminal.host(), stacks);
         *self.cx.io.registry.served_mut() = Some(Served::at(self.cx.io.addresses.ip(self.terminal.host())));
+        if self.cx.io.scenario.cluster.formed && self.cx.schedule.now() == Nanos::ZERO {
+            self.spread_hostnames();
+        }
+    }
+
+    /// The nodes of a formed cluster learn each other's hostnames from their first heartbeats. Until then they would
+    /// send real clients to the host `?`.
+    fn spread_hostnames(&mut self) {
+        let ClusterContext { hosts, io, .. } = &mut self.cx;
+        for place in io.directory.places() {
+            let hostname = hosts[place].machine().settings().cluster_announce_hostname.clone();
+            let Some(member) = io.node_ids.latest_node_id_on(place).filter(|_| hostname.is_some()) else {
+                continue;
+            };
+            for other in io.directory.places() {
+                hosts[other]
+                    .model_process_mut()
+                    .into_iter()
+                    .for_each(|it| it.add_known_hostname(member, &hostname));
+            }
+        }
     }
 
     /// Makes the nodes refuse commands beyond these numbers of bytes: `data` in all masters together, and a `growth` of

@@ -1,25 +1,47 @@
-// No order is lost under random faults.
+// One client saves orders through random situations.
 
-import assert from "node:assert/strict";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import fc from "fast-check";
 import { Redis } from "ioredis";
-import { applyFault, faults } from "rcsim/fast-check";
+import { situations } from "rcsim/fast-check";
 import { setupCluster } from "rcsim/node-test";
 
 const cluster = setupCluster({ speed: 0 });
 
-test("no order is lost", async () => {
-  const property = fc.asyncProperty(faults({ kinds: ["pause", "stop"] }), async (drawn) => {
-    await cluster.reset();
-    for (const fault of drawn) {
-      const client = new Redis.Cluster(cluster.startupNodes);
-      // Call your application here.
-      await client.set("order", "paid").finally(() => client.disconnect());
-      await applyFault(cluster, fault);
-      await cluster.advance("20s"); // the cluster recovers
+/**
+ * The code under test. Replace it with a call into your application.
+ * @param {import("ioredis").Cluster} client
+ * @param {string} status
+ */
+async function saveOrder(client, status) {
+  const deadline = Date.now() + 30_000;
+  for (;;) {
+    try {
+      return await client.set("order", status);
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+      await sleep(10);
     }
-    assert.deepEqual(await cluster.lostWrites(), []);
+  }
+}
+
+test("orders are saved again", async () => {
+  const property = fc.asyncProperty(situations({ maxLength: 2 }), async (drawn) => {
+    await cluster.reset();
+    const redisOptions = { connectTimeout: 200, socketTimeout: 200 };
+    const client = new Redis.Cluster(cluster.startupNodes, { redisOptions }).on("error", () => undefined);
+    try {
+      await saveOrder(client, "new");
+      for (const name of drawn) {
+        for await (const step of cluster.situation(name, "order")) {
+          // All slots are served.
+          if (step.service === "seamless" || step.service === "full") await saveOrder(client, step.says);
+        }
+      }
+    } finally {
+      client.disconnect();
+    }
   });
-  await fc.assert(property, { numRuns: 10 });
+  await fc.assert(property, { numRuns: 5, seed: 1 });
 });

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use litemap::LiteMap;
 use rcsim_devices::{ConnId, Disk, End};
@@ -157,6 +158,11 @@ impl ModelProcess {
             self.node.set_replica_identity_at_boot(client, id, version);
         }
         SocketUse::Client(client)
+    }
+
+    /// Tells the node the hostname that a member announces.
+    pub(crate) fn add_known_hostname(&mut self, member: NodeIx, hostname: &Option<Arc<str>>) {
+        self.node.set_hostname_at_boot(member, hostname);
     }
 
     /// Tells a replica that its replication link to `master` has been down for this many seconds.
