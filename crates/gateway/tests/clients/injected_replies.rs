@@ -27,7 +27,9 @@ fn an_injected_reply_takes_the_place_of_a_command_with_keys() {
     for wrong in ["inject-reply n1 1 TRYAGAIN", r"inject-reply n1 1 +a\r\n+b", "inject-reply n1 1 *2"] {
         stage.assert_refused(wrong, "is not one reply in RESP");
     }
-    stage.assert_refused("inject-reply n1 0 +OK", "at least 1");
+    stage.assert_refused("inject-reply n1 many +OK", "a whole number");
+    stage.play(&["inject-reply n1 5 +OK", "inject-reply n1 0 +OK"]);
+    assert_eq!(n1.ask("GET b"), "1", "a count of 0 withdraws the others");
 }
 
 #[test]
