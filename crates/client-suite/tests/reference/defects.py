@@ -161,11 +161,14 @@ class RefreshesUnthrottled(Topology):
             self._ask(node)
 
 
-class LeaksOnRefresh(Topology):
-    """Asks for each map on a new connection, and neither closes nor reuses it."""
+class LeaksOnRefresh(Pool):
+    """Starts with new connections after each new map, and keeps the old ones open until `close`."""
 
-    def _fetch(self, node: Address) -> list[Reply]:
-        return self._pool.take(node).exchange([["CLUSTER", "INFO"], ["CLUSTER", "SLOTS"]])
+    def keep_only(self, addresses: set[Address]) -> None:
+        """Forgets the idle connections."""
+        with self._lock:
+            self._taken.update(self._idle)
+            self._idle.clear()
 
 
 class CloseLeavesConnections(Pool):
@@ -208,7 +211,7 @@ DEFECTS = {
     "ignores-sunsubscribe": client_with(subscription_type=IgnoresSunsubscribe),
     "no-pause": NoPause,
     "refreshes-unthrottled": client_with(topology_type=RefreshesUnthrottled),
-    "leaks-on-refresh": client_with(topology_type=LeaksOnRefresh),
+    "leaks-on-refresh": client_with(pool_type=LeaksOnRefresh),
     "close-leaves-connections": client_with(pool_type=CloseLeavesConnections),
     "dies-on-connection-error": client_with(topology_type=DiesOnConnectionError),
 }
