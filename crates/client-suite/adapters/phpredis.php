@@ -29,11 +29,19 @@ function perform(RedisCluster $client, array $request)
         case 'command':
             return call($client, $request['args']);
         case 'transaction':
-            return array_reduce($request['commands'], 'call', $client->multi())->exec();
+            try {
+                return array_reduce($request['commands'], 'call', $client->multi())->exec();
+            } finally {
+                // After an exception the client would go on queueing.
+                if ($client->getMode() === Redis::MULTI) {
+                    $client->discard();
+                }
+            }
         case 'script':
             return $client->eval($request['script'], [$request['key'], $request['arg']], 1);
-        case 'blpop': // blPop() of older releases takes only whole seconds
-            return $client->rawCommand($request['key'], 'BLPOP', $request['key'], (string) $request['seconds']) ?: null;
+        case 'blpop':
+            $popped = $client->blPop([$request['key']], $request['seconds']);
+            return $popped === [] ? null : $popped;
         case 'scan':
             $keys = [];
             foreach ($client->_masters() as $master) {
