@@ -102,7 +102,7 @@ fn trial(name: &str, terminal: &Terminal) -> Result<Trial, CommandError> {
     }
     let found = source::find(Some(name))?;
     let (scenario, _) = source::for_many_seeds(&found, &Default::default(), terminal)?;
-    let name = library::find(name).map_or(name, |embedded| embedded.name);
+    let name = library::find(&found.name).map_or(name, |embedded| embedded.name);
     Ok(Trial::new(name, scenario))
 }
 

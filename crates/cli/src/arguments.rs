@@ -8,6 +8,7 @@ mod model_check;
 mod questions;
 mod servers;
 mod sweeps;
+mod values;
 
 use std::path::PathBuf;
 
@@ -31,14 +32,17 @@ pub(crate) use sweeps::{
     AblateArguments, AblateFormat, CompareArguments, ExploreArguments, ExploreFormat, MergeArguments,
     PinArguments, ShrinkArguments,
 };
+pub(crate) use values::listed_values;
+use values::{assignment, rule, seed, span, whole_seconds};
 
 const EXAMPLES: &str = "\
 Examples:
   rcsim learn                                      how Redis Cluster works, lesson by lesson
   rcsim lab                                        break a live cluster in your browser
+  rcsim new node-timeout                           write a scenario for a usual question
   rcsim run lessons/hello -v                       run a built-in scenario, with details
   rcsim run my.json --seed 0x51ed_270b             run your scenario with another seed
-  rcsim run my.json --set cluster.settings.cluster-node-timeout=2000
+  rcsim run my.json --set cluster-node-timeout=2s
   rcsim run my.json --format json | jq .verdict    get the result as JSON
   rcsim run my.json --server ./valkey-server       run a real server binary in virtual time
   rcsim run docker-compose.yml                     simulate the cluster of a compose file
@@ -147,6 +151,9 @@ pub(crate) enum CliCommand {
     /// Merge the results of `explore` or `compare` that were split with --shard
     #[command(after_help = sweeps::EXPLORE_EXIT_CODES)]
     Merge(MergeArguments),
+    /// Write a commented scenario for a usual question
+    #[command(before_long_help = NEW_EXAMPLES)]
+    New(NewArguments),
     /// Validate scenario files without running them
     Check(CheckArguments),
     /// Print the random faults that one seed picks, as a scenario
@@ -201,7 +208,7 @@ pub(crate) struct ScenarioArguments {
     /// The seed for all randomness: decimal or 0x…, underscores allowed [default: the scenario's seed, or 1]
     #[arg(long, value_parser = seed, env = "RCSIM_SEED")]
     pub(crate) seed: Option<u64>,
-    /// Override a value of the scenario, such as cluster.settings.cluster-node-timeout=2000; repeatable
+    /// Override a value of the scenario, such as until=2min or cluster-node-timeout=2s; repeatable
     #[arg(long, value_name = "PATH=VALUE", value_parser = assignment)]
     pub(crate) set: Vec<(String, String)>,
     /// Switch off a safeguard on all nodes, such as one-vote-per-epoch (see `rcsim rules`); repeatable
@@ -318,11 +325,30 @@ pub(crate) enum CheckFormat {
     Github,
 }
 
+const NEW_EXAMPLES: &str = "\
+Examples:
+  rcsim new                                        list the questions
+  rcsim new node-timeout                           write node-timeout.json
+  rcsim new rollout my.json                        choose the name of the file";
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct NewArguments {
+    /// The question [default: list them]
+    #[arg(value_enum)]
+    pub(crate) question: Option<crate::new::Question>,
+    /// The new file, or `-` for standard output. An existing file is never overwritten [default: QUESTION.json]
+    pub(crate) file: Option<PathBuf>,
+    /// The same as FILE
+    #[arg(short, long, value_name = "FILE", conflicts_with = "file", requires = "question")]
+    pub(crate) out: Option<PathBuf>,
+}
+
 const DOCTOR_EXAMPLES: &str = "\
 Examples:
   redis-cli CLUSTER NODES | rcsim doctor -                 diagnose from one node's view
   rcsim doctor --collect > collect.sh                      get a script that queries all nodes
-  sh collect.sh redis-cli -h 10.0.0.1 | rcsim doctor -     diagnose from all views: more reliable";
+  sh collect.sh redis-cli -h 10.0.0.1 | rcsim doctor -     diagnose from all views: more reliable
+  rcsim doctor cluster.txt --repair 2                      show the steps of the second repair";
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct DoctorArguments {
@@ -333,11 +359,17 @@ pub(crate) struct DoctorArguments {
     /// Print a read-only shell script that gathers the input from all nodes with your own redis-cli
     #[arg(long, conflicts_with = "files")]
     pub(crate) collect: bool,
+    /// Show the checks, dangers and steps of this repair; the others have only their titles
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), conflicts_with = "collect")]
+    pub(crate) repair: Option<u16>,
+    /// Show all repairs in full
+    #[arg(long, conflicts_with_all = ["collect", "repair"])]
+    pub(crate) all: bool,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ComposeArguments {
-    /// The compose file, or its folder [default: the files of -f or COMPOSE_FILE, or else this folder]
+    /// The compose file, its folder, or `-` for standard input [default: the files of -f or COMPOSE_FILE, or else this folder]
     pub(crate) file: Option<String>,
     /// Write the scenario to this file instead of printing it
     #[arg(short, long, value_name = "FILE")]
@@ -348,13 +380,14 @@ pub(crate) struct ComposeArguments {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct CheckArguments {
-    /// Files, or folders with .json files
+    /// Scenario or compose files, folders with .json files, `-` for standard input, or names from `rcsim list
+    /// scenarios`
     #[arg(required_unless_present = "explain")]
     pub(crate) paths: Vec<PathBuf>,
     /// The output format: one line per file, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: CheckFormat,
-    /// Explain an error code such as RC0101; `all` explains every code
+    /// An older way to write `rcsim lookup CODE`
     #[arg(long, value_name = "CODE")]
     pub(crate) explain: Option<String>,
 }
@@ -401,41 +434,12 @@ pub(crate) struct BenchArguments {
     /// Add this many clients, each with 64 operations in progress
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(crate) clients: Option<u32>,
-    /// Virtual seconds to simulate for each size [default: fewer for larger clusters]
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..))]
+    /// The virtual time to simulate for each size, such as 30 or 2min [default: fewer for larger clusters]
+    #[arg(long, value_parser = whole_seconds)]
     pub(crate) seconds: Option<u32>,
     /// The seed for all randomness
     #[arg(long, value_parser = seed, default_value = "1")]
     pub(crate) seed: u64,
-}
-
-fn seed(text: &str) -> Result<u64, String> {
-    let digits = text.replace('_', "");
-    let number = match digits.strip_prefix("0x").or_else(|| digits.strip_prefix("0X")) {
-        Some(hex) if !hex.starts_with('+') => u64::from_str_radix(hex, 16),
-        _ if digits.starts_with('+') => "".parse(),
-        _ => digits.parse(),
-    };
-    number.map_err(|_| "a seed is a 64-bit number, decimal or with 0x, such as 7 or 0x51ed_270b".to_owned())
-}
-
-fn rule(name: &str) -> Result<Rule, String> {
-    let unknown = || {
-        let unknown = rcsim_scenario::unknown_rule(name);
-        format!("{}; {}", unknown.message, unknown.help)
-    };
-    Rule::named(name).ok_or_else(unknown)
-}
-
-fn assignment(text: &str) -> Result<(String, String), String> {
-    let (path, value) = text.split_once('=').ok_or("expected PATH=VALUE, such as until=90s")?;
-    Ok((path.to_owned(), value.to_owned()))
-}
-
-/// Parses a duration as in a scenario. Minutes may also be written as `m`, as in other tools.
-fn span(text: &str) -> Result<Span, String> {
-    let text = text.strip_suffix('m').map_or_else(|| text.to_owned(), |minutes| format!("{minutes}min"));
-    text.parse().and_then(rcsim_scenario::limited_duration).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
@@ -447,23 +451,6 @@ mod tests {
     #[test]
     fn the_command_line_is_well_formed() {
         Arguments::command().debug_assert();
-    }
-
-    #[test]
-    fn seeds_are_decimal_or_hexadecimal_with_underscores() {
-        assert_eq!(seed("1_000"), Ok(1000));
-        assert_eq!(seed("0x51ed_270b"), Ok(0x51ed_270b));
-        assert_eq!(seed("18446744073709551615"), Ok(u64::MAX));
-        for text in ["", "-1", "+1", "0x", "0x+1", "18446744073709551616", "seven"] {
-            assert!(seed(text).is_err(), "{text}");
-        }
-    }
-
-    #[test]
-    fn ten_minutes_may_be_typed_in_two_ways() {
-        assert_eq!((span("10m"), span("10min")), (Ok(Span::from_secs(600)), Ok(Span::from_secs(600))));
-        assert_eq!(span("10ms"), Ok(Span::from_millis(10)));
-        assert!(span("m").is_err());
     }
 
     #[test]

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use crate::arguments::{BugsArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{evidence, library};
+use crate::{evidence, layout, library};
 
 const LEGEND: &str =
     "these IDs name bugs, not rules; the second column says whether Redis 7.0.15 has the bug";
@@ -34,6 +34,7 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
         return of_binary::try_bugs(path, bugs, arguments, terminal);
     }
     let text = match (arguments.format, one) {
+        (TableFormat::Human, None) if terminal.size().is_some() => titles(terminal.report_width()),
         (TableFormat::Human, None) => {
             terminal.note(LEGEND);
             rcsim_runner::bugs().map(overview).collect()
@@ -52,6 +53,21 @@ fn unknown(id: &str) -> CommandError {
     CommandError::Message(format!(
         "there is no bug {id}; `rcsim bugs` lists all bugs, and `rcsim lookup` explains other codes"
     ))
+}
+
+/// The list for a terminal: the weaknesses that servers have, and then the other bugs.
+fn titles(width: usize) -> String {
+    let part = |heading: &str, is_weakness: bool, prefix: &str| {
+        let bugs = rcsim_runner::bugs().filter(|bug| (bug.presence != Presence::No) == is_weakness);
+        let rows: Vec<_> = bugs.map(|bug| (format!("{prefix}{}", bug.id), bug.title.to_owned())).collect();
+        format!("{}{}\n", layout::paragraph(heading, width), layout::two_columns(&rows, "  ", width))
+    };
+    part("Known weaknesses of real servers", true, "W-")
+        + &part("Bugs that were fixed before Redis 7.0.15, or were never in Redis", false, "")
+        + &layout::paragraph(
+            "`rcsim lookup ID` explains one; `rcsim bugs --versions` shows which versions have it.",
+            width,
+        )
 }
 
 /// Two lines: the description, and how it is demonstrated.

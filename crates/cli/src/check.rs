@@ -12,7 +12,7 @@ use rcsim_scenario::Severity;
 use crate::arguments::{CheckArguments, CheckFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{checks, source};
+use crate::{checks, compose, source};
 
 /// Validates all files and folders; fails if any file has an error.
 pub(crate) fn check(arguments: &CheckArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -21,7 +21,9 @@ pub(crate) fn check(arguments: &CheckArguments, terminal: &Terminal) -> Result<E
     }
     let mut files = Vec::new();
     for path in &arguments.paths {
+        let before = files.len();
         collect(path, &mut files, &mut BTreeSet::new())?;
+        files.extend((files.len() == before && compose::is_project(path)).then(|| path.clone()));
     }
     if files.is_empty() {
         return Err(CommandError::Message("the given paths contain no .json file".to_owned()));
@@ -50,7 +52,7 @@ fn check_file(
     terminal: &Terminal,
 ) -> Result<&'static str, CommandError> {
     let name = path.display().to_string();
-    let text = match source::readable(source::read(path)?, &Default::default(), terminal) {
+    let text = match source::readable(found(path)?, &Default::default(), terminal) {
         Err(CommandError::AlreadyPrinted) => {
             let message = "the file cannot be imported: see the messages on standard error".to_owned();
             let failure = Some(FailedCheck { kind: "import".to_owned(), message, details: String::new() });
@@ -59,7 +61,7 @@ fn check_file(
         }
         text => text?,
     };
-    let (_, diagnostics) = rcsim_scenario::check(&text.text, &text.name, &rcsim_runner::vocabulary(), &[]);
+    let (_, diagnostics) = source::diagnosed(&text, &rcsim_runner::vocabulary(), &[]);
     source::show(&diagnostics, terminal);
     checks.extend(checks::of_file(format == CheckFormat::Junit, &name, &diagnostics));
     Ok(match diagnostics.iter().map(|diagnostic| diagnostic.severity).min() {
@@ -67,6 +69,11 @@ fn check_file(
         Some(Severity::Warning) => "warning",
         None => "ok",
     })
+}
+
+/// What `rcsim run` would run. A path that is not text can only be a file.
+fn found(path: &Path) -> Result<source::ScenarioSource, CommandError> {
+    path.to_str().map_or_else(|| source::read(path), |name| source::find(Some(name)))
 }
 
 /// Collects the file, or all `.json` files in a folder and its subfolders, sorted by name and without schemas.

@@ -8,6 +8,7 @@ use rcsim_runner::Servers;
 
 use crate::arguments::{
     CompareArguments, ExploreFormat, MergeArguments, ServerArguments, ServerChoice, TableFormat,
+    listed_values,
 };
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
@@ -133,10 +134,10 @@ fn comparison(
         source::readable(source::find(Some(&arguments.scenario))?, &arguments.common.compose, terminal)?;
     let mut varied: Vec<(String, Vec<String>)> = Vec::new();
     for (path, values) in &arguments.vary {
-        let values = values.split(',').map(str::to_owned);
+        let values = listed_values(values);
         match varied.iter_mut().find(|(known, _)| known == path) {
             Some((_, known)) => known.extend(values),
-            None => varied.push((path.clone(), values.collect())),
+            None => varied.push((path.clone(), values)),
         }
     }
     let count = varied.iter().fold(1_usize, |count, (_, values)| count.saturating_mul(values.len()));

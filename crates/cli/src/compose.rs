@@ -8,7 +8,7 @@ use rcsim_import::compose::{ComposeOptions, ComposeProject, Imported, MAIN_FILES
 use rcsim_report::shell;
 use rcsim_scenario::Diagnostics;
 
-use crate::arguments::{CliCommand, ComposeFileArguments, ImportKind};
+use crate::arguments::{CliCommand, ComposeFileArguments, ImportKind, listed_values};
 use crate::source::ScenarioSource;
 
 /// Maximum size of a file that a project names or mounts, in MiB.
@@ -57,7 +57,7 @@ fn record_password_uses(command: &mut CliCommand) {
         CliCommand::Cli(arguments) => &mut arguments.common,
         CliCommand::Compare(arguments) => {
             for (path, values) in &arguments.vary {
-                changes.extend(values.split(',').map(|value| format!("{path}={value}")));
+                changes.extend(listed_values(values).iter().map(|value| format!("{path}={value}")));
             }
             &mut arguments.common
         }

@@ -2,23 +2,35 @@
 
 use std::path::Path;
 
-use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, report};
+use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, Layout, ShownRepairs, report_with};
 
 use crate::arguments::{DoctorArguments, NodesArguments};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
-use crate::source;
 use crate::terminal::Terminal;
+use crate::{layout, source};
 
 /// The most nodes that a scenario can start from their own files.
 const MOST_NODES: usize = 1_000;
 
 /// Prints the diagnosis and the repairs, or the script that collects the input.
 pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    match arguments.collect {
-        true => terminal.exact(COLLECT_SCRIPT)?,
-        false => terminal.result(&report(&clusters(&arguments.files)?))?,
+    if arguments.collect {
+        terminal.exact(COLLECT_SCRIPT)?;
+        return Ok(Exit::Done);
     }
+    let clusters: Vec<ClusterState> =
+        clusters(&arguments.files)?.into_iter().map(ClusterState::named_by_id).collect();
+    let number = usize::from(arguments.repair.unwrap_or(1));
+    let repairs = if arguments.all { ShownRepairs::All } else { ShownRepairs::Only(number) };
+    let (text, count) = report_with(&clusters, Layout { width: layout::screen_width(terminal), repairs });
+    if arguments.repair.is_some() && number > count {
+        return Err(CommandError::Message(format!(
+            "there is no repair {number}: doctor has {} for this input; leave out --repair",
+            rcsim_protocol::phrases::counted(count, "repair")
+        )));
+    }
+    terminal.result(&text)?;
     Ok(Exit::Done)
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn import(kind: &ImportKind, terminal: &Terminal) -> Result<Exit, Com
             let name = file.clone().unwrap_or_else(|| ".".to_owned());
             let source = match Path::new(&name).is_dir() {
                 true => ScenarioSource { name, text: String::new(), imported: None },
-                false => source::read(Path::new(&name))?,
+                false => source::find_file(Path::new(&name))?,
             };
             (of_compose_file(&source, compose, terminal)?, out)
         }
@@ -52,7 +52,10 @@ pub(crate) fn converted(
     let is_yaml = |end: &std::ffi::OsStr| ["yml", "yaml"].iter().any(|known| end.eq_ignore_ascii_case(known));
     let path = Path::new(&source.name);
     let is_folder = source.text.is_empty() && path.is_dir();
-    let is_compose = is_folder || !arguments.files.is_empty() || path.extension().is_some_and(is_yaml);
+    // A pipe has no extension.
+    let has_services = source.text.lines().any(|line| line.starts_with("services:"));
+    let is_compose =
+        is_folder || has_services || !arguments.files.is_empty() || path.extension().is_some_and(is_yaml);
     is_compose.then(|| of_compose_file(source, arguments, terminal))
 }
 

@@ -1,4 +1,7 @@
-//! `rcsim list`: prints lists with one line per entry, or with `--explain` the details of one entry.
+//! `rcsim list`: a pipe gets one line for each entry, and a terminal the most useful ones. `rcsim lookup` prints the
+//! details of an entry.
+
+mod screen;
 
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::settings::{Changeable, Directive, DirectiveEffect, Release, Releases, Unit};
@@ -8,7 +11,7 @@ use rcsim_scenario::{ActionKind, action_aliases};
 use crate::arguments::{Catalogue, ListArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{evidence, faults, library};
+use crate::{evidence, faults, layout, library, lookup};
 
 /// One line of a list, with its details.
 pub(crate) struct ListEntry {
@@ -29,21 +32,44 @@ impl ListEntry {
 
 /// Prints a list, or one of its entries.
 pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let one = match arguments.what {
+    let width = terminal.report_width();
+    let Some(what) = arguments.what else {
+        terminal.result(&screen::catalogues(width))?;
+        return Ok(Exit::Done);
+    };
+    let mut entries = entries(what);
+    if let Some(word) = &arguments.word {
+        let has_word = |text: &String| text.to_lowercase().contains(&word.to_lowercase());
+        entries.retain(|entry| has_word(&entry.id) || has_word(&entry.sentence));
+        if entries.is_empty() {
+            let one = singular(what);
+            return Err(CommandError::Message(format!(
+                "no {one} has the word {word}; `rcsim list {one}s` lists them"
+            )));
+        }
+    }
+    let text = match (&arguments.explain, terminal.size()) {
+        (Some(id), _) => lookup::wrapped(
+            &explain(&entries, singular(what), id)?,
+            layout::screen_width(terminal).unwrap_or(usize::MAX),
+        ),
+        (None, Some(_)) => screen::list(what, &entries, arguments.all || arguments.word.is_some(), width),
+        (None, None) => overview(&entries),
+    };
+    terminal.result(&text)?;
+    Ok(Exit::Done)
+}
+
+const fn singular(catalogue: Catalogue) -> &'static str {
+    match catalogue {
         Catalogue::Scenarios => "scenario",
         Catalogue::Events => "event",
         Catalogue::Faults => "fault",
         Catalogue::Invariants => "invariant",
         Catalogue::Settings => "setting",
         Catalogue::Versions => "version",
-    };
-    let entries = entries(arguments.what);
-    let text = match &arguments.explain {
-        None => overview(&entries),
-        Some(id) => explain(&entries, one, id)?,
-    };
-    terminal.result(&text)?;
-    Ok(Exit::Done)
+        Catalogue::Errors => "error",
+    }
 }
 
 /// All entries of a list.
@@ -55,6 +81,7 @@ pub(crate) fn entries(catalogue: Catalogue) -> Vec<ListEntry> {
         Catalogue::Invariants => invariants(),
         Catalogue::Settings => settings(),
         Catalogue::Versions => versions(),
+        Catalogue::Errors => errors(),
     }
 }
 
@@ -72,20 +99,24 @@ fn explain(entries: &[ListEntry], one: &str, id: &str) -> Result<String, Command
 }
 
 fn scenarios() -> Vec<ListEntry> {
-    let vocabulary = rcsim_runner::vocabulary();
-    let entry = |embedded: &library::Embedded| {
-        let (scenario, _) = rcsim_scenario::check(embedded.text, embedded.name, &vocabulary, &[]);
-        let scenario =
-            scenario.unwrap_or_else(|| panic!("the embedded {} is not well formed", embedded.name));
-        let description = scenario.description.unwrap_or_default();
-        let more = format!("{description}\n\nrcsim run {}", embedded.name);
-        ListEntry {
-            id: embedded.name.to_owned(),
-            sentence: scenario.name,
-            more: more.trim_start().to_owned(),
-        }
+    library::ALL.iter().map(scenario).collect()
+}
+
+/// The entry of an embedded scenario.
+pub(crate) fn scenario(embedded: &library::Embedded) -> ListEntry {
+    let (scenario, _) = rcsim_scenario::check(embedded.text, embedded.name, &rcsim_runner::vocabulary(), &[]);
+    let scenario = scenario.unwrap_or_else(|| panic!("the embedded {} is not well formed", embedded.name));
+    let more = format!("{}\n\nrcsim run {}", scenario.description.unwrap_or_default(), embedded.name);
+    ListEntry { id: embedded.name.to_owned(), sentence: scenario.name, more: more.trim_start().to_owned() }
+}
+
+fn errors() -> Vec<ListEntry> {
+    let entry = |code: &rcsim_scenario::Code| ListEntry {
+        id: code.id.to_owned(),
+        sentence: code.title.to_owned(),
+        more: code.why.to_owned(),
     };
-    library::ALL.iter().map(entry).collect()
+    rcsim_scenario::CODES.iter().map(entry).collect()
 }
 
 fn events() -> Vec<ListEntry> {
@@ -245,7 +276,7 @@ mod tests {
 
     #[test]
     fn every_entry_has_a_sentence_on_one_line_and_can_be_explained() {
-        for entries in [scenarios(), events(), faults(), settings(), invariants(), versions()] {
+        for entries in [scenarios(), events(), faults(), settings(), invariants(), versions(), errors()] {
             for entry in &entries {
                 assert!(!entry.sentence.is_empty() && !entry.sentence.contains('\n'), "{}", entry.id);
                 let text = explain(&entries, "entry", &entry.id).expect("it is in the catalogue");

@@ -4,33 +4,31 @@
 mod rule_book;
 
 use rcsim_observe::LossCause;
-use rcsim_protocol::{Rule, SharedSort};
+use rcsim_protocol::{Rule, Settings, SharedSort, Version};
+use rcsim_report::long_line::{command_lines, json_lines};
 use rcsim_report::wrap;
 use rcsim_scenario::{CODES, action_word, nearest};
 
 use crate::arguments::{Catalogue, LookupArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{bugs, evidence, list, rules};
+use crate::{bugs, evidence, layout, list, rules, source};
 
-const KINDS: &str = "\
-rcsim lookup CODE explains any of these, in upper or lower case:
-
-  Example               Kind                                             Full list
-  S10, L4               an invariant: safety (S) or liveness (L)         rcsim list invariants
-  W-EL-05, X-20         a known weakness or bug of real servers          rcsim bugs
-  EL-14, DV-8           a rule of the rule book: how a server behaves    docs/rules/README.md
-  one-vote-per-epoch    a safeguard: a rule that can be switched off     rcsim rules
-  RC0207                an error or a warning about an input file        rcsim check --explain all
-  vote-denied           an event of a run                                rcsim list events
-  partition             a fault or another action of a timeline          rcsim list faults
-  cluster-node-timeout  a setting of redis.conf                          rcsim list settings
-  isolated-master       a cause of lost writes                           docs/scenario-reference.md
-  3, vacuous            an exit code or a verdict                        docs/exit-codes.md
-
-It also explains exemptions: the cases without a guarantee that an invariant's entry lists.
-Some codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.
-";
+/// Examples of each kind of code, with the kind and its list.
+const KINDS: [(&str, &str); 12] = [
+    ("S10, L4", "an invariant (rcsim list invariants)"),
+    ("W-EL-05, X-20", "a known weakness or bug of real servers (rcsim bugs)"),
+    ("RC0207", "an error or warning about a file (rcsim list errors)"),
+    ("partition", "an action of a timeline (rcsim list faults)"),
+    ("vote-denied", "an event of a run (rcsim list events)"),
+    ("cluster-node-timeout", "a setting of redis.conf (rcsim list settings)"),
+    ("valkey-9.1", "a server version (rcsim list versions)"),
+    ("zone-loss", "a built-in scenario (rcsim list scenarios)"),
+    ("3, vacuous", "an exit code or a verdict"),
+    ("isolated-master", "a cause of lost writes, or another exemption"),
+    ("EL-14, DV-8", "a rule of the rule book: how a server behaves"),
+    ("one-vote-per-epoch", "a safeguard that can be switched off (rcsim rules)"),
+];
 
 /// A longer text before a colon is the start of a sentence, not a label. In bytes.
 const LONGEST_LABEL: usize = 19;
@@ -67,18 +65,19 @@ const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
 ];
 
 /// The lists of `rcsim list` whose entries can be looked up, and the kind of their entries.
-const LISTS: [(Catalogue, &str); 4] = [
+const LISTS: [(Catalogue, &str); 5] = [
     (Catalogue::Invariants, "an invariant, which rcsim checks in every run"),
     (Catalogue::Events, "an event of a run"),
     (Catalogue::Faults, "an action of a timeline"),
     (Catalogue::Settings, "a setting of redis.conf"),
+    (Catalogue::Versions, "a simulated server version"),
 ];
 
 /// Prints all meanings of each code; without a code, the kinds of codes. Known codes are printed even if others are
 /// unknown.
 pub(crate) fn lookup(arguments: &LookupArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.codes.is_empty() {
-        terminal.result(KINDS)?;
+        terminal.result(&kinds(terminal.report_width()))?;
     }
     let (mut exit, mut gap) = (Exit::Done, "");
     for typed in &arguments.codes {
@@ -98,16 +97,33 @@ pub(crate) fn lookup(arguments: &LookupArguments, terminal: &Terminal) -> Result
     Ok(exit)
 }
 
-/// Wraps long lines. A line with a label or an indent continues below its text. Commands and examples stay on one line,
-/// so that they can be copied.
+fn kinds(width: usize) -> String {
+    let rows = KINDS.map(|(examples, kind)| (examples.to_owned(), kind.to_owned()));
+    let both = "Some codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.";
+    format!(
+        "{}\n{}\n{}",
+        layout::paragraph("`rcsim lookup CODE` explains any of these, in upper or lower case:", width),
+        layout::two_columns(&rows, "  ", width),
+        layout::paragraph(both, width)
+    )
+}
+
+/// Wraps long lines. A line with a label or an indent continues below its text. Commands and examples are divided so that
+/// they can still be copied.
 pub(crate) fn wrapped(text: &str, width: usize) -> String {
     let is_label =
         |text: &str| text.len() <= LONGEST_LABEL && text.contains(|it: char| it.is_ascii_lowercase());
     let wrap_line = |line: &str| {
         let label = line.split_once(": ").map(|(label, _)| label).filter(|label| is_label(label));
         let value = line[label.map_or(0, |label| label.len() + 1)..].trim_start();
-        let is_copied = value.starts_with("rcsim ") || value.contains("{ \"");
-        wrap(line, if is_copied { usize::MAX } else { width }, &" ".repeat(line.len() - value.len()))
+        let head = &line[..line.len() - value.len()];
+        let is_command = value.starts_with("rcsim ") && !value.ends_with('.');
+        if line.chars().count() <= width || !(is_command || value.starts_with("{ \"")) {
+            return wrap(line, width, &" ".repeat(head.len()));
+        }
+        let lines =
+            if is_command { command_lines(value, "  ", width) } else { json_lines(value, "  ", width) };
+        Some(head.trim_end().to_owned()).filter(|head| !head.is_empty()).into_iter().chain(lines).collect()
     };
     text.lines().flat_map(wrap_line).map(|line| line + "\n").collect()
 }
@@ -125,6 +141,8 @@ fn describe(code: &str) -> Option<String> {
             .into_iter()
             .flatten(),
     );
+    let scenario = source::built_in(code).map(|found| list::scenario(&found));
+    meanings.extend(scenario.map(|entry| format!("{}: a built-in scenario\n{}", entry.id, entry.details())));
     let preface = match (meanings.len(), &rule, bug) {
         (0, ..) => return None,
         (_, Some(rule), Some(bug)) => {
@@ -137,7 +155,14 @@ fn describe(code: &str) -> Option<String> {
 }
 
 fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
-    let id = action_word(code).filter(|_| catalogue == Catalogue::Faults).unwrap_or(code);
+    let hyphenated = code.replace('_', "-");
+    let other_spelling = match catalogue {
+        Catalogue::Faults => action_word(code),
+        Catalogue::Versions => Version::typed(code).map(Version::name),
+        Catalogue::Settings => Settings::directive(&hyphenated).map(|directive| directive.name),
+        _ => None,
+    };
+    let id = other_spelling.unwrap_or(&hyphenated);
     let entry = list::entries(catalogue).into_iter().find(|entry| entry.id.eq_ignore_ascii_case(id))?;
     Some(format!("{}: {kind}\n{}", entry.id, entry.details()))
 }
@@ -249,6 +274,8 @@ mod tests {
             ("kill", "crash: an action"),
             ("cluster-node-timeout", "cluster-node-timeout: a setting"),
             ("isolated-master", "isolated-master: a cause of lost writes"),
+            ("Valkey 9.1", "valkey-9.1: a simulated server version"),
+            ("zone-loss", "library/zone-loss: a built-in scenario"),
             ("Vacuous", "5: an exit code"),
             ("130", "130: an exit code"),
         ] {
@@ -286,11 +313,11 @@ mod tests {
     }
 
     #[test]
-    fn a_long_value_continues_below_itself_and_a_command_is_not_wrapped() {
+    fn a_long_value_continues_below_itself_and_a_command_can_be_copied() {
         let text = "Seen on:  one two three\n\nTry:      rcsim run a-long-name\n";
         assert_eq!(
             wrapped(text, 20),
-            "Seen on:  one two\n          three\n\nTry:      rcsim run a-long-name\n"
+            "Seen on:  one two\n          three\n\nTry:\n  rcsim run \\\n    a-long-name\n"
         );
     }
 

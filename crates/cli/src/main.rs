@@ -4,7 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`gate`], [`call`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`run`], [`explore`], [`gate`], [`call`], [`new`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
 //! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
@@ -12,6 +12,7 @@
 //! | [`checks`] | results for continuous integration |
 //! | [`faults`] | the documentation of all faults |
 //! | [`terminal`] | all output of the command |
+//! | [`layout`] | fits lists and help into the width of a terminal |
 //! | [`destination`] | output files that are opened before a long computation |
 //! | [`input_line`] | lines of standard input |
 //! | [`interrupt`] | Ctrl-C |
@@ -54,12 +55,14 @@ mod import;
 mod input_line;
 mod interrupt;
 mod lab;
+mod layout;
 mod learn;
 mod list;
 mod log_folder;
 mod logs;
 mod lookup;
 mod model_check;
+mod new;
 mod observers;
 mod patch;
 mod plan;
@@ -104,6 +107,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Serve(serve)) => serve::serve(serve, terminal),
         Some(CliCommand::Compare(arguments)) => compare::compare(arguments, terminal),
         Some(CliCommand::Merge(merge)) => explore::merge(merge, terminal),
+        Some(CliCommand::New(arguments)) => new::new(arguments, terminal),
         Some(CliCommand::Check(check)) => check::check(check, terminal),
         Some(CliCommand::Import { what }) => import::import(what, terminal),
         Some(CliCommand::Plan(plan)) => plan::plan(plan, terminal),

@@ -8,6 +8,7 @@ use serde_json::json;
 use crate::arguments::{RulesArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
+use crate::{layout, lookup};
 
 /// Prints all rules, or the details of one.
 pub(crate) fn rules(arguments: &RulesArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -17,26 +18,23 @@ pub(crate) fn rules(arguments: &RulesArguments, terminal: &Terminal) -> Result<E
     };
     let text = match (arguments.format, arguments.rule) {
         (TableFormat::Json, _) => json(&shown),
-        (TableFormat::Human, Some(rule)) => in_full(rule.describe()),
-        (TableFormat::Human, None) => overview(&shown),
+        (TableFormat::Human, Some(rule)) => {
+            lookup::wrapped(&in_full(rule.describe()), terminal.report_width())
+        }
+        (TableFormat::Human, None) => {
+            overview(&shown, terminal.size().map_or(usize::MAX, |_| terminal.report_width()))
+        }
     };
     terminal.result(&text)?;
     Ok(Exit::Done)
 }
 
-fn overview(rules: &[&RuleInfo]) -> String {
-    let width = rules.iter().map(|rule| rule.name.len()).max().unwrap_or(0);
-    let mut text = String::new();
-    let mut room = "";
-    for rule in rules {
-        if rule.room != room {
-            let gap = if room.is_empty() { "" } else { "\n" };
-            text.push_str(&format!("{gap}{}\n", rule.room));
-            room = rule.room;
-        }
-        text.push_str(&format!("  {:<width$}  {}\n", rule.name, rule.keeps));
-    }
-    text
+fn overview(rules: &[&RuleInfo], width: usize) -> String {
+    let topic = |rules: &[&RuleInfo]| {
+        let rows: Vec<_> = rules.iter().map(|rule| (rule.name.to_owned(), rule.keeps.to_owned())).collect();
+        format!("{}\n{}", rules[0].room, layout::two_columns(&rows, "  ", width))
+    };
+    rules.chunk_by(|one, next| one.room == next.room).map(topic).collect::<Vec<_>>().join("\n")
 }
 
 /// All details of a rule.

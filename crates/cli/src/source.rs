@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
-use rcsim_scenario::{Diagnostics, Scenario, Severity, Vocabulary, read_limited};
+use rcsim_runner::nemesis;
+use rcsim_scenario::{Diagnostic, Diagnostics, Scenario, Severity, Vocabulary, code, read_limited};
 
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
 use crate::exit::CommandError;
@@ -41,7 +42,7 @@ impl ScenarioSource {
     }
 }
 
-/// Finds a scenario by name: a file if it exists, `-` for standard input, otherwise an embedded scenario. Without a
+/// Finds a scenario by name: a file, also without `.json`, `-` for standard input, or an embedded scenario. Without a
 /// name, the default scenario. Files are read only once, because a pipe cannot be read again.
 pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
     let wanted = name.unwrap_or(library::DEFAULT);
@@ -52,15 +53,29 @@ pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
     if name.is_some() && path.exists() && !path.is_dir() {
         return read(path);
     }
-    match library::find(wanted) {
-        None if compose::is_project(path) => {
-            Ok(ScenarioSource { name: wanted.to_owned(), text: String::new(), imported: None })
+    if library::find(wanted).is_none() {
+        if compose::is_project(path) {
+            return Ok(ScenarioSource { name: wanted.to_owned(), text: String::new(), imported: None });
         }
-        Some(found) => {
-            Ok(ScenarioSource { name: found.name.to_owned(), text: found.text.to_owned(), imported: None })
+        let with_extension = format!("{wanted}.json");
+        if Path::new(&with_extension).is_file() {
+            return read(Path::new(&with_extension));
         }
-        None => Err(CommandError::Message(not_found(wanted))),
     }
+    let found = built_in(wanted).filter(|found| !path.is_dir() || found.name == wanted);
+    found.map(|found| embedded(found.name)).ok_or_else(|| CommandError::Message(not_found(wanted)))
+}
+
+/// The embedded scenario with this name, in any case, and without its folder if that is unambiguous. `hello.json` is
+/// not one: whoever types that means a file.
+pub(crate) fn built_in(name: &str) -> Option<library::Embedded> {
+    let is_meant = |known: &&library::Embedded| {
+        [known.name, known.name.rsplit('/').next().unwrap_or_default()]
+            .iter()
+            .any(|it| it.eq_ignore_ascii_case(name))
+    };
+    let meant: Vec<&library::Embedded> = library::ALL.iter().filter(is_meant).collect();
+    library::find(name).or(meant.first().map(|found| **found).filter(|_| meant.len() == 1))
 }
 
 /// An embedded scenario that the command itself names, even if a file has the same name.
@@ -182,8 +197,7 @@ fn checked(
     let overrides: Vec<(&str, &str)> =
         arguments.set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let source = &readable(source.clone(), &arguments.compose, terminal)?;
-    let (scenario, mut diagnostics) =
-        rcsim_scenario::check(&source.text, &source.name, vocabulary, &overrides);
+    let (scenario, mut diagnostics) = diagnosed(source, vocabulary, &overrides);
     diagnostics.retain(|it| {
         it.severity == Severity::Error || shown.insert((it.pointer.clone(), it.message.clone()))
     });
@@ -192,6 +206,24 @@ fn checked(
     scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());
     let seed = arguments.seed.or(scenario.seed).unwrap_or(DEFAULT_SEED);
     Ok((scenario, seed))
+}
+
+/// Reads a scenario. If rcsim has drawn it, its odd settings and sizes are on purpose, and only what a user has changed
+/// gets a warning.
+pub(crate) fn diagnosed(
+    source: &ScenarioSource,
+    vocabulary: &Vocabulary<'_>,
+    overrides: &[(&str, &str)],
+) -> (Option<Scenario>, Diagnostics) {
+    let (scenario, mut diagnostics) =
+        rcsim_scenario::check(&source.text, &source.name, vocabulary, overrides);
+    let timeline = scenario.as_ref().map_or(&[][..], |scenario| &scenario.timeline);
+    if !timeline.is_empty() && timeline.iter().all(|entry| entry.id.starts_with(nemesis::ID_PREFIX)) {
+        let is_drawn = |it: &&Diagnostic| it.code != code::SLIP && diagnostics.position(it).0 == source.name;
+        let drawn: Vec<Diagnostic> = diagnostics.iter().filter(is_drawn).cloned().collect();
+        diagnostics.retain(|it| !drawn.contains(it));
+    }
+    (scenario, diagnostics)
 }
 
 /// The scenario as a sweep runs it with this seed. With `swarm`, only some kinds of faults are used.
@@ -232,7 +264,7 @@ mod tests {
 
     #[test]
     fn what_is_not_found_is_answered_with_what_was_probably_meant() {
-        assert!(not_found("kill-a-master").ends_with("did you mean lessons/kill-a-master?"));
+        assert!(not_found("kill-a-master.json").ends_with("did you mean lessons/kill-a-master?"));
         assert!(not_found("nothing-like-it").contains("rcsim list scenarios"));
         assert!(not_found(env!("CARGO_MANIFEST_DIR")).contains("is a folder"));
     }

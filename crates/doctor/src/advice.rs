@@ -44,9 +44,8 @@ impl Adviser<'_> {
     /// A few words on what a repair does, with the conditions under which it is the right one.
     pub(crate) fn title(self, repair: &Repair) -> String {
         let state = self.0;
-        let is_only_step = repair.steps.len() == 1;
         let phrase = |step: &Step| match step {
-            Step::Wait(_) => is_only_step.then(|| "wait".to_owned()),
+            Step::Wait(_) => Some("wait".to_owned()),
             Step::BlockOldAddress { .. }
             | Step::Unblock
             | Step::CountSlots(_)
@@ -447,9 +446,9 @@ impl Adviser<'_> {
 
     /// Advice for a node that knows no other one. Its cluster is unknown, so nothing can be simulated.
     pub(crate) fn for_a_lone_node(self) -> Vec<Instruction> {
-        let (commands, own) = (Commands(self.0), Commands(self.0).host_and_port(0));
+        let (commands, own, name) = (Commands(self.0), Commands(self.0).host_and_port(0), self.0.name(0));
         let mut advice = vec![Instruction::with_command(
-            "Check first: count the keys of n1.",
+            format!("Check first: count the keys of {name}."),
             commands.at(0, "INFO keyspace"),
         )];
         if self.0.is_uncreated() {
@@ -458,7 +457,7 @@ impl Adviser<'_> {
                 commands.manager(&format!("create {own} NODE-2:PORT NODE-3:PORT")),
             ));
             advice.push(Instruction::with_command(
-                "If n1 was a member and has lost its nodes.conf, add it again. This works only if it has no keys.",
+                format!("If {name} was a member and has lost its nodes.conf, add it again. This works only if it has no keys."),
                 commands.manager(&format!("add-node {own} MEMBER:PORT --cluster-slave")),
             ));
         }
@@ -466,8 +465,8 @@ impl Adviser<'_> {
             "If there are other nodes, give doctor their output too: the safe repair depends on which node has the keys.",
         ));
         advice.push(Instruction::sentence(
-            "Do not run `--cluster fix` on n1, unless it is meant to be the only node: it would take all slots and \
-             become a cluster of its own.",
+            format!("Do not run `--cluster fix` on {name}, unless it is meant to be the only node: it would take all slots and \
+             become a cluster of its own."),
         ));
         advice
     }

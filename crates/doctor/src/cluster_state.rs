@@ -40,7 +40,8 @@ pub(crate) enum Status {
 /// One node, as all views together know it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct KnownNode {
-    /// Its name in scenarios and answers: `n1` has the first slots, and the replicas follow the masters.
+    /// Its name in scenarios and answers: `n1` has the first slots, and the replicas follow the masters. See also
+    /// [`ClusterState::named_by_id`].
     pub(crate) name: String,
     pub(crate) id: NodeId,
     /// Its IP or host name; empty if no view has it.
@@ -172,6 +173,13 @@ impl ClusterState {
             indexes,
             replicas,
         }
+    }
+
+    /// Names each node after its ID, as in `n-8ee0`. Unlike its number, this name survives a failover, a new address, and
+    /// the coming and going of other nodes.
+    pub fn named_by_id(mut self) -> ClusterState {
+        members::name_by_id(&mut self.nodes, &self.views);
+        self
     }
 
     /// Sentences about parts of the input that were not used, or that weaken the answer.

@@ -236,11 +236,12 @@ fn coverage(state: &ClusterState) -> Option<String> {
         }
         _ if is_check => format!("redis-cli found no owner for {} among the nodes that it reached", slots_text(&free)),
         1 if free.len() == SLOT_COUNT => {
-            "n1 is in no cluster: it knows no other node and has no slots. It is new, was reset, or has lost its nodes.conf".to_owned()
+            format!("{} is in no cluster: it knows no other node and has no slots. It is new, was reset, or has lost its nodes.conf", state.name(0))
         }
         1 => format!(
-            "n1 knows no other node, and has only {} of the {SLOT_COUNT} slots. It never met the other nodes, or has \
+            "{} knows no other node, and has only {} of the {SLOT_COUNT} slots. It never met the other nodes, or has \
              lost its nodes.conf and claims the slots of its keys",
+            state.name(0),
             SLOT_COUNT - free.len()
         ),
         _ if free.len() == SLOT_COUNT => "no node has any slot".to_owned(),

@@ -39,6 +39,12 @@ pub(crate) fn faults(state: &ClusterState) -> Vec<Fault> {
     faults
 }
 
+/// The reason why clients cannot use this master, or cannot write to it.
+pub(crate) fn harm_to_clients(state: &ClusterState, master: usize) -> Option<String> {
+    let silence = state.nodes[master].silence.map(|it| format!("{} {}", state.name(master), it.text()));
+    silence.or_else(|| writes::refusal_text(state, master))
+}
+
 /// The running nodes that gave a view, with their replies.
 fn infos(state: &ClusterState) -> impl Iterator<Item = (usize, &ServerInfo)> {
     (0..state.nodes.len()).filter_map(|node| Some((node, state.info(node)?)))

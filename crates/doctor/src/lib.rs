@@ -13,7 +13,8 @@
 //! | `repair`, `loss`, `prognosis` | the worst result over all cases, with and without a repair |
 //! | `hazards` | the losses of a repair that only the input shows |
 //! | `repair_scenario` | a repair as a scenario, for the lab |
-//! | `commands`, `advice`, `report`, `words` | the answer as text |
+//! | `summary` | the first three lines: is it down, why, and what to do first |
+//! | `commands`, `advice`, `report`, `layout`, `words` | the answer as text |
 
 mod advice;
 mod case;
@@ -26,6 +27,7 @@ mod hazards;
 mod health;
 mod input;
 mod keys;
+mod layout;
 mod loss;
 mod node_table;
 mod overlap;
@@ -37,10 +39,12 @@ mod repair_scenario;
 mod report;
 mod risks;
 mod step;
+mod summary;
 mod trial;
 mod view;
 mod words;
 
 pub use cluster_state::ClusterState;
 pub use input::{COLLECT_SCRIPT, Input, PasteError};
-pub use report::report;
+pub use layout::{Layout, ShownRepairs};
+pub use report::{report, report_with};

@@ -32,6 +32,11 @@ pub(crate) struct Repair {
 }
 
 impl Repair {
+    /// Whether it does nothing but wait.
+    pub(crate) fn is_waiting(&self) -> bool {
+        matches!(self.steps[..], [Step::Wait(_)])
+    }
+
     fn severity(&self, state: &ClusterState) -> Option<Severity> {
         let of_hazards = (!self.hazards.is_empty()).then_some(Severity::Possible);
         self.losses.iter().map(|loss| loss.severity(state)).chain(of_hazards).max()
@@ -99,16 +104,32 @@ impl<'a> Bench<'a> {
         }
         let unserved = self.untreated.iter().map(|(_, outcome)| outcome.end.unserved).max().unwrap_or(0);
         repairs.retain(|repair| repair.end.is_repaired() || repair.end.unserved < unserved);
+        repairs.extend(self.failover_by_itself(&repairs));
         repairs.shared_sort_by_key(|repair| {
             (
                 repair.end.unserved > 0,
                 repair.severity(self.state),
+                !repair.is_waiting(),
                 !repair.end.is_repaired(),
                 repair.refusing_nodes(self.state).len(),
                 repair.begins_a_migration(self.state),
             )
         });
         repairs
+    }
+
+    /// Waiting as a repair of its own, if in every case a failover has all slots served again. The old master stays down.
+    fn failover_by_itself(&self, others: &[Repair]) -> Option<Repair> {
+        let saves_keys = |repair: &Repair| repair.steps.iter().any(|step| matches!(step, Step::Backup(_)));
+        let recovers = self.untreated.iter().all(|(_, outcome)| outcome.end.unserved == 0);
+        if !recovers || others.iter().any(|repair| repair.is_waiting() || saves_keys(repair)) {
+            return None;
+        }
+        let wait = others
+            .iter()
+            .filter_map(|repair| repair.steps.first())
+            .find(|step| matches!(step, Step::Wait(_)))?;
+        Some(self.try_out(vec![wait.clone()]))
     }
 
     /// The plan of a strategy with the gentlest means that work, or else the one that serves most slots.

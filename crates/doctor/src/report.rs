@@ -1,4 +1,4 @@
-//! The answer as text: the nodes, what is wrong, what happens without intervention, and the repairs.
+//! The answer as text: a summary, the nodes, what is wrong, what happens without intervention, and the repairs.
 
 use rcsim_protocol::phrases::counted;
 use rcsim_report::escape::in_line;
@@ -10,28 +10,36 @@ use crate::commands::Commands;
 use crate::diagnosis::diagnosis;
 use crate::health::{self, Fault};
 use crate::keys::samples;
+use crate::layout::{Layout, ShownRepairs};
 use crate::plan::{Means, Strategy, plan};
 use crate::prognosis::prognosis;
 use crate::repair::{Bench, Repair};
 use crate::repair_scenario::repair_scenario;
 use crate::risks::risks;
+use crate::summary::{first_remedy, first_step, summary};
 use crate::view::Source;
 use crate::words::{about, joined, ranges};
 
-/// Sentences are broken at this width; commands never are.
-const WIDTH: usize = 110;
 /// Larger clusters get a diagnosis only: the time for their trials grows with the square of the nodes.
 const MOST_SIMULATED: usize = 200;
 /// The same for more marks of open slots: each step of `--cluster fix` rewrites a nodes.conf that lists all of them.
 const MOST_OPEN_SLOTS: usize = 2_000;
 const COLLECT: &str =
     "`rcsim doctor --collect` prints a read-only script that gathers the missing facts from all nodes";
+const COLLECT_FIRST: &str = "run the script of `rcsim doctor --collect`, and give doctor its output";
 const COLLECT_NEEDS: &str = "the collect script gathers these facts from nodes of version 7.0 or later that answer, if its \
                              user may run EVAL, EVAL_RO, CONFIG GET and ACL LIST";
 
-/// The answer for all clusters of the input, with a line feed after every line.
+/// The whole answer for all clusters of the input, with a line feed after every line.
 pub fn report(clusters: &[ClusterState]) -> String {
-    let mut parts: Vec<String> = clusters.iter().map(|cluster| answer(cluster).0).collect();
+    report_with(clusters, Layout::default()).0
+}
+
+/// The answer in this layout, and the most repairs that one cluster has.
+pub fn report_with(clusters: &[ClusterState], layout: Layout) -> (String, usize) {
+    let answers: Vec<_> = clusters.iter().map(|cluster| answer(cluster, layout)).collect();
+    let most = answers.iter().map(|(_, repairs)| repairs.len()).max().unwrap_or(0);
+    let mut parts: Vec<String> = answers.into_iter().map(|(text, _)| text).collect();
     if clusters.len() > 1 {
         let heading = format!(
             "The input shows {} clusters that have no node in common, or one cluster before and after it \
@@ -39,15 +47,15 @@ pub fn report(clusters: &[ClusterState]) -> String {
              deletes its keys.",
             clusters.len()
         );
-        parts.insert(0, wrapped("", "", &heading));
+        parts.insert(0, layout.wrapped("", "", &heading));
     }
-    parts.join("\n")
+    (parts.join("\n"), most)
 }
 
 impl ClusterState {
     /// The answer for this cluster, and a scenario that carries out each of its repairs.
     pub fn report_with_repairs(&self) -> (String, Vec<Scenario>) {
-        let (text, repairs) = answer(self);
+        let (text, repairs) = answer(self, Layout::default());
         (
             text,
             repairs.iter().zip(1..).map(|(repair, number)| repair_scenario(self, repair, number)).collect(),
@@ -55,45 +63,72 @@ impl ClusterState {
     }
 }
 
-fn answer(state: &ClusterState) -> (String, Vec<Repair>) {
+fn answer(state: &ClusterState, layout: Layout) -> (String, Vec<Repair>) {
     let mut repairs = Vec::new();
-    let (wrong, faults) = (diagnosis(state), health::faults(state));
-    let mut sections = vec![nodes(state), section("about the input", state.notes())];
-    let is_well = wrong.is_empty() && faults.is_empty();
-    sections.push(match is_well {
-        true => all_clear(state),
-        false => section(
-            "what is wrong",
-            &[wrong.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat(),
-        ),
+    let (defects, faults) = (diagnosis(state), health::faults(state));
+    let wrong = [defects.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat();
+    let mut sections = vec![nodes(state, layout), layout.section("about the input", state.notes())];
+    sections.push(match wrong.is_empty() {
+        true => all_clear(state, layout),
+        false => layout.section("what is wrong", &wrong),
     });
-    sections.push(section("warnings", &[risks(state), health::warnings(state)].concat()));
-    let has_work = !wrong.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
-    sections.push(remedies(faults, has_work));
+    let warnings = [risks(state), health::warnings(state)].concat();
+    sections.push(layout.section("warnings", &warnings));
+    let has_work = !defects.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
+    let remedy = faults.first().map(first_remedy);
+    sections.push(remedies(faults, has_work, layout));
     let stray_slots: usize = state.stray_keys.iter().map(|stray| usize::from(stray.slots().len())).sum();
     let is_too_large =
         state.nodes.len() > MOST_SIMULATED || state.open_slots.len() + stray_slots > MOST_OPEN_SLOTS;
-    if state.is_partial() || (has_work && is_too_large) {
-        sections.push(no_advice(state));
+    let first = if state.is_partial() || (has_work && is_too_large) {
+        sections.push(no_advice(state, layout));
+        if state.is_partial() {
+            COLLECT_FIRST
+        } else {
+            "repair it by hand: the cluster is too large to simulate"
+        }
+        .to_owned()
     } else if has_work && state.nodes.len() == 1 {
-        sections.push(instructions("what helps (not simulated)", &Adviser(state).for_a_lone_node()));
+        sections.push(layout.instructions("what helps (not simulated)", &Adviser(state).for_a_lone_node()));
+        "count its keys, and give doctor the output of the other nodes, if there are any".to_owned()
     } else if has_work {
-        let (simulated, found) = simulated(state, !wrong.is_empty());
+        let simulated;
+        (simulated, repairs) = self::simulated(state, !defects.is_empty(), layout);
         sections.extend(simulated);
-        repairs = found;
-    }
-    sections.push(section("not in the input", &gaps(state, has_work, is_well)));
+        repairs.first().map_or_else(|| without_repair(state).to_owned(), |repair| first_step(state, repair))
+    } else {
+        without_work(state, !warnings.is_empty()).to_owned()
+    };
+    sections.insert(0, summary(state, &wrong, &remedy.unwrap_or(first), layout));
+    sections.push(layout.section("not in the input", &gaps(state, has_work, wrong.is_empty())));
     sections.retain(|section| !section.is_empty());
     (sections.join("\n"), repairs)
 }
 
+/// The first step if the simulation has found none.
+fn without_repair(state: &ClusterState) -> &'static str {
+    match state.views.iter().any(|view| !view.handshakes.is_empty()) {
+        true => "find out what is at the address of the handshake: see \"what helps\"",
+        false => "change nothing yet: no simulated steps work. Give doctor the output of all nodes",
+    }
+}
+
+/// The first step if no fault was found.
+fn without_work(state: &ClusterState, has_warnings: bool) -> &'static str {
+    match (has_warnings, health::unchecked(state).is_empty() && state.tool_error.is_none()) {
+        (true, _) => "read the warnings below",
+        (false, true) => "nothing",
+        (false, false) => "if clients get errors, run the script of `rcsim doctor --collect`",
+    }
+}
+
 /// The answer if no fault was found. It names what was looked at, and what was not.
-fn all_clear(state: &ClusterState) -> String {
+fn all_clear(state: &ClusterState, layout: Layout) -> String {
     if state.is_partial() {
-        return "the lines that were read show no fault, but other lines seem to be missing\n".to_owned();
+        return layout.line("", "the lines that were read show no fault, but other lines seem to be missing");
     }
     if let Some(error) = &state.tool_error {
-        return wrapped(
+        return layout.wrapped(
             "",
             "",
             &format!("the node tables show no fault, and do not explain this error: {error}"),
@@ -110,22 +145,24 @@ fn all_clear(state: &ClusterState) -> String {
             "nothing is wrong in what was checked, but the input allows only some checks: writes may still fail"
         }
     };
-    section(
+    layout.section(
         title,
         &[format!("checked: {}", checked.join("; ")), format!("not checked: {}", unchecked.join("; "))],
     )
 }
 
 /// The remedies for the faults that no simulation has. They come before a repair, whose steps may need the same nodes.
-fn remedies(faults: Vec<Fault>, has_work: bool) -> String {
+fn remedies(faults: Vec<Fault>, has_work: bool, layout: Layout) -> String {
     let title = if has_work { "what helps first (not simulated)" } else { "what helps (not simulated)" };
     match faults.is_empty() {
         true => String::new(),
-        false => instructions(title, &faults.into_iter().flat_map(|fault| fault.remedy).collect::<Vec<_>>()),
+        false => {
+            layout.instructions(title, &faults.into_iter().flat_map(|fault| fault.remedy).collect::<Vec<_>>())
+        }
     }
 }
 
-fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>) {
+fn simulated(state: &ClusterState, is_broken: bool, layout: Layout) -> (Vec<String>, Vec<Repair>) {
     let samples = samples(state);
     let bench = Bench::new(state, &samples);
     let cases = counted(bench.untreated.len(), "case");
@@ -139,29 +176,30 @@ fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>
         || state.nodes.iter().any(|node| node.is_outside);
     let has_handshakes = state.views.iter().any(|view| !view.handshakes.is_empty());
     if is_broken && is_explained {
-        sections.push(section(
-            "what happens without intervention (simulated)",
-            &prognosis(state, &bench.untreated),
-        ));
+        sections.push(
+            layout.section(
+                "what happens without intervention (simulated)",
+                &prognosis(state, &bench.untreated),
+            ),
+        );
     }
     let mut repairs = bench.repairs();
     // The simulated cluster lacks a defect whose cause is unknown, so its recovery proves nothing.
-    let is_waiting = |repair: &Repair| matches!(repair.steps[..], [crate::step::Step::Wait(_)]);
     repairs.retain(|repair| {
-        !is_waiting(repair) || (is_explained && !has_handshakes && !state.reports_disagreement)
+        !repair.is_waiting() || (is_explained && !has_handshakes && !state.reports_disagreement)
     });
     if repairs.is_empty() && has_handshakes {
-        sections.push(instructions("what helps (not simulated)", &Adviser(state).for_handshakes()));
+        sections.push(layout.instructions("what helps (not simulated)", &Adviser(state).for_handshakes()));
         return (sections, repairs);
     }
     if repairs.is_empty() {
         let none = match state.is_uncreated() {
             true => {
-                "To create a cluster, start at least three nodes, and give doctor the output of all of them.\n"
+                "To create a cluster, start at least three nodes, and give doctor the output of all of them."
             }
-            false => "rcsim has found no repair that works in the simulation\n",
+            false => "rcsim has found no repair that works in the simulation",
         };
-        sections.extend(is_broken.then(|| none.to_owned()));
+        sections.extend(is_broken.then(|| layout.line("", none)));
         return (sections, repairs);
     }
     let choice =
@@ -170,18 +208,34 @@ fn simulated(state: &ClusterState, is_broken: bool) -> (Vec<String>, Vec<Repair>
         "The input does not show everything, so each repair was simulated with test keys in {cases}. The \
          worst result is reported.{choice} Add your own password and TLS options to each call of redis-cli."
     );
-    sections.push(format!("what helps\n{}", wrapped("  ", "  ", &method)));
+    sections.push(format!("what helps\n{}", layout.wrapped("  ", "  ", &method)));
     if repairs.len() > 1 && state.missing_masters().len() > 1 {
         let hint = "If the checks give different results for different shards, do only the steps for one shard, and \
          then run doctor again.";
-        sections.push(wrapped("  ", "  ", hint));
+        sections.push(layout.wrapped("  ", "  ", hint));
     }
-    for (index, repair) in repairs.iter().enumerate() {
-        let title = format!("repair {}: {}", index + 1, Adviser(state).title(repair));
-        sections.push(instructions(&title, &Adviser(state).instructions(repair)));
-    }
-    sections.push(instructions("afterwards", &follow_up(state, &repairs)));
+    sections.extend(shown_repairs(state, &repairs, layout));
+    sections.push(layout.instructions("afterwards", &follow_up(state, &repairs)));
     (sections, repairs)
+}
+
+/// The repairs that were asked for, and then the titles of the others.
+fn shown_repairs(state: &ClusterState, repairs: &[Repair], layout: Layout) -> Vec<String> {
+    let (mut sections, mut others) = (Vec::new(), String::new());
+    for (repair, number) in repairs.iter().zip(1..) {
+        let title = format!("repair {number}: {}", Adviser(state).title(repair));
+        match layout.repairs {
+            ShownRepairs::Only(shown) if shown != number => others += &layout.line("    ", &title),
+            _ => sections.push(layout.instructions(&title, &Adviser(state).instructions(repair))),
+        }
+    }
+    if !others.is_empty() {
+        sections.push(
+            layout.line("", "other repairs; `--repair N` prints the checks, dangers and steps of one")
+                + &others,
+        );
+    }
+    sections
 }
 
 /// Advice that needs addresses that the input lacks.
@@ -213,7 +267,7 @@ fn follow_up(state: &ClusterState, repairs: &[Repair]) -> Vec<Instruction> {
     advice
 }
 
-fn no_advice(state: &ClusterState) -> String {
+fn no_advice(state: &ClusterState, layout: Layout) -> String {
     let why = if !state.is_partial() {
         format!("doctor simulates at most {MOST_SIMULATED} nodes and {MOST_OPEN_SLOTS} open slots")
     } else if state.views.iter().any(|view| view.source == Source::Check) {
@@ -228,7 +282,7 @@ fn no_advice(state: &ClusterState) -> String {
         "the table seems to be incomplete. Give doctor the whole output of CLUSTER NODES together with CLUSTER INFO"
             .to_owned()
     };
-    wrapped("", "", &format!("no prognosis and no repair: {why}"))
+    layout.wrapped("", "", &format!("no prognosis and no repair: {why}"))
 }
 
 /// The facts that would make the answer surer.
@@ -275,7 +329,7 @@ fn gaps(state: &ClusterState, has_work: bool, is_well: bool) -> Vec<String> {
     gaps
 }
 
-fn nodes(state: &ClusterState) -> String {
+fn nodes(state: &ClusterState, layout: Layout) -> String {
     let viewers = state.select(|node| node.view.is_some());
     let source = match state.views.first().map(|view| view.source) {
         _ if !viewers.is_empty() => format!("as seen by {}", state.names(&viewers)),
@@ -309,29 +363,11 @@ fn nodes(state: &ClusterState) -> String {
         };
         let (id, status) =
             if node.is_listed { (node.id.short(), status) } else { ("unknown".to_owned(), ", forgotten") };
-        format!("  {:<4} {id:<8}  {:<widest$}  {role}{keys}{status}\n", node.name, address(index))
+        layout.line(
+            "      ",
+            &format!("  {:<4} {id:<8}  {:<widest$}  {role}{keys}{status}", node.name, address(index)),
+        )
     };
     let lines: String = (0..state.nodes.len()).map(line).collect();
-    format!("{}, {source}\n{lines}", counted(state.nodes.len(), "node"))
-}
-
-/// Empty without sentences.
-fn section(title: &str, sentences: &[String]) -> String {
-    let items: String = sentences.iter().map(|sentence| wrapped("  * ", "    ", sentence)).collect();
-    if items.is_empty() { items } else { format!("{title}\n{items}") }
-}
-
-fn instructions(title: &str, instructions: &[Instruction]) -> String {
-    let mut text = format!("{title}\n");
-    for instruction in instructions {
-        text += &wrapped("  ", "     ", &instruction.text);
-        text.extend(instruction.commands.iter().map(|command| format!("        {command}\n")));
-    }
-    text
-}
-
-fn wrapped(first: &str, further: &str, text: &str) -> String {
-    let options = textwrap::Options::new(WIDTH).initial_indent(first).subsequent_indent(further);
-    textwrap::fill(text, options.break_words(false).word_splitter(textwrap::WordSplitter::NoHyphenation))
-        + "\n"
+    layout.line("    ", &format!("{}, {source}", counted(state.nodes.len(), "node"))) + &lines
 }

@@ -127,11 +127,15 @@ impl Order {
             (Some("events"), [_]) => Ok(Order::Events),
             (Some("lost-writes"), [_]) => Ok(Order::LostWrites),
             (Some("reset"), [_]) => Ok(Order::Reset),
-            (Some("advance"), [_, length]) => span(length).map(Order::Advance),
+            (Some("advance"), [_, length @ ..]) if !length.is_empty() => {
+                span(&length.join(" ")).map(Order::Advance)
+            }
             (Some("until"), [_, goal, rest @ ..]) => {
                 let limit = match rest {
                     [] => Ok(UNTIL_LIMIT),
-                    [within, limit] if within.eq_ignore_ascii_case("within") => span(limit),
+                    [within, limit @ ..] if within.eq_ignore_ascii_case("within") && !limit.is_empty() => {
+                        span(&limit.join(" "))
+                    }
                     _ => Err(Reply::err("usage: RCSIM UNTIL <event or state> [WITHIN <duration>]")),
                 };
                 Goal::of(goal).map_err(Reply::err).and_then(|goal| Ok(Order::Until(goal, limit?)))

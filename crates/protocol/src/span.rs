@@ -23,13 +23,15 @@ pub struct QuantityError {
     pub help: String,
 }
 
-const SPAN_UNITS: [(&str, u64); 6] = [
-    ("ns", 1),
-    ("us", 1_000),
-    ("ms", 1_000_000),
-    ("s", 1_000_000_000),
-    ("min", 60_000_000_000),
-    ("h", 3_600_000_000_000),
+/// The spellings of each unit in lower case, and its length in ns.
+const SPAN_UNITS: [(&[&str], u64); 7] = [
+    (&["ns", "nanosecond", "nanoseconds"], 1),
+    (&["us", "µs", "μs", "microsecond", "microseconds"], 1_000),
+    (&["ms", "msec", "millis", "millisecond", "milliseconds"], 1_000_000),
+    (&["s", "sec", "secs", "second", "seconds"], 1_000_000_000),
+    (&["min", "m", "mins", "minute", "minutes"], 60_000_000_000),
+    (&["h", "hr", "hrs", "hour", "hours"], 3_600_000_000_000),
+    (&["d", "day", "days"], 86_400_000_000_000),
 ];
 
 impl Span {
@@ -147,26 +149,42 @@ impl fmt::Display for Span {
 impl FromStr for Span {
     type Err = QuantityError;
 
+    /// Reads `250ms`, `1.5s`, `2 min` or `1m30s`.
     fn from_str(text: &str) -> Result<Span, QuantityError> {
-        scaled(text, &SPAN_UNITS).map(Span::from_nanos).ok_or_else(|| {
-            let help = without_fraction(text).unwrap_or_else(|| {
-                "a duration is a whole number and one of ns, us, ms, s, min, h, as in \"250ms\"".to_owned()
-            });
+        nanos_of(text).map(Span::from_nanos).ok_or_else(|| {
+            let help = match split_number(text.trim()) {
+                (number, "") if times(number, 1_000_000_000).is_some() => {
+                    format!("add a unit, as in \"{number}s\" or \"{number}ms\"")
+                }
+                _ => {
+                    "a duration is a number and one of ns, us, ms, s, min, h, d, as in \"250ms\" or \"1.5s\""
+                        .to_owned()
+                }
+            };
             refusal(text, "a duration", &help)
         })
     }
 }
 
-/// What a duration with a decimal point was meant to be: `1.5s` is `1500ms`.
-fn without_fraction(text: &str) -> Option<String> {
-    let (whole, rest) = text.split_once('.')?;
-    let (digits, unit) = split_number(rest);
-    let (_, factor) = SPAN_UNITS.iter().find(|(name, _)| *name == unit)?;
-    let scale = 10_u64.checked_pow(digits.len().try_into().ok()?)?;
-    let parts = digits.parse::<u64>().ok()?.checked_mul(*factor)?;
-    let whole = whole.parse::<u64>().ok()?.checked_mul(*factor)?;
-    let exact = Span::from_nanos(whole.checked_add(parts / scale)?);
-    Some(format!("durations are whole numbers: write \"{exact}\""))
+/// The sum of all numbers with their units, each of which must be smaller than the one before it.
+fn nanos_of(text: &str) -> Option<u64> {
+    let (mut rest, mut sum, mut last_unit) = (text.trim(), 0_u64, u64::MAX);
+    loop {
+        let (number, after) = split_number(rest);
+        let (word, after) = after.split_at(after.find(|it: char| !it.is_alphabetic()).unwrap_or(after.len()));
+        last_unit = time_unit(word).map(Span::as_nanos).filter(|unit| *unit < last_unit)?;
+        sum = sum.checked_add(times(number, last_unit)?)?;
+        rest = after.trim_start();
+        if rest.is_empty() {
+            return Some(sum);
+        }
+    }
+}
+
+/// The length of a unit such as `s` or `Minutes`.
+pub fn time_unit(word: &str) -> Option<Span> {
+    let word = word.to_lowercase();
+    SPAN_UNITS.iter().find(|(names, _)| names.contains(&word.as_str())).map(|(_, nanos)| Span(*nanos))
 }
 
 /// The error for a text that is not `what`.
@@ -174,14 +192,24 @@ pub fn refusal(text: &str, what: &str, help: &str) -> QuantityError {
     QuantityError { message: format!("cannot read \"{text}\" as {what}"), help: help.to_owned() }
 }
 
-/// The digits at the start of `text`, and the rest.
+/// The decimal number at the start of `text`, and the rest without the blanks between them.
 fn split_number(text: &str) -> (&str, &str) {
-    text.split_at(text.find(|letter: char| !letter.is_ascii_digit()).unwrap_or(text.len()))
+    let end = text.find(|letter: char| !letter.is_ascii_digit() && letter != '.');
+    let (number, rest) = text.split_at(end.unwrap_or(text.len()));
+    (number, rest.trim_start())
 }
 
-/// The integer at the start of `text`, multiplied by the factor of its unit; `None` for an unknown unit or an overflow.
+/// A decimal number times a factor; `None` unless the product is a whole number below 2^64.
+fn times(number: &str, factor: u64) -> Option<u64> {
+    let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
+    let scale = 10_u128.checked_pow(fraction.len().try_into().ok()?)?;
+    let product = format!("{whole}{fraction}").parse::<u128>().ok()?.checked_mul(factor.into())?;
+    u64::try_from(product / scale).ok().filter(|_| product % scale == 0)
+}
+
+/// The number at the start of `text`, multiplied by the factor of its unit; `None` for an unknown unit, an overflow, or a
+/// product with a fraction.
 pub fn scaled(text: &str, units: &[(&str, u64)]) -> Option<u64> {
-    let (digits, unit) = split_number(text);
-    let (_, factor) = units.iter().find(|(name, _)| *name == unit)?;
-    digits.parse::<u64>().ok()?.checked_mul(*factor)
+    let (number, unit) = split_number(text);
+    times(number, units.iter().find(|(name, _)| *name == unit)?.1)
 }

@@ -62,6 +62,7 @@ pub mod fitted;
 mod history;
 pub mod human;
 pub mod json;
+pub mod long_line;
 mod losses;
 pub mod markup;
 pub mod narration;

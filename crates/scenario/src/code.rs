@@ -40,7 +40,7 @@ codes! {
         "Each key takes one type of value. Durations and ratios are strings such as `\"5s\"` or \
          `\"3/1000\"`, never bare numbers.";
     BAD_VALUE = "RC0104", "a value that cannot be parsed",
-        "Durations are a whole number and a unit (ns, us, ms, s, min, h), ratios are `3/1000` or `0.3%`.";
+        "Durations are a number and a unit (ns, us, ms, s, min, h, d), ratios are `3/1000` or `0.3%`.";
     OUT_OF_RANGE = "RC0105", "a number out of range",
         "The message names the smallest and the largest allowed value.";
     KEYS_EXCLUDE = "RC0106", "keys that cannot be combined",
@@ -101,6 +101,9 @@ codes! {
     ZONE_AT_RISK = "RC0504", "a zone whose loss stops the cluster",
         "The zone holds half of the masters or more, so no election is possible without it; or it holds \
          all nodes of a shard.";
+    SLIP = "RC0505", "a setting that is probably in the wrong unit",
+        "A number without a unit counts as in redis.conf: `cluster-node-timeout` in milliseconds, \
+         `repl-timeout` in seconds, `maxmemory` in bytes. The run uses the value as it is.";
     NOT_YAML = "RC0601", "not YAML",
         "Compose files and valkey-fuzzer files must be valid YAML. Anchors, aliases and merges are \
          supported. Only compose files may have several documents and the tags !reset and !override.";

@@ -13,6 +13,7 @@
 //! | `source`, `overrides` | parses texts to a tree with positions; applies `--set` options |
 //! | `shape` | validates a tree against the table |
 //! | `read`, `timing` | reads the tree as a scenario, and checks references and times |
+//! | `settings`, `slips` | the settings of Redis, and values that are probably in the wrong unit |
 //! | `rules` | names of the rules that are switched off |
 //! | `typed` | parses actions that users type, such as `crash n1` |
 //! | `diagnostic`, `code` | errors and warnings, and their output |
@@ -38,6 +39,7 @@ mod rules;
 mod schema;
 mod settings;
 mod shape;
+mod slips;
 mod source;
 mod suggest;
 mod table;
@@ -52,6 +54,7 @@ pub use diagnostic::{Colour, Diagnostic, Diagnostics, Severity};
 pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
 pub use limits::{limited_duration, read_limited};
 pub use model::*;
+pub use overrides::whole_path;
 pub use read::{Vocabulary, parse_target, restart_after};
 pub use reference::reference;
 pub use rules::{UnknownRule, unknown as unknown_rule};

@@ -1,9 +1,36 @@
 //! `--set path=value`: applies overrides to the parsed tree before validation.
 
+use rcsim_protocol::Settings;
+
 use crate::code;
 use crate::diagnostic::Diagnostics;
 use crate::limits::DEEPEST_VALUE;
+use crate::model::Cluster;
+use crate::read::{action_of, entry_ids};
 use crate::source::{self, Field, SourceText, TextRange, TreeData, TreeNode, escape};
+use crate::suggest::alternatives;
+use crate::table::SCENARIO;
+
+/// An error names at most this many elements of a list.
+const LISTED: usize = 12;
+
+/// The whole path for one that a user has typed. It may leave out `cluster.` and `cluster.settings.`, and have indexes
+/// in brackets: `version`, `cluster-node-timeout`, `timeline[0].at`.
+pub fn whole_path(typed: &str) -> String {
+    let path = typed.trim().trim_start_matches('.').replace('[', ".").replace(']', "");
+    let in_cluster = path.strip_prefix("cluster.");
+    let rest = in_cluster.unwrap_or(&path);
+    let first = rest.split('.').next().unwrap_or_default();
+    if in_cluster.is_none() && SCENARIO.key(first).is_some() {
+        path
+    } else if Cluster::OBJECT.key(first).is_some() {
+        format!("cluster.{rest}")
+    } else if Settings::directive(rest).is_some() {
+        format!("cluster.settings.{rest}")
+    } else {
+        path
+    }
+}
 
 /// The text of an option as a source that diagnostics can point into.
 pub(crate) fn source_of((path, value): &(&str, &str)) -> SourceText {
@@ -58,7 +85,7 @@ fn step<'n>(node: &'n mut TreeNode, segment: &str, place: TextRange) -> Result<&
         return Err("a path cannot have an empty part".to_owned());
     }
     let pointer = format!("{}/{}", node.pointer, escape(segment));
-    let description = node.describe();
+    let (description, is_timeline) = (node.describe(), node.pointer == "/timeline");
     if segment == NEW && matches!(&node.data, TreeData::Object(fields) if fields.is_empty()) {
         node.data = TreeData::List(Vec::new());
     }
@@ -70,11 +97,12 @@ fn step<'n>(node: &'n mut TreeNode, segment: &str, place: TextRange) -> Result<&
             }
             let index = match segment {
                 NEW => elements.len().checked_sub(1),
-                _ => position(elements, segment),
+                _ => position(elements, is_timeline, segment),
             };
-            index
-                .map(|index| &mut elements[index])
-                .ok_or_else(|| format!("this list has no element \"{segment}\""))
+            match index {
+                Some(index) => Ok(&mut elements[index]),
+                None => Err(no_element(&names(elements, is_timeline), segment)),
+            }
         }
         TreeData::Object(fields) => {
             let index = fields.iter().position(|field| field.key == segment).unwrap_or_else(|| {
@@ -88,11 +116,26 @@ fn step<'n>(node: &'n mut TreeNode, segment: &str, place: TextRange) -> Result<&
     }
 }
 
-/// The element with this position, id or name.
-fn position(elements: &[TreeNode], segment: &str) -> Option<usize> {
-    let is_named = |node: &TreeNode| {
-        ["id", "name"].iter().any(|key| node.get(key).and_then(TreeNode::text) == Some(segment))
-    };
-    let named = elements.iter().position(is_named);
-    named.or_else(|| segment.parse().ok().filter(|index| *index < elements.len()))
+/// The element with this position, id or name; or the only entry of the timeline with this action.
+fn position(elements: &[TreeNode], is_timeline: bool, segment: &str) -> Option<usize> {
+    let has_action = |index: &usize| is_timeline && action_of(&elements[*index]) == Some(segment);
+    let with_action: Vec<usize> = (0..elements.len()).filter(has_action).collect();
+    let named = names(elements, is_timeline).iter().position(|name| name.as_deref() == Some(segment));
+    let numbered = segment.parse().ok().filter(|index| *index < elements.len());
+    named.or(numbered).or(with_action.first().copied().filter(|_| with_action.len() == 1))
+}
+
+/// The name of each element, as reports have it.
+fn names(elements: &[TreeNode], is_timeline: bool) -> Vec<Option<String>> {
+    let name =
+        |node: &TreeNode| ["id", "name"].iter().find_map(|key| node.get(key)?.text()).map(str::to_owned);
+    if is_timeline { entry_ids(elements) } else { elements.iter().map(name).collect() }
+}
+
+fn no_element(names: &[Option<String>], segment: &str) -> String {
+    let known: Vec<&str> = names.iter().flatten().map(String::as_str).collect();
+    match known.len() {
+        1..=LISTED => format!("this list has no element \"{segment}\": choose {}", alternatives(known)),
+        _ => format!("this list has no element \"{segment}\""),
+    }
 }

@@ -31,6 +31,7 @@ use crate::suggest::nearest;
 pub use restart::restart_after;
 pub(crate) use root::scenario;
 pub use target::parse_target;
+pub(crate) use timeline::{action_of, entry_ids};
 
 /// Names that are defined outside of the scenario.
 #[derive(Clone, Copy, Debug, Default)]

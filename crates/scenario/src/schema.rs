@@ -14,6 +14,9 @@ use crate::json::Json;
 use crate::model::Traffic;
 use crate::table::{Key, KeyRule, Need, ObjectSpec, Quantity, TablePart, Union, ValueKind, parts};
 
+/// The usual spellings of a duration; the parser takes a few more.
+const DURATION: &str = "([0-9]*\\.?[0-9]+ ?(ns|us|ms|s|secs?|seconds?|m|mins?|minutes?|h|hours?|d|days?) ?)+";
+
 /// The schema as a value.
 pub fn schema() -> serde_json::Value {
     serde_json::from_str(&schema_text()).expect("the schema is printed as JSON")
@@ -228,15 +231,15 @@ fn plain_definitions() -> Vec<(&'static str, Json)> {
         ),
     ]);
     vec![
-        ("duration", pattern("^[0-9]+(ns|us|ms|s|min|h)$", "A whole number and a unit.")),
-        ("step", pattern("^[+-]?[0-9]+(ns|us|ms|s|min|h)$", "A duration with a sign.")),
-        ("drift", pattern("^[+-]?[0-9]+ppm$", "Parts per million.")),
+        ("duration", pattern(&format!("^{DURATION}$"), "A number and a unit.")),
+        ("step", pattern(&format!("^[+-]?{DURATION}$"), "A duration with a sign.")),
+        ("drift", pattern("^[+-]?[0-9]+ ?ppm$", "Parts per million.")),
         (
             "ratio",
-            pattern("^([0-9]+/[0-9]+|[0-9]+(\\.[0-9]+)?%)$", "A fraction such as 3/1000, or a percentage."),
+            pattern("^([0-9]+/[0-9]+|[0-9]+(\\.[0-9]+)? ?%)$", "A fraction such as 3/1000, or a percentage."),
         ),
-        ("rate", pattern("^[0-9]+/(ms|s|min)$", "A whole number per unit of time.")),
-        ("bandwidth", pattern("^[0-9]+(B|kB|MB|GB|KiB|MiB)/s$", "Bytes per second.")),
+        ("rate", pattern("^[0-9]+ ?/ ?(ms|s|sec|second|min|minute)$", "A whole number per unit of time.")),
+        ("bandwidth", pattern("^[0-9]+(\\.[0-9]+)? ?(B|kB|MB|GB|KiB|MiB)/s$", "Bytes per second.")),
         ("seed", seed),
         ("name", pattern("^[a-zA-Z][a-zA-Z0-9_-]*$", "Letters, digits, - and _.")),
         ("event", pattern("^[a-z0-9-]+$", "The name of an event; `rcsim list events` lists all events.")),

@@ -6,12 +6,12 @@ use std::sync::LazyLock;
 use rcsim_protocol::settings::{Directive, DirectiveEffect, Reason, Release, Releases, Unit};
 use rcsim_protocol::{Settings, Version};
 
-use crate::code;
 use crate::diagnostic::Diagnostics;
 use crate::model::Span;
 use crate::shape::is_free;
 use crate::source::{Field, TextRange, TreeData, TreeNode};
 use crate::suggest::nearest;
+use crate::{code, slips};
 
 /// The port of a node that the scenario gives none.
 const DEFAULT_PORT: u16 = 6379;
@@ -77,16 +77,19 @@ pub fn releases_with(name: &str) -> Option<String> {
     (releases != Releases::NONE).then(|| releases.to_string())
 }
 
-/// Warns of each setting without effect that a command, or a line of a script, changes by CONFIG SET.
+/// Warns of each slip, and each setting without effect, that a command, or a line of a script, changes by CONFIG SET.
 pub(crate) fn check_config_set(text: &str, node: &TreeNode, diagnostics: &mut Diagnostics) {
     for line in text.split(['\n', ';', '&', '|']) {
         let words: Vec<&str> = line.split_whitespace().map(|word| word.trim_matches(['"', '\''])).collect();
         let is_set =
             |pair: &[&str]| pair[0].eq_ignore_ascii_case("config") && pair[1].eq_ignore_ascii_case("set");
         let arguments = words.windows(2).position(is_set).map_or(&[][..], |start| &words[start + 2..]);
-        for directive in arguments.iter().filter_map(|word| Settings::directive(word)) {
+        for (index, word) in arguments.iter().enumerate() {
+            let Some(directive) = Settings::directive(word) else { continue };
             if directive.effect != DirectiveEffect::Live {
                 warn_of_no_effect(directive, node.place, node, diagnostics);
+            } else if let Some(value) = arguments.get(index + 1) {
+                slips::check(directive, value, node, diagnostics);
             }
         }
     }
@@ -160,6 +163,8 @@ fn check_value(field: &Field, directive: &Directive, diagnostics: &mut Diagnosti
         error.help("remove the setting; for a server without a cluster start a real redis-server");
     } else if directive.effect != DirectiveEffect::Live {
         warn_of_no_effect(directive, field.key_place, node, diagnostics);
+    } else if let Some(text) = node.text().or(node.number()) {
+        slips::check(directive, text, node, diagnostics);
     }
 }
 

@@ -106,13 +106,11 @@ fn typed_action(word: &str) -> Option<ActionKind> {
 }
 
 /// The names in `n1, n2 and n3 for 10s`, and how long. `-9` is left out: people who type `kill` may add it.
-fn names_and_length(text: &str) -> (Vec<&str>, Option<&str>) {
+fn names_and_length(text: &str) -> (Vec<&str>, Option<String>) {
     let mut words: Vec<&str> = text.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
-    let length = match words.as_slice() {
-        [.., "for", length] => Some(*length),
-        _ => None,
-    };
-    words.truncate(words.len() - if length.is_some() { 2 } else { 0 });
+    let start =
+        words.iter().position(|word| word.eq_ignore_ascii_case("for")).filter(|at| at + 1 < words.len());
+    let length = start.map(|start| words.split_off(start)[1..].join(" "));
     words.retain(|word| !["and", "-9"].contains(word));
     (words, length)
 }

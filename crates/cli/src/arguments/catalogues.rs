@@ -8,8 +8,8 @@ use super::sweeps::Parallelism;
 
 pub(super) const BUGS_EXAMPLES: &str = "\
 Examples:
-  rcsim bugs                                       list all bugs, two lines each
-  rcsim bugs EL-05                                 describe one bug, and how to reproduce it
+  rcsim bugs                                       list the bugs
+  rcsim lookup W-EL-05                             describe one bug, and how to reproduce it
   rcsim bugs --server ./valkey-server              which known bugs does my build have?
   rcsim bugs EL-05 --server ./valkey-server        does my patch fix this bug?
   rcsim bugs --format json | jq '.[].scenario'";
@@ -21,19 +21,20 @@ Examples:
   rcsim lookup EL-11                               both the rule and the known weakness with this code
   rcsim lookup W-X-20                              a known weakness
   rcsim lookup RC0207                              an error in a scenario file
+  rcsim lookup rollout cluster-node-timeout        an action of a timeline, and a setting
   rcsim lookup 3                                   an exit code";
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct LookupArguments {
-    /// An invariant, weakness, rule, error code, event, fault, setting, cause of lost writes or exit code; upper or
-    /// lower case [default: list the kinds of codes]
+    /// An invariant, weakness, rule, error code, event, fault, setting, version, scenario, cause of lost writes or exit
+    /// code; upper or lower case [default: list the kinds of codes]
     #[arg(value_name = "CODE")]
     pub(crate) codes: Vec<String>,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct RulesArguments {
-    /// Show all details of this safeguard, such as one-vote-per-epoch
+    /// Only this safeguard; `rcsim lookup` explains one, too
     #[arg(value_parser = rule)]
     pub(crate) rule: Option<Rule>,
     /// The output format: a table or one JSON array
@@ -43,17 +44,22 @@ pub(crate) struct RulesArguments {
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ListArguments {
-    /// The list to print
+    /// The list to print [default: name the lists]
     #[arg(value_enum)]
-    pub(crate) what: Catalogue,
-    /// Show all details of this entry
-    #[arg(long, value_name = "ID")]
+    pub(crate) what: Option<Catalogue>,
+    /// Only the entries that contain this word
+    pub(crate) word: Option<String>,
+    /// Show all entries. Without it, a terminal gets the most useful ones, and a pipe gets all
+    #[arg(long)]
+    pub(crate) all: bool,
+    /// An older way to write `rcsim lookup ID`
+    #[arg(long, value_name = "ID", requires = "what")]
     pub(crate) explain: Option<String>,
 }
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct BugsArguments {
-    /// Show all details of this bug, such as EL-05
+    /// Only this bug, such as EL-05; `rcsim lookup` explains one, too
     pub(crate) id: Option<String>,
     /// Show which versions have each bug, and run its scenario with every version
     #[arg(long, conflicts_with_all = ["id", "set"])]
@@ -88,15 +94,24 @@ pub(crate) enum TableFormat {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Catalogue {
     /// The built-in scenarios
+    #[value(alias = "scenario")]
     Scenarios,
     /// The events of a run: decisions, refusals and faults
+    #[value(alias = "event")]
     Events,
     /// The faults and other actions that a scenario's timeline can contain
+    #[value(alias = "fault")]
     Faults,
     /// The invariants that are checked in every run
+    #[value(alias = "invariant")]
     Invariants,
     /// The supported directives of redis.conf
+    #[value(alias = "setting")]
     Settings,
     /// The simulated server versions, and the release that each one models
+    #[value(alias = "version")]
     Versions,
+    /// The errors and warnings about input files
+    #[value(alias = "error")]
+    Errors,
 }

@@ -1,16 +1,24 @@
-//! The layout of the help: it begins with what a command is, and `rcsim --help` lists the commands in groups.
+//! The layout of the help: it begins with what a command is, `rcsim --help` lists the commands in groups, and all fits
+//! into the terminal.
 
 use std::fmt::Write;
 
 use anstyle::Style;
-use clap::{Command, CommandFactory, FromArgMatches};
+use clap::builder::{PathBufValueParser, StyledStr, TypedValueParser, ValueParser};
+use clap::{Arg, Command, CommandFactory, FromArgMatches};
+use rcsim_report::long_line::command_lines;
+use rcsim_report::wrap;
 
 use super::Arguments;
+use super::values::with_home;
+
+/// The width of help that does not go to a terminal, in characters.
+const PIPE_WIDTH: usize = 100;
 
 /// Each group with its commands, in the order of the help.
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Learn", &["learn", "lab"]),
-    ("Simulate", &["run", "explain", "serve", "cli", "check"]),
+    ("Simulate", &["new", "run", "explain", "serve", "cli", "check"]),
     ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),
@@ -21,36 +29,87 @@ const SUBCOMMAND_LAYOUT: &str = "{about}\n\n{before-help}{usage-heading} {usage}
 
 /// Parses the arguments of this process. A request for help is an error, as in clap.
 pub(crate) fn parse() -> Result<Arguments, clap::Error> {
-    let mut command = command();
+    let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+    let width = columns.or_else(|| Some(terminal_size::terminal_size_of(std::io::stdout())?.0.0.into()));
+    let mut command = command(width.filter(|width| *width > 0).unwrap_or(PIPE_WIDTH));
     let matches = command.try_get_matches_from_mut(std::env::args_os())?;
     Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut command))
 }
 
-fn command() -> Command {
+fn command(width: usize) -> Command {
     let command = Arguments::command().mut_subcommands(|command| command.help_template(SUBCOMMAND_LAYOUT));
     let layout = format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{}{{before-help}}{}\n{{options}}{{after-help}}",
-        grouped_commands(&command),
+        grouped_commands(&command, width),
         heading("Options")
     );
-    command.help_template(layout)
+    completed(command.help_template(layout), width)
+}
+
+/// Gives a command and all below it what they have in common.
+fn completed(mut command: Command, width: usize) -> Command {
+    let flowing = |text: &StyledStr| text.to_string().replace('\n', " ");
+    if let Some(about) = command.get_about().map(flowing) {
+        command = command.about(about);
+    }
+    if let Some(exit_codes) = command.get_after_help().map(flowing) {
+        command = command.after_help(exit_codes);
+    }
+    if let Some(text) = command.get_before_long_help().map(|text| examples(&text.to_string(), width)) {
+        command = command.before_long_help(text);
+    }
+    if let Some(text) = command.get_after_long_help().map(|text| examples(&text.to_string(), width)) {
+        command = command.after_long_help(text);
+    }
+    command.term_width(width).mut_args(lenient).mut_subcommands(|command| completed(command, width))
+}
+
+/// Words may be in any case, and paths may begin with `~/`.
+fn lenient(argument: Arg) -> Arg {
+    if argument.get_value_parser().type_id() == ValueParser::path_buf().type_id() {
+        return argument
+            .value_parser(PathBufValueParser::new().map(with_home))
+            .value_hint(clap::ValueHint::AnyPath);
+    }
+    let has_words = argument.get_action().takes_values() && !argument.get_possible_values().is_empty();
+    argument.ignore_case(has_words)
+}
+
+/// Examples with their comments beside them if all fit, and otherwise above them.
+fn examples(text: &str, width: usize) -> String {
+    if text.lines().all(|line| line.chars().count() < width) {
+        return text.to_owned();
+    }
+    let lines = |line: &str| {
+        let Some(example) = line.strip_prefix("  ") else { return vec![line.to_owned()] };
+        let (command, comment) = example.split_once("  ").unwrap_or((example, ""));
+        let comment = Some(comment.trim()).filter(|comment| !comment.is_empty());
+        let comment =
+            comment.map(|comment| wrap(&format!("  # {comment}"), width - 1, "  # ")).unwrap_or_default();
+        [comment, command_lines(command, "  ", width - 1), vec![String::new()]].concat()
+    };
+    text.lines().flat_map(lines).collect::<Vec<_>>().join("\n").trim_end().to_owned()
 }
 
 /// clap lists all commands under one heading, so the groups are written into the layout as text.
-fn grouped_commands(root: &Command) -> String {
-    let width = root.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
-    let (mut text, bold) = (String::new(), Style::new().bold());
+fn grouped_commands(root: &Command, width: usize) -> String {
+    let longest = root.get_subcommands().map(|command| command.get_name().len()).max().unwrap_or(0);
+    let (mut text, bold, indent) = (String::new(), Style::new().bold(), " ".repeat(longest + 4));
     for (group, names) in GROUPS {
         writeln!(text, "{}", heading(group)).expect("text");
         for name in names {
             let about = root.find_subcommand(name).and_then(Command::get_about);
             let about =
                 about.unwrap_or_else(|| panic!("the group {group} lists {name}, which is no command"));
-            writeln!(text, "  {bold}{name:<width$}{bold:#}  {about}").expect("text");
+            let about = wrap(&format!("{indent}{about}"), width, &indent).join("\n");
+            writeln!(text, "  {bold}{name:<longest$}{bold:#}  {}", about.trim_start()).expect("text");
         }
         text.push('\n');
     }
-    text + "`rcsim help COMMAND` shows the options of a command, with examples.\n\n"
+    text + &crate::layout::paragraph(
+        "`rcsim help COMMAND` shows the options of a command, with examples.",
+        width,
+    ) + "\n"
 }
 
 fn heading(title: &str) -> String {
@@ -73,10 +132,13 @@ mod tests {
     }
 
     #[test]
-    fn the_list_of_commands_fits_into_100_columns() {
-        let help = command().render_help().to_string();
-        let commands = help.split("Options:").next().expect("a first part");
-        let wide: Vec<&str> = commands.lines().filter(|line| line.chars().count() > 100).collect();
-        assert!(commands.contains("Advanced:") && wide.is_empty(), "{wide:#?}");
+    fn no_help_is_wider_than_the_terminal() {
+        fn assert_fits(command: &mut Command, width: usize) {
+            let help = format!("{}{}", command.render_help(), command.render_long_help());
+            let wide: Vec<&str> = help.lines().filter(|line| line.chars().count() > width).collect();
+            assert!(wide.is_empty(), "{}: {wide:#?}", command.get_name());
+            command.get_subcommands_mut().for_each(|command| assert_fits(command, width));
+        }
+        assert_fits(&mut command(80), 80);
     }
 }

@@ -59,7 +59,7 @@ pub(crate) struct LogsArguments {
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: LogsFormat,
     /// The cluster's `cluster-node-timeout`, such as 15s [default: inferred from the logs, if possible]
-    #[arg(long, value_name = "DURATION")]
+    #[arg(long, value_name = "DURATION", value_parser = super::values::node_timeout)]
     pub(crate) node_timeout: Option<Span>,
     /// Ignore log lines before this time; write the time as the logs do
     #[arg(long, value_name = "TIME", value_parser = time)]

@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 use std::path::PathBuf;
 
 use clap::Args;
-use clap::builder::{PossibleValuesParser, RangedI64ValueParser, TypedValueParser};
+use clap::builder::RangedI64ValueParser;
 use rcsim_explore::model_check::Setup;
 use rcsim_protocol::{Rule, Version};
 use rcsim_scenario::Span;
@@ -24,8 +24,8 @@ error; 5 no candidate can win; 6 the search stopped at a limit; 130 after Ctrl-C
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ModelCheckArguments {
-    /// The server version of all nodes
-    #[arg(long, value_name = "VERSION", value_parser = version(), default_value = Version::default().name())]
+    /// The server version of all nodes; see `rcsim list versions`
+    #[arg(long, value_name = "VERSION", value_parser = super::values::version, default_value = Version::default().name())]
     pub(crate) version: Version,
     /// Switch off a safeguard in all nodes, such as one-vote-per-epoch (see `rcsim rules`); repeatable
     #[arg(long, value_name = "RULE", value_parser = rule, value_delimiter = ',')]
@@ -60,12 +60,6 @@ pub(crate) struct ModelCheckArguments {
     /// Whether known Redis bugs fail the check
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
-}
-
-fn version() -> impl TypedValueParser<Value = Version> {
-    let named =
-        |name: String| Version::ALL.iter().find(|row| row.1 == name).expect("it is a possible value").0;
-    PossibleValuesParser::new(Version::ALL.iter().map(|row| row.1)).map(named)
 }
 
 fn within(range: RangeInclusive<u8>) -> RangedI64ValueParser<u8> {

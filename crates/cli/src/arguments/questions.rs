@@ -4,10 +4,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use rcsim_observe::event_names;
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
+use super::values::{event, finding};
 use super::{
     KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat, assignment, rule, seed,
     span,
@@ -161,7 +161,7 @@ pub(crate) struct ExplainArguments {
     pub(crate) servers: ServerArguments,
     /// The failure to explain, by its code from the report, such as S11 or 'L4 as EL-05' [default: the most serious
     /// failure; if there is none, the lost writes, or else the last promotion]
-    #[arg(long, value_name = "ID", conflicts_with = "event")]
+    #[arg(long, value_name = "ID", value_parser = finding, conflicts_with = "event")]
     pub(crate) finding: Option<String>,
     /// Explain how acknowledged writes were lost
     #[arg(long, conflicts_with_all = ["event", "finding"])]
@@ -208,15 +208,4 @@ pub(crate) struct DiffArguments {
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
-}
-
-fn event(name: &str) -> Result<String, String> {
-    let names = event_names().iter().copied();
-    match names.clone().any(|known| known == name) {
-        true => Ok(name.to_owned()),
-        false => Err(match rcsim_scenario::nearest(name, names) {
-            Some(near) => format!("there is no such event; did you mean {near}?"),
-            None => "there is no such event; `rcsim list events` lists all events".to_owned(),
-        }),
-    }
 }

@@ -4,6 +4,9 @@ use clap::Args;
 use rcsim_explore::BinaryRecord;
 use rcsim_explore::compare::SERVER_PATH;
 use rcsim_explore::gate::Side;
+use rcsim_protocol::Version;
+
+use super::values::with_home;
 
 /// The option of all commands that can run server binaries.
 #[derive(Clone, Debug, Default, Args)]
@@ -95,7 +98,18 @@ impl ServerChoice {
         if nodes == Some("") || path.is_empty() {
             return Err("allowed are PATH, NODE=PATH and VERSION=PATH, such as n1=./valkey-server".to_owned());
         }
-        Ok(ServerChoice { nodes: nodes.map(str::to_owned), path: path.to_owned() })
+        Ok(ServerChoice::of(nodes, path))
+    }
+
+    /// A spelling of a version that could be the name of a node stays as it is.
+    fn of(nodes: Option<&str>, path: &str) -> ServerChoice {
+        let name = |nodes: &str| {
+            Version::typed(nodes)
+                .filter(|_| !rcsim_scenario::is_name(nodes))
+                .map_or(nodes, |it| it.name())
+                .to_owned()
+        };
+        ServerChoice { nodes: nodes.map(name), path: with_home(path.into()).to_string_lossy().into_owned() }
     }
 
     /// Parses the value of `--baseline`.
@@ -110,9 +124,9 @@ impl ServerChoice {
     pub(crate) fn of_varied(path: &str, value: &str) -> Option<ServerChoice> {
         let nodes = match path.strip_prefix(SERVER_PATH)? {
             "" => None,
-            rest => Some(rest.strip_prefix('.')?.to_owned()),
+            rest => Some(rest.strip_prefix('.')?),
         };
-        Some(ServerChoice { nodes, path: value.to_owned() })
+        Some(ServerChoice::of(nodes, value))
     }
 
     /// Whether a value of `--vary` stands for the model instead of a binary.

@@ -8,6 +8,7 @@ use rcsim_explore::{Shard, cores};
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
 
+use super::values::finding;
 use super::{
     BuildArguments, KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat,
     assignment, rule, seed, span,
@@ -53,7 +54,7 @@ Examples:
 pub(super) const COMPARE_EXAMPLES: &str = "\
 Examples:
   rcsim compare lessons/kill-a-master --vary cluster.version=redis-7.0,valkey-9.1
-  rcsim compare my.json --vary cluster.settings.cluster-node-timeout=1s,2s,5s --seeds 500 --html compared.html
+  rcsim compare my.json --vary cluster-node-timeout=1s,2s,5s --html compared.html
   rcsim compare my.json --vary cluster.version=redis-8,valkey-9.1 --out results.jsonl   can be resumed later
   rcsim compare my.json --vary server=base/valkey-server,patched/valkey-server          compare two builds
   rcsim compare my.json --vary server=model,redis-server                                check the model";
@@ -84,7 +85,7 @@ pub(crate) struct CompareArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// A scenario key and the values to compare, such as cluster.version=redis-7.0,valkey-9.1. Repeat the option to
+    /// A scenario key and the values to compare, such as version=redis-7.0,valkey-9.1. Repeat the option to
     /// compare all combinations. To compare a server binary with the simulated server, write
     /// server=./valkey-server,model. With server.n1=… only the node n1 varies, and with server.valkey-9.1=… only the
     /// nodes of that version
@@ -107,7 +108,7 @@ pub(crate) struct CompareArguments {
     /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t)]
     pub(crate) known_weaknesses: KnownWeaknessMode,
-    /// The output format: a table or one JSON object
+    /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
 }
@@ -256,7 +257,7 @@ pub(crate) struct ShrinkArguments {
     pub(crate) baseline: Option<ServerChoice>,
     /// The failure that the small scenario must keep, by its code from the report, such as S11 or 'L4 as EL-05'
     /// [default: the most serious failure]
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = finding)]
     pub(crate) finding: Option<String>,
     /// Stop shrinking after this many runs
     #[arg(long, value_name = "N", default_value = "5000")]
@@ -282,7 +283,7 @@ pub(crate) struct PinArguments {
     pub(crate) name: String,
     /// The violated invariant that the regression test expects, by its code from the report, such as S11 [default: the
     /// most serious violation]
-    #[arg(long, value_name = "ID")]
+    #[arg(long, value_name = "ID", value_parser = finding)]
     pub(crate) finding: Option<String>,
     /// The folder to save the regression test in
     #[arg(long, value_name = "FOLDER", default_value = "scenarios/regressions")]

@@ -38,7 +38,7 @@ pub(super) fn table_of_versions(is_json: bool, terminal: &Terminal) -> Result<Ex
 pub(super) fn left_with(set: &[(String, String)], terminal: &Terminal) -> Result<Exit, CommandError> {
     let set: Vec<(&str, &str)> = set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let named = set.iter().rfind(|(path, _)| *path == VERSION_PATH);
-    let version = named.and_then(|(_, name)| Version::named(name.trim_matches('"')));
+    let version = named.and_then(|(_, name)| Version::typed(name.trim_matches('"')));
     let mut sets = vec![set];
     if let Some(version) = version.filter(|_| sets[0].len() > 1) {
         sets.push(vec![(VERSION_PATH, version.name())]);
@@ -121,7 +121,7 @@ fn version_table(shown: &ShownBugs) -> String {
         let marks = Version::ALL.iter().map(|(version, ..)| {
             mark(bug.presence_in(*version), shown.get(bug.id).is_some_and(|shown| shown[*version as usize]))
         });
-        // What follows a colon is an explanation, which `rcsim bugs ID` has.
+        // What follows a colon is an explanation, which `rcsim lookup W-ID` has.
         let cured = bug.cured.split_once(':').map_or(bug.cured, |(version, _)| version);
         let seen = seen::describe(bug);
         rows.push(

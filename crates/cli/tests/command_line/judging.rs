@@ -84,11 +84,11 @@ fn several_errors_are_told_at_once() {
 fn what_does_not_exist_is_2() {
     for arguments in [
         ["run", "no-such-file.json"].as_slice(),
-        &["run", "kill-a-master"],
+        &["run", "kill-a-master.json"],
         &["run", "scenarios"],
         &["run", "--no-such-option"],
         &["run", "--seed", "seven"],
-        &["run", "--until", "1.5s"],
+        &["run", "--until", "1.5"],
         &["run", "--set", "cluster"],
         &["run", "--set", "cluster.mastres=4"],
         &["no-such-command"],
@@ -101,7 +101,7 @@ fn what_does_not_exist_is_2() {
         assert_eq!(ended.code, 2, "{arguments:?}: {}{}", ended.stdout, ended.stderr);
         assert!(!ended.stderr.is_empty(), "{arguments:?} says why");
     }
-    assert!(rcsim(&["run", "kill-a-master"]).stderr.contains("did you mean lessons/kill-a-master?"));
+    assert!(rcsim(&["run", "kill-a-master.json"]).stderr.contains("did you mean lessons/kill-a-master?"));
 }
 
 #[test]

@@ -207,7 +207,7 @@ fn lookup_prints_the_known_codes_and_fails_for_an_unknown_one() {
     assert!(ended.stdout.starts_with("L4: an invariant") && ended.stdout.contains("\nEL-11: a rule"));
     assert_eq!((ended.code, ended.stderr.trim()), (2, "error: unknown code \"RC207\"; did you mean RC0207?"));
     let kinds = rcsim(&["lookup"]);
-    let rows = kinds.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split("  ").next()).skip(1);
+    let rows = kinds.stdout.lines().filter_map(|line| line.strip_prefix("  ")?.split("  ").next());
     let examples: Vec<&str> = ["lookup"].into_iter().chain(rows.flat_map(|row| row.split(", "))).collect();
     assert!(examples.len() > 10 && rcsim(&examples).code == 0, "{examples:?}");
 }

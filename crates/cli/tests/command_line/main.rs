@@ -55,6 +55,7 @@ mod server_binaries;
 mod server_refusals;
 mod serving;
 mod shrinking;
+mod starting;
 mod texts;
 mod traces;
 mod unjudged;

@@ -278,3 +278,21 @@ fn name(nodes: &mut [KnownNode]) {
         node.name = format!("n{}", index + 1);
     }
 }
+
+/// The name has the first four digits of the ID; the last four too if that is ambiguous, or else all.
+pub(super) fn name_by_id(nodes: &mut [KnownNode], views: &[RecordedView]) {
+    let forms = |node: &KnownNode| {
+        let id = node.id.to_string();
+        [format!("n-{}", &id[..4]), format!("n-{}-{}", &id[..4], &id[id.len() - 4..]), format!("n-{id}")]
+    };
+    let mut uses: BTreeMap<String, usize> = BTreeMap::new();
+    nodes.iter().flat_map(forms).for_each(|form| *uses.entry(form).or_default() += 1);
+    let followed: BTreeSet<NodeId> =
+        views.iter().flat_map(|view| &view.nodes).filter_map(|line| line.master).gather();
+    for (node, number) in nodes.iter_mut().zip(1..) {
+        // A forgotten master that no line names has an invented ID.
+        let has_id = node.is_listed || followed.contains(&node.id);
+        let name = forms(node).into_iter().find(|form| has_id && uses[form] == 1);
+        node.name = name.unwrap_or_else(|| format!("unknown-{number}"));
+    }
+}

@@ -108,6 +108,12 @@ pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
     faults
 }
 
+/// The first reason for which a master refuses writes.
+pub(super) fn refusal_text(state: &ClusterState, master: usize) -> Option<String> {
+    let info = state.info(master)?;
+    Some(Subject { name: state.name(master), info, commands: None }.text(*refusals(info).first()?, true))
+}
+
 /// A node, or an INFO reply whose node is unknown.
 struct Subject<'a> {
     name: &'a str,

@@ -14,7 +14,7 @@ const UNTESTED: &str = "rcsim_write_test:\n";
 const VALKEY: &str = "valkey_version:9.0.3\n";
 
 /// The section of one node. A field of `changes` replaces the one of a node that is well; `!` and a text replace all.
-fn section(me: u8, rows: &[&str], changes: &str) -> String {
+pub(crate) fn section(me: u8, rows: &[&str], changes: &str) -> String {
     let heading = format!("=== rcsim node 10.0.0.{me}:6379\n");
     if let Some(error) = changes.strip_prefix('!') {
         return format!("{heading}{error}\n");
@@ -27,7 +27,7 @@ fn section(me: u8, rows: &[&str], changes: &str) -> String {
 }
 
 /// The answer for six nodes. Nodes 1 and 2 may be in the middle of a migration of slot 7.
-fn collected(is_migrating: bool, changes: &[(u8, &str)]) -> String {
+pub(crate) fn collected(is_migrating: bool, changes: &[(u8, &str)]) -> String {
     let of_node = |me: u8| {
         let mut rows = WHOLE.map(str::to_owned);
         match me {

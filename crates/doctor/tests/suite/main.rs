@@ -4,4 +4,5 @@ mod answers;
 mod health;
 mod imported;
 mod regressions;
+mod summary;
 mod tables;

@@ -133,6 +133,25 @@ impl Version {
         Version::ALL.iter().find(|(_, known, _)| *known == name).map(|(version, ..)| *version)
     }
 
+    /// The version that a user means by `Valkey 9.1`, `redis:7.4.7` or `7.4`. Another release is none, even if a version
+    /// stands in for it: results would carry a name that was not simulated.
+    #[doc(hidden)]
+    pub fn typed(text: &str) -> Option<Version> {
+        let text = text.trim().to_ascii_lowercase();
+        let is_meant = |version: &Version| {
+            let number = match text.strip_prefix(version.server()) {
+                Some(rest) => rest.trim_start_matches(['-', '_', ' ', ':']),
+                None if text.contains('.') => &text,
+                None => return false,
+            };
+            let release = version.numbers().0;
+            release == number || release.strip_prefix(number).is_some_and(|rest| rest.starts_with('.'))
+        };
+        let meant: Vec<Version> = Version::ALL.iter().map(|row| row.0).filter(is_meant).collect();
+        // `redis-7` could be either of two.
+        meant.first().copied().filter(|_| meant.len() == 1)
+    }
+
     /// What a server calls itself in HELLO.
     pub const fn server(self) -> &'static str {
         match self.family() {

@@ -3,11 +3,11 @@
 use std::str::FromStr;
 
 pub use rcsim_protocol::span::QuantityError;
-use rcsim_protocol::span::{refusal, scaled};
+use rcsim_protocol::span::{refusal, scaled, time_unit};
 
 use super::{Bandwidth, Ppm, Rate, Ratio, Shift, SlotRange, Span};
 
-const RATE_UNITS: [(&str, u64); 3] = [("ms", 1_000_000), ("s", 1_000_000_000), ("min", 60_000_000_000)];
+const RATE_UNITS: [Span; 3] = [Span::from_millis(1), Span::from_secs(1), Span::from_secs(60)];
 const BANDWIDTH_UNITS: [(&str, u64); 6] = [
     ("B/s", 1),
     ("kB/s", 1_000),
@@ -36,7 +36,7 @@ impl FromStr for Ppm {
     type Err = QuantityError;
 
     fn from_str(text: &str) -> Result<Ppm, QuantityError> {
-        let number = text.strip_suffix("ppm").and_then(|number| number.parse::<i32>().ok());
+        let number = text.strip_suffix("ppm").and_then(|number| number.trim_end().parse::<i32>().ok());
         let value = number.filter(|value| value.unsigned_abs() <= 500_000);
         value.map(Ppm).ok_or_else(|| {
             let help =
@@ -51,7 +51,7 @@ impl FromStr for Ratio {
 
     fn from_str(text: &str) -> Result<Ratio, QuantityError> {
         let parts = match text.strip_suffix('%') {
-            Some(percent) => percentage(percent),
+            Some(percent) => percentage(percent.trim_end()),
             None => text.split_once('/').and_then(|(above, below)| Some((digits(above)?, digits(below)?))),
         };
         let fits = |(numerator, denominator): &(u32, u32)| *denominator > 0 && numerator <= denominator;
@@ -80,8 +80,7 @@ impl FromStr for Rate {
 
     fn from_str(text: &str) -> Result<Rate, QuantityError> {
         let parts = text.split_once('/').and_then(|(count, unit)| {
-            let (_, nanos) = RATE_UNITS.iter().find(|(name, _)| *name == unit)?;
-            Some((digits(count)?, Span::from_nanos(*nanos)))
+            Some((digits(count.trim())?, time_unit(unit.trim()).filter(|per| RATE_UNITS.contains(per))?))
         });
         parts.filter(|(count, _)| *count > 0).map(|(count, per)| Rate { count, per }).ok_or_else(|| {
             refusal(
@@ -99,8 +98,7 @@ impl FromStr for Bandwidth {
     fn from_str(text: &str) -> Result<Bandwidth, QuantityError> {
         let bytes = scaled(text, &BANDWIDTH_UNITS).filter(|bytes| *bytes > 0);
         bytes.map(Bandwidth).ok_or_else(|| {
-            let help =
-                "write a whole number followed by B/s, kB/s, MB/s, GB/s, KiB/s or MiB/s, as in \"10MB/s\"";
+            let help = "write a number followed by B/s, kB/s, MB/s, GB/s, KiB/s or MiB/s, as in \"10MB/s\"";
             refusal(text, "a bandwidth", help)
         })
     }
@@ -142,7 +140,21 @@ mod tests {
 
     #[test]
     fn what_is_not_a_quantity_is_refused() {
-        for text in ["", "5", "s", "-5s", "1.5s", "5 s", "99999999999999999999s", "20000000000s"] {
+        for text in [
+            "",
+            "5",
+            "s",
+            ".s",
+            "-5s",
+            "1,5s",
+            "1.2.3s",
+            "0.5ns",
+            "1m30",
+            "5s5s",
+            "1s 2min",
+            "5 sx",
+            "20000000000s",
+        ] {
             assert!(text.parse::<Span>().is_err(), "{text}");
         }
         for text in ["", "3", "3/0", "4/3", "-1/3", "+1/3", "101%", "%", "0.%", "1/2/3"] {
@@ -155,9 +167,18 @@ mod tests {
     }
 
     #[test]
-    fn a_fraction_is_answered_with_the_whole_number() {
-        let error = "1.5s".parse::<Span>().expect_err("durations are whole numbers");
-        assert_eq!(error.help, "durations are whole numbers: write \"1500ms\"");
+    fn quantities_are_read_as_people_type_them() {
+        for text in
+            ["90s", "90 s", "1.5min", "1.5m", "1m30s", "1 min 30 sec", " 90 Seconds ", ".025h", "90000.0MS"]
+        {
+            assert_eq!(text.parse(), Ok(Span::from_secs(90)), "{text}");
+        }
+        assert_eq!("-1.5 s".parse(), Ok(Shift { back: true, by: Span::from_millis(1_500) }));
+        assert_eq!("99.9 %".parse(), Ok(Ratio { numerator: 999, denominator: 1_000 }));
+        assert_eq!("200 / sec".parse(), Ok(Rate { count: 200, per: Span::from_secs(1) }));
+        assert_eq!(("1.5 MB/s".parse(), "-50 ppm".parse()), (Ok(Bandwidth(1_500_000)), Ok(Ppm(-50))));
+        let error = "90".parse::<Span>().expect_err("it has no unit");
+        assert_eq!(error.help, "add a unit, as in \"90s\" or \"90ms\"");
     }
 
     proptest! {

@@ -213,26 +213,15 @@ impl Reading<'_> {
 
     // ---- ids ----------------------------------------------------------------------------------------------
 
-    /// The id of each entry: the given one, or the action word and the next number that is free.
+    /// The id of each entry, after a check of the given ones.
     fn ids(&mut self, nodes: &[TreeNode]) -> Vec<Option<String>> {
-        let given = |node: &TreeNode| node.get("id").and_then(TreeNode::text).map(str::to_owned);
         let mut taken = BTreeMap::new();
         let values: Vec<&TreeNode> = nodes.iter().filter_map(|node| node.get("id")).collect();
         for (index, value) in values.iter().enumerate() {
             let Some(id) = value.text() else { continue };
             self.check_id(id, value, values[*taken.entry(id).or_insert(index)].place);
         }
-        let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
-        let mut next = |word: &'static str| loop {
-            let number = numbers.entry(word).or_default();
-            *number += 1;
-            let id = format!("{word}-{number}");
-            if !taken.contains_key(id.as_str()) {
-                return id;
-            }
-        };
-        let word = |node: &TreeNode| Some(variant_of(node, &TIMELINE)?.tag());
-        nodes.iter().map(|node| given(node).or_else(|| word(node).map(&mut next))).collect()
+        entry_ids(nodes)
     }
 
     /// Checks an id that the file gives; `first` is the place of its first use.
@@ -247,6 +236,27 @@ impl Reading<'_> {
             error.also(first, "first used here");
         }
     }
+}
+
+/// The id of each entry: the given one, or the action word and the next number that is free.
+pub(crate) fn entry_ids(nodes: &[TreeNode]) -> Vec<Option<String>> {
+    let taken: BTreeSet<&str> = nodes.iter().filter_map(|node| node.get("id")?.text()).gather();
+    let mut numbers: BTreeMap<&str, usize> = BTreeMap::new();
+    let mut next = |word: &'static str| loop {
+        let number = numbers.entry(word).or_default();
+        *number += 1;
+        let id = format!("{word}-{number}");
+        if !taken.contains(id.as_str()) {
+            return id;
+        }
+    };
+    let given = |node: &TreeNode| node.get("id").and_then(TreeNode::text).map(str::to_owned);
+    nodes.iter().map(|node| given(node).or_else(|| action_of(node).map(&mut next))).collect()
+}
+
+/// The word of an entry's action, such as `crash`.
+pub(crate) fn action_of(node: &TreeNode) -> Option<&'static str> {
+    Some(variant_of(node, &TIMELINE)?.tag())
 }
 
 /// The ids of the entries that can act, because all entries that they follow can.

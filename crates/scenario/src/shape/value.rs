@@ -3,8 +3,8 @@
 use std::net::IpAddr;
 use std::str::FromStr;
 
-use rcsim_protocol::Rule;
 use rcsim_protocol::bus::MessageKind;
+use rcsim_protocol::{Rule, Version};
 
 use super::{check, is_list, wrong_kind};
 use crate::code::{self, Code};
@@ -239,10 +239,17 @@ fn bad_seed(text: &str) -> InvalidValue {
 }
 
 fn word(text: &str, known: &[(&str, &str)]) -> Result<(), InvalidValue> {
-    if known.iter().any(|(word, _)| *word == text) {
+    let meant = Version::typed(text).map_or(text, |version| version.name());
+    if known.iter().any(|(word, _)| *word == meant) {
         return Ok(());
     }
-    Err(unknown_word(text, known.iter().map(|(word, _)| *word)))
+    let (code, mut error) = unknown_word(text, known.iter().map(|(word, _)| *word));
+    // The nearest spelling of `redis-7.2` is `redis-7.0`, but not the nearest behaviour.
+    if known.iter().any(|(word, _)| Version::named(word).is_some()) {
+        error.help =
+            format!("the simulated versions are {}", alternatives(known.iter().map(|(word, _)| *word)));
+    }
+    Err((code, error))
 }
 
 fn unknown_word<'a>(text: &str, known: impl Iterator<Item = &'a str> + Clone) -> InvalidValue {

@@ -3,6 +3,7 @@
 use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::{
     Action, ClientSpec, Diagnostics, ReplyPattern, Scenario, Span, Target, Traffic, When, parse, parse_with,
+    whole_path,
 };
 
 use crate::vocabulary;
@@ -38,6 +39,40 @@ fn options_replace_make_and_find_by_id() {
     assert_eq!(scenario.timeline[0].when, When::At(Span::from_secs(30)));
     assert_eq!((scenario.seed, scenario.cluster.masters), (Some(16), 5));
     assert_eq!(scenario.client_names(), ["c1"]);
+}
+
+#[test]
+fn an_entry_is_found_by_its_name_in_reports_or_by_its_action_if_that_is_unique() {
+    let more = ("timeline.+", r#"{ "at": "30s", "crash": "n2" }"#);
+    let at = |path: &str| {
+        set(&[more, (path, "25 s")]).map(|it| it.timeline[1].when.clone()).map_err(|it| it.to_string())
+    };
+    assert_eq!(at("timeline.crash-1.at"), Ok(When::At(Span::from_secs(25))));
+    assert!(at("timeline.crash.at").is_err_and(|said| said.contains(r#"choose "boom" or "crash-1""#)));
+    let scenario = set(&[("timeline.crash.at", "1.5s")]).expect("there is one crash");
+    assert_eq!(scenario.timeline[0].when, When::At(Span::from_millis(1_500)));
+}
+
+#[test]
+fn a_path_may_leave_out_the_cluster_and_its_settings() {
+    for (typed, whole) in [
+        ("cluster-node-timeout", "cluster.settings.cluster-node-timeout"),
+        ("cluster.appendonly", "cluster.settings.appendonly"),
+        ("settings.save", "cluster.settings.save"),
+        ("version", "cluster.version"),
+        (".timeline[0].at", "timeline.0.at"),
+        ("until", "until"),
+        ("server.n1", "server.n1"),
+    ] {
+        assert_eq!(whole_path(typed), whole);
+    }
+}
+
+#[test]
+fn a_version_has_many_spellings_but_another_release_is_refused() {
+    let version = |text: &str| set(&[("cluster.version", text)]).ok().map(|it| it.cluster.version.name());
+    assert_eq!(["Redis 7.4", "redis:7.4.7", "7.4", "redis7.4"].map(version), [Some("redis-7.4"); 4]);
+    assert_eq!(["redis-7.2", "redis-7", "valkey-7.4", "8", "redis", ""].map(version), [None; 6]);
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub(super) fn short_ids(answer: &str) -> Vec<(&str, &str)> {
 
 /// The nodes of which the answer says that they refuse writes.
 pub(super) fn refusing(answer: &str) -> Vec<String> {
-    let items = answer.split("\n  * ").map(|item| item.split("\n\n").next().unwrap_or(item));
+    let items = answer.split("\n  * ").skip(1).map(|item| item.split("\n\n").next().unwrap_or(item));
     let items = items.map(|item| item.split_whitespace().collect::<Vec<_>>().join(" "));
     let claims =
         items.filter(|item| item.contains("so it refuses writes") || item.contains("holds back all writes"));

@@ -1,0 +1,35 @@
+//! Fits lists and help into the width of a terminal.
+
+use rcsim_report::wrap;
+
+use crate::terminal::Terminal;
+
+/// A text begins below its name if it would have fewer characters beside it.
+const NARROWEST_TEXT: usize = 36;
+
+/// The width of the terminal, or that of COLUMNS; `None` if the result goes to a program.
+pub(crate) fn screen_width(terminal: &Terminal) -> Option<usize> {
+    let is_known = terminal.size().is_some() || std::env::var_os("COLUMNS").is_some();
+    is_known.then(|| terminal.report_width())
+}
+
+/// Names with their texts beside them, or below them if there is no room.
+pub(crate) fn two_columns(rows: &[(String, String)], indent: &str, width: usize) -> String {
+    let column = rows.iter().map(|(name, _)| indent.len() + name.chars().count() + 2).max().unwrap_or(0);
+    let is_beside = column + NARROWEST_TEXT <= width;
+    let lines = |(name, text): &(String, String)| {
+        let name = format!("{indent}{name}");
+        match is_beside {
+            true => wrap(&format!("{name:<column$}{text}"), width, &" ".repeat(column)),
+            false => {
+                [vec![name], wrap(&format!("{indent}    {text}"), width, &format!("{indent}    "))].concat()
+            }
+        }
+    };
+    rows.iter().flat_map(lines).map(|line| line + "\n").collect()
+}
+
+/// A wrapped sentence, with a line feed.
+pub(crate) fn paragraph(text: &str, width: usize) -> String {
+    wrap(text, width, "").join("\n") + "\n"
+}

@@ -1,0 +1,178 @@
+//! The first three lines of the answer: is the cluster down, why, and what to do first.
+//!
+//! They describe the moment of the input. "No" is only said if no fault was found.
+
+use rcsim_protocol::SlotSet;
+use rcsim_protocol::phrases::{agreeing, counted};
+
+use crate::advice::Adviser;
+use crate::cluster_state::{ClusterState, Status};
+use crate::health::{self, Fault, refusals};
+use crate::layout::Layout;
+use crate::repair::Repair;
+use crate::step::Step;
+use crate::words::{about, slots_text};
+
+/// The state of the service, with its cause unless that is the first sentence of the diagnosis.
+type Service = (String, Option<String>);
+
+/// The three lines. `wrong` has all sentences of the diagnosis.
+pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: &str, layout: Layout) -> String {
+    let checks = [without_overview, without_masters, divided, unusable_masters];
+    let found = checks.iter().find_map(|check| check(state));
+    let (down, cause) = found.unwrap_or_else(|| (without_outage(state, wrong.is_empty()).to_owned(), None));
+    let error = state.tool_error.as_ref().map(|_| "the node tables do not explain the error in the input");
+    let stated = wrong.first().map(|text| first_sentence(text)).or(error);
+    let why = cause.as_deref().or(stated).unwrap_or("no fault was found");
+    let lines = [("down?  ", down.as_str()), ("why    ", why), ("first  ", first)];
+    lines.map(|(label, text)| layout.wrapped(label, "       ", text)).concat()
+}
+
+/// The first thing to do if a fault has a remedy that is not simulated.
+pub(crate) fn first_remedy(fault: &Fault) -> String {
+    let step =
+        fault.remedy.iter().find(|it| !it.text.starts_with("DANGER")).map(|it| first_sentence(&it.text));
+    let is_dangerous = fault.remedy.iter().any(|it| it.text.contains("DANGER"));
+    let read = if is_dangerous { "read the DANGER under \"what helps\"" } else { "follow \"what helps\"" };
+    step.map_or_else(|| read.to_owned(), |step| format!("{read}. {step}"))
+}
+
+/// The first thing to do for the first repair.
+pub(crate) fn first_step(state: &ClusterState, repair: &Repair) -> String {
+    let adviser = Adviser(state);
+    let instructions = adviser.instructions(repair);
+    let has = |start: &str| instructions.iter().any(|it| it.text.starts_with(start));
+    let care = match (has("Check first"), has("DANGER")) {
+        (true, true) => "; run its checks and read its DANGER before",
+        (false, true) => "; read its DANGER before",
+        (true, false) => "; run its checks before",
+        (false, false) => "",
+    };
+    match repair.steps[..] {
+        [Step::Wait(span)] if !has("DANGER") => {
+            format!("wait {}, then run doctor again: it should recover by itself", about(span))
+        }
+        [Step::Wait(span), _, ..] if !has("DANGER") => {
+            format!("wait {} for a failover, then go on with repair 1", about(span))
+        }
+        _ => format!("repair 1: {}{care}", adviser.title(repair)),
+    }
+}
+
+fn first_sentence(text: &str) -> &str {
+    text.split(". ").next().unwrap_or(text).trim_end_matches('.')
+}
+
+/// The masters that report this `cluster_state`.
+fn reporting(state: &ClusterState, is_ok: bool) -> Vec<usize> {
+    let reports = |node: &usize| state.info(*node).is_some_and(|info| info.is_state_ok == Some(is_ok));
+    state.masters().into_iter().filter(reports).collect()
+}
+
+fn without_overview(state: &ClusterState) -> Option<Service> {
+    if state.is_partial() {
+        return Some(("cannot tell".to_owned(), Some("the input leaves out nodes".to_owned())));
+    }
+    let down = if state.is_uncreated() {
+        "yes: no node in the input has any slot".to_owned()
+    } else if state.is_isolated() && !state.rivals.iter().any(|it| it.both_take_writes(state)) {
+        format!("probably; nothing is known about {}", state.names(&state.select(|node| !node.runs())))
+    } else {
+        return None;
+    };
+    Some((down, None))
+}
+
+/// Slots have no owner, or their owner does not answer.
+fn without_masters(state: &ClusterState) -> Option<Service> {
+    let (missing, unowned) = (state.missing_masters(), state.unowned_slots());
+    let slots: SlotSet =
+        missing.iter().fold(unowned.clone(), |all, node| all.union(&state.nodes[*node].slots));
+    if slots.is_empty() {
+        return None;
+    }
+    let (names, count) = (state.names(&missing), missing.len());
+    let who = format!(
+        "{} {names} {} not answer",
+        agreeing(count, "master", "masters"),
+        agreeing(count, "does", "do")
+    );
+    let is_unheard = |node: &usize| matches!(state.nodes[*node].status, Status::Silent | Status::Down);
+    let is_serving = !reporting(state, true).is_empty();
+    if count > 0 && state.votes() < state.quorum() && !is_serving {
+        let left = counted(state.votes(), "master");
+        let why = format!("{who}; {left} of {} cannot elect a replica", state.masters().len());
+        return Some(("yes: without a majority of masters, no slot is served".to_owned(), Some(why)));
+    }
+    let needs_all = state.views.iter().find_map(|view| view.info.setting("cluster-require-full-coverage"));
+    let is_only_suspected =
+        unowned.is_empty() && missing.iter().all(|it| state.nodes[*it].status == Status::Silent);
+    let slots = slots_text(&slots);
+    let down = if is_only_suspected {
+        format!("probably for {slots}, whose master is suspected")
+    } else if is_serving || needs_all == Some("no") {
+        format!("partly: no master serves {slots}")
+    } else if needs_all.is_some() || !reporting(state, false).is_empty() {
+        format!("yes: no master serves {slots}, so all slots are down")
+    } else {
+        format!("yes: {slots}, and all others unless cluster-require-full-coverage is no")
+    };
+    let why = match count {
+        0 => Some(format!("no node owns {slots}")).filter(|_| state.nodes.len() > 1),
+        _ => missing.iter().all(is_unheard).then_some(who),
+    };
+    Some((down, why))
+}
+
+/// All masters run, but do not all hear or trust each other.
+fn divided(state: &ClusterState) -> Option<Service> {
+    if let Some(rivals) = state.rivals.iter().find(|it| it.both_take_writes(state) && !state.links.is_whole())
+    {
+        let (names, slots) = (state.names(&rivals.nodes), slots_text(&rivals.slots));
+        return Some((format!("no, worse: {names} both take writes for {slots}"), None));
+    }
+    let masters = state.masters();
+    let failing: Vec<usize> = masters.iter().copied().filter(|node| !state.takes_writes(*node)).collect();
+    let down = if failing.len() == masters.len() {
+        "yes: no master serves its slots".to_owned()
+    } else if !failing.is_empty() {
+        format!(
+            "partly: {} {} no requests",
+            state.names(&failing),
+            agreeing(failing.len(), "serves", "serve")
+        )
+    } else if masters.iter().any(|node| state.nodes[*node].is_back) && reporting(state, true).is_empty() {
+        "probably, as long as a master is marked FAIL".to_owned()
+    } else {
+        return None;
+    };
+    Some((down, None))
+}
+
+/// Masters that the cluster takes to be well turn writes or clients away.
+fn unusable_masters(state: &ClusterState) -> Option<Service> {
+    let is_unusable = |node: &usize| {
+        state.nodes[*node].silence.is_some()
+            || state.info(*node).is_some_and(|info| !refusals(info).is_empty())
+    };
+    let nodes: Vec<usize> = state.masters().into_iter().filter(is_unusable).collect();
+    let cause = health::harm_to_clients(state, *nodes.first()?);
+    let others = if nodes.len() > 1 { "; the others' causes are below" } else { "" };
+    let down = match nodes.iter().any(|node| state.nodes[*node].silence.is_some()) {
+        true => format!("probably in part: clients may fail on {}", state.names(&nodes)),
+        false => format!("for writes: they are likely to fail on {}", state.names(&nodes)),
+    };
+    Some((down, cause.map(|cause| format!("{}{others}", first_sentence(&cause)))))
+}
+
+fn without_outage(state: &ClusterState, is_well: bool) -> &'static str {
+    if state.tool_error.is_some() {
+        "cannot tell: every slot has a running master, but the input has an error"
+    } else if !is_well {
+        "every slot has a running master, but there is a fault"
+    } else if health::unchecked(state).is_empty() {
+        "no"
+    } else {
+        "not by the node tables; the input does not allow all checks"
+    }
+}

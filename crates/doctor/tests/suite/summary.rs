@@ -1,0 +1,66 @@
+//! The first three lines, the layout for a screen, and the names of nodes.
+
+use rcsim_doctor::{Layout, ShownRepairs, report_with};
+
+use crate::health::{collected, section};
+use crate::tables::{WHOLE, answer, assert_says, beside_two_masters, clusters, table};
+
+fn on_a_screen(text: &str, repair: usize) -> String {
+    let named: Vec<_> = clusters(text).into_iter().map(|cluster| cluster.named_by_id()).collect();
+    report_with(&named, Layout { width: Some(60), repairs: ShownRepairs::Only(repair) }).0
+}
+
+#[test]
+fn the_answer_begins_with_whether_it_is_down_why_and_what_to_do() {
+    let dead = answer(&beside_two_masters(60, &["1 master,fail - 0-5460"]));
+    let parts = [
+        "down? yes: slots 0-5460",
+        "why master n1 does not answer",
+        "first repair 1: bring back n1",
+        "3 nodes",
+    ];
+    assert_says(&dead, &parts, &[]);
+    assert!(collected(false, &[]).starts_with("down? no why no fault was found first nothing 6 nodes"));
+    assert!(answer(&table(1, 0, &WHOLE)).starts_with("down? not by the node tables"));
+    assert!(answer(&beside_two_masters(0, &["4 slave 1"])).starts_with("down? cannot tell"));
+    let full = collected(
+        false,
+        &[(2, "maxmemory:1048576\nrcsim_write_test:OOM\n"), (4, "aof_last_write_status:err\n")],
+    );
+    assert_says(&full, &["down? for writes", "on n2 why n2 uses", "(OOM) first", "6 nodes"], &[]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn waiting_is_the_first_repair_if_a_failover_is_sure_to_come() {
+    let rows = [&["1 master,fail - 0-5460"], &WHOLE[1..4]].concat();
+    let replica = section(4, &rows, "master_link_status:down\nmaster_link_down_since_seconds:16\n");
+    let text = answer(&replica.replace("1699999940000", "1699999984000"));
+    assert_says(
+        &text,
+        &["first wait", "repair 1: wait Check", "all slots are served", "repair 2: wait, "],
+        &[],
+    );
+}
+
+#[test]
+fn a_screen_gets_the_steps_of_one_repair_and_no_wider_line() {
+    let input = beside_two_masters(60, &["1 master,fail - 0-5460"]);
+    let (first, second) = (on_a_screen(&input, 1), on_a_screen(&input, 2));
+    assert_says(&first, &["\nrepair 1: ", "Start n-0101", "--repair N", "\nrepair 2: "], &["CLUSTER FORGET"]);
+    assert_says(&second, &["\nrepair 2: ", "FORGET", "--repair N", "\nrepair 1: "], &["Start n-0101"]);
+    assert!(first.lines().chain(second.lines()).all(|line| line.chars().count() <= 60), "{first}{second}");
+}
+
+#[test]
+fn a_node_keeps_its_name_after_a_failover_a_new_address_and_the_loss_of_another_node() {
+    let after = beside_two_masters(0, &["4 master - 0-5460"]).replace("10.0.0.4", "10.0.7.7");
+    assert_says(
+        &on_a_screen(&table(2, 0, &WHOLE), 1),
+        &["n-0404 04040404  10.0.0.4:6379  replica of n-0101"],
+        &[],
+    );
+    assert_says(&on_a_screen(&after, 1), &["n-0404 04040404  10.0.7.7:6379  master of 0-5460"], &[]);
+    let alike = table(2, 0, &WHOLE).replace(&"04".repeat(20), &format!("0101{}", "04".repeat(18)));
+    assert_says(&on_a_screen(&alike, 1), &["n-0101-0101", "n-0101-0404"], &[]);
+}
