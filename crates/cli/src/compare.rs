@@ -116,7 +116,10 @@ fn print(
 ) -> Result<(), CommandError> {
     match format {
         TableFormat::Json => terminal.exact(&format!("{}\n", comparison.to_json(done)))?,
-        TableFormat::Human => terminal.result(&comparison.human(done))?,
+        TableFormat::Human if terminal.level.is_none() => {
+            terminal.result(&comparison.conclusion(done, terminal.report_width()))?
+        }
+        TableFormat::Human => terminal.result(&comparison.human(done, terminal.report_width()))?,
     }
     Ok(())
 }

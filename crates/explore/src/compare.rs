@@ -2,18 +2,24 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `figures` | what one run says: how long each failover took, what was lost, how much was answered |
+//! | `figures`, `cost` | what one run says: findings, time down, requests and losses, in all and for each fault |
 //! | `results` | finished runs as lines of a file, to go on later and on other machines |
 //! | `merge` | the files of several machines as one |
 //! | `column` | what all runs of one combination say together |
-//! | `table` | the columns as text and as JSON |
-//! | `page` | the columns as a page with plots |
-//! | `plot` | the plots of the page |
+//! | `measure` | the figures by which combinations are ranked, and whether a difference is noise |
+//! | `choice` | the ranking, and the conclusion in words |
+//! | `table` | the cells of the tables, for the terminal and the page |
+//! | `human`, `json`, `page`, `plot` | the comparison as text, as JSON, and as a page with plots |
 //!
 //! All variants run with the same seeds, so that a difference comes from what was varied.
 
+mod choice;
 mod column;
+mod cost;
 mod figures;
+mod human;
+mod json;
+mod measure;
 mod merge;
 mod page;
 mod plot;
@@ -32,6 +38,7 @@ use crate::binary_record::BinaryRecord;
 use crate::failed_run::{FailedRun, FirstFailure};
 use crate::seeds::Seeds;
 use crate::threads;
+use cost::RunCost;
 pub use figures::{FailoverTimes, RunFigures};
 pub use merge::merge;
 pub use page::PageCommands;
@@ -85,17 +92,17 @@ impl Comparison {
         let go_on = || !interrupted.load(Ordering::Relaxed);
         let failed_run = FirstFailure::default();
         let work = |(index, seed): &(usize, u64)| {
-            let options = Options {
-                keep: Keep::Nothing,
-                known_weaknesses: self.known_weaknesses,
-                ..Options::seeded(*seed)
-            };
+            // Known weaknesses are stored apart, so that a file of results serves either way to count them.
+            let options = Options { keep: Keep::Nothing, ..Options::seeded(*seed) };
             let scenario = &self.variants[*index].scenario;
             let run = threads::guarded(|| {
                 // All variants get the plan that is drawn for the servers of the first.
                 let plan = rcsim_runner::plan_for(scenario, *seed, &servers[0])?;
                 let run = rcsim_runner::run_with_servers(&plan, &options, &servers[*index], &go_on, &mut ());
-                run.map(|(summary, report)| RunFigures::of(&summary, &report))
+                run.map(|(summary, report)| RunFigures {
+                    cost: Some(RunCost::of(&summary, &plan, &options)),
+                    ..RunFigures::of(&summary, &report)
+                })
             });
             let figures = go_on().then(|| run.unwrap_or_else(|_| Ok(RunFigures::of_bug())));
             failed_run.catch(*seed, *index, figures.transpose())

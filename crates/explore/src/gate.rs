@@ -20,7 +20,7 @@
 mod builds;
 mod conclusion;
 mod evidence;
-mod frequency;
+pub(crate) mod frequency;
 mod human;
 mod json;
 mod mark;

@@ -454,7 +454,7 @@ fn a_comparison_is_a_page_whose_commands_repeat_it() {
     let command =
         format!("<code>rcsim compare lessons/kill-a-master --vary {timeouts} --seed 1 --seeds 2</code>");
     assert!(html.contains(&command), "{html}");
-    assert!(html.contains("Until all slots are served") && html.ends_with("</html>\n"));
+    assert!(html.contains("<h2>crash n1</h2>") && html.ends_with("</html>\n"));
 }
 
 #[test]

@@ -7,9 +7,15 @@ use rcsim_protocol::SharedSort;
 use rcsim_report::unjudged::id_ranges;
 use rcsim_runner::KnownWeaknesses;
 
-use super::{Compared, Comparison, FailoverTimes, RunFigures, SERVER_PATH, Variant};
+use super::cost::{FaultCost, Outcome};
+use super::measure::{Measure, mean};
+use super::{Compared, Comparison, RunFigures, SERVER_PATH, Variant};
 use crate::binary_record::BinaryRecord;
 use crate::judged::catalogue_order;
+
+const INCONCLUSIVE: &str = "is inconclusive";
+/// If the values of a combination are longer, in characters, all combinations are named by numbers.
+const LONGEST_NAME: usize = 26;
 
 /// A combination with its runs.
 #[derive(Clone, Debug)]
@@ -17,6 +23,8 @@ pub(super) struct Column<'a> {
     /// Its place among all combinations.
     pub(super) index: usize,
     pub(super) variant: &'a Variant,
+    /// Its values, or its number if they are too long or not unique.
+    pub(super) name: String,
     /// By seed.
     pub(super) runs: BTreeMap<u64, &'a RunFigures>,
     known_weaknesses: KnownWeaknesses,
@@ -48,42 +56,118 @@ impl Percentiles {
     }
 }
 
-/// A stage of a failover.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct FailoverStage {
-    pub(super) name: &'static str,
-    of: fn(&FailoverTimes) -> Option<u64>,
+/// A fault with its executions in the runs of each combination.
+#[derive(Clone, Debug)]
+pub(super) struct Fault {
+    pub(super) id: String,
+    /// What it does if that is the same in all runs, and otherwise its id.
+    pub(super) title: String,
+    /// In the order of the columns.
+    pub(super) executions: Vec<Vec<FaultCost>>,
 }
 
-pub(super) const FAIL: FailoverStage = FailoverStage { name: "FAIL", of: |it| it.fail };
-pub(super) const PROMOTED: FailoverStage = FailoverStage { name: "promoted", of: |it| it.promoted };
-pub(super) const SERVED: FailoverStage = FailoverStage { name: "all slots served", of: |it| it.served };
-/// In the order in which they happen.
-pub(super) const STAGES: [FailoverStage; 3] = [FAIL, PROMOTED, SERVED];
+impl Fault {
+    /// The faults of all runs, in the order of their first executions.
+    pub(super) fn all_of(columns: &[Column<'_>]) -> Vec<Fault> {
+        let (mut faults, mut indexes) = (Vec::new(), BTreeMap::new());
+        for (position, column) in columns.iter().enumerate() {
+            for cost in column.runs.values().flat_map(|run| run.faults()) {
+                let title = cost.says.as_ref().unwrap_or(&cost.id);
+                let index = *indexes.entry(cost.id.clone()).or_insert(faults.len());
+                if index == faults.len() {
+                    let executions = vec![Vec::new(); columns.len()];
+                    faults.push(Fault { id: cost.id.clone(), title: title.clone(), executions });
+                } else if faults[index].title != *title {
+                    faults[index].title.clone_from(&cost.id);
+                }
+                faults[index].executions[position].push(cost);
+            }
+        }
+        let titles: Vec<String> = faults.iter().map(|fault| fault.title.clone()).collect();
+        let is_ambiguous =
+            |fault: &&mut Fault| titles.iter().filter(|title| **title == fault.title).count() > 1;
+        for fault in faults.iter_mut().filter(is_ambiguous) {
+            fault.title = format!("{} ({})", fault.title, fault.id);
+        }
+        faults
+    }
+
+    /// Whether anybody noticed it in any run.
+    pub(super) fn has_cost(&self) -> bool {
+        let has_cost =
+            |it: &FaultCost| it.outcome != Outcome::StayedUp || it.not_served > Some(0) || it.lost > Some(0);
+        self.executions.iter().flatten().any(has_cost)
+    }
+}
+
+/// A reason why runs did not pass.
+#[derive(Clone, Debug)]
+pub(super) struct Problem {
+    /// A predicate: `violates S11`.
+    pub(super) says: String,
+    pub(super) runs: usize,
+    pub(super) first_seed: u64,
+}
 
 impl Column<'_> {
     pub(super) fn sum(&self, of: impl Fn(&RunFigures) -> u64) -> u64 {
         self.runs.values().map(|run| of(run)).sum()
     }
 
-    pub(super) fn failovers(&self) -> impl Iterator<Item = &FailoverTimes> {
-        self.runs.values().flat_map(|run| &run.failovers)
+    /// The figure of each run that shows it.
+    pub(super) fn values(&self, measure: Measure) -> Vec<u64> {
+        self.runs.values().filter_map(|run| measure.of(run)).collect()
     }
 
-    /// How the times of a stage are spread, in microseconds, over all failovers that came so far.
-    pub(super) fn spread(&self, stage: FailoverStage) -> Option<Percentiles> {
-        Percentiles::of(self.failovers().filter_map(stage.of))
+    pub(super) fn mean(&self, measure: Measure) -> Option<f64> {
+        mean(&self.values(measure))
     }
 
-    /// The failovers that did not come so far.
-    pub(super) fn missed(&self, stage: FailoverStage) -> u64 {
-        self.failovers().filter(|it| (stage.of)(it).is_none()).count() as u64
+    /// The number of runs that met all expectations, violated no invariant, and were conclusive.
+    pub(super) fn passed(&self) -> usize {
+        self.runs.values().filter(|run| self.problems_of(run).is_empty()).count()
     }
 
-    /// The median in microseconds if a stage that never came takes for ever; `None` for ever.
-    pub(super) fn typical(&self, stage: FailoverStage) -> Option<u64> {
-        let times = self.failovers().map(|it| (stage.of)(it).unwrap_or(u64::MAX));
-        Percentiles::of(times).map(|spread| spread.median).filter(|median| *median < u64::MAX)
+    /// Whether it has runs, and all passed.
+    pub(super) fn passes(&self) -> bool {
+        !self.runs.is_empty() && self.passed() == self.runs.len()
+    }
+
+    /// The reasons why runs did not pass, the most frequent first.
+    pub(super) fn problems(&self) -> Vec<Problem> {
+        let mut problems: BTreeMap<String, Problem> = BTreeMap::new();
+        for (seed, run) in &self.runs {
+            for kind in self.problems_of(run) {
+                // The reason for an inconclusive run has times and names, which differ from seed to seed.
+                let reason = run
+                    .cost
+                    .as_ref()
+                    .and_then(|cost| cost.inconclusive.as_ref())
+                    .filter(|_| kind == INCONCLUSIVE);
+                let says = reason.map_or_else(|| kind.clone(), |reason| format!("{kind} ({reason})"));
+                problems.entry(kind).or_insert(Problem { says, runs: 0, first_seed: *seed }).runs += 1;
+            }
+        }
+        let mut problems: Vec<Problem> = problems.into_values().collect();
+        problems.shared_sort_by_key(|problem| std::cmp::Reverse(problem.runs));
+        problems
+    }
+
+    fn problems_of(&self, run: &RunFigures) -> Vec<String> {
+        let has = |name: &String| format!("has the finding {name}");
+        let mut problems: Vec<String> = match &run.cost {
+            Some(cost) => cost
+                .problems
+                .iter()
+                .cloned()
+                .chain(cost.inconclusive.as_ref().map(|_| INCONCLUSIVE.to_owned()))
+                .collect(),
+            None => run.findings.iter().map(has).collect(),
+        };
+        problems.extend(
+            run.known_weaknesses.iter().filter(|_| self.known_weaknesses == KnownWeaknesses::Fail).map(has),
+        );
+        problems
     }
 
     /// The sum over all runs for each client.
@@ -101,12 +185,6 @@ impl Column<'_> {
             }
         }
         sums
-    }
-
-    /// What all clients together had answered.
-    pub(super) fn answered(&self) -> (u64, u64) {
-        let all = self.runs.values().flat_map(|run| &run.clients);
-        all.fold((0, 0), |(answered, all), it| (answered + it.answered, all + it.operations))
     }
 
     /// The findings that count, each with the seeds that have it.
@@ -156,13 +234,21 @@ impl Comparison {
     /// The combinations with their runs, in order.
     pub(super) fn columns<'a>(&'a self, runs: &'a Compared) -> Vec<Column<'a>> {
         let of = |index| runs.iter().filter(move |((variant, _), _)| *variant == index);
-        let column = |(index, variant)| Column {
+        let is_numbered = self.is_numbered();
+        let column = |(index, variant): (usize, &'a Variant)| Column {
             index,
             variant,
+            name: if is_numbered { format!("#{}", index + 1) } else { variant.name() },
             runs: of(index).map(|((_, seed), run)| (*seed, run)).collect(),
             known_weaknesses: self.known_weaknesses,
         };
         self.variants.iter().enumerate().map(column).collect()
+    }
+
+    /// Whether the combinations are named by numbers.
+    pub(super) fn is_numbered(&self) -> bool {
+        let names: BTreeSet<String> = self.variants.iter().map(Variant::name).collect();
+        names.len() < self.variants.len() || names.iter().any(|name| name.chars().count() > LONGEST_NAME)
     }
 
     /// Whether any variant runs a server binary.
@@ -212,6 +298,16 @@ impl Comparison {
 }
 
 impl Variant {
+    fn name(&self) -> String {
+        let values = self.values.iter().map(|(_, value)| if value.is_empty() { "\"\"" } else { value });
+        values.collect::<Vec<_>>().join(" / ")
+    }
+
+    /// Its values with their keys: `version=redis-8 replicas=2`.
+    pub(super) fn settings(&self) -> String {
+        self.short().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" ")
+    }
+
     /// What is varied, with the last name of its path, and its value here.
     pub(super) fn short(&self) -> impl Iterator<Item = (&str, &str)> {
         self.values.iter().map(|(path, value)| match path.starts_with(SERVER_PATH) {
@@ -239,28 +335,5 @@ mod tests {
         assert_eq!(share(99_999, 100_000), "99.99 %");
         assert_eq!(share(3, 3), "100.00 %");
         assert_eq!(share(0, 0), "–");
-    }
-
-    #[test]
-    fn percentiles_are_those_of_the_failovers_that_came_so_far() {
-        let failovers = (0..=100).map(|ms| FailoverTimes { fail: Some(ms), ..Default::default() });
-        let run = RunFigures { failovers: failovers.collect(), ..RunFigures::default() };
-        let scenario = rcsim_scenario::Scenario::named("x");
-        let variant = Variant { values: Vec::new(), scenario, binaries: Vec::new() };
-        let column = Column {
-            index: 0,
-            variant: &variant,
-            runs: BTreeMap::from([(1, &run)]),
-            known_weaknesses: KnownWeaknesses::Allow,
-        };
-        let spread = Percentiles { low: 5, quarter: 25, median: 50, three_quarters: 75, high: 95 };
-        assert_eq!(
-            (column.spread(FAIL), column.missed(FAIL), column.typical(FAIL)),
-            (Some(spread), 0, Some(50))
-        );
-        assert_eq!(
-            (column.spread(PROMOTED), column.missed(PROMOTED), column.typical(PROMOTED)),
-            (None, 101, None)
-        );
     }
 }

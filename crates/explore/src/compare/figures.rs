@@ -6,6 +6,7 @@ use rcsim_observe::summary::{Availability, Failover, Millis};
 use rcsim_observe::{BinaryReport, Summary};
 use serde_json::{Value, json};
 
+use super::cost::{FaultCost, Outcome, RunCost};
 use crate::outcome::{texts, unjudged_ids};
 use crate::signature::BUG;
 
@@ -39,6 +40,8 @@ pub struct RunFigures {
     pub known_weaknesses: BTreeSet<String>,
     /// The ids of the invariants and expectations that were not judged.
     pub unjudged: BTreeSet<String>,
+    /// `None` after a panic, and in the files of earlier releases.
+    pub(super) cost: Option<RunCost>,
 }
 
 /// The cause of a failover without a fault, and without an operator.
@@ -83,12 +86,37 @@ impl RunFigures {
                 .map(|it| it.id.clone())
                 .chain(unjudged_ids(report))
                 .collect(),
+            cost: None,
         }
     }
 
     /// Those of a run that ended in a panic.
     pub(super) fn of_bug() -> RunFigures {
         RunFigures { findings: BTreeSet::from([BUG.to_owned()]), ..RunFigures::default() }
+    }
+
+    /// Whether both can be figures of the same run. Those of an earlier release lack the cost.
+    pub(super) fn agrees_with(&self, other: &RunFigures) -> bool {
+        let without_cost = |run: &RunFigures| RunFigures { cost: None, ..run.clone() };
+        self == other
+            || (self.cost.is_none() != other.cost.is_none() && without_cost(self) == without_cost(other))
+    }
+
+    /// The cost of each fault. Earlier releases stored only the masters that were lost, in their order.
+    pub(super) fn faults(&self) -> Vec<FaultCost> {
+        let of_failover = |(times, number): (&FailoverTimes, u32)| FaultCost {
+            id: format!("lost master {number}"),
+            down_us: times.served,
+            outcome: match (times.served, times.promoted) {
+                (None, _) => Outcome::StillDown,
+                (_, None) => Outcome::RiddenOut,
+                _ => Outcome::Failover,
+            },
+            ..FaultCost::default()
+        };
+        self.cost
+            .as_ref()
+            .map_or_else(|| self.failovers.iter().zip(1..).map(of_failover).collect(), |it| it.faults.clone())
     }
 
     /// As a line of a file has it.
@@ -106,6 +134,9 @@ impl RunFigures {
         });
         if !self.unjudged.is_empty() {
             object["unjudged"] = json!(self.unjudged);
+        }
+        if let Some(cost) = &self.cost {
+            object["cost"] = cost.to_json();
         }
         object
     }
@@ -135,6 +166,10 @@ impl RunFigures {
             findings: names("findings")?,
             known_weaknesses: names("known_weaknesses")?,
             unjudged: texts(&value["unjudged"]).collect(),
+            cost: match &value["cost"] {
+                Value::Null => None,
+                cost => Some(RunCost::from_json(cost)?),
+            },
         })
     }
 }

@@ -86,7 +86,7 @@ fn widened(seeds: Seeds, more: impl Iterator<Item = u64>) -> Option<Seeds> {
 
 fn join(runs: &mut Compared, more: Compared, path: &Path) -> Result<(), ResultsError> {
     for (run, figures) in more {
-        if runs.get(&run).is_some_and(|known| *known != figures) {
+        if runs.get(&run).is_some_and(|known| !known.agrees_with(&figures)) {
             return Err(ResultsError::Contradiction { path: path.display().to_string(), seed: run.1 });
         }
         runs.insert(run, figures);

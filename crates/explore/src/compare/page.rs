@@ -2,17 +2,21 @@
 
 use std::fmt;
 
-use rcsim_protocol::SharedSort;
 use rcsim_report::markup::{COLORS, text};
 
-use super::column::{Column, FAIL, FailoverStage, PROMOTED, Percentiles, SERVED, STAGES, share};
-use super::plot::{Axis, AxisUnit, Drawing, PlotRow, mark, plot};
+use super::choice::Choice;
+use super::column::{Column, Fault, Percentiles};
+use super::cost::{FaultCost, Outcome};
+use super::plot::{Axis, AxisUnit, PlotRow, mark, plot};
+use super::table::{self, Table};
 use super::{Compared, Comparison, RunFigures, Variant};
 
 const STYLE: &str = include_str!("page.css");
 const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
 const HOW_TO_READ: &str = "The line spans the 5th to the 95th percentile, its thick part covers the middle half of the runs, and \
  the mark is the median.";
+const LEGEND: &str = "Means. “Down” is the time in which some slot was not served, “served” the share of requests that \
+    succeeded, and “lost” the number of acknowledged writes that are gone.";
 
 /// The commands that the page names.
 pub struct PageCommands<'a> {
@@ -28,115 +32,45 @@ impl fmt::Debug for PageCommands<'_> {
     }
 }
 
-type ColumnCount = fn(&Column<'_>) -> u64;
-
-/// Something that is better the less there is of it.
-struct Drawback {
-    /// What the combination with the least of it is.
-    best: &'static str,
-    name: &'static str,
-    of: ColumnCount,
-    says: fn(&Column<'_>) -> String,
-}
-
-const COSTS: [Drawback; 5] = [
-    Drawback {
-        best: "Recovers soonest",
-        name: "time until all slots are served",
-        of: |column| column.typical(SERVED).unwrap_or(u64::MAX),
-        says: |column| match column.typical(SERVED) {
-            Some(micros) => {
-                format!("all slots served after {}", Axis::new(AxisUnit::Time, 0, micros).says(micros))
-            }
-            None if column.failovers().next().is_none() => "no master was lost".to_owned(),
-            None => "most failovers never ended".to_owned(),
-        },
-    },
-    Drawback {
-        best: "Fewest needless failovers",
-        name: "needless failovers",
-        of: |column| column.sum(|run| run.needless),
-        says: |column| column.sum(|run| run.needless).to_string(),
-    },
-    Drawback {
-        best: "Fewest writes lost",
-        name: "lost writes",
-        of: |column| column.sum(|run| run.lost),
-        says: |column| column.sum(|run| run.lost).to_string(),
-    },
-    Drawback {
-        best: "Fewest writes unreachable at the end",
-        name: "unreachable writes",
-        of: |column| column.sum(|run| run.unreachable),
-        says: |column| column.sum(|run| run.unreachable).to_string(),
-    },
-    Drawback {
-        best: "Most operations answered",
-        name: "operations answered",
-        of: |column| {
-            let (answered, operations) = column.answered();
-            operations.saturating_sub(answered).saturating_mul(1_000_000) / operations.max(1)
-        },
-        says: |column| {
-            let (answered, operations) = column.answered();
-            share(answered, operations)
-        },
-    },
-];
-
-/// What is counted, with the title of its plot.
-const COUNTS: [(&str, ColumnCount); 4] = [
-    ("Needless failovers: promotions without a fault", |column| column.sum(|run| run.needless)),
-    ("Failed masters that no replica replaced, whether they came back or not", |column| {
-        column.missed(PROMOTED)
-    }),
-    ("Acknowledged writes that were lost", |column| column.sum(|run| run.lost)),
-    ("Acknowledged writes that cannot be read at the end", |column| column.sum(|run| run.unreachable)),
-];
-
 impl Comparison {
     /// The comparison as HTML.
     pub fn page(&self, runs: &Compared, commands: &PageCommands<'_>) -> String {
-        let columns = self.columns(runs);
-        let scenario = self.variants.first().map_or("", |variant| &variant.scenario.name);
-        let head = self.head().join(", ");
-        let servers: String =
-            self.describe_servers(runs).iter().map(|line| format!("<p>{}</p>\n", text(line))).collect();
+        let choice = Choice::among(self.columns(runs));
+        let columns = &choice.columns[..];
+        let scenario = text(self.variants.first().map_or("", |variant| &variant.scenario.name));
+        let (varied, subject) = (text(&self.varied()), text(&self.subject(runs)));
+        let sections = [
+            section("Conclusion", &self.conclusion_part(&choice, runs)),
+            faults(columns),
+            self.clients_part(columns),
+            section("Findings", &findings(columns, commands)),
+            section("Repeat this comparison", &format!("<p><code>{}</code></p>\n", text(&commands.again))),
+        ]
+        .concat();
         format!(
             "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
              <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
              <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
-             <title>{} compared: {}</title>\n<style>\n{COLORS}{STYLE}</style>\n</head>\n<body>\n<main>\n\
-             <h1>{} compared</h1>\n<p>Scenario: {}. {}</p>\n{servers}{}{}{}{}{}{}{}</main>\n</body>\n</html>\n",
-            text(&head),
-            text(scenario),
-            text(&head),
-            text(scenario),
-            self.seeds_say(runs),
-            section("At a glance", "glance", &glance(&columns)),
-            section("After a master fails", "", &recovery(&columns)),
-            section("Side effects", "", &costs(&columns)),
-            self.clients_part(&columns),
-            section("Findings", "", &findings(&columns, commands)),
-            section("All figures", "", &self.figures_part(&columns)),
-            section(
-                "Repeat this comparison",
-                "",
-                &format!("<p><code>{}</code></p>\n", text(&commands.again))
-            ),
+             <title>{varied} compared: {scenario}</title>\n<style>\n{COLORS}{STYLE}</style>\n</head>\n<body>\n<main>\n\
+             <h1>{varied} compared</h1>\n<p>{subject}</p>\n{sections}</main>\n</body>\n</html>\n"
         )
     }
 
-    fn seeds_say(&self, runs: &Compared) -> String {
-        let (first, last, count) = (self.seeds.first(), self.seeds.last(), self.seeds.count());
-        let all = self.variants.len() as u64 * count;
-        let part = match runs.len() as u64 {
-            done if done < all => format!(" Only {done} of {all} runs are finished."),
-            _ => String::new(),
-        };
+    /// The first screen: the answer, and the figures that it rests on.
+    fn conclusion_part(&self, choice: &Choice<'_>, runs: &Compared) -> String {
+        let columns = &choice.columns[..];
+        let item = |(label, says): (&str, String)| format!("<dt>{label}</dt><dd>{}</dd>\n", text(&says));
+        let items: String = choice.conclusion().into_iter().map(item).collect();
+        let numbers = columns
+            .iter()
+            .filter(|_| self.is_numbered())
+            .map(|it| format!("{}: {}", it.name, it.variant.settings()));
+        let notes = numbers.chain([LEGEND.to_owned()]).chain(self.notes(columns, runs));
         format!(
-            "Each combination ran with the same {count} seeds ({first} to {last}), so differences come from the \
-             settings.{part}"
+            "<p>{}</p>\n<dl>\n{items}</dl>\n{}{}",
+            text(&choice.opening()),
+            figures(&table::totals(columns), columns),
+            notes.map(|it| note(&it)).collect::<String>()
         )
     }
 
@@ -158,63 +92,13 @@ impl Comparison {
         let least = all.iter().flat_map(|(_, spreads)| spreads).flatten().map(|spread| spread.low).min();
         let axis = Axis::new(AxisUnit::Percent, least.unwrap_or(0), 10_000);
         let plots = all.iter().map(|(client, spreads)| {
-            let drawing = |spread: &Option<Percentiles>| spread.map_or(Drawing::Nothing, Drawing::Range);
             let rows: Vec<PlotRow> =
-                columns.iter().zip(spreads).map(|(column, spread)| row(column, drawing(spread))).collect();
+                columns.iter().zip(spreads).map(|(column, spread)| row(column, *spread)).collect();
             plot(client, axis, &rows)
         });
         let plots: String = plots.collect();
-        let text = "<p class=\"note\">Operations answered in each run, as a percentage of the scheduled \
-             operations.</p>\n";
-        section("Availability for clients", "", &format!("{text}{plots}"))
-    }
-
-    /// The same table as on the command line: the exact figures, and the text alternative of the plots.
-    fn figures_part(&self, columns: &[Column<'_>]) -> String {
-        let clients = self.clients();
-        let mut head = self.head();
-        head.push("runs".to_owned());
-        head.extend(STAGES.map(|stage| stage.name.to_owned()));
-        head.extend(["never replaced", "needless", "lost", "unreachable", "answered"].map(str::to_owned));
-        head.extend(clients.iter().map(|client| format!("answered to {client}")));
-        let cells = |column: &Column<'_>| {
-            let mut cells: Vec<String> =
-                column.variant.values.iter().map(|(_, value)| value.clone()).collect();
-            cells.push(column.runs.len().to_string());
-            cells.extend(STAGES.map(|stage| {
-                let axis = Axis::new(AxisUnit::Time, 0, u64::MAX / 8);
-                let says = |it: Percentiles| {
-                    format!("{}, {} to {}", axis.says(it.median), axis.says(it.low), axis.says(it.high))
-                };
-                column.spread(stage).map_or("–".to_owned(), says)
-            }));
-            let counts = [
-                column.missed(PROMOTED),
-                column.sum(|run| run.needless),
-                column.sum(|run| run.lost),
-                column.sum(|run| run.unreachable),
-            ];
-            cells.extend(counts.map(|count| count.to_string()));
-            let (answered, operations) = column.answered();
-            cells.push(share(answered, operations));
-            let sums = column.clients();
-            cells.extend(clients.iter().map(|client| {
-                let sum = sums.iter().find(|sum| sum.client == *client);
-                sum.map_or("–".to_owned(), |sum| share(sum.answered, sum.operations))
-            }));
-            cells
-        };
-        let text_before =
-            "<p class=\"note\">Times since a master failed: median, 5th to 95th percentile.</p>\n";
-        text_before.to_owned()
-            + &table(
-                "all",
-                &head,
-                &columns
-                    .iter()
-                    .map(|column| cells(column).iter().map(|it| text(it)).collect())
-                    .collect::<Vec<_>>(),
-            )
+        let sums = self.by_client(columns).map(|rows| figures(&rows, columns)).unwrap_or_default();
+        section("Requests served in each run", &format!("{sums}{plots}"))
     }
 }
 
@@ -224,125 +108,82 @@ fn answered(run: &RunFigures, client: &str) -> Option<u64> {
     (client.answered * 10_000).checked_div(client.operations)
 }
 
-fn section(title: &str, class: &str, body: &str) -> String {
-    format!("<section class=\"{class}\">\n<h2>{title}</h2>\n{body}</section>\n")
+fn section(title: &str, body: &str) -> String {
+    format!("<section>\n<h2>{title}</h2>\n{body}</section>\n")
 }
 
-/// The name of a combination: its values.
-fn name(column: &Column<'_>) -> String {
-    column.variant.values.iter().map(|(_, value)| value.as_str()).collect::<Vec<_>>().join(", ")
+fn note(says: &str) -> String {
+    format!("<p class=\"note\">{}</p>\n", text(says))
 }
 
-fn row(column: &Column<'_>, drawing: Drawing) -> PlotRow {
-    PlotRow { name: name(column), combination: column.index, drawing, warning: None }
+fn row(column: &Column<'_>, spread: Option<Percentiles>) -> PlotRow {
+    PlotRow { name: column.name.clone(), combination: column.index, spread, warning: None }
 }
 
-/// Which combination is best at what, and which one is worst.
-fn glance(columns: &[Column<'_>]) -> String {
-    let mut items = String::new();
-    let mut same = Vec::new();
-    for cost in COSTS {
-        let of = |column: &Column<'_>| (cost.of)(column);
-        let (least, most) = (columns.iter().map(of).min(), columns.iter().map(of).max());
-        if least == most {
-            let says = columns.first().map(cost.says).unwrap_or_default();
-            same.push(format!("{} ({says})", cost.name));
-            continue;
-        }
-        let with = |wanted| {
-            let named = columns.iter().filter(|column| Some(of(column)) == wanted);
-            let named: Vec<&Column<'_>> = named.collect();
-            let names: Vec<String> =
-                named.iter().map(|it| format!("{}<b>{}</b>", mark(it.index), text(&name(it)))).collect();
-            format!("{}: {}", names.join(" and "), text(&(cost.says)(named[0])))
-        };
-        items.push_str(&format!(
-            "<dt>{}</dt><dd>{}</dd><dd class=\"note\">worst: {}</dd>\n",
-            cost.best,
-            with(least),
-            with(most)
-        ));
-    }
-    let same = match same.as_slice() {
-        [] => String::new(),
-        same => format!("<p class=\"note\">No difference: {}.</p>\n", text(&same.join(", "))),
+/// A section for each fault that had a cost. All plots have one scale.
+fn faults(columns: &[Column<'_>]) -> String {
+    let faults = Fault::all_of(columns);
+    let spread = |executions: &[FaultCost]| Percentiles::of(executions.iter().filter_map(|it| it.down_us));
+    let longest =
+        faults.iter().flat_map(|fault| &fault.executions).filter_map(|it| spread(it)).map(|it| it.high).max();
+    let axis = Axis::new(AxisUnit::Time, 0, longest.unwrap_or(0));
+    let plot_row = |(column, executions): (&Column<'_>, &Vec<FaultCost>)| {
+        let is_bad = executions.iter().any(|it| it.outcome >= Outcome::Needless);
+        PlotRow { warning: is_bad.then(|| table::outcome(executions)), ..row(column, spread(executions)) }
     };
-    format!("<dl>\n{items}</dl>\n{same}")
-}
-
-/// When the stages of the failovers came, on one scale.
-fn recovery(columns: &[Column<'_>]) -> String {
-    if columns.iter().all(|column| column.failovers().next().is_none()) {
-        return "<p>No master failed, so there was nothing to recover from.</p>\n".to_owned();
-    }
-    let spreads = columns.iter().flat_map(|column| STAGES.map(|stage| column.spread(stage)));
-    let axis = Axis::new(AxisUnit::Time, 0, spreads.flatten().map(|spread| spread.high).max().unwrap_or(0));
-    let stage = |title: &str, stage: FailoverStage| {
-        let rows = columns.iter().map(|column| {
-            let (missed, all) = (column.missed(stage), column.failovers().count());
-            let warning = (missed > 0).then(|| format!("{missed} of {all} never"));
-            let drawing = column.spread(stage).map_or(Drawing::Nothing, Drawing::Range);
-            PlotRow { warning, ..row(column, drawing) }
-        });
-        plot(title, axis, &rows.collect::<Vec<_>>())
+    let of_fault = |fault: &Fault| {
+        let rows: Vec<PlotRow> = columns.iter().zip(&fault.executions).map(plot_row).collect();
+        let body = figures(&table::of_fault(fault, columns), columns)
+            + &plot("Time down", axis, &rows)
+            + &note(HOW_TO_READ);
+        section(&text(&table::fault_title(fault)), &body)
     };
-    let plots = [
-        stage("Until all slots are served", SERVED),
-        stage("Until a replica is promoted", PROMOTED),
-        stage("Until the first node marks the master as FAIL", FAIL),
-    ];
-    format!("<p class=\"note\">{HOW_TO_READ}</p>\n{}", plots.concat())
+    faults
+        .iter()
+        .filter(|fault| fault.has_cost())
+        .map(of_fault)
+        .chain(table::harmless(&faults).map(|it| note(&it)))
+        .collect()
 }
 
-/// What is counted over all runs. What no combination has is named without a plot.
-fn costs(columns: &[Column<'_>]) -> String {
-    let (mut plots, mut none) = (String::new(), Vec::new());
-    for (title, of) in COUNTS {
-        let most = columns.iter().map(of).max().unwrap_or(0);
-        if most == 0 {
-            none.push(format!("<li>{title}: none</li>\n"));
-            continue;
-        }
-        let rows: Vec<PlotRow> = columns.iter().map(|column| row(column, Drawing::Bar(of(column)))).collect();
-        plots.push_str(&plot(title, Axis::new(AxisUnit::Count, 0, most), &rows));
-    }
-    let none = if none.is_empty() {
-        String::new()
-    } else {
-        format!("<ul class=\"note\">\n{}</ul>\n", none.concat())
-    };
-    format!("<p class=\"note\">The sum of all runs.</p>\n{plots}{none}")
-}
-
-/// The findings of each combination, with a command that shows one run.
+/// Why runs did not pass, and the known weaknesses, each with a command that shows one run.
 fn findings(columns: &[Column<'_>], commands: &PageCommands<'_>) -> String {
+    let cells = |column: &Column<'_>, says: &str, runs: usize, seed: u64| {
+        vec![
+            format!("{}{}", mark(column.index), text(&column.name)),
+            text(says),
+            format!("{runs} of {}", column.runs.len()),
+            format!("<code>{}</code>", text(&(commands.of_run)(column.variant, seed))),
+        ]
+    };
     let mut rows = Vec::new();
     for column in columns {
-        let counting = column.findings().into_iter().map(|found| (found, ""));
-        let known = column.known_weaknesses().into_iter().map(|found| (found, " (known weakness)"));
-        for ((found, seeds), remark) in counting.chain(known) {
-            rows.push((
-                (!remark.is_empty(), found.to_owned(), column.index),
-                vec![
-                    format!("{}{remark}", text(found)),
-                    format!("{}{}", mark(column.index), text(&name(column))),
-                    format!("{} of {}", seeds.len(), column.runs.len()),
-                    format!("<code>{}</code>", text(&(commands.of_run)(column.variant, seeds[0]))),
-                ],
-            ));
-        }
+        rows.extend(column.problems().iter().map(|it| cells(column, &it.says, it.runs, it.first_seed)));
+    }
+    for column in columns {
+        let known = column.known_weaknesses().into_iter();
+        rows.extend(
+            known.map(|(id, seeds)| cells(column, &format!("{id} (known weakness)"), seeds.len(), seeds[0])),
+        );
     }
     if rows.is_empty() {
         return "<p>None.</p>\n".to_owned();
     }
-    // Those that count first, and the combinations of one finding below each other.
-    rows.shared_sort();
-    let head = ["finding", "combination", "runs", "its first run"].map(str::to_owned);
-    table("found", &head, &rows.into_iter().map(|(_, row)| row).collect::<Vec<_>>())
+    html_table("found", &["combination", "finding", "runs", "its first run"].map(str::to_owned), &rows)
+}
+
+/// A table with a row for each combination.
+fn figures(table: &Table, columns: &[Column<'_>]) -> String {
+    let cells = |(row, column): (&Vec<String>, &Column<'_>)| {
+        let mut cells: Vec<String> = row.iter().map(|cell| text(cell)).collect();
+        cells[0].insert_str(0, &mark(column.index));
+        cells
+    };
+    html_table("all", &table[0], &table[1..].iter().zip(columns).map(cells).collect::<Vec<_>>())
 }
 
 /// A table whose cells are HTML. One that is too wide scrolls, also with the keyboard.
-fn table(class: &str, head: &[String], rows: &[Vec<String>]) -> String {
+fn html_table(class: &str, head: &[String], rows: &[Vec<String>]) -> String {
     let head: String = head.iter().map(|name| format!("<th scope=\"col\">{}</th>", text(name))).collect();
     let row = |cells: &Vec<String>| {
         let others: String = cells[1..].iter().map(|cell| format!("<td>{cell}</td>")).collect();

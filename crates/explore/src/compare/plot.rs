@@ -41,8 +41,6 @@ pub(super) enum AxisUnit {
     Time,
     /// Hundredths of a percent.
     Percent,
-    /// Things that are counted.
-    Count,
 }
 
 /// An axis with round numbers.
@@ -90,7 +88,6 @@ impl Axis {
             }
             AxisUnit::Time => (decimal((value + 5_000) / 10_000), " s"),
             AxisUnit::Percent => (decimal(value), " %"),
-            AxisUnit::Count => (value.to_string(), ""),
         }
     }
 
@@ -136,25 +133,15 @@ fn round_step(range: u64, unit: AxisUnit) -> u64 {
     steps.filter(|step| *step >= least).find(|step| range.div_ceil(*step) <= MOST_STEPS).unwrap_or(range)
 }
 
-/// What a row shows.
-#[derive(Clone, Debug)]
-pub(super) enum Drawing {
-    /// Values of many runs.
-    Range(Percentiles),
-    /// A sum.
-    Bar(u64),
-    /// No value.
-    Nothing,
-}
-
 /// A row of a plot.
 #[derive(Clone, Debug)]
 pub(super) struct PlotRow {
     pub(super) name: String,
     /// The number of the combination.
     pub(super) combination: usize,
-    pub(super) drawing: Drawing,
-    /// What the drawing cannot show, such as failovers that never came.
+    /// `None` if no run has a value.
+    pub(super) spread: Option<Percentiles>,
+    /// What the drawing cannot show, such as an outage that did not end.
     pub(super) warning: Option<String>,
 }
 
@@ -170,20 +157,16 @@ pub(super) fn plot(title: &str, axis: Axis, rows: &[PlotRow]) -> String {
 
 impl PlotRow {
     fn html(&self, axis: Axis) -> String {
-        let (drawn, short, range) = match &self.drawing {
-            Drawing::Range(spread) => {
+        let (drawn, short, range) = match self.spread {
+            Some(spread) => {
                 let range = format!("{}–{}", axis.number(spread.low).0, axis.says(spread.high));
-                (self.range(axis, *spread), axis.says(spread.median), range)
+                (self.range(axis, spread), axis.says(spread.median), range)
             }
-            Drawing::Bar(value) => (bar(axis, *value), axis.says(*value), String::new()),
-            Drawing::Nothing => (String::new(), "–".to_owned(), String::new()),
+            None => (String::new(), "–".to_owned(), String::new()),
         };
-        let spoken = match &self.drawing {
-            Drawing::Range(_) => {
-                format!("median {short}, 5th to 95th percentile {}", range.replace('–', " to "))
-            }
-            Drawing::Bar(_) => short.clone(),
-            Drawing::Nothing => "no value".to_owned(),
+        let spoken = match self.spread {
+            Some(_) => format!("median {short}, 5th to 95th percentile {}", range.replace('–', " to ")),
+            None => "no value".to_owned(),
         };
         let warning = self.warning.as_deref().map(text);
         let spoken = std::iter::once(spoken).chain(warning.clone()).collect::<Vec<_>>().join("; ");
@@ -214,10 +197,6 @@ impl PlotRow {
     }
 }
 
-fn bar(axis: Axis, value: u64) -> String {
-    format!("<rect class=\"bar\" x=\"0\" y=\"22%\" width=\"{}\" height=\"56%\"/>", axis.at(value))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -238,7 +217,7 @@ mod tests {
         let share = Axis::new(AxisUnit::Percent, 9_871, 10_000);
         let says: Vec<String> = share.ticks().map(|tick| share.tick(tick)).collect();
         assert_eq!(says, ["98.5 %", "99 %", "99.5 %", "100 %"]);
-        for (unit, most) in [(AxisUnit::Count, 0), (AxisUnit::Count, u64::MAX / 8), (AxisUnit::Time, 0)] {
+        for (unit, most) in [(AxisUnit::Time, u64::MAX / 8), (AxisUnit::Time, 0)] {
             let axis = Axis::new(unit, 0, most);
             assert!(
                 axis.steps >= 1 && axis.steps <= MOST_STEPS && axis.step * axis.steps >= most,

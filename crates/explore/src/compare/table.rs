@@ -1,163 +1,159 @@
-//! A comparison as text, and as JSON.
+//! The cells of the tables, and the notes beside them. The terminal and the page show the same.
 
-use std::collections::BTreeMap;
+use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 
-use rcsim_report::table::{Align, table};
-use serde_json::{Map, Value, json};
-
-use super::column::{Column, FAIL, PROMOTED, Percentiles, SERVED, STAGES, share};
+use super::column::{Column, Fault, share};
+use super::cost::{FaultCost, Outcome};
+use super::measure::{Measure, count, mean, time};
 use super::{Compared, Comparison};
-use crate::binary_record::BinaryRecord;
 
-const LEGEND: &str = "\
-The time columns show the ms since a master failed, as median [5th..95th percentile].
-Column `never`: the number of failed masters that no replica replaced, including masters that came back by themselves.
-Column `needless`: the number of replicas that were promoted although no fault had happened.
-Column `lost`: the number of acknowledged writes that were lost, summed over all runs.
-Column `unreachable`: acknowledged writes that still exist, but that no client can read at the end.
-Column `answered`: the share of client operations that succeeded.
-Column `findings`: each violated invariant or expectation, with the number of runs that violated it.";
+/// Stands for a figure that was not measured.
+const NONE: &str = "–";
+
+/// A head, and a row for each combination that begins with its name.
+pub(super) type Table = Vec<Vec<String>>;
+
+fn table(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> Table {
+    std::iter::once(head.iter().map(|name| (*name).to_owned()).collect()).chain(rows).collect()
+}
+
+/// The mean and the greatest of some times. Those of an outage that did not end are lower bounds.
+fn times(micros: &[u64], is_open: bool) -> [String; 2] {
+    let says = |micros: f64| format!("{}{}", if is_open { "≥ " } else { "" }, time(micros));
+    [mean(micros), micros.iter().max().map(|most| *most as f64)].map(|it| it.map_or(NONE.to_owned(), says))
+}
+
+/// The means of the whole runs.
+pub(super) fn totals(columns: &[Column<'_>]) -> Table {
+    let row = |column: &Column<'_>| {
+        let cell = |measure: Measure| column.mean(measure).map_or(NONE.to_owned(), |mean| measure.says(mean));
+        let [down, worst] = times(&column.values(Measure::Down), column.mean(Measure::StaysDown) > Some(0.0));
+        let passed = format!("{}/{}", column.passed(), column.runs.len());
+        vec![
+            column.name.clone(),
+            passed,
+            down,
+            worst,
+            cell(Measure::NotServed),
+            cell(Measure::Lost),
+            cell(Measure::Needless),
+        ]
+    };
+    let mut rows = table(
+        &["per run", "passed", "down", "worst", "served", "lost", "needless failovers"],
+        columns.iter().map(row),
+    );
+    if columns.iter().all(|column| column.mean(Measure::Needless) <= Some(0.0)) {
+        rows.iter_mut().for_each(|row| row.truncate(row.len() - 1));
+    }
+    rows
+}
+
+/// The means of the executions of one fault.
+pub(super) fn of_fault(fault: &Fault, columns: &[Column<'_>]) -> Table {
+    let row = |(column, executions): (&Column<'_>, &Vec<FaultCost>)| {
+        let values = |of: fn(&FaultCost) -> Option<u64>| executions.iter().filter_map(of).collect::<Vec<_>>();
+        let counted = |of| mean(&values(of)).map_or(NONE.to_owned(), count);
+        let is_open = executions.iter().any(|it| it.outcome == Outcome::StillDown);
+        let [down, worst] = times(&values(|it| it.down_us), is_open);
+        vec![
+            column.name.clone(),
+            down,
+            worst,
+            counted(|it| it.not_served),
+            counted(|it| it.lost),
+            outcome(executions),
+        ]
+    };
+    table(
+        &["", "down", "worst", "unserved", "lost", "outcome"],
+        columns.iter().zip(&fault.executions).map(row),
+    )
+}
+
+/// The worst outcome, and how often it came unless always.
+pub(super) fn outcome(executions: &[FaultCost]) -> String {
+    let Some(worst) = executions.iter().map(|it| it.outcome).max() else {
+        return "did not happen".to_owned();
+    };
+    let word =
+        if worst == Outcome::Unknown { "no failover".to_owned() } else { worst.word().replace('-', " ") };
+    match executions.iter().filter(|it| it.outcome == worst).count() {
+        all if all == executions.len() => word,
+        some => format!("{word} in {} %", (some * 100 / executions.len()).max(1)),
+    }
+}
+
+/// The title of a fault, with a warning if its figures are not its own.
+pub(super) fn fault_title(fault: &Fault) -> String {
+    let overlaps = fault.executions.iter().flatten().any(|it| it.overlaps);
+    format!("{}{}", fault.title, if overlaps { " (includes the cost of faults that overlap it)" } else { "" })
+}
+
+/// A sentence about the faults that nobody noticed.
+pub(super) fn harmless(faults: &[Fault]) -> Option<String> {
+    let titles: Vec<String> = faults.iter().filter(|it| !it.has_cost()).map(|it| it.title.clone()).collect();
+    (!titles.is_empty()).then(|| format!("No cost in any run: {}.", enumerated(&titles, "and")))
+}
 
 impl Comparison {
-    /// The comparison as a table: a row for each combination. If there are several clients, a second table has the
-    /// availability of each.
-    pub fn human(&self, runs: &Compared) -> String {
-        let columns = self.columns(runs);
-        let mut parts = vec![self.figures(&columns)];
+    /// The names of what is varied.
+    pub(super) fn varied(&self) -> String {
+        let first = self.variants.first().into_iter().flat_map(|variant| variant.short());
+        first.map(|(name, _)| name).collect::<Vec<_>>().join(" / ")
+    }
+
+    /// The scenario and the seeds.
+    pub(super) fn subject(&self, runs: &Compared) -> String {
+        let scenario = self.variants.first().map_or("", |variant| &variant.scenario.name);
+        let all = self.seeds.count().saturating_mul(self.variants.len() as u64);
+        let part = match runs.len() as u64 {
+            done if done < all => format!(" Only {done} of {all} runs are finished."),
+            _ => String::new(),
+        };
+        let (seeds, first) = (counted_with_commas(self.seeds.count(), "seed"), self.seeds.first());
+        format!("Scenario: {scenario}. Each {} ran with {seeds}, from seed {first}.{part}", self.varied())
+    }
+
+    /// The share of each client's requests that was served, if there are several clients.
+    pub(super) fn by_client(&self, columns: &[Column<'_>]) -> Option<Table> {
         let clients = self.clients();
-        if clients.len() > 1 {
-            parts.push(format!("Operations answered, by client:\n{}", self.availability(&clients, &columns)));
-        }
-        parts.extend(self.allowed_weaknesses(&columns));
-        parts.extend(Some(self.describe_servers(runs).join("\n")).filter(|lines| !lines.is_empty()));
-        format!("{}\n\n{LEGEND}\n", parts.join("\n\n"))
-    }
-
-    /// The names of what is varied, as the first cells of a head.
-    pub(super) fn head(&self) -> Vec<String> {
-        let varied = self.variants.first().map(|variant| variant.short().map(|(name, _)| name.to_owned()));
-        varied.into_iter().flatten().collect()
-    }
-
-    fn figures(&self, columns: &[Column<'_>]) -> String {
-        let mut head = self.head();
-        let mut align = vec![Align::Left; head.len()];
-        head.push("runs".to_owned());
-        head.extend(STAGES.map(|stage| stage.name.to_owned()));
-        head.extend(["never", "needless", "lost", "unreachable", "answered", "findings"].map(str::to_owned));
-        align.resize(head.len() - 1, Align::Right);
-        align.push(Align::Left);
-        let row = |column: &Column<'_>| {
-            let mut row: Vec<String> = column.variant.values.iter().map(|(_, value)| value.clone()).collect();
-            row.push(column.runs.len().to_string());
-            row.extend(STAGES.map(|stage| column.spread(stage).map_or("–".to_owned(), millis)));
-            row.push(column.missed(PROMOTED).to_string());
-            row.push(column.sum(|run| run.needless).to_string());
-            row.push(column.sum(|run| run.lost).to_string());
-            row.push(column.sum(|run| run.unreachable).to_string());
-            let (answered, operations) = column.answered();
-            row.push(share(answered, operations));
-            row.push(with_run_counts(column.findings()));
-            row
-        };
-        let rows: Vec<Vec<String>> = std::iter::once(head).chain(columns.iter().map(row)).collect();
-        table(&rows, &align).join("\n")
-    }
-
-    /// The known weaknesses that do not count as findings. Without them, a build with a known bug and a build that fixes
-    /// it would have the same rows.
-    fn allowed_weaknesses(&self, columns: &[Column<'_>]) -> Option<String> {
-        if columns.iter().all(|column| column.known_weaknesses().is_empty()) {
-            return None;
-        }
-        let mut head = self.head();
-        head.push("known weaknesses".to_owned());
-        let align = vec![Align::Left; head.len()];
-        let row = |column: &Column<'_>| {
-            let found = Some(with_run_counts(column.known_weaknesses())).filter(|found| !found.is_empty());
-            let values = column.variant.values.iter().map(|(_, value)| value.clone());
-            values.chain([found.unwrap_or_else(|| "none".to_owned())]).collect()
-        };
-        let rows: Vec<Vec<String>> = std::iter::once(head).chain(columns.iter().map(row)).collect();
-        Some(format!(
-            "Known weaknesses of real servers, which count as findings only with `--known-weaknesses fail`:\n{}",
-            table(&rows, &align).join("\n")
-        ))
-    }
-
-    fn availability(&self, clients: &[&str], columns: &[Column<'_>]) -> String {
-        let mut head = self.head();
-        let mut align = vec![Align::Left; head.len()];
-        head.extend(clients.iter().map(|client| (*client).to_owned()));
-        align.resize(head.len(), Align::Right);
         let row = |column: &Column<'_>| {
             let sums = column.clients();
             let of = |client: &&str| {
                 let sum = sums.iter().find(|sum| sum.client == *client);
-                sum.map_or("–".to_owned(), |sum| share(sum.answered, sum.operations))
+                sum.map_or(NONE.to_owned(), |sum| share(sum.answered, sum.operations))
             };
-            let values = column.variant.values.iter().map(|(_, value)| value.clone());
-            values.chain(clients.iter().map(of)).collect()
+            std::iter::once(column.name.clone()).chain(clients.iter().map(of)).collect()
         };
-        let rows: Vec<Vec<String>> = std::iter::once(head).chain(columns.iter().map(row)).collect();
-        table(&rows, &align).join("\n")
+        (clients.len() > 1).then(|| table(&[&["served"], &clients[..]].concat(), columns.iter().map(row)))
     }
 
-    /// The comparison as one JSON object. Times are in ms.
-    pub fn to_json(&self, runs: &Compared) -> Value {
-        json!({
-            "format": 1,
-            "first_seed": self.seeds.first().to_string(),
-            "seeds": self.seeds.count(),
-            "variants": self.columns(runs).iter().map(column_json).collect::<Vec<_>>(),
-        })
+    /// Sentences about what the figures leave out.
+    pub(super) fn notes(&self, columns: &[Column<'_>], runs: &Compared) -> Vec<String> {
+        let mut notes = self.describe_servers(runs);
+        let costs = || runs.values().filter_map(|run| run.cost.as_ref());
+        let mut note = |is_so: bool, text: &str| notes.extend(is_so.then(|| text.to_owned()));
+        note(
+            costs().count() < runs.len(),
+            "Runs that an earlier release stored, or that ended in a panic, do not show their time down, the cost of each \
+             fault, or whether they were conclusive.",
+        );
+        note(costs().any(|cost| cost.down_us.is_none()), "Some server binaries do not show their time down.");
+        note(costs().any(|cost| !cost.knows_losses), "Some server binaries do not show their lost writes.");
+        note(
+            costs().count() > 0 && costs().all(|cost| cost.due == 0),
+            "No client sent a request, so no write could be lost: add a client.",
+        );
+        for column in columns {
+            let unreachable = column.sum(|run| run.unreachable);
+            let text = format!(
+                "With {}, all runs together end with {} that no client can read.",
+                column.name,
+                counted_with_commas(unreachable, "write")
+            );
+            note(unreachable > 0, &text);
+        }
+        notes
     }
-}
-
-/// Findings with the number of runs that had each: `S1 × 3, L4 × 1`.
-fn with_run_counts(found: BTreeMap<&str, Vec<u64>>) -> String {
-    let counted = found.into_iter().map(|(name, seeds)| format!("{name} × {}", seeds.len()));
-    counted.collect::<Vec<_>>().join(", ")
-}
-
-fn column_json(column: &Column<'_>) -> Value {
-    let in_ms = |micros: u64| micros as f64 / 1000.0;
-    let times = |stage| {
-        let spread = column.spread(stage)?;
-        Some(json!({ "median": in_ms(spread.median), "p5": in_ms(spread.low), "p95": in_ms(spread.high) }))
-    };
-    let counts = |found: BTreeMap<&str, Vec<u64>>| {
-        found.into_iter().map(|(name, seeds)| (name.to_owned(), seeds.len().into())).collect::<Map<_, _>>()
-    };
-    let clients = column
-        .clients()
-        .into_iter()
-        .map(|it| json!({ "name": it.client, "answered": it.answered, "operations": it.operations }));
-    let (answered, operations) = column.answered();
-    let mut object = json!({
-        "values": column.variant.values.iter().cloned().collect::<BTreeMap<_, _>>(),
-        "runs": column.runs.len(),
-        "fail_ms": times(FAIL),
-        "promoted_ms": times(PROMOTED),
-        "up_again_ms": times(SERVED),
-        "never_replaced": column.missed(PROMOTED),
-        "needless": column.sum(|run| run.needless),
-        "lost": column.sum(|run| run.lost),
-        "unreachable": column.sum(|run| run.unreachable),
-        "answered": answered,
-        "operations": operations,
-        "clients": clients.collect::<Vec<_>>(),
-        "findings": counts(column.findings()),
-        "known_weaknesses": counts(column.known_weaknesses()),
-    });
-    if !column.variant.binaries.is_empty() {
-        object["binaries"] = BinaryRecord::list_to_json(&column.variant.binaries);
-    }
-    object["unjudged"] = json!(column.unjudged());
-    object
-}
-
-fn millis(spread: Percentiles) -> String {
-    let rounded = |micros: u64| (micros + 500) / 1000;
-    format!("{} [{}..{}]", rounded(spread.median), rounded(spread.low), rounded(spread.high))
 }

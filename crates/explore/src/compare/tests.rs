@@ -1,12 +1,14 @@
-//! Tests of a comparison of two combinations, with figures that are known.
+//! Tests of comparisons: with figures that are known, as earlier releases stored them, and of real runs.
 
 use std::collections::BTreeSet;
 
 use rcsim_observe::summary::Availability;
-use rcsim_runner::KnownWeaknesses;
+use rcsim_runner::{KnownWeaknesses, Servers};
 use rcsim_scenario::Scenario;
 
+use super::choice::Choice;
 use super::column::Percentiles;
+use super::cost::RunCost;
 use super::{Compared, Comparison, FailoverTimes, PageCommands, RunFigures, Variant};
 use crate::seeds::Seeds;
 
@@ -45,6 +47,7 @@ fn compared(name: &str) -> (Comparison, Compared) {
             findings: names(&["S1"]),
             known_weaknesses: names(&["L4 as EL-05"]),
             unjudged: BTreeSet::new(),
+            cost: None,
         };
         ((index, seed), figures)
     };
@@ -58,24 +61,22 @@ fn page(name: &str) -> String {
 }
 
 #[test]
-fn the_page_has_the_figures_of_each_combination() {
+fn the_page_shows_what_an_earlier_release_has_stored() {
     let page = page("x");
     for part in [
-        // A failover that never ended counts among those that took long.
-        "<dt>Fewest writes lost</dt>",
-        "median 2.51 s, 5th to 95th percentile 2.51 to 2.51 s; 1 of 3 never",
+        "<dt>best</dt><dd>cluster-node-timeout=5s</dd>",
+        "<h2>lost master 2</h2>",
         "median 10.01 s, 5th to 95th percentile 10.01 to 10.01 s\"",
-        "aria-label=\"12\"",
+        "no value; still down",
         "median 98.20 %, 5th to 95th percentile 98.20 to 98.30 %",
-        "<li>Acknowledged writes that cannot be read at the end: none</li>",
+        "an earlier release",
         "<code>rcsim run &#39;x&#39; 1s 8</code>",
         "L4 as EL-05 (known weakness)",
         "<code>rcsim compare &#39;x&#39;</code>",
-        "the same 2 seeds (7 to 8)",
+        "2 seeds, from seed 7",
     ] {
         assert!(page.contains(part), "{part} is missing in {page}");
     }
-    assert_eq!(page.matches("<figure>").count(), 3 + 3 + 2, "times, what is not zero, and clients");
 }
 
 #[test]
@@ -91,11 +92,8 @@ fn names_stay_text_and_the_page_loads_nothing() {
 #[test]
 fn the_table_has_the_clients_and_the_json_has_all() {
     let (mut comparison, runs) = compared("batch");
-    let text = comparison.human(&runs);
-    assert!(
-        text.contains("cluster-node-timeout      app     batch\n1s                    98.25 %  100.00 %"),
-        "{text}"
-    );
+    let text = comparison.human(&runs, 200);
+    assert!(text.contains("served      app     batch\n5s      98.25 %  100.00 %"), "{text}");
     let object = comparison.to_json(&runs);
     let first = &object["variants"][0];
     assert_eq!(first["clients"][0]["answered"], 1965);
@@ -112,11 +110,133 @@ fn the_table_has_the_clients_and_the_json_has_all() {
 #[test]
 fn the_text_shows_known_weaknesses_once_whether_or_not_they_count() {
     let (mut comparison, runs) = compared("batch");
-    let text = comparison.human(&runs);
-    assert!(text.contains("1s                    L4 as EL-05 × 1\n5s                    none"), "{text}");
+    let text = comparison.human(&runs, 200);
+    assert!(text.contains("1s has known weaknesses, which do not fail a run: L4 as EL-05 × 1."), "{text}");
     comparison.known_weaknesses = KnownWeaknesses::Fail;
-    let text = comparison.human(&runs);
-    assert!(text.matches("L4 as EL-05 × 1").count() == 1 && !text.contains("Known weaknesses"), "{text}");
+    let text = comparison.human(&runs, 200);
+    assert!(
+        text.contains("1s has the finding L4 as EL-05 in 1 of 2") && !text.contains("known weak"),
+        "{text}"
+    );
+}
+
+/// Combinations named `a`, `b` …, whose runs have the figures that `run` makes for each combination and seed.
+fn invented(
+    count: usize,
+    seeds: u64,
+    mut run: impl FnMut(usize, u64) -> (u64, RunCost),
+) -> (Comparison, Compared) {
+    let variant = |name: char| Variant {
+        values: vec![("x".to_owned(), name.to_string())],
+        scenario: Scenario::named("x"),
+        binaries: Vec::new(),
+    };
+    let comparison = Comparison {
+        variants: ('a'..).take(count).map(variant).collect(),
+        seeds: Seeds::new(0, seeds).expect("some seeds"),
+        known_weaknesses: KnownWeaknesses::Allow,
+    };
+    let figures = |(lost, cost)| RunFigures { lost, cost: Some(cost), ..RunFigures::default() };
+    let all = (0..count).flat_map(|index| (0..seeds).map(move |seed| (index, seed)));
+    (comparison, all.map(|(index, seed)| ((index, seed), figures(run(index, seed)))).collect())
+}
+
+fn down_for(millis: u64) -> RunCost {
+    RunCost { down_us: Some(millis * 1_000), served: 100, due: 100, knows_losses: true, ..RunCost::default() }
+}
+
+fn conclusion((comparison, runs): (Comparison, Compared)) -> String {
+    comparison.conclusion(&runs, usize::MAX)
+}
+
+#[test]
+fn a_small_difference_counts_if_every_pair_has_it_and_there_are_enough_seeds() {
+    let shifted =
+        |seeds| conclusion(invented(2, seeds, |index, seed| (0, down_for(seed * 1_000 + 10 - index as u64))));
+    assert!(shifted(8).contains("best   x=b\n") && shifted(8).contains("a is down longer"), "{}", shifted(8));
+    assert!(shifted(7).contains("undecided") && shifted(7).contains("--seeds 8"), "{}", shifted(7));
+    let mixed =
+        conclusion(invented(2, 100, |index, seed| (0, down_for(1_000 + (seed + index as u64) % 2 * 500))));
+    assert!(mixed.contains("a tie of a and b") && mixed.contains("within the noise of 100 seeds"), "{mixed}");
+}
+
+#[test]
+fn equal_combinations_rarely_get_a_winner() {
+    let mut state = 1_u64;
+    let mut draw = |below: u64| {
+        state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        (state >> 33) % below
+    };
+    let has_winner = |_: &u32| {
+        let run = |_, _| {
+            (draw(4) / 3 * draw(500), RunCost { served: 90 + draw(10), ..down_for(draw(100) * draw(100)) })
+        };
+        let (comparison, runs) = invented(3, 30, run);
+        Choice::among(comparison.columns(&runs)).best < 3
+    };
+    let alarms = (0..400).filter(has_winner).count();
+    assert!(alarms <= 20, "{alarms} of 400 is more than 5 %");
+}
+
+#[test]
+fn losses_weigh_more_than_time_and_a_run_that_did_not_pass_more_than_both() {
+    let text = conclusion(invented(3, 20, |index, seed| match index {
+        0 => (0, RunCost { inconclusive: (seed == 3).then(|| "it stopped".to_owned()), ..down_for(0) }),
+        1 => (5, down_for(1_000)),
+        _ => (0, down_for(9_000)),
+    }));
+    for part in [
+        "Passed in every run: c and b.",
+        "best   x=c\n",
+        "b loses more writes; a is inconclusive (it stopped) in 1 of 20 runs",
+        "but    b is down less: 1.00 s instead of 9.00 s",
+    ] {
+        assert!(text.contains(part), "{part} is missing in {text}");
+    }
+    let failing = RunCost { problems: ["violates S1".to_owned()].into(), ..down_for(0) };
+    let (comparison, runs) = invented(2, 20, |_, _| (0, failing.clone()));
+    assert!(comparison.conclusion(&runs, 80).contains("best   none"));
+    assert_eq!(comparison.to_json(&runs)["best"], serde_json::json!([]));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_stall_and_a_crash_have_their_own_figures_and_riding_out_the_stall_wins() {
+    let text = r#"{ "name": "x", "clients": [{ "name": "app", "rate": "5/s", "concurrency": 50 }], "until": "16s",
+        "timeline": [{ "at": "1s", "pause": "n1", "for": "3s" }, { "at": "7s", "crash": "n2" }] }"#;
+    let variant = |value: &str| {
+        let scenario =
+            rcsim_scenario::parse_with(text, "x", &rcsim_runner::vocabulary(), &[(TIMEOUT, value)]);
+        Variant {
+            values: vec![(TIMEOUT.to_owned(), value.to_owned())],
+            scenario: scenario.expect("valid"),
+            binaries: Vec::new(),
+        }
+    };
+    let (seeds, variants) = (Seeds::new(1, 8).expect("some seeds"), vec![variant("700ms"), variant("4s")]);
+    let (comparison, mut runs) =
+        (Comparison { variants, seeds, known_weaknesses: KnownWeaknesses::Allow }, Compared::new());
+    let servers = [Servers::default(), Servers::default()];
+    let ran = comparison.run(&servers, 1, &false.into(), &Compared::new(), &mut |run, figures| {
+        drop(runs.insert(run, figures))
+    });
+    assert!(
+        ran.is_ok() && runs.values().all(|run| RunFigures::from_json(&run.to_json()).as_ref() == Some(run))
+    );
+    let object = comparison.to_json(&runs);
+    let fault = |variant: usize, fault: usize| &object["variants"][variant]["faults"][fault];
+    assert_eq!(
+        (&fault(0, 0)["outcomes"]["needless-failover"], &fault(1, 0)["outcomes"]["ridden-out"]),
+        (&8.into(), &8.into())
+    );
+    assert_eq!(fault(1, 0)["down_ms"]["max"], 3_000.0);
+    assert!(fault(1, 1)["down_ms"]["p5"].as_f64() > Some(4_000.0), "{object}");
+    let text = comparison.human(&runs, 80);
+    assert!(
+        text.contains("best   cluster-node-timeout=4s\n") && text.contains("but    700ms is down less"),
+        "{text}"
+    );
+    assert!(text.lines().all(|line| line.chars().count() <= 80), "{text}");
 }
 
 #[test]

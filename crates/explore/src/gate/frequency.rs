@@ -20,7 +20,7 @@ pub(super) fn is_more_frequent(
 }
 
 /// The probability of at least `heads` heads in `heads + tails` tosses of a fair coin; `heads` exceeds `tails`.
-fn tail(heads: u64, tails: u64) -> f64 {
+pub(crate) fn tail(heads: u64, tails: u64) -> f64 {
     // The terms are relative to the middle one, because a power of two would overflow.
     let tosses = heads + tails;
     let (mut term, mut all, mut tail) = (1.0, 0.0, 0.0);

@@ -1,0 +1,215 @@
+//! Ranks the combinations, and says in words which is best and what it costs.
+//!
+//! Those whose runs all passed come first. Among them, each [`Measure`] in turn removes the combinations that are worse than
+//! another one beyond noise. If several remain, they are all named.
+
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::{counted_with_commas, enumerated};
+
+use super::column::Column;
+use super::measure::{Measure, NoiseTest, count, time};
+
+/// A sentence names at most this many combinations, and the conclusion at most this many reasons.
+const MOST_NAMED: usize = 4;
+const MOST_REASONS: usize = 3;
+
+/// The ranking.
+#[derive(Clone, Debug)]
+pub(super) struct Choice<'a> {
+    /// All combinations, the best first.
+    pub(super) columns: Vec<Column<'a>>,
+    /// How many at the start of `columns` cannot be told apart.
+    pub(super) best: usize,
+    pub(super) test: NoiseTest,
+}
+
+impl<'a> Choice<'a> {
+    pub(super) fn among(mut rest: Vec<Column<'a>>) -> Choice<'a> {
+        let mut choice = Choice { columns: Vec::new(), best: 0, test: NoiseTest::among(rest.len()) };
+        while !rest.is_empty() {
+            let leaders = choice.leaders(&rest);
+            let (mut next, later): (Vec<_>, Vec<_>) =
+                rest.into_iter().partition(|it| leaders.contains(&it.index));
+            // The bits of floats that are not negative have the order of their values.
+            next.shared_sort_by_key(|it| {
+                Measure::ALL.map(|measure| it.mean(measure).map_or(u64::MAX, f64::to_bits))
+            });
+            choice.best = if choice.columns.is_empty() { next.len() } else { choice.best };
+            choice.columns.extend(next);
+            rest = later;
+        }
+        choice
+    }
+
+    /// The indexes of the combinations that nothing removes; at least one.
+    fn leaders(&self, columns: &[Column<'a>]) -> Vec<usize> {
+        let standing = |it: &Column<'_>| (it.passes(), it.passed() > 0, !it.runs.is_empty());
+        let top = columns.iter().map(standing).max();
+        let mut left: Vec<&Column<'a>> = columns.iter().filter(|it| Some(standing(it)) == top).collect();
+        for measure in Measure::ALL {
+            let rivals = left.clone();
+            left.retain(|one| !rivals.iter().any(|other| self.test.is_worse(measure, one, other)));
+        }
+        left.iter().map(|column| column.index).collect()
+    }
+
+    /// Whether there are enough seeds for any difference to count.
+    pub(super) fn has_enough_seeds(&self) -> bool {
+        self.columns.iter().all(|column| column.runs.len() as u64 >= self.test.fewest_seeds())
+    }
+
+    /// The first line: the combinations that meet the expectations.
+    pub(super) fn opening(&self) -> String {
+        let passing: Vec<&Column<'_>> = self.columns.iter().filter(|column| column.passes()).collect();
+        let who = match passing.len() {
+            0 => "none".to_owned(),
+            count if count == self.columns.len() => "all".to_owned(),
+            _ => names(&passing),
+        };
+        match self.columns.iter().all(|column| column.variant.scenario.expect.is_empty()) {
+            true => format!("Passed in every run: {who}. The scenario has no expectations."),
+            false => format!("Met the expectations in every run: {who}."),
+        }
+    }
+
+    /// The conclusion: sentences with their labels.
+    pub(super) fn conclusion(&self) -> Vec<(&'static str, String)> {
+        let Some(first) = self.columns.first().filter(|first| !first.runs.is_empty()) else {
+            return vec![("best", "unknown: no run has finished".to_owned())];
+        };
+        let mut lines = vec![("best", self.best_in_words(first)), ("cost", self.cost(first))];
+        let reasons = self.reasons();
+        lines.extend((!reasons.is_empty()).then(|| ("why", reasons.join("; "))));
+        lines.extend(self.trade_off(first).map(|text| ("but", text)));
+        lines.extend(self.noise(first).map(|text| ("noise", text)));
+        lines
+    }
+
+    fn best_in_words(&self, first: &Column<'_>) -> String {
+        let leaders: Vec<&Column<'_>> = self.columns[..self.best].iter().collect();
+        let settings = match first.name.starts_with('#') {
+            true => format!("{} ({})", first.variant.settings(), first.name),
+            false => first.variant.settings(),
+        };
+        match self.best {
+            _ if !first.passes() => {
+                format!("none: each has runs that did not pass. The closest is {settings}")
+            }
+            1 => settings,
+            _ if !self.has_enough_seeds() && !self.leaders_are_equal() => {
+                format!("undecided; so far {settings} leads")
+            }
+            _ => format!("a tie of {}", names(&leaders)),
+        }
+    }
+
+    fn cost(&self, first: &Column<'_>) -> String {
+        let worst = first.values(Measure::Down).into_iter().max().map(|micros| time(micros as f64));
+        let part = |measure: Measure| {
+            let mean = first.mean(measure)?;
+            let says = measure.says(mean);
+            match measure {
+                Measure::Down => Some(format!("{says} down (at worst {})", worst.as_ref()?)),
+                Measure::NotServed => Some(format!("{says} of requests served")),
+                Measure::Lost if mean == 0.0 => Some("no write lost".to_owned()),
+                Measure::Lost => Some(format!("{says} acknowledged writes lost")),
+                Measure::Needless => (mean > 0.0).then(|| format!("needless failovers: {}", count(mean))),
+                Measure::StaysDown => (mean > 0.0).then(|| format!("still down at the end in {says}")),
+            }
+        };
+        let order = [Measure::Down, Measure::StaysDown, Measure::NotServed, Measure::Lost, Measure::Needless];
+        let parts: Vec<String> = order.into_iter().filter_map(part).collect();
+        let whose = if self.best > 1 { format!("with {}, ", first.name) } else { String::new() };
+        if parts.is_empty() {
+            "not measured".to_owned()
+        } else {
+            format!("{whose}per run {}", parts.join(", "))
+        }
+    }
+
+    /// What speaks against each combination that is not among the best.
+    fn reasons(&self) -> Vec<String> {
+        let mut groups: Vec<(String, Vec<&Column<'_>>)> = Vec::new();
+        for (position, column) in self.columns.iter().enumerate() {
+            let Some(reason) = self.reason_against(position) else { continue };
+            match groups.iter_mut().find(|(known, _)| *known == reason) {
+                Some((_, columns)) => columns.push(column),
+                None => groups.push((reason, vec![column])),
+            }
+        }
+        let sentence = |(reason, columns): &(String, Vec<&Column<'_>>)| {
+            format!("{}{} {reason}", if columns.len() > 1 { "each of " } else { "" }, names(columns))
+        };
+        let more = (groups.len() > MOST_REASONS).then(|| "the table has the others".to_owned());
+        groups.iter().take(MOST_REASONS).map(sentence).chain(more).collect()
+    }
+
+    fn reason_against(&self, position: usize) -> Option<String> {
+        let column = &self.columns[position];
+        if let Some(problem) = column.problems().into_iter().next() {
+            let is_always = problem.runs == column.runs.len();
+            let how_often = if is_always {
+                String::new()
+            } else {
+                format!(" in {} of {} runs", problem.runs, column.runs.len())
+            };
+            return Some(problem.says + &how_often);
+        }
+        let is_beaten = |measure: &Measure| {
+            self.columns[..position].iter().any(|other| self.test.is_worse(*measure, column, other))
+        };
+        Measure::ALL
+            .into_iter()
+            .find(is_beaten)
+            .filter(|_| position >= self.best)
+            .map(|it| it.drawback().to_owned())
+    }
+
+    /// What the best combination gives up: the most that another one is better by.
+    fn trade_off(&self, first: &Column<'_>) -> Option<String> {
+        // A run that was inconclusive has not done all that the scenario asks for, so its figures flatter it.
+        let is_whole = |it: &&Column<'_>| {
+            it.runs.values().all(|run| run.cost.as_ref().is_none_or(|it| it.inconclusive.is_none()))
+        };
+        let order = [Measure::StaysDown, Measure::Lost, Measure::Down, Measure::NotServed, Measure::Needless];
+        order.into_iter().find_map(|measure| {
+            let better = self
+                .columns
+                .iter()
+                .filter(is_whole)
+                .filter(|other| self.test.is_worse(measure, first, other));
+            let other = better.min_by_key(|other| other.mean(measure).map(f64::to_bits))?;
+            let (theirs, own) = (measure.says(other.mean(measure)?), measure.says(first.mean(measure)?));
+            Some(format!("{} {}: {theirs} instead of {own}", other.name, measure.advantage()))
+        })
+    }
+
+    fn leaders_are_equal(&self) -> bool {
+        let is_equal = |other: &Column<'_>| {
+            Measure::ALL.iter().all(|it| other.values(*it) == self.columns[0].values(*it))
+        };
+        self.columns[1..self.best].iter().all(is_equal)
+    }
+
+    fn noise(&self, first: &Column<'_>) -> Option<String> {
+        let seeds = counted_with_commas(first.runs.len() as u64, "seed");
+        let leaders: Vec<&Column<'_>> = self.columns[..self.best].iter().collect();
+        if self.best > 1 && self.leaders_are_equal() {
+            Some(format!("{} have the same figures in every run", names(&leaders)))
+        } else if !self.has_enough_seeds() {
+            Some(format!(
+                "with {seeds}, any difference may be chance; use --seeds {} or more",
+                self.test.fewest_seeds()
+            ))
+        } else {
+            (self.best > 1)
+                .then(|| format!("the differences among {} are within the noise of {seeds}", names(&leaders)))
+        }
+    }
+}
+
+fn names(columns: &[&Column<'_>]) -> String {
+    let shown = if columns.len() > MOST_NAMED { MOST_NAMED - 1 } else { columns.len() };
+    let more = (shown < columns.len()).then(|| format!("{} more", columns.len() - shown));
+    enumerated(&columns[..shown].iter().map(|it| it.name.clone()).chain(more).collect::<Vec<_>>(), "and")
+}

@@ -1,0 +1,207 @@
+//! What a comparison keeps of the [`Impact`] and the verdict of one run.
+
+use std::collections::BTreeSet;
+
+use rcsim_observe::impact::{FaultImpact, FaultOutcome, Impact};
+use rcsim_observe::{FindingKind, Summary, Verdict};
+use rcsim_report::VerdictText;
+use rcsim_runner::{Options, REPLY_ID, excuse, nemesis};
+use rcsim_scenario::{Scenario, Span};
+use serde_json::{Value, json};
+
+use crate::outcome::texts;
+
+/// A fault that ends by itself within this time is a stall, for which a failover is needless. It is the default node
+/// timeout, so a cluster without tuning rides such a fault out.
+const LONGEST_STALL: Span = Span::from_secs(15);
+/// A fault with more targets is described by their number.
+const MOST_TARGETS: usize = 3;
+
+/// The cost of one run.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct RunCost {
+    /// The missed expectations and violated invariants, each as a predicate: `violates S11`.
+    pub(super) problems: BTreeSet<String>,
+    /// Why the run did not pass although it has no such problem.
+    pub(super) inconclusive: Option<String>,
+    /// The time in which some slot was down, in µs; `None` if that cannot be told.
+    pub(super) down_us: Option<u64>,
+    /// Whether an outage lasted until the scenario ended.
+    pub(super) stays_down: bool,
+    pub(super) served: u64,
+    pub(super) due: u64,
+    /// Whether all lost writes would have been noticed.
+    pub(super) knows_losses: bool,
+    pub(super) faults: Vec<FaultCost>,
+}
+
+/// The cost of one execution of a fault. `None` stands for a figure that is not known.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct FaultCost {
+    /// The same in all runs: the id of its entry, or for a fault of the nemesis its kind.
+    pub(super) id: String,
+    /// Its kind and its targets: `crash n2`.
+    pub(super) says: Option<String>,
+    pub(super) down_us: Option<u64>,
+    pub(super) not_served: Option<u64>,
+    pub(super) lost: Option<u64>,
+    /// Whether the figures include what another fault did.
+    pub(super) overlaps: bool,
+    pub(super) outcome: Outcome,
+}
+
+/// How the cluster came through a fault, from the best to the worst.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Outcome {
+    #[default]
+    StayedUp,
+    RiddenOut,
+    /// No replica took over, and the time down cannot be told.
+    Unknown,
+    Failover,
+    /// A replica replaced a master that had only stalled.
+    Needless,
+    /// The outage lasted until the scenario ended.
+    StillDown,
+}
+
+impl Outcome {
+    const ALL: [Outcome; 6] = [
+        Outcome::StayedUp,
+        Outcome::RiddenOut,
+        Outcome::Unknown,
+        Outcome::Failover,
+        Outcome::Needless,
+        Outcome::StillDown,
+    ];
+
+    /// The word in files and JSON.
+    pub(super) const fn word(self) -> &'static str {
+        match self {
+            Outcome::StayedUp => FaultOutcome::StayedUp.word(),
+            Outcome::RiddenOut => FaultOutcome::RiddenOut.word(),
+            Outcome::Unknown => FaultOutcome::Unknown.word(),
+            Outcome::Failover => FaultOutcome::Failover.word(),
+            Outcome::Needless => "needless-failover",
+            Outcome::StillDown => FaultOutcome::StillDown.word(),
+        }
+    }
+}
+
+impl RunCost {
+    /// The cost of a finished run of this plan.
+    pub(super) fn of(run: &Summary, plan: &Scenario, options: &Options) -> RunCost {
+        let (impact, problems) = (Impact::of(run), problems(run, plan, options));
+        let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
+        let reason =
+            || VerdictText::of(run).reason.trim_start_matches("the run is inconclusive: ").to_owned();
+        RunCost {
+            inconclusive: is_inconclusive.then(reason),
+            problems,
+            down_us: impact.down_ns().map(|ns| ns / 1_000),
+            stays_down: impact.is_still_down() || healed_outage_ns(impact).is_some(),
+            served: impact.requests.served,
+            due: impact.requests.due(),
+            knows_losses: impact.why_losses_are_unknown.is_none(),
+            faults: impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect(),
+        }
+    }
+
+    pub(super) fn to_json(&self) -> Value {
+        let fault = |it: &FaultCost| {
+            json!([it.id, it.says, it.down_us, it.not_served, it.lost, it.overlaps, it.outcome.word()])
+        };
+        json!({
+            "problems": self.problems,
+            "inconclusive": self.inconclusive,
+            "down_us": self.down_us,
+            "stays_down": self.stays_down,
+            "served": self.served,
+            "due": self.due,
+            "knows_losses": self.knows_losses,
+            "faults": self.faults.iter().map(fault).collect::<Vec<_>>(),
+        })
+    }
+
+    pub(super) fn from_json(value: &Value) -> Option<RunCost> {
+        let fault = |it: &Value| {
+            Some(FaultCost {
+                id: it[0].as_str()?.to_owned(),
+                says: it[1].as_str().map(str::to_owned),
+                down_us: it[2].as_u64(),
+                not_served: it[3].as_u64(),
+                lost: it[4].as_u64(),
+                overlaps: it[5].as_bool()?,
+                outcome: Outcome::ALL.into_iter().find(|outcome| it[6] == outcome.word())?,
+            })
+        };
+        Some(RunCost {
+            problems: texts(&value["problems"]).collect(),
+            inconclusive: value["inconclusive"].as_str().map(str::to_owned),
+            down_us: value["down_us"].as_u64(),
+            stays_down: value["stays_down"].as_bool()?,
+            served: value["served"].as_u64()?,
+            due: value["due"].as_u64()?,
+            knows_losses: value["knows_losses"].as_bool()?,
+            faults: value["faults"].as_array()?.iter().map(fault).collect::<Option<_>>()?,
+        })
+    }
+}
+
+impl FaultCost {
+    fn of(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> FaultCost {
+        let (impact, ledger) = (Impact::of(run), &run.faults[fault.fault]);
+        let length =
+            plan.timeline.iter().find(|entry| entry.id == ledger.id).and_then(|it| it.action.length());
+        let is_stall = !fault.overlaps && length.is_some_and(|length| length <= LONGEST_STALL);
+        let was_healed =
+            healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
+        let is_random = ledger.id.starts_with(nemesis::ID_PREFIX);
+        let targets = match ledger.targets.len() {
+            ..=MOST_TARGETS => ledger.targets.join(", "),
+            count => format!("of {count} hosts"),
+        };
+        FaultCost {
+            id: if is_random { format!("random {}", ledger.kind) } else { ledger.id.clone() },
+            says: (!is_random).then(|| {
+                let length = length.map(|length| format!(" for {length}")).unwrap_or_default();
+                format!("{} {targets}", ledger.kind).trim_end().to_owned() + &length
+            }),
+            down_us: fault.down_ns.map(|ns| ns / 1_000),
+            not_served: (impact.requests.due() > 0).then_some(fault.not_served),
+            lost: (impact.requests.due() > 0 && impact.why_losses_are_unknown.is_none())
+                .then_some(fault.lost_writes),
+            overlaps: fault.overlaps,
+            outcome: match fault.outcome {
+                _ if was_healed => Outcome::StillDown,
+                FaultOutcome::StayedUp => Outcome::StayedUp,
+                FaultOutcome::RiddenOut => Outcome::RiddenOut,
+                FaultOutcome::Failover if is_stall => Outcome::Needless,
+                FaultOutcome::Failover => Outcome::Failover,
+                FaultOutcome::StillDown => Outcome::StillDown,
+                FaultOutcome::Unknown => Outcome::Unknown,
+            },
+        }
+    }
+}
+
+/// The time of the final heal, if slots were down until then. Without the heal they might have stayed down.
+fn healed_outage_ns(impact: &Impact) -> Option<u64> {
+    impact
+        .healed_ns
+        .filter(|ns| impact.downtimes.iter().any(|down| down.from_ns < *ns && *ns <= down.until_ns))
+}
+
+fn problems(run: &Summary, plan: &Scenario, options: &Options) -> BTreeSet<String> {
+    let missed = run
+        .expectations
+        .iter()
+        .filter(|it| it.held == Some(false))
+        .map(|it| format!("misses \"{}\"", it.text));
+    let counting = run.findings.iter().filter(|finding| excuse(plan, options, finding).is_none());
+    let found = counting.filter_map(|finding| match finding.kind {
+        FindingKind::Expectation => (finding.id == REPLY_ID).then(|| "gets an unexpected reply".to_owned()),
+        FindingKind::Safety | FindingKind::Liveness => Some(format!("violates {}", finding.id)),
+    });
+    missed.chain(found).collect()
+}

@@ -1,0 +1,161 @@
+//! The figures by which combinations are ranked, and whether a difference between two of them is noise.
+//!
+//! Two runs with the same seed are a pair. If two combinations are equally good, each is the worse one in half of the
+//! pairs that differ, whatever the distribution of the figure. So a difference counts if a sign test rejects that. The
+//! risk is divided among all measures and all pairs of combinations (Bonferroni).
+
+use rcsim_protocol::phrases::with_commas;
+
+use super::RunFigures;
+use super::column::Column;
+use super::cost::Outcome;
+use crate::gate::frequency::tail;
+
+/// The greatest probability that chance alone makes any difference of a comparison count.
+const RISK: f64 = 0.05;
+/// Shares are counted in parts of this.
+const WHOLE: u64 = 1_000_000;
+
+/// A figure of a run of which less is better.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Measure {
+    /// 1 if an outage lasted until the end.
+    StaysDown,
+    /// Acknowledged writes.
+    Lost,
+    /// Failovers of masters that had only stalled, or had no fault at all.
+    Needless,
+    /// The share of the requests, in parts per million.
+    NotServed,
+    /// In µs.
+    Down,
+}
+
+impl Measure {
+    /// The most important first.
+    pub(super) const ALL: [Measure; 5] =
+        [Measure::StaysDown, Measure::Lost, Measure::Needless, Measure::NotServed, Measure::Down];
+
+    /// `None` if the run does not show it.
+    pub(super) fn of(self, run: &RunFigures) -> Option<u64> {
+        let cost = run.cost.as_ref();
+        let stored = || {
+            run.clients.iter().fold((0, 0), |(served, due), it| (served + it.answered, due + it.operations))
+        };
+        let (served, due) = cost.map_or_else(stored, |cost| (cost.served, cost.due));
+        match self {
+            Measure::StaysDown => {
+                cost.filter(|cost| cost.down_us.is_some()).map(|cost| cost.stays_down.into())
+            }
+            Measure::Lost => (due > 0 && cost.is_none_or(|cost| cost.knows_losses)).then_some(run.lost),
+            Measure::Needless => {
+                let stalls =
+                    cost.iter().flat_map(|cost| &cost.faults).filter(|it| it.outcome == Outcome::Needless);
+                // A master that a slow disk has blocked is in both counts.
+                Some(run.needless.max(stalls.count() as u64))
+            }
+            Measure::NotServed => (due > 0).then(|| (due.saturating_sub(served) * WHOLE).div_ceil(due)),
+            Measure::Down => cost?.down_us,
+        }
+    }
+
+    /// The key in JSON.
+    pub(super) const fn word(self) -> &'static str {
+        match self {
+            Measure::StaysDown => "stays_down",
+            Measure::Lost => "lost",
+            Measure::Needless => "needless_failovers",
+            Measure::NotServed => "not_served",
+            Measure::Down => "down",
+        }
+    }
+
+    /// What a combination with more of it does.
+    pub(super) const fn drawback(self) -> &'static str {
+        match self {
+            Measure::StaysDown => "stays down more often",
+            Measure::Lost => "loses more writes",
+            Measure::Needless => "has more needless failovers",
+            Measure::NotServed => "serves fewer requests",
+            Measure::Down => "is down longer",
+        }
+    }
+
+    /// What a combination with less of it does.
+    pub(super) const fn advantage(self) -> &'static str {
+        match self {
+            Measure::StaysDown => "stays down less often",
+            Measure::Lost => "loses fewer writes",
+            Measure::Needless => "has fewer needless failovers",
+            Measure::NotServed => "serves more requests",
+            Measure::Down => "is down less",
+        }
+    }
+
+    /// A mean in words. For requests it is the share that was served, and 100 % only if that is all.
+    pub(super) fn says(self, mean: f64) -> String {
+        match self {
+            Measure::StaysDown => format!("{:.0} % of runs", (mean * 100.0).ceil()),
+            Measure::Lost | Measure::Needless => count(mean),
+            Measure::NotServed => format!("{:.2} %", ((WHOLE as f64 - mean) / 100.0).floor() / 100.0),
+            Measure::Down => time(mean),
+        }
+    }
+}
+
+/// A mean of counts; `0` only if all are 0.
+pub(super) fn count(mean: f64) -> String {
+    match mean {
+        _ if mean >= 10.0 || mean.fract() == 0.0 => with_commas(mean.round() as u64),
+        1.0.. => format!("{mean:.1}"),
+        _ => format!("{:.2}", mean.max(0.01)),
+    }
+}
+
+/// A time in µs; `0 s` only if it is 0.
+pub(super) fn time(micros: f64) -> String {
+    match micros / 1e3 {
+        0.0 => "0 s".to_owned(),
+        ..10.0 => format!("{:.1} ms", (micros / 1e3).max(0.1)),
+        millis @ ..999.5 => format!("{millis:.0} ms"),
+        millis @ ..9_995.0 => format!("{:.2} s", millis / 1e3),
+        millis => format!("{:.1} s", millis / 1e3),
+    }
+}
+
+/// `None` without values.
+pub(super) fn mean(values: &[u64]) -> Option<f64> {
+    (!values.is_empty())
+        .then(|| values.iter().map(|value| u128::from(*value)).sum::<u128>() as f64 / values.len() as f64)
+}
+
+/// The test for a comparison of some number of combinations.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct NoiseTest {
+    /// The risk for one direction of one measure in one pair of combinations.
+    risk: f64,
+}
+
+impl NoiseTest {
+    pub(super) fn among(combinations: usize) -> NoiseTest {
+        let directions = (combinations * combinations.saturating_sub(1)).max(1);
+        NoiseTest { risk: RISK / (directions * Measure::ALL.len()) as f64 }
+    }
+
+    /// The fewest seeds with which any difference can count.
+    pub(super) fn fewest_seeds(self) -> u64 {
+        (1..).find(|seeds| tail(*seeds, 0) <= self.risk).expect("the tail falls towards 0")
+    }
+
+    /// Whether `one` has more of it than `other`, in the mean and beyond noise.
+    pub(super) fn is_worse(self, measure: Measure, one: &Column<'_>, other: &Column<'_>) -> bool {
+        let pairs =
+            one.runs.iter().filter_map(|(seed, run)| measure.of(run).zip(measure.of(other.runs.get(seed)?)));
+        let (mut more, mut less) = (0, 0);
+        for (own, others) in pairs {
+            more += u64::from(own > others);
+            less += u64::from(own < others);
+        }
+        more > less && tail(more, less) <= self.risk && one.mean(measure) > other.mean(measure)
+    }
+}
