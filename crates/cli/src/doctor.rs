@@ -30,7 +30,8 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
             rcsim_protocol::phrases::counted(count, "repair")
         )));
     }
-    terminal.result(&text)?;
+    // `result` would break a quoted part of a command that is wider than the terminal, and so change the command.
+    terminal.exact(&rcsim_report::escape::in_lines(&text))?;
     Ok(Exit::Done)
 }
 

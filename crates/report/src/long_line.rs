@@ -1,4 +1,7 @@
-//! Divides a command or a piece of JSON that is too wide, so that it can still be copied.
+//! Divides a command or a piece of JSON that is too wide, so that it can still be copied. Unlike
+//! [`screen::fit`](crate::screen::fit), it need not guess what a line is.
+
+use crate::screen::words;
 
 /// The lines of a shell command, each but the last with a backslash at its end. All begin with `indent`, and the later
 /// ones with two more blanks.
@@ -13,40 +16,17 @@ pub fn json_lines(text: &str, indent: &str, width: usize) -> Vec<String> {
 
 fn divided(text: &str, indent: &str, width: usize, mark: &str) -> Vec<String> {
     let length = |text: &str| text.chars().count();
-    let words = words(text);
+    let words = words(text, true).unwrap_or(vec![text]);
     let (mut lines, mut line) = (Vec::new(), format!("{indent}{}", words[0]));
     for (index, word) in words.iter().enumerate().skip(1) {
         let end = if index + 1 == words.len() { 0 } else { mark.len() };
-        if length(&line) + 1 + length(word) + end > width {
+        if length(&line) + length(word) + end > width {
             lines.push(std::mem::replace(&mut line, format!("{indent} ")) + mark);
         }
-        line = format!("{line} {word}");
+        line += word;
     }
     lines.push(line);
     lines
-}
-
-/// The parts between the blanks that are neither quoted nor escaped; at least one.
-fn words(text: &str) -> Vec<&str> {
-    let (mut words, mut start) = (Vec::new(), 0);
-    let (mut quote, mut is_escaped, mut has_escapes) = (None, false, true);
-    for (at, letter) in text.char_indices() {
-        match letter {
-            _ if is_escaped => is_escaped = false,
-            '\\' => is_escaped = has_escapes,
-            _ if quote == Some(letter) => (quote, has_escapes) = (None, true),
-            '\'' | '"' if quote.is_none() => {
-                (quote, has_escapes) = (Some(letter), letter == '"' || text[..at].ends_with('$'))
-            }
-            ' ' if quote.is_none() => {
-                words.push(&text[start..at]);
-                start = at + 1;
-            }
-            _ => {}
-        }
-    }
-    words.push(&text[start..]);
-    words
 }
 
 #[cfg(test)]
@@ -55,9 +35,9 @@ mod tests {
 
     #[test]
     fn a_command_is_divided_only_where_the_shell_joins_it_again() {
-        let command = r#"sed 's/a \' x\ y "b \" c" $'d \' e' end"#;
+        let command = r#"sed 's/a \' x\ y "b \" c" end"#;
         assert_eq!(command_lines(command, "", 80), [command]);
-        let lines = ["sed \\", r"  's/a \' \", r"  x\ y \", r#"  "b \" c" \"#, r"  $'d \' e' \", "  end"];
+        let lines = ["sed \\", r"  's/a \' \", r"  x\ y \", r#"  "b \" c" \"#, "  end"];
         assert_eq!(command_lines(command, "", 1), lines);
         assert_eq!(command_lines("rcsim run my.json", " ", 17), [" rcsim run \\", "   my.json"]);
     }

@@ -58,7 +58,7 @@ fn is_command(text: &str) -> bool {
 
 /// The words, each with the blanks before it. For a shell, blanks within quotes belong to their word; `None` if a quote
 /// is not closed.
-fn words(text: &str, is_for_shell: bool) -> Option<Vec<&str>> {
+pub(crate) fn words(text: &str, is_for_shell: bool) -> Option<Vec<&str>> {
     let (mut words, mut start) = (Vec::new(), 0);
     let (mut quote, mut is_escaped, mut is_in_gap) = (None, false, false);
     for (at, letter) in text.char_indices() {

@@ -112,15 +112,9 @@ pub(super) fn count(mean: f64) -> String {
     }
 }
 
-/// A time in µs; `0 s` only if it is 0.
+/// A time in µs, as the report of a run has it.
 pub(super) fn time(micros: f64) -> String {
-    match micros / 1e3 {
-        0.0 => "0 s".to_owned(),
-        ..10.0 => format!("{:.1} ms", (micros / 1e3).max(0.1)),
-        millis @ ..999.5 => format!("{millis:.0} ms"),
-        millis @ ..9_995.0 => format!("{:.2} s", millis / 1e3),
-        millis => format!("{:.1} s", millis / 1e3),
-    }
+    rcsim_report::rounded((micros * 1e3) as u64)
 }
 
 /// `None` without values.

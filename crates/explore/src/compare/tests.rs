@@ -189,7 +189,7 @@ fn losses_weigh_more_than_time_and_a_run_that_did_not_pass_more_than_both() {
         "Passed in every run: c and b.",
         "best   x=c\n",
         "b loses more writes; a is inconclusive (it stopped) in 1 of 20 runs",
-        "but    b is down less: 1.00 s instead of 9.00 s",
+        "but    b is down less: 1s instead of 9s",
     ] {
         assert!(text.contains(part), "{part} is missing in {text}");
     }
