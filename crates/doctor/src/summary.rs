@@ -102,7 +102,7 @@ fn without_masters(state: &ClusterState) -> Option<Service> {
     if count > 0 && state.votes() < state.quorum() && !is_serving {
         let left = counted(state.votes(), "master");
         let why = format!("{who}; {left} of {} cannot elect a replica", state.masters().len());
-        return Some(("yes: without a majority of masters, no slot is served".to_owned(), Some(why)));
+        return Some(("yes: without a majority, the nodes that answer serve no slot".to_owned(), Some(why)));
     }
     let needs_all = state.views.iter().find_map(|view| view.info.setting("cluster-require-full-coverage"));
     let is_only_suspected =

@@ -92,8 +92,9 @@ impl Comparison {
         let go_on = || !interrupted.load(Ordering::Relaxed);
         let failed_run = FirstFailure::default();
         let work = |(index, seed): &(usize, u64)| {
-            // Known weaknesses are stored apart, so that a file of results serves either way to count them.
-            let options = Options { keep: Keep::Nothing, ..Options::seeded(*seed) };
+            // Known weaknesses are stored apart, so that a file of results serves either way to count them. The story
+            // has the reason why a run is inconclusive.
+            let options = Options { keep: Keep::Story, ..Options::seeded(*seed) };
             let scenario = &self.variants[*index].scenario;
             let run = threads::guarded(|| {
                 // All variants get the plan that is drawn for the servers of the first.

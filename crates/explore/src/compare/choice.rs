@@ -1,17 +1,19 @@
 //! Ranks the combinations, and says in words which is best and what it costs.
 //!
 //! Those whose runs all passed come first. Among them, each [`Measure`] in turn removes the combinations that are worse than
-//! another one beyond noise. If several remain, they are all named.
+//! another one beyond noise, unless that one seems worse in an earlier measure. If several remain, they are all named.
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 
-use super::column::Column;
-use super::measure::{Measure, NoiseTest, count, time};
+use super::column::{Column, Problem};
+use super::measure::{Measure, NoiseTest, count, may_be_chance, seems_worse, time};
 
 /// A sentence names at most this many combinations, and the conclusion at most this many reasons.
 const MOST_NAMED: usize = 4;
 const MOST_REASONS: usize = 3;
+/// A reason names at most this many problems of a combination.
+const MOST_PROBLEMS: usize = 2;
 
 /// The ranking.
 #[derive(Clone, Debug)]
@@ -46,9 +48,13 @@ impl<'a> Choice<'a> {
         let standing = |it: &Column<'_>| (it.passes(), it.passed() > 0, !it.runs.is_empty());
         let top = columns.iter().map(standing).max();
         let mut left: Vec<&Column<'a>> = columns.iter().filter(|it| Some(standing(it)) == top).collect();
-        for measure in Measure::ALL {
+        for (rank, measure) in Measure::ALL.into_iter().enumerate() {
+            let beats = |other: &Column<'_>, one: &Column<'_>| {
+                self.test.is_worse(measure, one, other)
+                    && !Measure::ALL[..rank].iter().any(|earlier| seems_worse(*earlier, other, one))
+            };
             let rivals = left.clone();
-            left.retain(|one| !rivals.iter().any(|other| self.test.is_worse(measure, one, other)));
+            left.retain(|one| !rivals.iter().any(|other| beats(other, one)));
         }
         left.iter().map(|column| column.index).collect()
     }
@@ -96,7 +102,7 @@ impl<'a> Choice<'a> {
                 format!("none: each has runs that did not pass. The closest is {settings}")
             }
             1 => settings,
-            _ if !self.has_enough_seeds() && !self.leaders_are_equal() => {
+            _ if self.leaders_differ() || !(self.has_enough_seeds() || self.leaders_are_equal()) => {
                 format!("undecided; so far {settings} leads")
             }
             _ => format!("a tie of {}", names(&leaders)),
@@ -109,6 +115,8 @@ impl<'a> Choice<'a> {
             let mean = first.mean(measure)?;
             let says = measure.says(mean);
             match measure {
+                Measure::Down if mean == 0.0 => Some("no time down".to_owned()),
+                Measure::Down if worst.as_ref() == Some(&says) => Some(format!("{says} down")),
                 Measure::Down => Some(format!("{says} down (at worst {})", worst.as_ref()?)),
                 Measure::NotServed => Some(format!("{says} of requests served")),
                 Measure::Lost if mean == 0.0 => Some("no write lost".to_owned()),
@@ -146,14 +154,13 @@ impl<'a> Choice<'a> {
 
     fn reason_against(&self, position: usize) -> Option<String> {
         let column = &self.columns[position];
-        if let Some(problem) = column.problems().into_iter().next() {
-            let is_always = problem.runs == column.runs.len();
-            let how_often = if is_always {
-                String::new()
-            } else {
-                format!(" in {} of {} runs", problem.runs, column.runs.len())
-            };
-            return Some(problem.says + &how_often);
+        let says = |problem: &Problem| match problem.runs {
+            runs if runs == column.runs.len() => problem.says.clone(),
+            runs => format!("{} in {runs} of {} runs", problem.says, column.runs.len()),
+        };
+        let problems: Vec<String> = column.problems().iter().take(MOST_PROBLEMS).map(says).collect();
+        if !problems.is_empty() {
+            return Some(problems.join(" and "));
         }
         let is_beaten = |measure: &Measure| {
             self.columns[..position].iter().any(|other| self.test.is_worse(*measure, column, other))
@@ -191,20 +198,51 @@ impl<'a> Choice<'a> {
         self.columns[1..self.best].iter().all(is_equal)
     }
 
+    /// Whether one of the best beats another in some measure, and only a doubt about an earlier one keeps that one in.
+    fn leaders_differ(&self) -> bool {
+        let leaders = &self.columns[..self.best];
+        let beats = |one, other| Measure::ALL.iter().any(|measure| self.test.is_worse(*measure, other, one));
+        leaders.iter().any(|one| leaders.iter().any(|other| beats(one, other)))
+    }
+
     fn noise(&self, first: &Column<'_>) -> Option<String> {
         let seeds = counted_with_commas(first.runs.len() as u64, "seed");
-        let leaders: Vec<&Column<'_>> = self.columns[..self.best].iter().collect();
+        let leaders = names(&self.columns[..self.best].iter().collect::<Vec<_>>());
         if self.best > 1 && self.leaders_are_equal() {
-            Some(format!("{} have the same figures in every run", names(&leaders)))
+            Some(format!("{leaders} have the same figures in every run"))
         } else if !self.has_enough_seeds() {
-            Some(format!(
-                "with {seeds}, any difference may be chance; use --seeds {} or more",
-                self.test.fewest_seeds()
-            ))
+            let fewest = self.test.fewest_seeds();
+            Some(format!("with {seeds}, any difference may be chance; use --seeds {fewest} or more"))
+        } else if self.leaders_differ() {
+            Some(format!("{seeds} are too few to decide between {leaders}; use more"))
+        } else if self.best > 1 {
+            Some(format!("the differences between {leaders} are within the noise of {seeds}, or below 1 %"))
         } else {
-            (self.best > 1)
-                .then(|| format!("the differences among {} are within the noise of {seeds}", names(&leaders)))
+            self.doubt(first).map(|doubt| format!("{doubt}, but that is within the noise of {seeds}"))
         }
+    }
+
+    /// A difference that more seeds might confirm or remove, and that would change the choice.
+    fn doubt(&self, first: &Column<'_>) -> Option<String> {
+        let others = &self.columns[1..];
+        let of_measure = |measure: Measure| {
+            let own = first.mean(measure)?;
+            let is_ahead = |other: &&Column<'_>| {
+                other.passes()
+                    && other.mean(measure).is_some_and(|it| it < own && measure.says(it) != measure.says(own))
+            };
+            let other =
+                others.iter().find(is_ahead).filter(|other| !self.test.is_worse(measure, first, other))?;
+            Some(format!("{} {}", other.name, measure.advantage()))
+        };
+        let rarely_failing =
+            others.iter().find(|it| first.passes() && may_be_chance(it.runs.len() - it.passed()));
+        let of_failures =
+            rarely_failing.map(|other| format!("{} fails more runs than {}", other.name, first.name));
+        [Measure::StaysDown, Measure::Lost, Measure::Needless]
+            .into_iter()
+            .find_map(of_measure)
+            .or(of_failures)
     }
 }
 

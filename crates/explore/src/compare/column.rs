@@ -234,11 +234,11 @@ impl Comparison {
     /// The combinations with their runs, in order.
     pub(super) fn columns<'a>(&'a self, runs: &'a Compared) -> Vec<Column<'a>> {
         let of = |index| runs.iter().filter(move |((variant, _), _)| *variant == index);
-        let is_numbered = self.is_numbered();
+        let names = self.names();
         let column = |(index, variant): (usize, &'a Variant)| Column {
             index,
             variant,
-            name: if is_numbered { format!("#{}", index + 1) } else { variant.name() },
+            name: names.as_ref().map_or_else(|| format!("#{}", index + 1), |names| names[index].clone()),
             runs: of(index).map(|((_, seed), run)| (*seed, run)).collect(),
             known_weaknesses: self.known_weaknesses,
         };
@@ -247,8 +247,16 @@ impl Comparison {
 
     /// Whether the combinations are named by numbers.
     pub(super) fn is_numbered(&self) -> bool {
-        let names: BTreeSet<String> = self.variants.iter().map(Variant::name).collect();
-        names.len() < self.variants.len() || names.iter().any(|name| name.chars().count() > LONGEST_NAME)
+        self.names().is_none()
+    }
+
+    /// Short and unique names from the values, with keys where there is room.
+    fn names(&self) -> Option<Vec<String>> {
+        let names = |has_keys| self.variants.iter().map(|variant| variant.name(has_keys)).collect::<Vec<_>>();
+        [true, false].map(names).into_iter().find(|names| {
+            names.iter().collect::<BTreeSet<_>>().len() == names.len()
+                && names.iter().all(|name| name.chars().count() <= LONGEST_NAME)
+        })
     }
 
     /// Whether any variant runs a server binary.
@@ -298,9 +306,14 @@ impl Comparison {
 }
 
 impl Variant {
-    fn name(&self) -> String {
-        let values = self.values.iter().map(|(_, value)| if value.is_empty() { "\"\"" } else { value });
-        values.collect::<Vec<_>>().join(" / ")
+    /// A value such as `2` or `yes` says nothing without its key.
+    fn name(&self, has_keys: bool) -> String {
+        let part = |(key, value): (&str, &str)| {
+            let is_bare = value.parse::<u64>().is_ok() || ["yes", "no", "true", "false"].contains(&value);
+            let value = if value.is_empty() { "\"\"" } else { value };
+            if has_keys && is_bare { format!("{key}={value}") } else { value.to_owned() }
+        };
+        self.short().map(part).collect::<Vec<_>>().join(" / ")
     }
 
     /// Its values with their keys: `version=redis-8 replicas=2`.

@@ -14,7 +14,7 @@ use crate::outcome::texts;
 /// A fault that ends by itself within this time is a stall, for which a failover is needless. It is the default node
 /// timeout, so a cluster without tuning rides such a fault out.
 const LONGEST_STALL: Span = Span::from_secs(15);
-/// A fault with more targets is described by their number.
+/// A fault with more targets is described without them.
 const MOST_TARGETS: usize = 3;
 
 /// The cost of one run.
@@ -55,9 +55,10 @@ pub(super) struct FaultCost {
 pub(super) enum Outcome {
     #[default]
     StayedUp,
+    /// A stall ended, and no replica had taken over.
     RiddenOut,
-    /// No replica took over, and the time down cannot be told.
-    Unknown,
+    /// No replica took over from a master that was gone for longer, or the time down cannot be told.
+    NoFailover,
     Failover,
     /// A replica replaced a master that had only stalled.
     Needless,
@@ -69,7 +70,7 @@ impl Outcome {
     const ALL: [Outcome; 6] = [
         Outcome::StayedUp,
         Outcome::RiddenOut,
-        Outcome::Unknown,
+        Outcome::NoFailover,
         Outcome::Failover,
         Outcome::Needless,
         Outcome::StillDown,
@@ -80,7 +81,7 @@ impl Outcome {
         match self {
             Outcome::StayedUp => FaultOutcome::StayedUp.word(),
             Outcome::RiddenOut => FaultOutcome::RiddenOut.word(),
-            Outcome::Unknown => FaultOutcome::Unknown.word(),
+            Outcome::NoFailover => "no-failover",
             Outcome::Failover => FaultOutcome::Failover.word(),
             Outcome::Needless => "needless-failover",
             Outcome::StillDown => FaultOutcome::StillDown.word(),
@@ -103,7 +104,7 @@ impl RunCost {
             served: impact.requests.served,
             due: impact.requests.due(),
             knows_losses: impact.why_losses_are_unknown.is_none(),
-            faults: impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect(),
+            faults: faults(run, plan),
         }
     }
 
@@ -153,14 +154,12 @@ impl FaultCost {
         let (impact, ledger) = (Impact::of(run), &run.faults[fault.fault]);
         let length =
             plan.timeline.iter().find(|entry| entry.id == ledger.id).and_then(|it| it.action.length());
-        let is_stall = !fault.overlaps && length.is_some_and(|length| length <= LONGEST_STALL);
+        let is_stall = length.is_some_and(|length| length <= LONGEST_STALL);
         let was_healed =
             healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
         let is_random = ledger.id.starts_with(nemesis::ID_PREFIX);
-        let targets = match ledger.targets.len() {
-            ..=MOST_TARGETS => ledger.targets.join(", "),
-            count => format!("of {count} hosts"),
-        };
+        let targets =
+            if ledger.targets.len() > MOST_TARGETS { String::new() } else { ledger.targets.join(", ") };
         FaultCost {
             id: if is_random { format!("random {}", ledger.kind) } else { ledger.id.clone() },
             says: (!is_random).then(|| {
@@ -175,14 +174,32 @@ impl FaultCost {
             outcome: match fault.outcome {
                 _ if was_healed => Outcome::StillDown,
                 FaultOutcome::StayedUp => Outcome::StayedUp,
-                FaultOutcome::RiddenOut => Outcome::RiddenOut,
-                FaultOutcome::Failover if is_stall => Outcome::Needless,
+                FaultOutcome::RiddenOut if is_stall => Outcome::RiddenOut,
+                FaultOutcome::Failover if is_stall && !fault.overlaps => Outcome::Needless,
                 FaultOutcome::Failover => Outcome::Failover,
                 FaultOutcome::StillDown => Outcome::StillDown,
-                FaultOutcome::Unknown => Outcome::Unknown,
+                FaultOutcome::RiddenOut | FaultOutcome::Unknown => Outcome::NoFailover,
             },
         }
     }
+}
+
+/// The steps of a rollout overlap each other. If the run has no other fault, they are one fault with the cost of the run.
+fn faults(run: &Summary, plan: &Scenario) -> Vec<FaultCost> {
+    let impact = Impact::of(run);
+    let steps: Vec<FaultCost> = impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect();
+    let has_all = |rollout: &&str| steps.iter().all(|step| step.id.starts_with(&format!("{rollout}-")));
+    let rollout = plan.timeline.iter().filter_map(|entry| entry.id.strip_suffix("-done")).find(has_all);
+    let Some((rollout, first)) = rollout.zip(steps.first()) else { return steps };
+    vec![FaultCost {
+        id: rollout.to_owned(),
+        says: Some(rollout.to_owned()),
+        down_us: impact.down_ns().map(|ns| ns / 1_000),
+        not_served: first.not_served.map(|_| impact.requests.not_served()),
+        lost: first.lost.map(|_| run.clients.lost_acknowledged),
+        overlaps: false,
+        outcome: steps.iter().map(|step| step.outcome).max().unwrap_or_default(),
+    }]
 }
 
 /// The time of the final heal, if slots were down until then. Without the heal they might have stayed down.

@@ -109,7 +109,7 @@ impl RunFigures {
             down_us: times.served,
             outcome: match (times.served, times.promoted) {
                 (None, _) => Outcome::StillDown,
-                (_, None) => Outcome::RiddenOut,
+                (_, None) => Outcome::NoFailover,
                 _ => Outcome::Failover,
             },
             ..FaultCost::default()

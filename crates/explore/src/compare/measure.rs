@@ -13,6 +13,8 @@ use crate::gate::frequency::tail;
 
 /// The greatest probability that chance alone makes any difference of a comparison count.
 const RISK: f64 = 0.05;
+/// A mean must exceed another by this factor to count. With enough seeds, the test would find any shift of timing.
+const LEAST_FACTOR: f64 = 1.01;
 /// Shares are counted in parts of this.
 const WHOLE: u64 = 1_000_000;
 
@@ -143,13 +145,29 @@ impl NoiseTest {
 
     /// Whether `one` has more of it than `other`, in the mean and beyond noise.
     pub(super) fn is_worse(self, measure: Measure, one: &Column<'_>, other: &Column<'_>) -> bool {
-        let pairs =
-            one.runs.iter().filter_map(|(seed, run)| measure.of(run).zip(measure.of(other.runs.get(seed)?)));
-        let (mut more, mut less) = (0, 0);
-        for (own, others) in pairs {
-            more += u64::from(own > others);
-            less += u64::from(own < others);
-        }
-        more > less && tail(more, less) <= self.risk && one.mean(measure) > other.mean(measure)
+        chance(measure, one, other) <= self.risk
     }
+}
+
+/// Whether `one` would count as worse if this were the only test. That is no proof, but a reason not to prefer it.
+pub(super) fn seems_worse(measure: Measure, one: &Column<'_>, other: &Column<'_>) -> bool {
+    chance(measure, one, other) <= RISK
+}
+
+/// Whether it may be chance that this many runs of one combination have failed, and none of another.
+pub(super) fn may_be_chance(failed: usize) -> bool {
+    failed > 0 && tail(failed as u64, 0) > RISK
+}
+
+/// The probability that of two equal combinations, one is the worse in so many pairs; 1 if it is not worse in the mean.
+fn chance(measure: Measure, one: &Column<'_>, other: &Column<'_>) -> f64 {
+    let pairs =
+        one.runs.iter().filter_map(|(seed, run)| measure.of(run).zip(measure.of(other.runs.get(seed)?)));
+    let (mut more, mut less) = (0, 0);
+    for (own, others) in pairs {
+        more += u64::from(own > others);
+        less += u64::from(own < others);
+    }
+    let is_worse = more > less && one.mean(measure) > other.mean(measure).map(|mean| mean * LEAST_FACTOR);
+    if is_worse { tail(more, less) } else { 1.0 }
 }

@@ -76,8 +76,7 @@ pub(super) fn outcome(executions: &[FaultCost]) -> String {
     let Some(worst) = executions.iter().map(|it| it.outcome).max() else {
         return "did not happen".to_owned();
     };
-    let word =
-        if worst == Outcome::Unknown { "no failover".to_owned() } else { worst.word().replace('-', " ") };
+    let word = worst.word().replace('-', " ");
     match executions.iter().filter(|it| it.outcome == worst).count() {
         all if all == executions.len() => word,
         some => format!("{word} in {} %", (some * 100 / executions.len()).max(1)),
@@ -112,7 +111,10 @@ impl Comparison {
             _ => String::new(),
         };
         let (seeds, first) = (counted_with_commas(self.seeds.count(), "seed"), self.seeds.first());
-        format!("Scenario: {scenario}. Each {} ran with {seeds}, from seed {first}.{part}", self.varied())
+        format!(
+            "Scenario: {scenario}. Varied: {}, each with {seeds}, from seed {first}.{part}",
+            self.varied()
+        )
     }
 
     /// The share of each client's requests that was served, if there are several clients.

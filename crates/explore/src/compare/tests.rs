@@ -151,13 +151,31 @@ fn conclusion((comparison, runs): (Comparison, Compared)) -> String {
 
 #[test]
 fn a_small_difference_counts_if_every_pair_has_it_and_there_are_enough_seeds() {
-    let shifted =
-        |seeds| conclusion(invented(2, seeds, |index, seed| (0, down_for(seed * 1_000 + 10 - index as u64))));
+    let shifted = |seeds| {
+        conclusion(invented(2, seeds, |index, seed| (0, down_for(seed * 1_000 + 100 - index as u64 * 100))))
+    };
     assert!(shifted(8).contains("best   x=b\n") && shifted(8).contains("a is down longer"), "{}", shifted(8));
     assert!(shifted(7).contains("undecided") && shifted(7).contains("--seeds 8"), "{}", shifted(7));
     let mixed =
         conclusion(invented(2, 100, |index, seed| (0, down_for(1_000 + (seed + index as u64) % 2 * 500))));
     assert!(mixed.contains("a tie of a and b") && mixed.contains("within the noise of 100 seeds"), "{mixed}");
+}
+
+#[test]
+fn a_shorter_outage_does_not_win_while_more_lost_writes_are_in_doubt() {
+    let losing_in = |runs: u64| {
+        conclusion(invented(2, 12, |index, seed| match index {
+            0 => (u64::from(seed < runs), down_for(1_000)),
+            _ => (0, down_for(2_000)),
+        }))
+    };
+    assert!(losing_in(12).contains("best   x=b\n"), "{}", losing_in(12));
+    assert!(losing_in(5).contains("undecided; so far x=b leads"), "{}", losing_in(5));
+    let rare = losing_in(1);
+    assert!(
+        rare.contains("best   x=a\n") && rare.contains("b loses fewer writes, but that is within"),
+        "{rare}"
+    );
 }
 
 #[test]
