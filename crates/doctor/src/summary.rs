@@ -48,12 +48,18 @@ pub(crate) fn first_step(state: &ClusterState, repair: &Repair) -> String {
         (true, false) => "; run its checks before",
         (false, false) => "",
     };
+    // The dangers of a repair that begins by waiting are those of its later steps, unless a failover itself loses keys.
+    let has_empty_heir =
+        |master: &usize| state.running_replicas(*master).iter().any(|it| state.keys(*it) == Some(0));
+    let may_wait = repair.hazards.is_empty()
+        && !repair.steps.iter().any(|step| matches!(step, Step::Backup(_)))
+        && !state.missing_masters().iter().any(has_empty_heir);
     match repair.steps[..] {
-        [Step::Wait(span)] if !has("DANGER") => {
-            format!("wait {}, then run doctor again: it should recover by itself", about(span))
+        [Step::Wait(span)] if may_wait => {
+            format!("wait {}: it recovers by itself. Then run doctor again", about(span))
         }
-        [Step::Wait(span), _, ..] if !has("DANGER") => {
-            format!("wait {} for a failover, then go on with repair 1", about(span))
+        [Step::Wait(span), _, ..] if may_wait => {
+            format!("wait {}: a replica may take over by itself. Then run doctor again", about(span))
         }
         _ => format!("repair 1: {}{care}", adviser.title(repair)),
     }
@@ -169,7 +175,7 @@ fn without_outage(state: &ClusterState, is_well: bool) -> &'static str {
     if state.tool_error.is_some() {
         "cannot tell: every slot has a running master, but the input has an error"
     } else if !is_well {
-        "every slot has a running master, but there is a fault"
+        "not by the node tables, but there is a fault"
     } else if health::unchecked(state).is_empty() {
         "no"
     } else {

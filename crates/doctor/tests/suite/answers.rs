@@ -51,7 +51,12 @@ fn a_takeover_that_may_still_come_is_waited_for_but_not_promised() {
     let text = answer(&beside_two_masters(17, &FAILED_WITH_REPLICA));
     assert_says(
         &text,
-        &["n4 may take over from n1", "in the worst case the cluster is down", "1. Give the cluster time"],
+        &[
+            "first wait",
+            "n4 may take over from n1",
+            "in the worst case the cluster is down",
+            "1. Give the cluster time",
+        ],
         &[],
     );
 }

@@ -105,7 +105,7 @@ impl<'a> Choice<'a> {
             _ if self.leaders_differ() || !(self.has_enough_seeds() || self.leaders_are_equal()) => {
                 format!("undecided; so far {settings} leads")
             }
-            _ => format!("a tie of {}", names(&leaders)),
+            _ => format!("a tie of {} ({})", names(&leaders), first.variant.keys()),
         }
     }
 

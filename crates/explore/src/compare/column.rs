@@ -316,6 +316,11 @@ impl Variant {
         self.short().map(part).collect::<Vec<_>>().join(" / ")
     }
 
+    /// The names of what is varied, in the order of the values in its name.
+    pub(super) fn keys(&self) -> String {
+        self.short().map(|(key, _)| key).collect::<Vec<_>>().join(" / ")
+    }
+
     /// Its values with their keys: `version=redis-8 replicas=2`.
     pub(super) fn settings(&self) -> String {
         self.short().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(" ")

@@ -5,7 +5,7 @@ use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use super::column::{Column, Fault, share};
 use super::cost::{FaultCost, Outcome};
 use super::measure::{Measure, count, mean, time};
-use super::{Compared, Comparison};
+use super::{Compared, Comparison, Variant};
 
 /// Stands for a figure that was not measured.
 const NONE: &str = "–";
@@ -98,8 +98,7 @@ pub(super) fn harmless(faults: &[Fault]) -> Option<String> {
 impl Comparison {
     /// The names of what is varied.
     pub(super) fn varied(&self) -> String {
-        let first = self.variants.first().into_iter().flat_map(|variant| variant.short());
-        first.map(|(name, _)| name).collect::<Vec<_>>().join(" / ")
+        self.variants.first().map(Variant::keys).unwrap_or_default()
     }
 
     /// The scenario and the seeds.
