@@ -59,6 +59,7 @@ mod server_binaries;
 mod server_refusals;
 mod serving;
 mod shrinking;
+mod starting;
 #[cfg(unix)]
 mod testing_clients;
 mod texts;
