@@ -93,6 +93,9 @@ impl Observer for Observers<'_> {
     }
 
     fn operations(&mut self, operations: &[Operation]) {
+        if let Some(recording) = &mut self.recording {
+            recording.operations(operations);
+        }
         self.each_trace(&mut |trace| trace.operations(operations));
     }
 

@@ -65,7 +65,9 @@ export class Course {
         end: () => {
           delete branch.lesson;
           this.draw();
+          this.screen.draw();
         },
+        drawn: () => this.arrange(),
       });
       this.draw();
       branch.lesson.show(step ?? 0, step === undefined);
@@ -81,11 +83,21 @@ export class Course {
     const { lesson } = this.branches.now;
     const panel = byId("lesson-panel");
     panel.hidden = !lesson;
-    document.body.classList.toggle("learns", Boolean(lesson));
-    byId("beliefs-panel").hidden = false;
-    if (!lesson) return;
-    if (this.branches.lesson) return lesson.draw();
+    if (lesson && this.branches.lesson) return lesson.draw();
+    this.arrange();
     panel.replaceChildren();
     add(panel, "p", {}, "You changed the run, so the lesson is paused. Undo your changes to return to the lesson.");
+  }
+
+  /** Gives the page the layout of a lesson, or that of the lab. */
+  arrange() {
+    const { lesson } = this.branches;
+    const isPlain = Boolean(lesson && !lesson.hasControls);
+    const wasPlain = document.body.classList.contains("plain");
+    document.body.classList.toggle("learns", Boolean(lesson));
+    document.body.classList.toggle("plain", isPlain);
+    byId("beliefs-panel").hidden = isPlain && !lesson?.view;
+    // The lanes have had no width while they were hidden.
+    if (wasPlain && !isPlain) this.screen.resize();
   }
 }

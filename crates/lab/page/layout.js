@@ -25,9 +25,10 @@ const PIECES = 360;
  * @param {Size} size
  * @param {number[]} shards by place: the first master of its shard
  * @param {(string | null)[]} zones by place
+ * @param {boolean} isNarrow whether it is on a phone, where the height changes with the text around it
  * @returns {Layout}
  */
-export function layOut(size, shards, zones) {
+export function layOut(size, shards, zones, isNarrow) {
   const hasZones = zones.some(Boolean);
   const order = orderOf(shards);
   if (hasZones) order.sort((a, b) => (zones[a] ?? "~").localeCompare(zones[b] ?? "~", "en"));
@@ -39,7 +40,7 @@ export function layOut(size, shards, zones) {
   const centre = { x: size.width / 2, y: size.height / 2 + 4 };
   const rim = order.length > 20 ? 26 : 46;
   const [wide, high] = [size.width / 2 - rim - (isTall ? 0 : size.width / 12), size.height / 2 - rim - (isTall ? 44 : 6)].map((it) => Math.max(40, it));
-  const { length, pointAt } = ellipse(centre, Math.min(wide, high * FLATTEST), Math.min(high, wide * FLATTEST), isTall ? -0.25 : 0.5);
+  const { length, pointAt } = ellipse(centre, Math.min(wide, high * FLATTEST), Math.min(high, wide * FLATTEST), isNarrow ? -0.25 : 0.5);
   /** @type {Point[]} */
   const points = [];
   // The first group is where the picture has the most room for labels: on the left, or at the top.

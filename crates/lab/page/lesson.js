@@ -1,4 +1,7 @@
-// A lesson beside the run: its texts, its questions, and the way from step to step.
+// A lesson: the point of each step, its question, and the way from step to step.
+//
+// A step shows the stage, the first paragraph of its text, and at most one exhibit: the last commands, or one table. The rest
+// waits under "More", and the lab's controls until the reader asks for them or changes the run.
 
 import { add, addButton, byId, clock } from "lab/dom.js";
 import { isChanged } from "lab/plan.js";
@@ -13,7 +16,13 @@ import { SHOWN, drawQuestion } from "lab/question.js";
  * @property {(ms: number, plays: boolean) => void} goTo shows the moment of a step, or lets time run until it comes
  * @property {(number: number) => void} open opens another lesson
  * @property {() => void} end closes this one
+ * @property {() => void} drawn the step needs other things of the page
  */
+
+/** The tables that the page has as a view. What the others say is on the stage. @type {Record<string, string>} */
+const VIEWS = { beliefs: "Beliefs", slots: "Slots" };
+/** The most commands below the stage, and the most lines of output for each. */
+const COMMANDS = 2, OUTPUT = 4;
 
 export class Lesson {
   /**
@@ -32,6 +41,8 @@ export class Lesson {
     this.isAhead = false;
     /** The answer that was chosen at each step. @type {(number | null)[]} */
     this.answers = steps.map(() => null);
+    /** Whether the reader has asked for all controls of the lab. */
+    this.hasControls = false;
   }
 
   /** When the next stop is; never, if the run is there already. */
@@ -39,8 +50,24 @@ export class Lesson {
     return this.isAhead ? (this.steps[this.step].t ?? Infinity) : Infinity;
   }
 
-  get speaksOfEpochs() {
-    return this.steps[this.step].says.some((text) => text.includes("epoch"));
+  /** The stage has the details that this step speaks of. @returns {import("./stage.js").Details} */
+  get details() {
+    const { says, question, event } = this.steps[this.step];
+    const text = [says[0], ...(question?.answers ?? []).map((answer) => answer.says)].join();
+    const isWanted = (/** @type {RegExp} */ words) => this.hasControls || words.test(text);
+    return {
+      epochs: /config epoch/i.test(text),
+      suspicions: isWanted(/FAIL\b/) || this.view === VIEWS.beliefs,
+      pings: isWanted(/ping|gossip/) || this.isAhead,
+      clients: isWanted(/client/),
+      event: this.isAhead || this.hasControls ? null : event,
+    };
+  }
+
+  /** The view of the nodes that this step shows, if it has no commands to show. */
+  get view() {
+    const { shows, programs } = this.steps[this.step];
+    return this.hasControls || programs?.length ? undefined : VIEWS[shows?.side ?? ""];
   }
 
   /**
@@ -110,53 +137,76 @@ export class Lesson {
   }
 
   draw() {
-    const { panel } = this;
-    const { happened, programs, says, shows, question, tries, t } = this.steps[this.step];
-    // The texts need the place of the table, unless they speak of it.
-    byId("beliefs-panel").hidden = !this.isAhead && shows?.side !== "beliefs";
+    const { panel, step } = this;
+    const { says, programs, question, t } = this.steps[step];
     panel.replaceChildren();
     panel.scrollTop = 0;
-    const head = add(panel, "div", { class: "head" });
+    this.drawHead();
+    if (this.isAhead) add(panel, "p", { class: "ahead" }, `The next stop is at ${clock(t ?? 0)}.`);
+    else drawPoint(add(panel, "p", { class: "point" }), says[0]);
+    if (question && !this.isAhead) drawQuestion(panel, question, { chosen: this.answers[step], isOpen: false }, (index) => this.choose(index));
+    const isOpen = question && this.answers[step] === null;
+    const onward = this.isAhead ? "Go there now" : isOpen ? "Show the answer" : step + 1 === this.steps.length ? "End" : "Continue";
+    addButton(add(panel, "div", { class: "way" }), onward, () => this.next(), { class: "strong", title: `${onward} (.)` });
+    if (!this.isAhead) this.drawMore();
+    drawCommands(byId("typed"), this.isAhead ? [] : (programs ?? []));
+    this.actions.drawn();
+  }
+
+  drawHead() {
+    const head = add(this.panel, "div", { class: "head" });
+    addButton(head, "‹", () => this.show(this.step - 1, false), { class: "close", "aria-label": "Back", disabled: this.step === 0 });
     const title = add(head, "h2", { tabindex: -1 }, `${this.plan.scenario.name} `);
     add(title, "small", {}, `${this.step + 1} of ${this.steps.length}`);
     addButton(head, "×", this.actions.end, { class: "close", "aria-label": "End the lesson" });
-    if (this.isAhead) {
-      add(panel, "p", {}, `The next stop is at ${clock(t ?? 0)}.`);
-    } else {
-      for (const text of says) add(panel, "p", {}, text);
-      if (programs?.length) addLines(panel, "What the programs printed", programs);
-      if (shows && shows.side !== "beliefs") addLines(panel, `Table: ${shows.side}`, shows.lines);
-      if (question) drawQuestion(panel, question, { chosen: this.answers[this.step], isOpen: false }, (index) => this.choose(index));
-      if (happened?.length) addLines(addDetails(panel, "What happened since the last stop"), "Events", happened);
-      if (tries?.length) this.drawTries(tries);
-    }
-    const isOpen = question && this.answers[this.step] === null;
-    const isLast = this.step + 1 === this.steps.length;
-    const onward = this.isAhead ? "Go there now" : isOpen ? "Show the answer" : isLast ? "End" : "Continue";
-    const way = add(panel, "div", { class: "way" });
-    addButton(way, "Back", () => this.show(this.step - 1, false), { disabled: this.step === 0 });
-    addButton(way, onward, () => this.next(), { class: "strong", title: `${onward} (.)` });
   }
 
-  /** @param {string[]} tries */
-  drawTries(tries) {
-    const more = addDetails(this.panel, "Try");
-    for (const command of tries) {
+  drawMore() {
+    const { happened, programs, says, shows, tries } = this.steps[this.step];
+    const more = add(this.panel, "details", { class: "more" });
+    add(more, "summary", {}, "More");
+    const about = this.step ? [] : [this.plan.scenario.description ?? []].flat();
+    for (const text of [...says.slice(1), ...about]) add(more, "p", {}, text);
+    if (shows) addLines(more, `Table: ${shows.side}`, shows.lines);
+    if (programs?.length) addLines(more, "What the programs printed", programs);
+    if (happened?.length) addLines(more, "Table: what happened since the last stop", happened);
+    const buttons = document.createElement("div");
+    for (const command of tries ?? []) {
       const number = /^rcsim learn (\d+)$/.exec(command)?.[1];
-      if (number) addButton(more, `Lesson ${number}`, () => this.actions.open(Number(number)));
-      else add(add(more, "p"), "code", {}, command);
+      if (number) addButton(buttons, `Lesson ${number}`, () => this.actions.open(Number(number)));
+      else add(add(more, "p", {}, "Try: "), "code", {}, command);
     }
+    addButton(buttons, this.hasControls ? "Hide the controls" : "Show all controls", () => {
+      this.hasControls = !this.hasControls;
+      this.show(this.step, false);
+    });
+    buttons.className = "deeds";
+    more.append(buttons);
   }
 }
 
 /**
- * @param {Element} parent
- * @param {string} title
+ * A text in which no line ends inside an option or a name, such as `redis-cli --cluster`.
+ * @param {HTMLElement} parent
+ * @param {string} text
  */
-function addDetails(parent, title) {
-  const details = add(parent, "details");
-  add(details, "summary", {}, title);
-  return details;
+function drawPoint(parent, text) {
+  text.split(/(\S*-\S+)/).forEach((part, index) => add(parent, "span", { class: index % 2 === 1 && "whole" }, part));
+}
+
+/**
+ * The last commands of a step, each with the end of its output.
+ * @param {HTMLElement} parent
+ * @param {string[]} lines as `rcsim learn` prints them: a command begins with its time
+ */
+function drawCommands(parent, lines) {
+  const commands = `\n${lines.join("\n")}`.split(/\n *T\+[\d.]+s +/).slice(1);
+  parent.hidden = !commands.length;
+  parent.replaceChildren();
+  for (const [typed, ...output] of commands.slice(-COMMANDS).map((command) => command.split("\n"))) {
+    add(parent, "span", {}, `${typed}\n`);
+    add(parent, "b", {}, `${[...(output.length > OUTPUT ? ["  …"] : []), ...output.slice(-OUTPUT)].join("\n")}\n`);
+  }
 }
 
 /**

@@ -10,7 +10,7 @@ const SIGNS = { ok: "✓", waiting: "…", pfail: "?", fail: "✗", unknown: "�
 /** @typedef {keyof typeof SIGNS} Opinion */
 
 /** @type {[Opinion, string][]} */
-const LEGEND = [["ok", "answers"], ["waiting", "no answer yet"], ["pfail", "thinks it is down (PFAIL)"], ["fail", "failed (FAIL)"]];
+const LEGEND = [["ok", "answers"], ["waiting", "no answer yet"], ["pfail", "thinks it is down (PFAIL)"], ["fail", "failed (FAIL)"], ["unknown", "does not know it"]];
 
 export class Matrix {
   /**

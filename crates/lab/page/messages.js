@@ -21,12 +21,20 @@ const SHAPES = {
 /** More PINGs and PONGs than this are not drawn at once: they would hide everything else. */
 const MOST_PINGS = 40;
 
+/** The part of its way at which a message other than PING and PONG appears. */
+const HEAD_START = 0.3;
+
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
 const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote" };
 
 /** @param {string} kind of a message */
 export function messageName(kind) {
   return NAMES[kind] ?? kind.toUpperCase();
+}
+
+/** @param {string} kind of a message */
+export function isPing(kind) {
+  return kind === "ping" || kind === "pong";
 }
 
 /**
@@ -44,14 +52,13 @@ export function drawMessages(parent, packets, points, ms, shown) {
     const takes = Math.max((arrives ?? sent) - sent, shown);
     const part = (ms - sent) / takes;
     if (part < 0 || part > 1 || !points[from] || !points[to]) continue;
-    const isPing = kind === "ping" || kind === "pong";
-    if (isPing && ++pings > MOST_PINGS) continue;
+    if (isPing(kind) && ++pings > MOST_PINGS) continue;
     const isLost = arrives === null;
-    // A lost message stops halfway.
-    const way = isLost ? Math.min(part, 0.5) : part;
+    // A lost message stops halfway. One that matters is seen at once, and not only when it comes out from under its sender.
+    const way = Math.min(isLost ? 0.5 : 1, isPing(kind) ? part : HEAD_START + (1 - HEAD_START) * part);
     const [a, b] = [points[from], points[to]];
     const [x, y] = [a.x + (b.x - a.x) * way, a.y + (b.y - a.y) * way];
-    if (!isPing) add(parent, "line", { class: `trail ${kind}`, x1: a.x, y1: a.y, x2: x, y2: y });
+    if (!isPing(kind)) add(parent, "line", { class: `trail ${kind}`, x1: a.x, y1: a.y, x2: x, y2: y });
     const shape = isLost ? "lost" : kind;
     add(parent, "path", { class: `packet ${shape}`, d: SHAPES[shape] ?? SHAPES.other, transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})` });
   }
@@ -65,7 +72,7 @@ export function drawLegend(parent) {
   /** @type {[string, string][]} */
   const words = [["ping", "PING"], ["pong", "PONG"], ["fail", "FAIL"], ["auth-req", "vote?"], ["auth-ack", "vote"]];
   for (const [kind, word] of words) {
-    const item = add(parent, "span");
+    const item = add(parent, "span", { "data-kind": kind });
     add(add(item, "svg", { viewBox: "-10 -10 20 20" }), "path", { class: `packet ${kind}`, d: SHAPES[kind] });
     item.append(` ${word}`);
   }

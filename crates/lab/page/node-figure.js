@@ -26,7 +26,13 @@ import { isMember } from "lab/states.js";
 /** A figure is drawn in this size around the origin, and then scaled. @type {Place} */
 const UNIT = { at: { x: 0, y: 0 }, radius: 24 };
 
-/** A short text beside a node, and whether it is bad news. @typedef {{ text: string, mark: string }} Note */
+/**
+ * A short text beside a node.
+ * @typedef {object} Note
+ * @property {string} text
+ * @property {string} mark whether it is bad news
+ * @property {boolean} [isPersonal] whether it needs a label of its own, because the nodes are to be compared
+ */
 
 /**
  * A piece of a circle; angles are turns, clockwise from the top.
@@ -70,7 +76,7 @@ export function drawFigure(group, where, figure) {
   if (hasBar) drawData(group, state);
   if (!runs || !state.ok) drawBadge(group, place, state.process);
   const opinion = drawSuspicions(around, place, suspicions);
-  const says = (runs && drawElection(group, place, figure)) || (runs && dataInWords(state).text && opinion.mark !== "bad" ? dataInWords(state) : opinion);
+  const says = (runs && drawElection(group, place, figure)) || (runs && dataInWords(state).text && opinion.mark === "soft" ? dataInWords(state) : opinion);
   const is = { runs: state.master ? "a master" : "a replica", paused: "paused", down: "dead", off: "without power" }[state.process];
   const alarm = runs && !state.ok ? ", sees the cluster down" : "";
   group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}`);
@@ -152,8 +158,8 @@ function drawElection(group, { at, radius }, { state, left }) {
   if (!state.stands) return null;
   if (left === null) {
     add(group, "circle", { class: "asking", cx: at.x, cy: at.y, r: radius + 6 });
-    return { text: `${state.stands.votes} of ${state.majority} votes`, mark: "" };
+    return { text: `${state.stands.votes} of ${state.majority} votes`, mark: "", isPersonal: true };
   }
   add(group, "path", { class: "due", d: arc(at, radius + 6, 0, Math.min(1, left / 1000)) });
-  return { text: left < 1 ? "is about to ask" : `asks in ${Math.round(left)} ms`, mark: "" };
+  return { text: left < 1 ? "is about to ask" : `asks in ${Math.round(left)} ms`, mark: "", isPersonal: true };
 }

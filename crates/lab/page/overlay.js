@@ -4,6 +4,7 @@
 import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
 import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
+import { labelsOf, wrapped } from "lab/notes.js";
 import { isRecorded } from "lab/recorded-page.js";
 import { drawWalls, drawZone, labelSides, zonesOf } from "lab/regions.js";
 import { LINE, Room, drawBox, drawLines, widthOf } from "lab/room.js";
@@ -22,6 +23,7 @@ import { calm } from "lab/transport.js";
  * @property {import("./losses.js").Pile[]} piles
  * @property {{ slot: number | null, holders: import("./types.js").Holder[] }} keys
  * @property {(number | null)[]} epochs by place: the config epochs that are shown
+ * @property {import("./stage.js").Details} details
  */
 
 /**
@@ -66,9 +68,9 @@ export class Overlay {
    * @param {Choices} choices
    */
   draw(layout, scene, nodes, choices) {
-    const { ms, sides, hosts, requests, piles, keys, epochs } = scene;
+    const { ms, sides, hosts, requests, piles, keys, epochs, details: { event } } = scene;
     const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
-    const key = JSON.stringify([layout.size, sides, hosts, requests, results, piles.map((pile) => pile.lines), keys, epochs, nodes]);
+    const key = JSON.stringify([layout.size, sides, hosts, requests, results, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
     if (key === this.drawn) return;
     this.drawn = key;
     const { below, labels } = this;
@@ -86,13 +88,13 @@ export class Overlay {
       const button = this.button(`pile ${index}`, pile.lines.join(" "), () => choices.pile(pile));
       if (!drawPile(button, room, pile)) this.shownButtons.delete(`pile ${index}`);
     });
+    if (event) room.labelNodes(labels, [event.place], wrapped(`${this.names[event.place]} ${event.what}`), "");
     for (const holder of narrow.matches ? [] : keys.holders) drawKeys(labels, room, holder.node, keysInWords(keys.slot ?? 0, holder, this.names));
     epochs.forEach((epoch, place) => epoch !== null && room.label(labels, room.node(place), [`config epoch ${epoch}`], ""));
     labelSides(labels, room, sides);
     for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
     this.drawRequests(room, requests, ms);
-    // In a large cluster a note that is not beside its node would be taken for another node's.
-    nodes.notes.forEach(({ text, mark }, place) => text && room.label(labels, room.node(place), [text], mark, this.names.length > 20 ? 14 : 56));
+    for (const { places, lines, mark } of labelsOf(nodes.notes, this.names, sides)) room.labelNodes(labels, places, lines, mark);
     for (const [name, button] of this.buttons) {
       if (this.shownButtons.has(name)) continue;
       button.remove();

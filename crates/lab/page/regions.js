@@ -48,12 +48,7 @@ export function drawWalls(parent, layout, sides, actors) {
  * @param {Side[]} sides
  */
 export function labelSides(parent, room, sides) {
-  const { order } = room.layout;
-  for (const { places, label, isWalled } of sides.filter((side) => side.places.length && side.label.length)) {
-    const members = order.filter((place) => places.includes(place));
-    const anchor = room.node(members[members.length >> 1]);
-    room.label(parent, { ...anchor, radius: anchor.radius + 4 }, label, isWalled ? "side walled" : "side");
-  }
+  for (const { places, label, isWalled } of sides.filter((side) => side.label.length)) room.labelNodes(parent, places, label, isWalled ? "side walled" : "side");
 }
 
 /**

@@ -1,7 +1,9 @@
 // The ring: the places of the nodes, the links from replicas to their masters, and whether the cluster is up.
 
 import { listenForCuts } from "lab/cutting.js";
+import { narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
+import { healthOf } from "lab/health.js";
 import { layOut } from "lab/layout.js";
 import { drawMessages } from "lab/messages.js";
 import { drawFigure } from "lab/node-figure.js";
@@ -19,7 +21,7 @@ import { shardColour } from "lab/shards.js";
  * }} Choices
  */
 
-/** In a larger place than this the picture is enlarged, in px. */
+/** In a larger place than this the picture is enlarged, in px. The style sheet's `--zoom` enlarges it sooner. */
 const NATURAL = { width: 820, height: 440 };
 /** In a lower place than this the picture is reduced, in px. */
 const LOWEST = 290;
@@ -38,7 +40,7 @@ export class Ring {
     this.shards = shards;
     this.zones = run.zones;
     this.choices = choices;
-    this.layout = layOut(NATURAL, shards, run.zones);
+    this.layout = layOut(NATURAL, shards, run.zones, false);
     this.linksDrawn = "";
     this.statusDrawn = "";
     /** What was drawn last. @type {Parameters<Ring["draw"]> | null} */
@@ -83,10 +85,11 @@ export class Ring {
    * @param {{ width: number, height: number }} place
    */
   fitInto({ width, height }) {
-    const scale = Math.min(Math.max(0.5, height / LOWEST), Math.max(1, Math.min(width / NATURAL.width, height / NATURAL.height)));
+    const zoom = Number(getComputedStyle(this.svg).getPropertyValue("--zoom")) || 1;
+    const scale = Math.min(Math.max(0.5, height / LOWEST), Math.max(1, zoom * Math.min(width / NATURAL.width, height / NATURAL.height)));
     const size = { width: Math.round(width / scale), height: Math.round(Math.max(LOWEST, height / scale)) };
     this.svg.setAttribute("viewBox", `0 0 ${size.width} ${size.height}`);
-    this.layout = layOut(size, this.shards, this.zones);
+    this.layout = layOut(size, this.shards, this.zones, narrow.matches);
     this.linksDrawn = this.statusDrawn = "";
     this.drawn = [];
     if (this.last) this.draw(...this.last);
@@ -128,7 +131,7 @@ export class Ring {
     this.drawLinks(states);
     this.nodes.forEach((node, place) => {
       const state = states[place];
-      const suspicions = this.suspicionsOf(states, place, ms, timeout);
+      const suspicions = scene.details.suspicions ? this.suspicionsOf(states, place, ms, timeout) : [];
       const stands = state.process === "runs" ? state.stands : null;
       const left = stands && !stands.asked ? Math.max(0, stands.due - ms) : null;
       const key = JSON.stringify([suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
@@ -182,17 +185,13 @@ export class Ring {
 
   /** @param {NodeState[]} states */
   drawStatus(states) {
-    const running = states.filter((state) => state.process === "runs");
-    const up = running.filter((state) => state.ok).length;
-    const key = `${up}/${running.length}`;
-    if (key === this.statusDrawn) return;
-    this.statusDrawn = key;
+    const { mark, title, detail } = healthOf(this.names, states);
+    if (title + detail === this.statusDrawn) return;
+    this.statusDrawn = title + detail;
     this.status.replaceChildren();
     const [x, y] = [10, 20];
-    const isUp = up === running.length && up > 0;
-    const says = isUp ? "✓ cluster up" : up === 0 ? "✗ cluster down" : "✗ nodes disagree";
-    add(this.status, "text", { class: `state ${isUp ? "good" : "bad"}`, x, y }, says);
-    add(this.status, "text", { class: "count", x, y: y + 17 }, `${up} of ${running.length} nodes see it up`);
+    add(this.status, "text", { class: `state ${mark}`, x, y }, title);
+    add(this.status, "text", { class: "count", x, y: y + 17 }, detail);
   }
 
   /**

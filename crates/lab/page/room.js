@@ -99,12 +99,30 @@ export class Room {
    * @param {string[]} lines
    * @param {string} mark the class of the text
    * @param {number} [farthest]
+   * @returns {boolean} whether it had room
    */
   label(parent, anchor, lines, mark, farthest) {
     const box = this.take(anchor, Math.max(...lines.map(widthOf)), lines.length * LINE, farthest);
-    if (!box) return;
+    if (!box) return false;
     drawLeader(parent, anchor, box);
     drawLines(parent, box, lines, mark);
+    return true;
+  }
+
+  /**
+   * Writes lines of text beside one of some nodes: as close as possible, and near the middle of them.
+   * @param {Element} parent
+   * @param {number[]} places
+   * @param {string[]} lines
+   * @param {string} mark
+   */
+  labelNodes(parent, places, lines, mark) {
+    const members = this.layout.order.filter((place) => places.includes(place));
+    const offCentre = (/** @type {number} */ place) => Math.abs(members.indexOf(place) - (members.length >> 1));
+    const anchors = members.toSorted((a, b) => offCentre(a) - offCentre(b)).map((place) => this.node(place));
+    for (const gap of GAPS) {
+      if (anchors.some((anchor) => this.label(parent, anchor, lines, mark, gap))) return;
+    }
   }
 }
 

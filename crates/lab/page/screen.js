@@ -9,7 +9,7 @@ import { aboutOf } from "lab/plan.js";
 import { Player, timeOf } from "lab/play.js";
 import { runOf } from "lab/runs.js";
 import { drawSentence } from "lab/sentence.js";
-import { Stage } from "lab/stage.js";
+import { Stage, USUAL } from "lab/stage.js";
 import { drawStory, markStory } from "lab/story.js";
 import { Transport, calm } from "lab/transport.js";
 import { drawVerdict } from "lab/verdict.js";
@@ -144,14 +144,16 @@ export class Screen {
     this.branches.shown.forEach((branch) => (branch.ms = time.ms));
     const lesson = this.branches.lesson;
     if (lesson && time.ms >= lesson.stop) lesson.arrive();
-    stage.showsEpochs = Boolean(lesson?.speaksOfEpochs);
+    stage.details = lesson?.details ?? USUAL;
     // A message can be seen for at least half a second of the reader's time.
     stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5), time.isPlaying));
     byId("clock").textContent = clock(time.ms);
     /** @type {HTMLInputElement} */ (byId("time")).value = String(Math.round(time.ms));
     byId("speed").textContent = time.isPlaying ? speedInWords(time.speed / 1000) : "";
+    this.views.lend(lesson?.view);
     this.views.draw(stage.states, stage.ms, stage.history.shards);
-    drawSentence(stage, time.player.lines[time.player.line], this.contrast);
+    const line = time.player.lines[time.player.line];
+    drawSentence(stages[line?.side ?? -1] ?? stage, line, this.contrast);
     if (!this.contrast) this.drawElection(stage);
     markStory(byId("story"), time.player.line);
     this.listeners.moved();

@@ -3,7 +3,7 @@
 /** @typedef {import("./types.js").NodeState} NodeState */
 /** @typedef {import("./types.js").Run} Run */
 
-const COLOURS = 8;
+const COLOURS = 6;
 
 /**
  * By place: the first master of the node's shard. A successor stays in the shard, so its colour and its place on the ring are kept.

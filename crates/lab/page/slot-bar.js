@@ -2,11 +2,11 @@
 
 import { add } from "lab/dom.js";
 import { shardColour } from "lab/shards.js";
+import { SLOTS, rangesOf } from "lab/states.js";
 import { subjects } from "lab/story.js";
 
 /** @typedef {import("./types.js").NodeState} NodeState */
 
-const SLOTS = 16384;
 /** A part with fewer slots has no room for a name, or for its range as well. */
 const NAMED = 1200, RANGED = 4000;
 
@@ -35,16 +35,14 @@ export function slotTables(states, names) {
  */
 export function drawOwners(parent, owners, names, shards) {
   const bar = add(parent, "div");
-  const ranges = Object.entries(owners);
-  ranges.forEach(([first, owner], index) => {
-    const end = Number(ranges[index + 1]?.[0] ?? SLOTS);
-    const slots = end - Number(first);
+  for (const { first, end, owner } of rangesOf(owners)) {
+    const slots = end - first;
     const name = owner < 0 ? "no owner" : names[owner];
     const colour = owner < 0 ? "" : `s${shardColour(shards, owner)}`;
     const part = add(bar, "i", { class: colour, title: `${first}-${end - 1} ${name}` }, slots < NAMED ? "" : name);
     if (slots >= RANGED) add(part, "span", {}, ` ${first}–${end - 1}`);
     part.style.flex = String(slots);
-  });
+  }
   return bar;
 }
 

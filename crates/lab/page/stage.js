@@ -5,6 +5,7 @@ import { byId } from "lab/dom.js";
 import { Lanes } from "lab/lanes.js";
 import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
+import { isPing } from "lab/messages.js";
 import { split } from "lab/operations.js";
 import { MOST_CLIENTS, RequestChoice, drawRequestLines } from "lab/request-choice.js";
 import { Ring } from "lab/ring.js";
@@ -28,6 +29,19 @@ import { Traffic } from "lab/traffic.js";
  * @property {(ms: number) => void} moment
  */
 
+/**
+ * What a stage shows only for a lesson, or leaves out for it.
+ * @typedef {object} Details
+ * @property {boolean} epochs
+ * @property {boolean} suspicions
+ * @property {boolean} pings
+ * @property {boolean} clients
+ * @property {import("./types.js").LessonStep["event"]} event is written beside its node
+ */
+
+/** @type {Details} */
+export const USUAL = { epochs: false, suspicions: true, pings: true, clients: true, event: null };
+
 export class Stage {
   /**
    * @param {Plan} plan
@@ -45,8 +59,7 @@ export class Stage {
     this.ms = 0;
     this.shown = 0;
     this.plays = false;
-    /** Whether each master has its config epoch beside it. */
-    this.showsEpochs = false;
+    this.details = USUAL;
     this.side = side;
     this.traffic = new Traffic(inputOf(plan), run, () => this.isReplaced || this.drawRing());
     this.requests = new RequestChoice();
@@ -102,11 +115,12 @@ export class Stage {
 
   drawRing() {
     const { run, ms, traffic } = this;
-    this.ring.drawPackets(traffic.around(ms, this.shown), ms, this.shown);
+    const packets = traffic.around(ms, this.shown).filter((packet) => this.details.pings || !isPing(packet[4]));
+    this.ring.drawPackets(packets, ms, this.shown);
     const period = (this.period = traffic.periodAt(ms) ?? (this.plays ? this.period : undefined));
     byId(`${this.side}ring`).ariaBusy = traffic.isLoading(ms) ? "true" : null;
     const search = this.search?.ms === ms ? this.search : null;
-    const clients = run.clients.slice(0, MOST_CLIENTS).map((client) => client.name);
+    const clients = run.clients.slice(0, this.details.clients ? MOST_CLIENTS : 0).map((client) => client.name);
     const earlier = traffic.periodAt(ms - 1000)?.requests.filter((it) => it.to !== null) ?? [];
     const chosen = this.requests.choose([...earlier, ...(period?.requests ?? [])], clients, ms, this.plays);
     const requests = search?.request ? [search.request] : chosen;
@@ -115,10 +129,10 @@ export class Stage {
     const { slot = null, holders: sampled = [] } = search ?? slots ?? {};
     // Keys are sampled every few ms, and roles are exact.
     const holders = sampled.filter(({ node }) => states[node].process === "runs").map((it) => ({ ...it, owns: it.owns && states[it.node].master }));
-    const epochs = states.map(({ process, slots, epoch }) => (this.showsEpochs && process === "runs" && slots ? epoch : null));
+    const epochs = states.map(({ process, slots, epoch }) => (this.details.epochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
-    const scene = { ms, sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders }, epochs };
+    const scene = { ms, sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
     this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);

@@ -5,6 +5,8 @@ import { shardsOf } from "lab/shards.js";
 /** @typedef {import("./types.js").Run} Run */
 /** @typedef {import("./types.js").NodeState} NodeState */
 
+export const SLOTS = 16384;
+
 export class StateHistory {
   /** @param {Run} run */
   constructor(run) {
@@ -74,4 +76,12 @@ export function accusers(viewer, self, subject) {
  */
 export function isMember({ thinks }) {
   return /[^-.]/.test(thinks ?? "");
+}
+
+/**
+ * A slot table as ranges; `end` is the first slot after a range.
+ * @param {Record<string, number>} owners as in `NodeState`
+ */
+export function rangesOf(owners) {
+  return Object.entries(owners).map(([first, owner], index, all) => ({ first: Number(first), end: Number(all[index + 1]?.[0] ?? SLOTS), owner }));
 }

@@ -52,7 +52,7 @@ export function reasonOf({ why }) {
  */
 export function drawStory(list, lines, about, choose) {
   list.replaceChildren();
-  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "No events yet. All nodes can reach each other.");
+  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "Nothing happens in this run.");
   lines.forEach((line, index) => {
     const side = typeof line.side === "number" ? "AB"[line.side] : null;
     const item = addButton(add(list, "li", { class: side && `only ${side}` }), "", () => choose(index), { class: line.mark });

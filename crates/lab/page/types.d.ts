@@ -217,7 +217,10 @@ export type Packet = [number, number | null, number, number, string];
 export interface LessonStep {
   /** Where it stops the run; `null` if this run does not come there. */
   t: number | null;
+  /** Paragraphs; the first one is the point of the step. */
   says: string[];
+  /** The event at which it stops, and its node. */
+  event?: { place: number; what: string } | null;
   /** The events since the last stop, and what programs printed. */
   happened?: string[];
   programs?: string[];

@@ -32,6 +32,8 @@ export class Views {
     this.chosen = VIEWS[0];
     /** Whether the reader has chosen a view. Until then the beliefs are shown only while they differ. */
     this.isPinned = false;
+    /** The reader's view, while a lesson shows another one. @type {typeof VIEWS[0] | null} */
+    this.own = null;
     /** @type {Run | null} */
     this.run = null;
     /** The states from which the view was drawn. @type {unknown[]} */
@@ -61,6 +63,17 @@ export class Views {
     this.changed();
   }
 
+  /**
+   * Shows the view of a lesson, and the reader's own one again after it.
+   * @param {string | undefined} id
+   */
+  lend(id) {
+    const lent = VIEWS.find((view) => view.id === id);
+    const view = lent ?? this.own;
+    this.own = lent ? (this.own ?? this.chosen) : null;
+    if (view && view !== this.chosen) this.choose(view);
+  }
+
   /** @param {typeof VIEWS[0]} view */
   choose(view) {
     this.chosen = view;
@@ -80,7 +93,7 @@ export class Views {
   draw(states, ms, shards) {
     const { run, seek, ask, chosen } = this;
     const hasDoubts = states.some((state) => state.process !== "runs" || /[PFm]/.test(state.thinks) || Object.keys(state.waits ?? {}).length);
-    byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !hasDoubts);
+    byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !this.own && !hasDoubts);
     if (!run || chosen === VIEWS[0]) return;
     const from = [...states, run.programs.findLast((program) => program.t <= ms)];
     if (from.length === this.drawn.length && from.every((it, index) => it === this.drawn[index])) return;

@@ -6,11 +6,12 @@
 //! | [`experiment`] | a lesson in which the reader does something |
 //! | [`question`] | questions in ordinary words, and their answers |
 //! | [`glossary`] | what the words mean |
+//! | `topics` | answers to general questions, such as those in the titles of the lessons |
 
-use rcsim_observe::{Event, Record, Summary};
+use rcsim_observe::{Event, Names, Record, Summary};
 use rcsim_report::{Interest, LessonSection, Plain, sentence};
 use rcsim_runner::NoStop;
-use rcsim_scenario::{Moment, Scenario};
+use rcsim_scenario::{Moment, Scenario, Span};
 use serde_json::{Value, json};
 
 use crate::frames::millis;
@@ -18,6 +19,7 @@ use crate::frames::millis;
 pub mod experiment;
 pub mod glossary;
 pub mod question;
+mod topics;
 
 /// The lessons of the course are the scenarios in this folder, ordered by number.
 const COURSE: &str = "course/";
@@ -94,6 +96,7 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
         json!({
             "t": millis(stop.state.at_ns as i64),
             "says": step.says.lines().filter(|line| !line.is_empty()).collect::<Vec<_>>(),
+            "event": event(&step.moment, records, run),
             "happened": section.events(&Plain),
             "programs": section.programs(&Plain),
             "shows": shows,
@@ -102,4 +105,15 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
         })
     });
     steps.collect()
+}
+
+/// The node and the words of the event at which a step stops; null if it stops at another moment.
+fn event(moment: &Moment, records: &[Record], run: &Summary) -> Value {
+    let is_at_event = matches!(moment, Moment::Event { after: Span::ZERO, .. });
+    let Some((record, place)) = records.last().filter(|_| is_at_event).and_then(|it| Some((it, it.place?)))
+    else {
+        return Value::Null;
+    };
+    let names = Names { now_ns: Some(record.at_ns), ..run.names.clone() };
+    json!({ "place": place.0, "what": sentence(&record.event, &names, &run.faults).predicate(false) })
 }

@@ -144,10 +144,14 @@ export async function goOnTo(page, words) {
   assert.fail(`no event says ${words}`);
 }
 
-/** A browser and a lab for the tests of a file. */
+/** @type {{ browser: import("playwright-core").Browser, url: string } | undefined} */
+let shared;
+
+/** A browser and a lab for all tests of this process. */
 export function labForTests() {
-  /** @type {{ browser: import("playwright-core").Browser, url: string }} */
-  const context = Object.create(null);
+  if (shared) return shared;
+  /** @type {NonNullable<typeof shared>} */
+  const context = (shared = Object.create(null));
   /** @type {Awaited<ReturnType<typeof startLab>>} */
   let lab;
   before(async () => {

@@ -56,6 +56,8 @@ test("lesson 10 shows where each key is, and a typed key finds its way by ASK", 
   await page.getByRole("img", { name: "slot 2117 on n2, (importing from n1), {order:2}:state = paid" }).waitFor();
   await page.getByRole("img", { name: "slot 2117 on n1, (migrating to n2), {order:2}:town = London" }).waitFor();
   assert.match((await page.locator("#ring").textContent()) ?? "", /① GET: ASK.*② GET: paid/);
+  await page.locator("#lesson-panel").getByText("More").click();
+  await page.getByRole("button", { name: "Show all controls" }).click();
   await page.locator("#key").fill("{order:2}:new");
   await page.keyboard.press("Enter");
   await page.locator("#toast").getByText("{order:2}:new is in slot 2117: n2 serves the slot, and the key does not exist.").waitFor();

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { accessibility, labForTests, openPage } from "./browser.js";
+import { overlaps } from "./overlaps.js";
 
 const lab = labForTests();
 
@@ -13,6 +14,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await page.getByRole("button", { name: "A replica takes over" }).click();
   await panel.getByText("1 of 5").waitFor();
   assert.match((await panel.textContent()) ?? "", /n1 has crashed, and is marked as FAIL.*a replica of n1/s);
+  assert.deepEqual(await page.locator("main button:visible, #now button:visible").allTextContents(), ["‹", "×", "Continue"]);
   // The page shows the last event of a moment: the node that marks n1 sees the cluster down at once.
   assert.match((await page.locator("#says").textContent()) ?? "", /reports the cluster as down.*marked FAIL/);
   await page.keyboard.press(".");
@@ -26,7 +28,7 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await page.locator("[data-node=n4]").click();
   await page.getByRole("button", { name: "Crash n4" }).click();
   await panel.getByText("You changed the run").waitFor();
-  await page.keyboard.press("u");
+  await page.locator("#undo").click();
   await panel.getByText("The other replicas get their turn").waitFor();
 
   for (const step of [3, 4, 5]) {
@@ -42,8 +44,13 @@ test("a lesson asks, goes on, waits while the reader changes the run, and ends",
   await page.close();
 });
 
-test("time runs to the next stop of a lesson", async () => {
+test("time runs to the next stop of a lesson, though the first frame may be older than the click", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { viewport: { width: 360, height: 740 } });
+  // On a busy machine the browser tells a frame the time at which it was due, which can be before the click.
+  await page.evaluate(() => {
+    const original = window.requestAnimationFrame.bind(window);
+    window.requestAnimationFrame = (draw) => original((now) => draw(now - 100));
+  });
   await page.locator("#lessons").click();
   await page.getByRole("button", { name: "PFAIL is an opinion" }).click();
   await page.getByText("The next stop is at").waitFor();
@@ -54,21 +61,25 @@ test("time runs to the next stop of a lesson", async () => {
   await page.close();
 });
 
-test("time plays from the very beginning, though the first frame may be older than the click", async () => {
-  const context = await lab.browser.newContext();
-  // On a busy machine the browser tells a frame the time at which it was due, which can be before the click.
-  await context.addInitScript(() => {
-    const original = window.requestAnimationFrame.bind(window);
-    window.requestAnimationFrame = (draw) => original((now) => draw(now - 100));
-  });
-  const page = await context.newPage();
-  /** @type {string[]} */
-  const errors = [];
-  page.on("pageerror", (error) => errors.push(error.message));
-  await page.goto(lab.url);
-  await page.locator("#lessons").click();
-  await page.getByRole("button", { name: "PFAIL is an opinion" }).click();
-  await page.locator("#lesson-panel").getByRole("button", { name: /Continue|Show the answer/ }).waitFor();
-  assert.deepEqual(errors, []);
-  await context.close();
+test("the fullest steps fit a laptop and a phone, and a lecture enlarges the labels of the stage", async () => {
+  const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
+  const shown = async () => {
+    await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
+    return (await page.locator("#ring .note").first().boundingBox())?.height ?? 0;
+  };
+  for (const title of ["The lost write", "When nobody can vote"]) {
+    await page.locator("#lessons").click();
+    await page.getByRole("button", { name: title }).click();
+    await page.locator("#lesson-panel h2").getByText(title).waitFor();
+    for (const viewport of [{ width: 390, height: 844 }, { width: 1366, height: 768 }]) {
+      await page.setViewportSize(viewport);
+      await shown();
+      assert.deepEqual(await overlaps(page), [], `${title} at ${viewport.width}`);
+    }
+  }
+  const usual = await shown();
+  await page.locator("#lecture").click();
+  assert.ok((await shown()) > 1.15 * usual);
+  assert.deepEqual([...(await overlaps(page)), ...errors], []);
+  await page.close();
 });

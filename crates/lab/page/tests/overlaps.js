@@ -28,6 +28,10 @@ export function overlaps(page) {
       if (bodies.slice(0, index).some(touches)) found.push("two nodes overlap");
     });
     if (all("#play")[0].box.bottom > innerHeight) found.push("Play is below the fold");
+    const [lesson] = all(".plain #lesson-panel");
+    for (const { text, box } of all(".plain #lesson-panel :is(button:not(.more *), summary)")) {
+      if (box.bottom > Math.min(innerHeight, lesson.box.bottom)) found.push(`"${text}" is below the fold`);
+    }
     if (document.documentElement.scrollWidth > innerWidth) found.push("the page scrolls sideways");
     return found;
   });

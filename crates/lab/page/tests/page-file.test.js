@@ -6,8 +6,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { after, before, test } from "node:test";
-import { RCSIM, accessibility, openPage, startBrowser } from "./browser.js";
+import { after, test } from "node:test";
+import { RCSIM, accessibility, labForTests, openPage } from "./browser.js";
 
 /** A master dies, and an operator looks at the cluster. */
 const SCENARIO = {
@@ -20,17 +20,9 @@ const SCENARIO = {
 const FIFTY = { name: "fifty nodes", cluster: { masters: 25, replicas: 1 }, timeline: [{ at: "5s", crash: "n1" }], until: "40s" };
 
 const folder = mkdtempSync(join(tmpdir(), "rcsim-page-"));
-/** @type {import("playwright-core").Browser} */
-let browser;
+const lab = labForTests();
 
-before(async () => {
-  browser = await startBrowser();
-});
-
-after(async () => {
-  await browser?.close();
-  rmSync(folder, { recursive: true });
-});
+after(() => rmSync(folder, { recursive: true }));
 
 /**
  * Runs a scenario, and writes its page.
@@ -49,7 +41,7 @@ function writePage(name, scenario) {
 
 test("a run is leafed through, and each event says why, without a server", async () => {
   const { url } = writePage("run", SCENARIO);
-  const { page, errors } = await openPage(browser, url);
+  const { page, errors } = await openPage(lab.browser, url);
   const says = page.locator("#says");
   assert.match((await says.textContent()) ?? "", /n1 is killed/);
   for (let event = 0; event < 40 && !/becomes master/.test((await says.textContent()) ?? ""); event++) await page.keyboard.press("ArrowRight");
@@ -77,7 +69,7 @@ test("a run is leafed through, and each event says why, without a server", async
 
 test("nothing is offered that needs the simulator, but the command that has it", async () => {
   const { url } = writePage("commands", SCENARIO);
-  const { page, errors } = await openPage(browser, url);
+  const { page, errors } = await openPage(lab.browser, url);
   for (const name of [/Examples/, /Lessons/, /Branch/, /Undo/, /seed/]) assert.equal(await page.getByRole("button", { name }).count(), 0, String(name));
   await page.locator("[data-node=n2]").click();
   assert.deepEqual(await page.locator("#node-menu button").allTextContents(), ["Why is n2 a master?"]);
@@ -91,12 +83,12 @@ test("nothing is offered that needs the simulator, but the command that has it",
 
 test("a link leads to its moment, and the keys of the browser stay its own", async () => {
   const { url } = writePage("link", SCENARIO);
-  const { page, errors } = await openPage(browser, `${url}#9.25s`);
+  const { page, errors } = await openPage(lab.browser, `${url}#9.25s`);
   assert.equal(await page.locator("#clock").textContent(), "9.250 s");
   await page.keyboard.press("ArrowLeft");
   const moment = await page.locator("#clock").textContent();
   await page.waitForFunction(() => location.hash !== "#9.25s");
-  const other = await openPage(browser, page.url());
+  const other = await openPage(lab.browser, page.url());
   assert.equal(await other.page.locator("#clock").textContent(), moment);
   const isFree = await page.evaluate(() => {
     const keys = [{ key: "+", ctrlKey: true }, { key: "-", ctrlKey: true }, { key: "ArrowLeft", altKey: true }];
@@ -115,7 +107,7 @@ test("a link leads to its moment, and the keys of the browser stay its own", asy
 
 test("it works inside a sandboxed frame", async () => {
   const { path } = writePage("frame", SCENARIO);
-  const page = await browser.newPage();
+  const page = await lab.browser.newPage();
   /** @type {string[]} */
   const errors = [];
   page.on("pageerror", (error) => errors.push(error.message));
@@ -133,7 +125,7 @@ test("it works inside a sandboxed frame", async () => {
 for (const colorScheme of /** @type {const} */ (["light", "dark"])) {
   test(`a page of one run is accessible (${colorScheme})`, async () => {
     const { url } = writePage(`access-${colorScheme}`, "library/forced-failover-then-crash");
-    const { page } = await openPage(browser, url, { colorScheme, reducedMotion: "reduce" });
+    const { page } = await openPage(lab.browser, url, { colorScheme, reducedMotion: "reduce" });
     for (const view of await page.locator("#views button").all()) {
       await view.click();
       assert.deepEqual(await accessibility(page), []);
@@ -146,7 +138,7 @@ test("a long run is a small file, and a step is quick with fifty nodes too", asy
   for (const scenario of ["library/reshard-under-load", FIFTY]) {
     const { path, url } = writePage("large", scenario);
     assert.ok(statSync(path).size <= 300_000, `the page has ${statSync(path).size} bytes`);
-    const { page, errors } = await openPage(browser, url, { reducedMotion: "reduce" });
+    const { page, errors } = await openPage(lab.browser, url, { reducedMotion: "reduce" });
     // In processor time: other programs on this machine must not decide.
     const session = await page.context().newCDPSession(page);
     await session.send("Performance.enable", { timeDomain: "threadTicks" });

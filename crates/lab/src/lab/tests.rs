@@ -160,6 +160,17 @@ fn a_lesson_stops_the_run_and_says_why_if_it_cannot() {
     assert!(second["t"].is_null() && second["says"][0].as_str().is_some_and(|it| it.contains("promoted")));
 }
 
+/// The page shows only this paragraph, until the reader asks for more.
+#[test]
+fn each_step_of_the_course_begins_with_one_or_two_sentences() {
+    for lesson in crate::library::ALL.iter().filter(|it| lesson::number_of(it.name).is_some()) {
+        for step in scenario(lesson.text).expect("it is sound").lesson {
+            let point = step.says.lines().next().expect("a step has a text");
+            assert!(point.split(". ").count() <= 2 && point.len() <= 160, "{}: {point}", lesson.name);
+        }
+    }
+}
+
 /// If it fails because runs have changed on purpose, another seed of `split-vote.json` shows it.
 #[test]
 fn the_split_vote_is_one() {

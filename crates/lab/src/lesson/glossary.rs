@@ -75,6 +75,11 @@ const WORDS: &[(&[&str], &str)] = &[
          needs a majority, and so does winning an election.",
     ),
     (
+        &["minority"],
+        "The minority is a side of a partition with at most half of the masters. It cannot elect a master, and its nodes \
+         stop serving clients after the node timeout.",
+    ),
+    (
         &["CLUSTERDOWN", "cluster down", "state fail"],
         "A node refuses commands on keys (CLUSTERDOWN) while it cannot reach a majority of the masters, or while the \
          owner of any slot is marked as failed. With cluster-require-full-coverage no, a failed master affects only its \

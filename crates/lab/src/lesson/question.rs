@@ -9,7 +9,7 @@ use rcsim_report::{Explanation, ExplanationRequest, NodeStates, Paint, RecordedR
 use rcsim_runner::{Options, run_observed};
 use rcsim_scenario::Scenario;
 
-use super::{glossary, is_told};
+use super::{glossary, is_told, topics};
 use crate::elections::last_result;
 
 /// What can be asked.
@@ -19,12 +19,13 @@ why did n4 win              also: lose, fail, vote for n4, follow n4
 why is n1 down              also: PFAIL, FAIL, a master, a replica
 why is the cluster down
 what is an epoch            also: FAIL, rank, gossip, MOVED, …
-who is master               also: who has the slots, who thinks n1 is down";
+who is master               also: who has the slots, who thinks n1 is down
+how does a slot move        also the title of any other lesson";
 
 /// A question, as it was understood.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReaderQuestion {
-    /// What a word means: the explanation.
+    /// What a word means, or how something works in every cluster: the explanation.
     Word(&'static str),
     /// How things are now.
     State(Aspect),
@@ -88,11 +89,29 @@ impl ReaderQuestion {
         let is_part = |letter: char| letter.is_alphanumeric() || "-_{}:".contains(letter);
         let words: Vec<&str> =
             line.split(|letter| !is_part(letter)).filter(|word| !word.is_empty()).collect();
-        match *words.first()? {
-            "why" => why(&words[1..], names).map(ReaderQuestion::Why),
-            "how" if words.get(1) == Some(&"come") => why(&words[2..], names).map(ReaderQuestion::Why),
-            "what" | "explain" | "define" => meaning(&words[1..]).map(ReaderQuestion::Word),
-            "who" | "which" | "where" | "show" => state(&words[1..]).map(ReaderQuestion::State),
+        let (first, rest) = match words.as_slice() {
+            ["how", "come", rest @ ..] => ("why", rest),
+            [first, rest @ ..] => (*first, rest),
+            [] => return None,
+        };
+        let is_node = |word: &&str| names.places.iter().any(|name| name.eq_ignore_ascii_case(word));
+        // A question that names a node is about this run.
+        let general = || topics::answer(&words).filter(|_| !words.iter().any(is_node));
+        let explained = || meaning(rest).or_else(general).map(ReaderQuestion::Word);
+        match first {
+            "why" => {
+                let cause = why(rest, names).map(ReaderQuestion::Why);
+                let is_past = rest.first().is_some_and(|word| ["did", "was", "has"].contains(word));
+                let general = general().map(ReaderQuestion::Word);
+                if is_past { cause.or(general) } else { general.or(cause) }
+            }
+            "what" | "explain" | "define" | "how" => explained(),
+            "who" | "which" | "where" | "show" => {
+                general().map(ReaderQuestion::Word).or_else(|| state(rest).map(ReaderQuestion::State))
+            }
+            "when" | "can" | "could" | "should" | "is" | "are" | "do" | "does" => {
+                general().map(ReaderQuestion::Word)
+            }
             _ => None,
         }
     }
@@ -100,7 +119,7 @@ impl ReaderQuestion {
 
 /// `is an epoch`, `does PFAIL mean`.
 fn meaning(words: &[&str]) -> Option<&'static str> {
-    let little = ["is", "are", "does", "do", "a", "an", "the", "mean", "means", "s"];
+    let little = ["is", "are", "does", "do", "a", "an", "the", "mean", "means", "s", "work", "works"];
     let words: Vec<&str> = words.iter().copied().filter(|word| !little.contains(word)).collect();
     glossary::explained(&words.join(" "))
 }
@@ -144,11 +163,14 @@ fn why(words: &[&str], names: &Names) -> Option<QuestionTopic> {
         }
         // Writes, keys and data can be lost as well, and that is no election.
         () if has(&["write", "writes", "data", "key", "keys", "order", "client", "clients"]) => None,
+        () if has(&["nobody", "minority"]) => None,
         () if has(&["vote", "votes", "voted"]) => {
             event(if has(&["not", "refuse", "refused", "deny"]) { NO_VOTES } else { VOTES }, first, second)
         }
         () if has(&["refuse", "refused", "denied"]) => event(NO_VOTES, first, second),
-        () if has(&["replica", "slave", "follow", "follows", "followed", "demoted"]) && !has(&["not"]) => {
+        () if has(&["replica", "slave", "follow", "follows", "followed", "demoted"])
+            && !has(&["not", "over", "win", "elected", "promoted"]) =>
+        {
             event(FOLLOWS, first, second)
         }
         () if has(&["wait", "waits", "waited", "late", "delay", "scheduled"]) => event(WAITS, first, None),

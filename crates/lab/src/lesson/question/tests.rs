@@ -41,6 +41,7 @@ fn questions_are_understood_by_their_words() {
         ("why did n2 not vote for n7", event(NO_VOTES, n(2), n(7))),
         ("why is the cluster down", event(CLUSTER_DOWN, None, None)),
         ("why is n1 a replica", event(FOLLOWS, n(1), None)),
+        ("why did the replica take over", QuestionTopic::Election(None)),
         ("why does n7 wait", event(WAITS, n(7), None)),
     ] {
         assert_eq!(topic(line), Some(expected), "{line}");
@@ -71,13 +72,71 @@ fn words_and_states_are_no_causes() {
 fn what_is_not_understood_is_not_answered_with_something_else() {
     for line in [
         "why is the sky blue",
-        "why was the write lost",
+        "why did n1 lose the write",
+        "how long was it down",
+        "how many keys are there",
+        "is the cluster up",
         "what is love",
         "who are you",
         "kill n1",
         "how long",
     ] {
         assert_eq!(ReaderQuestion::of(line, &names()), None, "{line}");
+    }
+}
+
+/// For each lesson: words of the answer, and questions that its title suggests.
+const TITLES: [(&str, &[&str]); 13] = [
+    (
+        "CRC16",
+        &["where do keys live?", "why do keys live in slots", "which slot is a key in", "what is a slot"],
+    ),
+    ("each ping", &["how does gossip spread the news", "how does gossip work", "how does news spread"]),
+    ("one node's opinion", &["why is PFAIL an opinion?", "is PFAIL only an opinion", "what is PFAIL"]),
+    ("majority of the masters report", &["why is FAIL a vote", "who votes on FAIL", "is FAIL a vote?"]),
+    (
+        "asks the masters",
+        &["how does a replica take over", "when does a replica take over", "which replica takes over"],
+    ),
+    (
+        "two different values",
+        &["why does a minority stop?", "when does the minority stop", "why did the minority stop"],
+    ),
+    (
+        "replies OK before",
+        &["why was the write lost", "where is my write", "how do I avoid lost writes", "can Redis lose data"],
+    ),
+    ("higher config epoch wins", &["how do epochs settle arguments", "what arguments do epochs settle"]),
+    (
+        "catches up",
+        &[
+            "what is a planned failover",
+            "why does a planned failover lose no writes",
+            "how do I do a manual failover",
+        ],
+    ),
+    ("one by one", &["how does a slot move?", "why does a slot move key by key", "how do I migrate a slot"]),
+    (
+        "--cluster fix",
+        &["what happens after a crash in the middle of a move", "what if a node dies during a migration"],
+    ),
+    ("rides out", &["how long to wait?", "how long should I wait", "which node timeout should I choose"]),
+    ("TAKEOVER", &["why can nobody vote", "what happens when nobody can vote?", "what if no one can vote"]),
+];
+
+#[test]
+fn each_lesson_understands_the_questions_that_its_title_suggests() {
+    let course = crate::library::ALL.iter().filter(|it| crate::lesson::number_of(it.name).is_some());
+    assert_eq!(course.clone().count(), TITLES.len(), "every lesson has its questions");
+    for (lesson, (answer, questions)) in course.zip(TITLES) {
+        let title = crate::request::scenario(lesson.text).expect("it is sound").name;
+        let plain =
+            [format!("why {title}?"), format!("what does \"{title}\" mean"), format!("explain {title}")];
+        for line in plain.iter().map(String::as_str).chain(questions.iter().copied()) {
+            let understood = ReaderQuestion::of(line, &names());
+            let is_right = matches!(understood, Some(ReaderQuestion::Word(text)) if text.contains(answer));
+            assert!(is_right, "{line}: {understood:?}");
+        }
     }
 }
 

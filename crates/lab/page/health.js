@@ -1,0 +1,65 @@
+// The health of the cluster at a moment. The corner of the stage and the headline both say it, so they cannot disagree.
+
+import { counted } from "lab/dom.js";
+import { SLOTS, isMember, rangesOf } from "lab/states.js";
+import { subjects } from "lab/story.js";
+
+/** @typedef {import("./types.js").NodeState} NodeState */
+
+/**
+ * @typedef {object} Health
+ * @property {"good" | "warn" | "bad"} mark
+ * @property {string} title two or three words
+ * @property {string} detail a few more
+ * @property {string} sentence with all that is wrong
+ */
+
+/**
+ * @param {string[]} names
+ * @param {NodeState[]} states
+ * @returns {Health}
+ */
+export function healthOf(names, states) {
+  const running = states.filter((state) => state.process === "runs");
+  // A spare node always reports its own cluster of one as down.
+  const members = running.filter((state) => state.slots || isMember(state));
+  const asked = members.length ? members : running;
+  const up = asked.filter((state) => state.ok).length;
+  const { unserved, disputed } = claimsOf(states);
+  const stopped = names.filter((_, place) => states[place].process !== "runs");
+  const problems = [
+    stopped.length && `${subjects(stopped)} ${stopped.length > 1 ? "are" : "is"} not running`,
+    unserved && `no running master has ${unserved === SLOTS ? "any slot" : `${unserved.toLocaleString("en")} of the slots`}`,
+    disputed && `several masters claim ${counted(disputed, "slot")}`,
+  ].filter(Boolean).join(", and ");
+  const because = problems ? `: ${problems}.` : ".";
+  const detail = `${up} of ${asked.length} nodes see it up`;
+  if (!up) return { mark: "bad", title: "✗ cluster down", detail, sentence: `The cluster is down${because}` };
+  if (up < asked.length) return { mark: "bad", title: "✗ nodes disagree", detail, sentence: `The cluster is down for ${asked.length - up} of ${asked.length} nodes${because}` };
+  if (unserved) return { mark: "warn", title: "! partly down", detail: `${counted(unserved, "slot")} not served`, sentence: `The cluster is partly down${because}` };
+  return { mark: "good", title: "✓ cluster up", detail, sentence: problems ? `The cluster is up, but ${problems}.` : `The cluster is up: ${rolesInWords(running)}.` };
+}
+
+/**
+ * The number of slots that no running node claims for itself, and of those that several claim.
+ * @param {NodeState[]} states
+ */
+function claimsOf(states) {
+  const own = states.flatMap((state, place) => (state.process === "runs" && state.slots ? rangesOf(state.owners ?? {}).filter(({ owner }) => owner === place) : []));
+  let [served, disputed, servedTo, disputedTo] = [0, 0, 0, 0];
+  for (const { first, end } of own.sort((a, b) => a.first - b.first)) {
+    const shared = Math.min(end, servedTo);
+    disputed += Math.max(0, shared - Math.max(first, disputedTo));
+    served += Math.max(0, end - Math.max(first, servedTo));
+    [servedTo, disputedTo] = [Math.max(servedTo, end), Math.max(disputedTo, shared)];
+  }
+  return { unserved: SLOTS - served, disputed };
+}
+
+/** @param {NodeState[]} running */
+function rolesInWords(running) {
+  const masters = running.filter((state) => state.master && state.slots).length;
+  const replicas = running.filter((state) => !state.master).length;
+  const copies = replicas ? `, and ${counted(replicas, "replica")} (○) ${replicas > 1 ? "copy" : "copies"} them` : "";
+  return `${counted(masters, "master")} (●) ${masters > 1 ? "share" : "has"} the keys${copies}`;
+}
