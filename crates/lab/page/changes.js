@@ -111,7 +111,7 @@ export class Changes {
   }
 
   draw() {
-    const { plan, before } = this.branches.now;
+    const { plan, before, diagnosis } = this.branches.now;
     const acts = byId("acts");
     acts.replaceChildren();
     const idle = idleActs(plan, this.screen.stage.run);
@@ -128,7 +128,7 @@ export class Changes {
     byId("timeout-now").textContent = lasting(timeoutOf(plan));
     byId("seed").textContent = `seed ${plan.seed}`;
     /** @type {HTMLSelectElement} */ (byId("server")).value = versionOf(plan);
-    byId("hint").textContent = plan.acts.length || plan.scenario.timeline?.length ? "" : "Click a node to break it.";
+    byId("hint").textContent = diagnosis || plan.acts.length || plan.scenario.timeline?.length ? "" : "Click a node to break it.";
     this.drawTabs();
   }
 

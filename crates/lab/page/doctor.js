@@ -49,6 +49,7 @@ export function drawDiagnosis(screen) {
   panel.replaceChildren();
   if (!diagnosis) return;
   add(panel, "h2", {}, "The diagnosis of rcsim doctor");
+  add(panel, "pre", { tabindex: 0, role: "region", "aria-label": "The diagnosis" }, diagnosis.report);
   const buttons = add(panel, "div", { class: "deeds" });
   for (const repair of diagnosis.repairs) {
     addButton(buttons, `Try ${repair.scenario.name}`, () => {
@@ -56,6 +57,5 @@ export function drawDiagnosis(screen) {
       screen.showFromFirstEvent().catch(report);
     });
   }
-  if (diagnosis.repairs.length) add(add(panel, "p"), "small", {}, "Each button simulates a repair on a cluster without keys. Where the pasted output leaves something open, the simulation assumes the best case. The diagnosis below says which data a repair can lose.");
-  add(panel, "pre", { tabindex: 0, role: "region", "aria-label": "The diagnosis" }, diagnosis.report);
+  if (diagnosis.repairs.length) add(add(panel, "p"), "small", {}, "Each button simulates a repair on a cluster without keys. Where the pasted output leaves something open, the simulation assumes the best case. The diagnosis says which data a repair can lose.");
 }
