@@ -19,6 +19,7 @@ use crate::exit::{CommandError, Exit};
 use crate::patch::{self, SweepCoverage};
 use crate::progress::ProgressDisplay;
 use crate::servers::OpenBuilds;
+use crate::sweep_page::SweepPage;
 use crate::terminal::{Ansi, Terminal};
 use crate::{checks, exhaustive, gate, interrupt, reproduction, source};
 
@@ -29,6 +30,7 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     }
     let binaries = OpenBuilds::open(&arguments.builds())?;
     let mut coverage = SweepCoverage::check(arguments, binaries.measured())?;
+    let page = SweepPage::open(arguments.html.as_deref(), arguments.baseline.is_some())?;
     let (description, builds, mut folder) = prepare(arguments, binaries, terminal)?;
     coverage.begin(folder.as_ref())?;
     let sweep = description.sweep().map_err(because)?;
@@ -61,6 +63,7 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
     };
     meter.finish(&swept, jobs);
     coverage.finish(&mut swept, folder.as_ref())?;
+    let written = page.write((&description, &swept), (&arguments.servers, Some(&servers)), folder.as_ref());
     finish(
         (&description, &swept),
         (&arguments.servers, Some(&servers)),
@@ -68,14 +71,21 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
         (arguments.format, file),
         terminal,
     )
+    .and_then(|exit| written.map(|()| exit))
 }
 
 /// Merges the parts of a sweep, and prints the results.
 pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.parts.first().is_some_and(|part| part.is_file()) {
+        if arguments.html.is_some() {
+            let message = "--html is for sweeps; for the page of a comparison, merge without it, and then repeat \
+                           `rcsim compare` with the merged file as --out and with --html";
+            return Err(CommandError::Message(message.to_owned()));
+        }
         return crate::compare::merge(arguments, terminal);
     }
     let (_, first) = Folder::open_to_read(&arguments.parts[0]).map_err(because)?;
+    let page = SweepPage::open(arguments.html.as_deref(), first.is_gate())?;
     let servers = ServerArguments { choices: arguments.servers.clone() };
     let mut builds = BuildArguments { servers, baseline: arguments.baseline.clone() };
     match arguments.servers.is_empty() {
@@ -91,7 +101,9 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         return gate::finish((&description, &gated), (&builds, None), Some(folder), format, terminal);
     }
     let model = description.binaries.is_empty().then(Servers::default);
+    let written = page.write((&description, &swept), (&builds.servers, model.as_ref()), Some(&folder));
     finish((&description, &swept), (&builds.servers, model.as_ref()), Some(folder), format, terminal)
+        .and_then(|exit| written.map(|()| exit))
 }
 
 /// Completes the folder, prints the results, and returns the verdict. Annotations are about the file.

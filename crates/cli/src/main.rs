@@ -73,6 +73,7 @@ mod servers;
 mod shrink;
 mod source;
 mod stopwatch;
+mod sweep_page;
 mod terminal;
 
 /// Faster than that of the system for small objects, and it asks for huge pages, which large clusters need.

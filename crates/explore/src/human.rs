@@ -63,15 +63,15 @@ pub fn human(
     joined(sections)
 }
 
-struct SweepReport<'a> {
-    description: &'a SweepDefinition,
-    swept: &'a Swept,
-    about: &'a SweepInfo<'a>,
-    paint: &'a dyn Paint,
+pub(crate) struct SweepReport<'a> {
+    pub(crate) description: &'a SweepDefinition,
+    pub(crate) swept: &'a Swept,
+    pub(crate) about: &'a SweepInfo<'a>,
+    pub(crate) paint: &'a dyn Paint,
 }
 
 impl SweepReport<'_> {
-    fn head(&self) -> Vec<String> {
+    pub(crate) fn head(&self) -> Vec<String> {
         let seeds = self.description.part().unwrap_or(self.description.seeds);
         let done = self.swept.tally.runs;
         let how_far = match self.swept.stop {
@@ -197,7 +197,7 @@ impl SweepReport<'_> {
         table(&rows, &[Align::Left, Align::Right, Align::Right, Align::Left])
     }
 
-    fn verdict(&self) -> Vec<String> {
+    pub(crate) fn verdict_line(&self) -> (Style, String) {
         let ended = self.swept.ended();
         let worst = match self.swept.tally.ended.get(&ended) {
             Some(runs) => format!("{} had this verdict, and no run had a worse one", often(*runs)),
@@ -222,10 +222,14 @@ impl SweepReport<'_> {
         };
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));
-        let (width, tally) = (self.about.width, &self.swept.tally);
-        let is_open = code == 0 && !tally.judgements.clauses().is_empty();
+        let is_open = code == 0 && !self.swept.tally.judgements.clauses().is_empty();
         let open = if is_open { ", but not all was judged" } else { "" };
-        let line = wrap(&format!("{word} (exit code {code}): {meaning}{open}"), width, "    ");
+        (style, format!("{word} (exit code {code}): {meaning}{open}"))
+    }
+
+    fn verdict(&self) -> Vec<String> {
+        let (width, tally) = (self.about.width, &self.swept.tally);
+        let line = wrap(&self.verdict_line().1, width, "    ");
         [line, answer::lines(&crate::answer::rows(tally), width, self.paint), vec![self.last_line()]].concat()
     }
 

@@ -28,7 +28,7 @@
 //! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`shrink`] | shrinks a scenario while it still shows the same finding |
 //! | [`pin`] | converts a scenario to a regression test |
-//! | [`human`], [`json`] | the report of a sweep |
+//! | [`human`], [`json`], [`page()`] | the report of a sweep |
 //! | `threads`, `sweep_timer` | worker threads and real time, which do not affect the results |
 
 pub mod ablation;
@@ -52,6 +52,7 @@ mod lock;
 pub mod merge;
 pub mod model_check;
 pub mod outcome;
+mod page;
 mod patch;
 pub mod pin;
 pub mod seeds;
@@ -75,6 +76,7 @@ pub use failed_run::FailedRun;
 pub use folder::{Folder, FolderError};
 pub use merge::merge;
 pub use outcome::{RunConclusion, SeedResult, Weight};
+pub use page::page;
 pub use patch::{PatchCoverage, PatchError};
 pub use seeds::{Seeds, SeedsError, Shard, ShardError};
 pub use shrink::{ScenarioSize, Shrink, ShrinkStop, Shrunk};

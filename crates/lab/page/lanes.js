@@ -26,6 +26,15 @@ const WIDE = 900;
 /** The part of the width that the close-up takes. */
 const CLOSE_UP = 0.3;
 
+/**
+ * The time between the marks of an axis, in ms.
+ * @param {number} span the time that it shows
+ * @param {number} width in px
+ */
+export function axisStep(span, width) {
+  return STEPS.find((it) => (span / it) * 56 < width) ?? 3.6e6 * Math.ceil((span * 56) / width / 3.6e6);
+}
+
 /** @param {number} nodes */
 function laneHeight(nodes) {
   return Math.min(15, (innerHeight * SHARE) / nodes, innerHeight / 60);
@@ -141,7 +150,7 @@ export class Lanes {
     this.parent.replaceChildren();
     const svg = add(this.parent, "svg", { viewBox: `0 0 ${this.width} ${height}`, height, class: "lanes", "aria-hidden": "true" });
     this.svg = svg;
-    const step = STEPS.find((it) => (this.span / it) * 56 < this.right - GUTTER) ?? 3.6e6;
+    const step = axisStep(this.span, this.right - GUTTER);
     for (let ms = Math.ceil(this.from / step) * step; ms <= this.from + this.span; ms += step) {
       add(svg, "line", { class: "grid", x1: this.x(ms), x2: this.x(ms), y1: AXIS - 4, y2: height });
       if (this.x(ms) < this.right - 22) add(svg, "text", { class: "axis", x: this.x(ms), y: 11 }, `${ms / 1000} s`);

@@ -10,6 +10,8 @@ export function isRecorded() {
 /** @param {{ again: string, live: string | null, binaries: string[] }} commands */
 export function showCommands({ again, live, binaries }) {
   document.body.dataset.recorded = "";
+  byId("outcome").popover = null;
+  byId("verdict").addEventListener("click", () => byId("outcome").scrollIntoView());
   byId("command").textContent = again;
   byId("live-group").hidden = false;
   if (live === null) {

@@ -12,7 +12,7 @@ import { drawSentence } from "lab/sentence.js";
 import { Stage, USUAL } from "lab/stage.js";
 import { drawStory, markStory } from "lab/story.js";
 import { Transport, calm } from "lab/transport.js";
-import { drawVerdict } from "lab/verdict.js";
+import { Verdict } from "lab/verdict.js";
 import { Views } from "lab/views.js";
 
 /** @typedef {import("./branches.js").Branches} Branches */
@@ -48,6 +48,7 @@ export class Screen {
       stop: listeners.stop,
     });
     this.views = new Views((ms) => this.time.seek(ms), () => this.draw(), listeners.ask);
+    this.verdict = new Verdict((ms) => this.time.seek(ms));
     /** The number of the last request for runs: answers to older ones are not shown. */
     this.asked = 0;
     /** What the election was drawn from: it is drawn again only if that changes. */
@@ -135,7 +136,7 @@ export class Screen {
     byId("about").hidden = !about;
     byId("about-text").textContent = about;
     document.title = `${run.name} – rcsim lab`;
-    drawVerdict(run);
+    this.verdict.draw(run);
   }
 
   draw() {

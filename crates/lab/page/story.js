@@ -31,7 +31,7 @@ export function subjectOf({ who, mark }) {
  * A text of `rcsim` with its times as the lab writes them.
  * @param {string} text
  */
-function withLabTimes(text) {
+export function withLabTimes(text) {
   return text.replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
 }
 

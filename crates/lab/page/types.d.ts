@@ -6,10 +6,9 @@ export interface Run {
   about: string | null;
   seed: string;
   verdict: string;
-  /** The verdict in words, as in the last line of `rcsim run`. */
-  sentence: string;
-  /** Whether the sentence names lost writes, a known weakness, or damage at the end. */
-  isDamaged: boolean;
+  /** The reason for the verdict. */
+  reason: string;
+  answer: Answer;
   fingerprint: string;
   end: number;
   /** The node timeout. */
@@ -40,6 +39,19 @@ export interface Run {
   /** The server binaries that ran. */
   servers?: string[];
   frames: Frame[];
+}
+
+/** What the run cost (crates/report/src/answer/json.rs). A figure that was not measured is `null`. */
+export interface Answer {
+  down_ms: number | null;
+  still_down: boolean;
+  outages: { from_ms: number; until_ms: number | null }[];
+  requests: { served: number; not_served: number } | null;
+  lost_writes: number | null;
+  faults: { id: string; kind: string; from_ms: number }[];
+  over_time: { interval_ms: number; served: number[]; not_served: number[]; median_ms: (number | null)[]; slowest_ms: (number | null)[] } | null;
+  /** The lines that end the report of `rcsim run`. */
+  rows: { label: string; lines: string[]; fine: boolean }[];
 }
 
 /** When, which node, and what is new of it; of an object, the keys that changed, with `null` for those that are gone. */

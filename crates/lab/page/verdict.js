@@ -1,12 +1,67 @@
-// The verdict of the run, and its fingerprint.
+// What a run cost, and its verdict: a few words in the footer, and in full with plots. A recorded page begins with that.
 
-import { byId } from "lab/dom.js";
+import { add, byId, counted } from "lab/dom.js";
+import { drawPlots } from "lab/plots.js";
+import { withLabTimes } from "lab/story.js";
 
-/** @param {import("./types.js").Run} run */
-export function drawVerdict({ verdict, sentence, isDamaged, fingerprint }) {
-  const isDoubtful = verdict === "vacuous" || verdict === "unknown" || (verdict === "passed" && isDamaged);
-  const [sign, mark] = isDoubtful ? ["–", "warn"] : verdict === "passed" ? ["✓", "good"] : ["✗", "bad"];
-  byId("verdict").textContent = `${sign} ${sentence}`;
-  byId("verdict").className = mark;
-  byId("fingerprint").textContent = fingerprint;
+/** @typedef {import("./types.js").Run} Run */
+
+export class Verdict {
+  /** @param {(ms: number) => void} seek */
+  constructor(seek) {
+    /** @type {Run | null} */
+    this.run = null;
+    this.choose = (/** @type {number} */ ms) => {
+      seek(ms);
+      if (byId("outcome").popover) byId("outcome").hidePopover();
+      else byId("now").scrollIntoView({ block: "end" });
+    };
+    this.width = 0;
+    new ResizeObserver(() => byId("plots").clientWidth !== this.width && requestAnimationFrame(() => this.drawPlots())).observe(byId("plots"));
+  }
+
+  /** @param {Run} run */
+  draw(run) {
+    this.run = run;
+    const { verdict, reason, answer, fingerprint } = run;
+    const isDoubtful = verdict === "vacuous" || verdict === "unknown" || (verdict === "passed" && !answer.rows.every((row) => row.fine));
+    const [sign, mark] = isDoubtful ? ["–", "warn"] : verdict === "passed" ? ["✓", "good"] : ["✗", "bad"];
+    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), reason].join("; ")}`;
+    byId("verdict").className = mark;
+    byId("fingerprint").textContent = fingerprint;
+    byId("outcome-title").textContent = `${run.name}, seed ${run.seed}`;
+    const list = byId("answer");
+    list.replaceChildren();
+    for (const { label, lines: [first, ...details], fine } of answer.rows) {
+      const isUnknown = label === "not judged" || first.startsWith("not measured");
+      add(list, "dt", { class: fine ? "good" : isUnknown ? "warn" : "bad" }, label);
+      const item = add(list, "dd");
+      add(item, isUnknown ? "span" : "b", {}, withLabTimes(first));
+      item.append(...details.map((line) => `; ${withLabTimes(line)}`));
+    }
+    add(list, "dt", { class: mark }, "verdict");
+    add(list, "dd", {}, `${verdict}: ${reason}`);
+    this.drawPlots();
+  }
+
+  /** The plots take the width that they have, which is none while their box is closed. */
+  drawPlots() {
+    this.width = byId("plots").clientWidth;
+    if (this.run && this.width) drawPlots(byId("plots"), this.run, this.choose);
+  }
+}
+
+/**
+ * The figures of the answer that are not zero, in a few words each.
+ * @param {Run} run
+ */
+function costsOf({ answer: { down_ms: down, still_down: isStillDown, requests, lost_writes: lost, rows } }) {
+  const has = (/** @type {string} */ label) => rows.some((row) => row.label === label && !row.fine);
+  return [
+    down && `down for ${(down / 1000).toLocaleString("en", { maximumSignificantDigits: 3 })} s${isStillDown ? ", and still down" : ""}`,
+    requests?.not_served && `${counted(requests.not_served, "request")} not served`,
+    lost && `${counted(lost, "acknowledged write")} lost`,
+    has("weaknesses") && "a known weakness of real servers",
+    has("not judged") && "not all was judged",
+  ].filter(Boolean);
 }

@@ -84,6 +84,7 @@ files! {
     "/picture.js" SCRIPT "picture.js"
     "/plan.js" SCRIPT "plan.js"
     "/play.js" SCRIPT "play.js"
+    "/plots.js" SCRIPT "plots.js"
     "/question.js" SCRIPT "question.js"
     "/questions.js" SCRIPT "questions.js"
     "/recorded-page.js" SCRIPT "recorded-page.js"

@@ -66,14 +66,13 @@ impl FinishedRun {
         for line in gone.filter_map(|group| group.line(run)) {
             lines.insert(lines.partition_point(|other| other["t"].as_f64() <= line["t"].as_f64()), line);
         }
-        let verdict = VerdictText::of(run).with_binaries(&self.binaries);
         let mut told = json!({
             "name": run.scenario,
             "about": self.of.scenario.description,
             "seed": run.seed.to_string(),
             "verdict": run.verdict.name(),
-            "sentence": verdict.sentence(),
-            "isDamaged": !verdict.concerns.is_empty(),
+            "reason": VerdictText::of(run).reason,
+            "answer": rcsim_report::answer::to_json(run),
             "fingerprint": run.fingerprint,
             "end": millis(end_ns as i64),
             "timeout": self.frames.timeout_ms(),

@@ -193,6 +193,9 @@ pub(crate) struct ExploreArguments {
     /// Resume the interrupted search whose results are in this folder
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without"])]
     pub(crate) resume: Option<PathBuf>,
+    /// Also write the results to this file as a web page with plots
+    #[arg(long, value_name = "FILE", conflicts_with = "exhaustive")]
+    pub(crate) html: Option<PathBuf>,
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
@@ -224,6 +227,9 @@ pub(crate) struct MergeArguments {
     /// The destination of the merged results: a folder for `explore`, a file for `compare`
     #[arg(long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
+    /// Also write the merged sweep to this file as a web page with plots
+    #[arg(long, value_name = "FILE")]
+    pub(crate) html: Option<PathBuf>,
     /// The --server that `rcsim explore` was given. The binary is not run; its path only appears in the printed
     /// commands
     #[arg(long = "server", value_name = "[NODES=]PATH", value_parser = ServerChoice::parse)]

@@ -251,6 +251,22 @@ fn shards_are_joined_to_the_same_bytes_as_a_sweep_of_one_piece() {
 }
 
 #[test]
+fn a_sweep_has_the_same_page_when_it_is_made_resumed_or_merged() {
+    let (folder, merged, page) = (free_path("paged"), free_path("paged-again"), scratch("sweep.html"));
+    let html = ["--html", path(&page)];
+    let read = |ended: CommandOutput| {
+        let text = fs::read_to_string(&page).expect(&ended.stderr);
+        fs::remove_file(&page).expect("it was written");
+        text.replace(path(&merged), path(&folder))
+    };
+    let made =
+        read(explore_text(SOMETIMES, &[&["--seeds", "3", "--out", path(&folder)], &html[..]].concat()));
+    assert!(made.contains("in 3 of 3 runs") && made.contains("was down until n4 took over"), "{made}");
+    assert_eq!(read(rcsim(&[&["explore", "--resume", path(&folder)], &html[..]].concat())), made);
+    assert_eq!(read(rcsim(&[&["merge", path(&folder), "--out", path(&merged)], &html[..]].concat())), made);
+}
+
+#[test]
 fn parts_that_are_missing_are_told_and_can_be_made_later() {
     let (whole, part, joined) = (free_path("of-two"), free_path("one-of-two"), free_path("joined-of-two"));
     explore_text(SOMETIMES, &["--seeds", "8", "--out", path(&whole)]);

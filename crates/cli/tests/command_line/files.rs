@@ -28,6 +28,7 @@ fn what_cannot_be_written_is_told_before_the_work() {
         ["run", "-", "--html", path(&inside)],
         ["shrink", "-", "--out", path(&inside)],
         ["explore", "-", "--out", path(&inside)],
+        ["explore", "-", "--html", path(&inside)],
     ] {
         let ended = rcsim_reading(long, &arguments);
         assert_eq!((ended.code, ended.stdout.as_str()), (2, ""), "{arguments:?}");

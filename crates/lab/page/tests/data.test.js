@@ -40,6 +40,9 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   assert.match(await labelOf(page, "n4"), /behind/);
   assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) requests answered, 0 errors SET/);
   assert.equal(await page.locator("#lanes path.client.lost").count(), 1);
+  await page.locator("#verdict", { hasText: /down for .* acknowledged writes lost/ }).click();
+  await page.locator(".plots").getByText("partition n1").first().waitFor();
+  await page.keyboard.press("Escape");
   await seek(page, 11_000);
   await ring.getByRole("button", { name: /are lost/ }).click();
   await page.locator("#why-panel").getByText(/writes: a master acknowledged the write while cut off from the majority/).waitFor();

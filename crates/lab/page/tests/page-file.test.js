@@ -67,6 +67,21 @@ test("a run is leafed through, and each event says why, without a server", async
   await page.close();
 });
 
+test("the first screen has the requests over time, and says how long the cluster was down and why", async () => {
+  const { url } = writePage("answer", { ...SCENARIO, clients: [{ name: "c1", rate: "100/s" }] });
+  const { page, errors } = await openPage(lab.browser, url, { viewport: { width: 1366, height: 650 } });
+  assert.match(await page.locator("#answer").innerText(), /down\s+\d\.\d+s, from 5\.000 s.*n1 .* was down until n4 took over.*% served.*no acknowledged write.*n1 is down/s);
+  const box = async (/** @type {string} */ part) => (await page.locator(part).boundingBox()) ?? assert.fail(`${part} is not shown`);
+  const [answer, fault, down, missed] = await Promise.all(["#answer", ".plots .begins", ".plots .is-down", ".plots path.missed"].map(box));
+  assert.ok(answer.y + answer.height <= 650 && Math.abs(fault.x - down.x) < 3);
+  await page.mouse.click(down.x + down.width / 2, missed.y + missed.height / 2);
+  await page.locator("#ring").getByText("partly down").waitFor();
+  await page.evaluate(() => (location.hash = "#4s"));
+  await page.locator("#requests").getByText(/(39\d|400) requests answered/).waitFor();
+  assert.deepEqual(errors, []);
+  await page.close();
+});
+
 test("nothing is offered that needs the simulator, but the command that has it", async () => {
   const { url } = writePage("commands", SCENARIO);
   const { page, errors } = await openPage(lab.browser, url);

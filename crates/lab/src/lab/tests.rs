@@ -281,11 +281,8 @@ fn the_footer_names_lost_writes_and_why_explains_them() {
     let mut lab = lab();
     let run = ask(&mut lab, json!({ "ask": "run", "scenario": scenario }));
     let lost = format!("{} acknowledged writes were lost", run["lost"]);
-    assert!(
-        run["isDamaged"] == true && run["sentence"].as_str().is_some_and(|it| it.contains(&lost)),
-        "{}",
-        run["sentence"]
-    );
+    let row = &run["answer"]["rows"][2];
+    assert!(row["fine"] == false && row["lines"][0].as_str().is_some_and(|it| it.contains(&lost)), "{row}");
     let answer = ask(&mut lab, json!({ "ask": "why", "scenario": scenario, "until": 0, "losses": true }));
     assert_eq!(answer["title"], format!("why {lost}"));
 }

@@ -1,0 +1,213 @@
+//! A sweep as a page of one file, which loads nothing and needs no script: the lines that end its report, the spread of
+//! outage and loss, the findings, and what was judged.
+
+mod histogram;
+
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::with_commas;
+use rcsim_report::answer::AnswerRow;
+use rcsim_report::markup::{COLORS, text};
+use rcsim_report::{Plain, Style, rounded};
+use rcsim_runner::{Keep, Options, Servers};
+
+use crate::damage::{Damage, in_seeds};
+use crate::human::{SweepInfo, SweepReport};
+use crate::outcome::Weight;
+use crate::spread::Spread;
+use crate::sweep::{Swept, outcome_and_summary};
+use crate::sweep_definition::SweepDefinition;
+use histogram::{Unit, histogram};
+
+const STYLE: &str = include_str!("page/page.css");
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
+
+/// A figure that each run has.
+struct Figure<'a> {
+    title: &'static str,
+    /// The label of its row in the answer for a run.
+    label: &'static str,
+    unit: Unit,
+    spread: &'a Spread,
+    of_run: fn(Damage) -> Option<u64>,
+}
+
+/// The page. A sweep stores figures but no causes, so with `servers` the worst run for each figure is made again.
+pub fn page(
+    description: &SweepDefinition,
+    swept: &Swept,
+    about: &SweepInfo<'_>,
+    servers: Option<&Servers>,
+) -> String {
+    let report = SweepReport { description, swept, about, paint: &Plain };
+    let (style, verdict) = report.verdict_line();
+    let name = text(&description.scenario.name);
+    let sections = [
+        format!("<h1>{name}</h1>\n<p class=\"note\">{}</p>\n", text(&report.head()[1..].join(" · "))),
+        format!(
+            "<section>\n<h2 class=\"{}\">{}</h2>\n{}</section>\n",
+            class(style),
+            text(&verdict),
+            answer(&crate::answer::rows(&swept.tally))
+        ),
+        figures(&report, servers),
+        findings(&report),
+        judged(&report),
+        format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
+    ];
+    format!(
+        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
+         <title>{name} – rcsim explore</title>\n<style>\n{COLORS}{STYLE}</style>\n</head>\n\
+         <body>\n<main>\n{}</main>\n</body>\n</html>\n",
+        sections.concat()
+    )
+}
+
+fn answer(rows: &[AnswerRow]) -> String {
+    let row = |row: &AnswerRow| {
+        // Unlike a terminal, the page has the findings after these lines.
+        let lines = row.lines.join("; ").replace("listed above", "listed below");
+        format!("<dt class=\"{}\">{}</dt><dd>{}</dd>\n", class(row.style), row.label, text(&lines))
+    };
+    format!("<dl>\n{}</dl>\n", rows.iter().map(row).collect::<String>())
+}
+
+fn figures(report: &SweepReport<'_>, servers: Option<&Servers>) -> String {
+    let damage = &report.swept.tally.damage;
+    let figures = [
+        Figure {
+            title: "Time down in a run",
+            label: "down",
+            unit: Unit::Millis,
+            spread: &damage.down_ms,
+            of_run: |damage| damage.down_ms,
+        },
+        Figure {
+            title: "Requests not served in a run",
+            label: "requests",
+            unit: Unit::Count,
+            spread: &damage.not_served,
+            of_run: |damage| damage.requests.map(|(_, not_served)| not_served),
+        },
+        Figure {
+            title: "Acknowledged writes lost in a run",
+            label: "lost",
+            unit: Unit::Count,
+            spread: &damage.lost_writes,
+            of_run: |damage| Some(damage.lost_writes),
+        },
+    ];
+    let section = |figure: &Figure<'_>| {
+        let (plot, worst) = (histogram(figure.spread, figure.unit), worst_run(figure, report, servers));
+        format!("<section>\n<h2>{}</h2>\n{plot}{}</section>\n", figure.title, worst.unwrap_or_default())
+    };
+    format!("<div class=\"figures\">\n{}</div>\n", figures.iter().map(section).collect::<String>())
+}
+
+/// The run with the greatest value: its causes, and its command.
+fn worst_run(figure: &Figure<'_>, report: &SweepReport<'_>, servers: Option<&Servers>) -> Option<String> {
+    let (value, seed) = figure.spread.worst().filter(|(value, _)| *value > 0)?;
+    let told = servers.and_then(|servers| repeated(figure, (value, seed), report.description, servers));
+    let told = told.unwrap_or_else(|| match figure.unit {
+        Unit::Millis => rounded(value.saturating_mul(1_000_000)),
+        Unit::Count => with_commas(value),
+    });
+    let command = code(&(report.about.command)(seed));
+    Some(format!("<p><b>The worst run, seed {seed}:</b> {}</p>\n<p>{command}</p>\n", text(&told)))
+}
+
+/// What the report of a run says about a figure. `None` unless the run has the stored value again: another version of
+/// rcsim may have made the sweep.
+fn repeated(
+    figure: &Figure<'_>,
+    (value, seed): (u64, u64),
+    description: &SweepDefinition,
+    servers: &Servers,
+) -> Option<String> {
+    let scenario = description.sweep().ok()?.resolved(seed, servers).ok()?;
+    let (options, mut rows) = (Options { keep: Keep::Nothing, ..Options::seeded(seed) }, Vec::new());
+    let outcome = outcome_and_summary(&scenario, &options, servers, &|| true, &mut |run, _| {
+        rows = rcsim_report::answer::rows(run, false);
+    });
+    let is_same = (figure.of_run)(outcome.ok()??.damage) == Some(value);
+    rows.iter().find(|row| is_same && row.label == figure.label).map(|row| row.lines.join("; "))
+}
+
+fn findings(report: &SweepReport<'_>) -> String {
+    let mut groups: Vec<_> = report.swept.tally.findings.iter().collect();
+    groups.shared_sort_by_key(|((weight, _), group)| (*weight, std::cmp::Reverse(group.runs.count)));
+    let items = groups.into_iter().map(|((weight, signature), group)| {
+        let (style, effect) = match weight {
+            Weight::Counts => (Style::Bad, "fails the run"),
+            Weight::KnownWeakness => (Style::Doubt, "allowed"),
+            Weight::Expected => (Style::Dim, "expected by the scenario"),
+        };
+        let known = signature.weakness().map(|name| format!("; the known weakness W-{name} of real servers"));
+        format!(
+            "<li><b class=\"{}\">{} {}</b> <span class=\"note\">({effect}{})</span><br>{}<br>{}</li>\n",
+            class(style),
+            text(&signature.id),
+            in_seeds(group.runs),
+            text(&known.unwrap_or_default()),
+            text(group.example.lines().next().unwrap_or_default()),
+            code(&(report.about.command)(group.runs.first_seed))
+        )
+    });
+    listing("Findings", items.collect())
+}
+
+fn judged(report: &SweepReport<'_>) -> String {
+    let tally = &report.swept.tally;
+    let unchecked =
+        tally.unchecked().map(|(id, runs)| format!("{id} could not be checked {}", in_seeds(*runs)));
+    let notes = tally.notes.iter().map(|(note, runs)| format!("{note} ({})", in_seeds(*runs)));
+    let lines = [tally.judgements.lines(), tally.judgements.exemption_lines(true)].concat();
+    let lines = lines.into_iter().chain(unchecked).chain(notes);
+    listing("Invariants that were judged", lines.map(|line| format!("<li>{}</li>\n", text(&line))).collect())
+}
+
+fn listing(title: &str, items: String) -> String {
+    let list = if items.is_empty() { "<p>None.</p>".to_owned() } else { format!("<ul>\n{items}</ul>") };
+    format!("<section>\n<h2>{title}</h2>\n{list}\n</section>\n")
+}
+
+fn code(command: &str) -> String {
+    format!("<code>{}</code>", text(command))
+}
+
+const fn class(style: Style) -> &'static str {
+    match style {
+        Style::Good | Style::Up => "good",
+        Style::Bad | Style::Down | Style::Fault => "bad",
+        Style::Doubt => "warn",
+        Style::Heading | Style::Dim => "note",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing;
+
+    #[test]
+    fn a_page_shows_what_was_measured_and_no_text_becomes_markup() {
+        let (mut description, swept) = testing::swept(&[3, 4, 5]);
+        description.scenario.name = "<script>".to_owned();
+        let command = |seed| format!("rcsim run <x> --seed {seed}");
+        let about = SweepInfo { command: &command, again: "<again>".to_owned(), width: usize::MAX };
+        let html = page(&description, &swept, &about, Some(&Servers::default()));
+        for told in [
+            "<h2 class=\"bad\">verdict: violated",
+            "Time down in a run</h2>\n<p>Not measured.</p>",
+            // The repeated run loses nothing, so its causes are not those of the stored one.
+            "The worst run, seed 5:</b> 3,000</p>",
+            "S1 in 3 runs (first seed: 3)</b>",
+            "the known weakness W-EL-05",
+            "all were judged in 3 of 3 runs",
+        ] {
+            assert!(html.contains(told), "{told} is in\n{html}");
+        }
+        assert!(!["<script", "<x", "<again"].iter().any(|tag| html.contains(tag)), "{html}");
+    }
+}
