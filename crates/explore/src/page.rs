@@ -67,7 +67,7 @@ pub fn page(
 fn answer(rows: &[AnswerRow]) -> String {
     let row = |row: &AnswerRow| {
         // Unlike a terminal, the page has the findings after these lines.
-        let lines = row.lines.join("; ").replace("listed above", "listed below");
+        let lines = row.lines.join(" · ").replace("listed above", "listed below");
         format!("<dt class=\"{}\">{}</dt><dd>{}</dd>\n", class(row.style), row.label, text(&lines))
     };
     format!("<dl>\n{}</dl>\n", rows.iter().map(row).collect::<String>())
@@ -131,7 +131,7 @@ fn repeated(
         rows = rcsim_report::answer::rows(run, false);
     });
     let is_same = (figure.of_run)(outcome.ok()??.damage) == Some(value);
-    rows.iter().find(|row| is_same && row.label == figure.label).map(|row| row.lines.join("; "))
+    rows.iter().find(|row| is_same && row.label == figure.label).map(|row| row.lines.join(" · "))
 }
 
 fn findings(report: &SweepReport<'_>) -> String {

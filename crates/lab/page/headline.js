@@ -33,14 +33,13 @@ const LEAVES = {
 const MARKS = { good: "up", warn: "down", bad: "down" };
 
 /**
- * @param {string[]} names
- * @param {NodeState[]} states at the moment that is shown
+ * @param {{ run: import("./types.js").Run, states: NodeState[], ms: number }} moment the one that is shown
  * @param {Line | undefined} line the last event; nothing before the first one
  * @returns {Headline}
  */
-export function headlineOf(names, states, line) {
-  if (line && isStillTrue(line, names, states)) return { mark: line.mark, subject: subjectOf(line), text: line.what, aside: reasonOf(line) };
-  const { mark, sentence } = healthOf(names, states);
+export function headlineOf({ run, states, ms }, line) {
+  if (line && isStillTrue(line, run.nodes, states)) return { mark: line.mark, subject: subjectOf(line), text: line.what, aside: reasonOf(line) };
+  const { mark, sentence } = healthOf(run, states, ms);
   return { mark: MARKS[mark], subject: "", text: sentence, aside: line ? `from ${clock(line.t)}: ${subjectOf(line)}${line.what}` : "" };
 }
 

@@ -15,28 +15,35 @@ import { subjects } from "lab/story.js";
  */
 
 /**
- * @param {string[]} names
- * @param {NodeState[]} states
+ * @param {import("./types.js").Run} run
+ * @param {NodeState[]} states at that time
+ * @param {number} ms
  * @returns {Health}
  */
-export function healthOf(names, states) {
+export function healthOf({ nodes: names, answer }, states, ms) {
   const running = states.filter((state) => state.process === "runs");
   // A spare node always reports its own cluster of one as down.
   const members = running.filter((state) => state.slots || isMember(state));
   const asked = members.length ? members : running;
   const up = asked.filter((state) => state.ok).length;
   const { unserved, disputed } = claimsOf(states);
+  const shards = answer.outages.flatMap((outage) => outage.shards).filter((it) => it.from_ms <= ms && ms < (it.until_ms ?? Infinity));
+  // No node's state shows these causes, but the time down of the run counts them.
+  const hidden = shards.find(({ cause }) => cause === "cut-off" || cause === "blocked");
+  const unreachable = hidden && `${hidden.master} ${hidden.cause === "blocked" ? "was blocked" : "was cut off"}`;
   const stopped = names.filter((_, place) => states[place].process !== "runs");
   const problems = [
     stopped.length && `${subjects(stopped)} ${stopped.length > 1 ? "are" : "is"} not running`,
     unserved && `no running master has ${unserved === SLOTS ? "any slot" : `${unserved.toLocaleString("en")} of the slots`}`,
+    unreachable,
     disputed && `several masters claim ${counted(disputed, "slot")}`,
   ].filter(Boolean).join(", and ");
   const because = problems ? `: ${problems}.` : ".";
   const detail = `${up} of ${asked.length} nodes see it up`;
   if (!up) return { mark: "bad", title: "✗ cluster down", detail, sentence: `The cluster is down${because}` };
   if (up < asked.length) return { mark: "bad", title: "✗ nodes disagree", detail, sentence: `The cluster is down for ${asked.length - up} of ${asked.length} nodes${because}` };
-  if (unserved) return { mark: "warn", title: "! partly down", detail: `${counted(unserved, "slot")} not served`, sentence: `The cluster is partly down${because}` };
+  const gap = unserved ? `${counted(unserved, "slot")} not served` : unreachable;
+  if (gap) return { mark: "warn", title: "! partly down", detail: gap, sentence: `The cluster is partly down${because}` };
   return { mark: "good", title: "✓ cluster up", detail, sentence: problems ? `The cluster is up, but ${problems}.` : `The cluster is up: ${rolesInWords(running)}.` };
 }
 

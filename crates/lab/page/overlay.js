@@ -17,6 +17,7 @@ import { calm } from "lab/transport.js";
  * The data of a moment.
  * @typedef {object} Scene
  * @property {number} ms
+ * @property {import("./health.js").Health} health
  * @property {import("./sides.js").Side[]} sides
  * @property {{ name: string, kind: string }[]} hosts the clients and the terminal that are shown
  * @property {ClientRequest[]} requests

@@ -24,11 +24,11 @@ export function drawPlots(parent, run, choose) {
   const width = Math.max(280, parent.clientWidth);
   const clientsEnd = overTime?.served.length ? overTime.served.length * overTime.interval_ms : run.end;
   const end = Math.max(1, clientsEnd, ...outages.map((it) => it.until_ms ?? it.from_ms), ...faults.map((it) => it.from));
-  const right = width - 14;
+  const right = width - 20;
   const x = (/** @type {number} */ ms) => GUTTER + Math.min(1, ms / end) * (right - GUTTER);
   parent.replaceChildren();
   const svg = add(parent, "svg", { class: "plots", role: "img", "aria-label": "Faults, outages, requests and latency over time" });
-  const behind = add(svg, "g");
+  const [lasted, begun] = [add(svg, "g", { class: "lasting" }), add(svg, "g")];
   let bottom = drawFaultNames(svg, faults, x, right);
   const top = bottom;
   /** @type {(height: number, gap: number) => Strip} */
@@ -39,8 +39,8 @@ export function drawPlots(parent, run, choose) {
     drawLatency(strip(PLOT, LINE + 8), overTime);
   }
   for (const { from, to, name } of faults) {
-    if (to > from) add(behind, "rect", { class: "lasting", x: x(from), y: top, width: x(to) - x(from), height: bottom - top });
-    add(add(svg, "line", { class: "begins", x1: x(from), x2: x(from), y1: top, y2: bottom }), "title", {}, `${lasting(from)}: ${name}`);
+    if (to > from) add(lasted, "rect", { x: x(from), y: top, width: x(to) - x(from), height: bottom - top });
+    add(add(begun, "line", { class: "begins", x1: x(from), x2: x(from), y1: top, y2: bottom }), "title", {}, `${lasting(from)}: ${name}`);
   }
   const step = axisStep(end, right - GUTTER);
   for (let ms = 0; ms <= end; ms += step) add(svg, "text", { class: "middle", x: x(ms), y: bottom + 15 }, `${ms / 1000} s`);
@@ -52,10 +52,12 @@ export function drawPlots(parent, run, choose) {
  * The faults that lasted, and the other entries of the timeline that had a cost.
  * @param {Run} run
  */
-function faultsOf({ faults, answer }) {
-  const lasted = faults.map(({ from, to, kind, targets }) => ({ from, to, name: `${kind} ${targets.join(" ")}` }));
+function faultsOf({ faults, answer, lines }) {
+  // A `stop` lasts until its grace period is over, though the process has usually ended long before.
+  const lasted = faults.map(({ from, to, kind, targets }) => ({ from, to: kind === "stop" ? from : to, name: `${kind} ${targets.join(" ").split(" | ")[0]}` }));
   const others = answer.faults.filter((it) => !faults.some(({ from, kind }) => kind === it.kind && Math.abs(from - it.from_ms) < 1));
-  return [...lasted, ...others.map((it) => ({ from: it.from_ms, to: it.from_ms, name: it.id }))].sort((a, b) => a.from - b.from);
+  const hostsAt = (/** @type {number} */ ms) => lines.find((line) => line.mark === "fault" && Math.abs(line.t - ms) < 1 && line.who[0] !== "world")?.who ?? [];
+  return [...lasted, ...others.map(({ from_ms: from, kind }) => ({ from, to: from, name: [kind, ...hostsAt(from)].join(" ") }))].sort((a, b) => a.from - b.from);
 }
 
 /**
@@ -108,7 +110,7 @@ function drawRequests(strip, { interval_ms: interval, served, not_served: missed
   const perSecond = (/** @type {number} */ count) => (count * 1000) / interval;
   const all = served.map((count, index) => count + missed[index]);
   const most = perSecond(Math.max(1, ...all));
-  const unit = 10 ** Math.floor(Math.log10(most));
+  const unit = 10 ** Math.floor(Math.log10(most)) / 2;
   const highest = Math.ceil(most / unit) * unit;
   const y = (/** @type {number} */ rate) => bottom - (rate / highest) * (bottom - top);
   const area = (/** @type {number[]} */ counts) => `M${x(0)} ${bottom}${counts.map((count, index) => `V${y(perSecond(count)).toFixed(1)}H${x((index + 1) * interval).toFixed(1)}`).join("")}V${bottom}z`;

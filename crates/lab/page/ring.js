@@ -3,7 +3,6 @@
 import { listenForCuts } from "lab/cutting.js";
 import { narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
-import { healthOf } from "lab/health.js";
 import { layOut } from "lab/layout.js";
 import { drawMessages } from "lab/messages.js";
 import { drawFigure } from "lab/node-figure.js";
@@ -142,7 +141,7 @@ export class Ring {
     });
     const choices = { pile: this.choices.pile, zone: this.choices.zone };
     this.overlay.draw(this.layout, scene, { notes: this.notes, isOff: states.map((state) => state.process === "off") }, choices);
-    this.drawStatus(states);
+    this.drawStatus(scene.health);
   }
 
   /** @param {NodeState[]} states */
@@ -183,9 +182,8 @@ export class Ring {
     return suspicions.some(([, , part]) => part >= CALM) ? suspicions : [];
   }
 
-  /** @param {NodeState[]} states */
-  drawStatus(states) {
-    const { mark, title, detail } = healthOf(this.names, states);
+  /** @param {import("./health.js").Health} health */
+  drawStatus({ mark, title, detail }) {
     if (title + detail === this.statusDrawn) return;
     this.statusDrawn = title + detail;
     this.status.replaceChildren();

@@ -7,6 +7,7 @@ import { messageName } from "lab/messages.js";
 import { notify } from "lab/notice.js";
 import { aboutOf } from "lab/plan.js";
 import { Player, timeOf } from "lab/play.js";
+import { isRecorded } from "lab/recorded-page.js";
 import { runOf } from "lab/runs.js";
 import { drawSentence } from "lab/sentence.js";
 import { Stage, USUAL } from "lab/stage.js";
@@ -149,6 +150,8 @@ export class Screen {
     // A message can be seen for at least half a second of the reader's time.
     stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5), time.isPlaying));
     byId("clock").textContent = clock(time.ms);
+    // Below the end of the run, the stage would be taken for its result.
+    if (isRecorded()) byId("ring-title").textContent = `Replay: the cluster at ${clock(time.ms)}`;
     /** @type {HTMLInputElement} */ (byId("time")).value = String(Math.round(time.ms));
     byId("speed").textContent = time.isPlaying ? speedInWords(time.speed / 1000) : "";
     this.views.lend(lesson?.view);

@@ -14,10 +14,10 @@ import { SIGNS } from "lab/story.js";
  * @param {Line | undefined} line the last event; nothing before the first one
  * @param {Contrast | null} contrast the differences, if two runs are side by side
  */
-export function drawSentence({ plan, run, states }, line, contrast) {
+export function drawSentence({ plan, run, states, ms }, line, contrast) {
   const says = byId("says");
   byId("why").hidden = !line;
-  const { mark, subject, text, aside } = headlineOf(run.nodes, states, line);
+  const { mark, subject, text, aside } = headlineOf({ run, states, ms }, line);
   const reason = (line && contrast?.otherWinner(line)) ?? aside;
   const key = JSON.stringify([run.fingerprint, contrast?.about(line), line, text, reason]);
   if (says.dataset.key === key) return;

@@ -2,6 +2,7 @@
 
 import { keysInWords, listKeys } from "lab/data-boxes.js";
 import { byId } from "lab/dom.js";
+import { healthOf } from "lab/health.js";
 import { Lanes } from "lab/lanes.js";
 import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
@@ -132,7 +133,7 @@ export class Stage {
     const epochs = states.map(({ process, slots, epoch }) => (this.details.epochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
-    const scene = { ms, sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
+    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
     this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);

@@ -45,7 +45,7 @@ export interface Run {
 export interface Answer {
   down_ms: number | null;
   still_down: boolean;
-  outages: { from_ms: number; until_ms: number | null }[];
+  outages: { from_ms: number; until_ms: number | null; shards: { master: string | null; cause: string; from_ms: number; until_ms: number | null }[] }[];
   requests: { served: number; not_served: number } | null;
   lost_writes: number | null;
   faults: { id: string; kind: string; from_ms: number }[];

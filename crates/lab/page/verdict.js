@@ -37,7 +37,7 @@ export class Verdict {
       add(list, "dt", { class: fine ? "good" : isUnknown ? "warn" : "bad" }, label);
       const item = add(list, "dd");
       add(item, isUnknown ? "span" : "b", {}, withLabTimes(first));
-      item.append(...details.map((line) => `; ${withLabTimes(line)}`));
+      item.append(...details.map((line) => ` · ${withLabTimes(line)}`));
     }
     add(list, "dt", { class: mark }, "verdict");
     add(list, "dd", {}, `${verdict}: ${reason}`);

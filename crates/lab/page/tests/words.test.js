@@ -56,9 +56,12 @@ async function checkHeadlines({ scenario, seed }) {
   const [history, player] = [new StateHistory(run), new Player(run.lines, run.end)];
   const check = () => {
     const [states, line] = [history.at(player.ms), player.lines[player.line]];
-    const { subject, text } = headlineOf(run.nodes, states, line);
+    const { subject, text } = headlineOf({ run, states, ms: player.ms }, line);
     const named = states.filter((_, place) => subject && line.who.includes(run.nodes[place]));
-    const status = healthOf(run.nodes, states).title;
+    const status = healthOf(run, states, player.ms).title;
+    // Frames and outages are rounded to microseconds in different ways.
+    const isDown = run.answer.outages.some((it) => it.from_ms + 1 < player.ms && player.ms + 1 < (it.until_ms ?? Infinity));
+    assert.ok(!isDown || !status.includes("cluster up"), `"${status}" during an outage, at ${player.ms} ms of ${JSON.stringify(scenario)}`);
     for (const [words, isTrue] of CLAIMS) {
       assert.ok(!words.test(text) || isTrue(named, states, status), `"${subject}${text}" beside "${status}" at ${player.ms} ms of ${JSON.stringify(scenario)}`);
     }

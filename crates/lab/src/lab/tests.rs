@@ -280,11 +280,11 @@ fn the_footer_names_lost_writes_and_why_explains_them() {
     scenario["timeline"] = json!([{ "at": "1s", "partition": [["n1"], ["*"]], "for": "4s" }]);
     let mut lab = lab();
     let run = ask(&mut lab, json!({ "ask": "run", "scenario": scenario }));
-    let lost = format!("{} acknowledged writes were lost", run["lost"]);
+    let lost = format!("{} acknowledged writes", run["lost"]);
     let row = &run["answer"]["rows"][2];
     assert!(row["fine"] == false && row["lines"][0].as_str().is_some_and(|it| it.contains(&lost)), "{row}");
     let answer = ask(&mut lab, json!({ "ask": "why", "scenario": scenario, "until": 0, "losses": true }));
-    assert_eq!(answer["title"], format!("why {lost}"));
+    assert_eq!(answer["title"], format!("why {lost} were lost"));
 }
 
 #[test]
