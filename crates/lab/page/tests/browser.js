@@ -144,13 +144,15 @@ export async function goOnTo(page, words) {
   assert.fail(`no event says ${words}`);
 }
 
-/** @type {{ browser: import("playwright-core").Browser, url: string } | undefined} */
+/** @typedef {{ browser: import("playwright-core").Browser, url: string }} Lab */
+
+/** @type {Lab | undefined} */
 let shared;
 
 /** A browser and a lab for all tests of this process. */
 export function labForTests() {
   if (shared) return shared;
-  /** @type {NonNullable<typeof shared>} */
+  /** @type {Lab} */
   const context = (shared = Object.create(null));
   /** @type {Awaited<ReturnType<typeof startLab>>} */
   let lab;
