@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use rcsim_protocol::SharedSort;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
+use rcsim_report::verdict::NOT_ALL_JUDGED;
 use rcsim_report::{Interest, Paint, Style, answer, wrap};
 
 use crate::binary_record::BinaryRecord;
@@ -223,7 +224,7 @@ impl SweepReport<'_> {
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));
         let is_open = code == 0 && !self.swept.tally.judgements.clauses().is_empty();
-        let open = if is_open { ", but not all was judged" } else { "" };
+        let open = if is_open { NOT_ALL_JUDGED } else { "" };
         (style, format!("{word} (exit code {code}): {meaning}{open}"))
     }
 
