@@ -194,6 +194,7 @@ mod tests {
     fn a_page_shows_what_was_measured_and_no_text_becomes_markup() {
         let (mut description, swept) = testing::swept(&[3, 4, 5]);
         description.scenario.name = "<script>".to_owned();
+        description.scenario.until = rcsim_scenario::Span::from_secs(1);
         let command = |seed| format!("rcsim run <x> --seed {seed}");
         let about = SweepInfo { command: &command, again: "<again>".to_owned(), width: usize::MAX };
         let html = page(&description, &swept, &about, Some(&Servers::default()));

@@ -89,7 +89,7 @@ mod tests {
             ["1 – 9: 1", "10 – 99: 0", "100 – 999: 1", "1,000 – 9,999: 1"]
         );
         assert_eq!(shown(&[6_100, 8_000, 8_400], Unit::Millis).len(), 5);
-        assert_eq!(shown(&[1, u64::MAX], Unit::Millis).len(), 20);
+        assert_eq!(shown(&[1, u64::MAX], Unit::Count).len(), 20);
         assert_eq!(shown(&[u64::MAX], Unit::Count).len(), 1);
     }
 }

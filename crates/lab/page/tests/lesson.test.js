@@ -67,7 +67,7 @@ test("the fullest steps fit a laptop and a phone, and a lecture enlarges the lab
     await page.evaluate(() => new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done))));
     return (await page.locator("#ring .note").first().boundingBox())?.height ?? 0;
   };
-  for (const title of ["The lost write", "When nobody can vote"]) {
+  for (const title of ["When nobody can vote", "The lost write"]) {
     await page.locator("#lessons").click();
     await page.getByRole("button", { name: title }).click();
     await page.locator("#lesson-panel h2").getByText(title).waitFor();
