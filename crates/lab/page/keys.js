@@ -9,6 +9,7 @@ export function listenForKeys(actions, isOn = () => true) {
     const target = /** @type {HTMLElement} */ (event.target);
     if (event.ctrlKey || event.altKey || event.metaKey || target.closest("input, select, [popover]")) return;
     if (event.key === " " && target.closest("button, summary, a")) return;
+    if (event.key === "Escape" && document.querySelector(":popover-open")) return;
     const action = actions[event.key];
     if (!action || !isOn()) return;
     event.preventDefault();

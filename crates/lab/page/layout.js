@@ -37,9 +37,11 @@ export function layOut(size, shards, zones, isNarrow) {
   const gap = groups > 1 && groups < order.length ? 0.5 : 0;
   const turns = order.length + gap * groups;
   const isTall = size.height > size.width;
-  const centre = { x: size.width / 2, y: size.height / 2 + 4 };
+  // In a low and narrow picture the first nodes would touch the state of the cluster in the corner.
+  const drop = isNarrow && !isTall ? 14 : 0;
+  const centre = { x: size.width / 2, y: size.height / 2 + 4 + drop };
   const rim = order.length > 20 ? 26 : 46;
-  const [wide, high] = [size.width / 2 - rim - (isTall ? 0 : size.width / 12), size.height / 2 - rim - (isTall ? 44 : 6)].map((it) => Math.max(40, it));
+  const [wide, high] = [size.width / 2 - rim - (isTall ? 0 : size.width / 12), size.height / 2 - rim - (isTall ? 44 : 6 + drop / 2)].map((it) => Math.max(40, it));
   const { length, pointAt } = ellipse(centre, Math.min(wide, high * FLATTEST), Math.min(high, wide * FLATTEST), isNarrow ? -0.25 : 0.5);
   /** @type {Point[]} */
   const points = [];

@@ -5,7 +5,8 @@
 /**
  * @typedef {object} Label
  * @property {number[]} places the nodes that it is about
- * @property {string[]} lines
+ * @property {string[]} lines with their names
+ * @property {string} [bare] the text without the name, for a position right beside its node
  * @property {string} mark
  */
 
@@ -31,8 +32,7 @@ export function labelsOf(notes, names, sides) {
   });
   return [...groups.values()].flatMap((places) => {
     const { text, mark, isPersonal } = notes[places[0]];
-    const hasName = names.length > FEW_NODES;
-    if (isPersonal || places.length === 1) return places.map((place) => ({ places: [place], lines: [`${hasName ? `${names[place]}: ` : ""}${notes[place].text}`], mark }));
+    if (isPersonal || places.length === 1) return places.map((place) => ({ places: [place], lines: [`${names[place]}: ${notes[place].text}`], bare: names.length > FEW_NODES ? undefined : notes[place].text, mark }));
     const numbers = places.map((place) => Number(NUMBER.exec(notes[place].text)?.[0]));
     const [least, most] = [Math.min(...numbers), Math.max(...numbers)];
     const who = places.length > NAMED ? `${places.slice(0, NAMED - 2).map((place) => names[place]).join(", ")} and ${places.length - NAMED + 2} more` : places.map((place) => names[place]).join(", ");

@@ -35,6 +35,8 @@ import { calm } from "lab/transport.js";
 
 /** The corner with the state of the cluster (ring.js). */
 const STATUS = { x: 88, y: 22, width: 172, height: 40 };
+/** A note that is farther from its node than this could be taken for another node's, in px. */
+const BESIDE = 14;
 /** The time in which a request is seen to travel, in real ms. */
 const TRAVEL = 1000;
 
@@ -95,7 +97,9 @@ export class Overlay {
     labelSides(labels, room, sides);
     for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
     this.drawRequests(room, requests, ms);
-    for (const { places, lines, mark } of labelsOf(nodes.notes, this.names, sides)) room.labelNodes(labels, places, lines, mark);
+    for (const { places, lines, bare, mark } of labelsOf(nodes.notes, this.names, sides)) {
+      if (!bare || !room.labelNodes(labels, places, [bare], mark, BESIDE)) room.labelNodes(labels, places, lines, mark);
+    }
     for (const [name, button] of this.buttons) {
       if (this.shownButtons.has(name)) continue;
       button.remove();

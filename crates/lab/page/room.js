@@ -115,14 +115,14 @@ export class Room {
    * @param {number[]} places
    * @param {string[]} lines
    * @param {string} mark
+   * @param {number} [farthest]
+   * @returns {boolean} whether it had room
    */
-  labelNodes(parent, places, lines, mark) {
+  labelNodes(parent, places, lines, mark, farthest = Infinity) {
     const members = this.layout.order.filter((place) => places.includes(place));
     const offCentre = (/** @type {number} */ place) => Math.abs(members.indexOf(place) - (members.length >> 1));
     const anchors = members.toSorted((a, b) => offCentre(a) - offCentre(b)).map((place) => this.node(place));
-    for (const gap of GAPS) {
-      if (anchors.some((anchor) => this.label(parent, anchor, lines, mark, gap))) return;
-    }
+    return GAPS.some((gap) => gap <= farthest && anchors.some((anchor) => this.label(parent, anchor, lines, mark, gap)));
   }
 }
 
