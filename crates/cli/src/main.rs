@@ -76,6 +76,7 @@ mod servers;
 mod shrink;
 mod source;
 mod stopwatch;
+mod sweep_page;
 mod terminal;
 mod test_client;
 

@@ -25,9 +25,10 @@ const PIECES = 360;
  * @param {Size} size
  * @param {number[]} shards by place: the first master of its shard
  * @param {(string | null)[]} zones by place
+ * @param {boolean} isNarrow whether it is on a phone, where the height changes with the text around it
  * @returns {Layout}
  */
-export function layOut(size, shards, zones) {
+export function layOut(size, shards, zones, isNarrow) {
   const hasZones = zones.some(Boolean);
   const order = orderOf(shards);
   if (hasZones) order.sort((a, b) => (zones[a] ?? "~").localeCompare(zones[b] ?? "~", "en"));
@@ -36,10 +37,12 @@ export function layOut(size, shards, zones) {
   const gap = groups > 1 && groups < order.length ? 0.5 : 0;
   const turns = order.length + gap * groups;
   const isTall = size.height > size.width;
-  const centre = { x: size.width / 2, y: size.height / 2 + 4 };
+  // In a low and narrow picture the first nodes would touch the state of the cluster in the corner.
+  const drop = isNarrow && !isTall ? 14 : 0;
+  const centre = { x: size.width / 2, y: size.height / 2 + 4 + drop };
   const rim = order.length > 20 ? 26 : 46;
-  const [wide, high] = [size.width / 2 - rim - (isTall ? 0 : size.width / 12), size.height / 2 - rim - (isTall ? 44 : 6)].map((it) => Math.max(40, it));
-  const { length, pointAt } = ellipse(centre, Math.min(wide, high * FLATTEST), Math.min(high, wide * FLATTEST), isTall ? -0.25 : 0.5);
+  const [wide, high] = [size.width / 2 - rim - (isTall ? 0 : size.width / 12), size.height / 2 - rim - (isTall ? 44 : 6 + drop / 2)].map((it) => Math.max(40, it));
+  const { length, pointAt } = ellipse(centre, Math.min(wide, high * FLATTEST), Math.min(high, wide * FLATTEST), isNarrow ? -0.25 : 0.5);
   /** @type {Point[]} */
   const points = [];
   // The first group is where the picture has the most room for labels: on the left, or at the top.

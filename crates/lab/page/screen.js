@@ -7,12 +7,13 @@ import { messageName } from "lab/messages.js";
 import { notify } from "lab/notice.js";
 import { aboutOf } from "lab/plan.js";
 import { Player, timeOf } from "lab/play.js";
+import { isRecorded } from "lab/recorded-page.js";
 import { runOf } from "lab/runs.js";
 import { drawSentence } from "lab/sentence.js";
-import { Stage } from "lab/stage.js";
+import { Stage, USUAL } from "lab/stage.js";
 import { drawStory, markStory } from "lab/story.js";
 import { Transport, calm } from "lab/transport.js";
-import { drawVerdict } from "lab/verdict.js";
+import { Verdict } from "lab/verdict.js";
 import { Views } from "lab/views.js";
 
 /** @typedef {import("./branches.js").Branches} Branches */
@@ -48,6 +49,7 @@ export class Screen {
       stop: listeners.stop,
     });
     this.views = new Views((ms) => this.time.seek(ms), () => this.draw(), listeners.ask);
+    this.verdict = new Verdict((ms) => this.time.seek(ms));
     /** The number of the last request for runs: answers to older ones are not shown. */
     this.asked = 0;
     /** What the election was drawn from: it is drawn again only if that changes. */
@@ -135,7 +137,7 @@ export class Screen {
     byId("about").hidden = !about;
     byId("about-text").textContent = about;
     document.title = `${run.name} – rcsim lab`;
-    drawVerdict(run);
+    this.verdict.draw(run);
   }
 
   draw() {
@@ -144,14 +146,18 @@ export class Screen {
     this.branches.shown.forEach((branch) => (branch.ms = time.ms));
     const lesson = this.branches.lesson;
     if (lesson && time.ms >= lesson.stop) lesson.arrive();
-    stage.showsEpochs = Boolean(lesson?.speaksOfEpochs);
+    stage.details = lesson?.details ?? USUAL;
     // A message can be seen for at least half a second of the reader's time.
     stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5), time.isPlaying));
     byId("clock").textContent = clock(time.ms);
+    // Below the end of the run, the stage would be taken for its result.
+    if (isRecorded()) byId("ring-title").textContent = `Replay: the cluster at ${clock(time.ms)}`;
     /** @type {HTMLInputElement} */ (byId("time")).value = String(Math.round(time.ms));
     byId("speed").textContent = time.isPlaying ? speedInWords(time.speed / 1000) : "";
+    this.views.lend(lesson?.view);
     this.views.draw(stage.states, stage.ms, stage.history.shards);
-    drawSentence(stage, time.player.lines[time.player.line], this.contrast);
+    const line = time.player.lines[time.player.line];
+    drawSentence(stages[line?.side ?? -1] ?? stage, line, this.contrast);
     if (!this.contrast) this.drawElection(stage);
     markStory(byId("story"), time.player.line);
     this.listeners.moved();

@@ -31,7 +31,7 @@ export function subjectOf({ who, mark }) {
  * A text of `rcsim` with its times as the lab writes them.
  * @param {string} text
  */
-function withLabTimes(text) {
+export function withLabTimes(text) {
   return text.replaceAll(/T\+0*(\d+\.\d+)s/g, "$1 s");
 }
 
@@ -52,7 +52,7 @@ export function reasonOf({ why }) {
  */
 export function drawStory(list, lines, about, choose) {
   list.replaceChildren();
-  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "No events yet. All nodes can reach each other.");
+  if (!lines.length) add(list, "li", { class: "calm" }, about ?? "Nothing happens in this run.");
   lines.forEach((line, index) => {
     const side = typeof line.side === "number" ? "AB"[line.side] : null;
     const item = addButton(add(list, "li", { class: side && `only ${side}` }), "", () => choose(index), { class: line.mark });

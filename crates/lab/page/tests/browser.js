@@ -144,10 +144,16 @@ export async function goOnTo(page, words) {
   assert.fail(`no event says ${words}`);
 }
 
-/** A browser and a lab for the tests of a file. */
+/** @typedef {{ browser: import("playwright-core").Browser, url: string }} Lab */
+
+/** @type {Lab | undefined} */
+let shared;
+
+/** A browser and a lab for all tests of this process. */
 export function labForTests() {
-  /** @type {{ browser: import("playwright-core").Browser, url: string }} */
-  const context = Object.create(null);
+  if (shared) return shared;
+  /** @type {Lab} */
+  const context = (shared = Object.create(null));
   /** @type {Awaited<ReturnType<typeof startLab>>} */
   let lab;
   before(async () => {

@@ -40,6 +40,9 @@ test("writes pile up behind a wall, vanish, and a setting saves some in a branch
   assert.match(await labelOf(page, "n4"), /behind/);
   assert.match((await page.locator("#requests").textContent()) ?? "", /c1 (19\d|200) requests answered, 0 errors SET/);
   assert.equal(await page.locator("#lanes path.client.lost").count(), 1);
+  await page.locator("#verdict", { hasText: /down for .* acknowledged writes lost/ }).click();
+  await page.locator(".plots .fault-name", { hasText: "partition n1" }).waitFor();
+  await page.keyboard.press("Escape");
   await seek(page, 11_000);
   await ring.getByRole("button", { name: /are lost/ }).click();
   await page.locator("#why-panel").getByText(/writes: a master acknowledged the write while cut off from the majority/).waitFor();
@@ -56,6 +59,8 @@ test("lesson 10 shows where each key is, and a typed key finds its way by ASK", 
   await page.getByRole("img", { name: "slot 2117 on n2, (importing from n1), {order:2}:state = paid" }).waitFor();
   await page.getByRole("img", { name: "slot 2117 on n1, (migrating to n2), {order:2}:town = London" }).waitFor();
   assert.match((await page.locator("#ring").textContent()) ?? "", /① GET: ASK.*② GET: paid/);
+  await page.locator("#lesson-panel").getByText("More").click();
+  await page.getByRole("button", { name: "Show all controls" }).click();
   await page.locator("#key").fill("{order:2}:new");
   await page.keyboard.press("Enter");
   await page.locator("#toast").getByText("{order:2}:new is in slot 2117: n2 serves the slot, and the key does not exist.").waitFor();
