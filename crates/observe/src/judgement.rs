@@ -16,7 +16,7 @@ pub struct Judgement {
     /// The causes of the findings that are known weaknesses, and the exemptions.
     pub attributions: Vec<Attribution>,
     /// For each finding about a reply or a program, its text and the id of its timeline entry.
-    entries: Vec<(String, String)>,
+    pub(crate) entries: Vec<(String, String)>,
     /// What the run cost its users; see `Impact::of`.
     pub(crate) impact: Option<Impact>,
 }
