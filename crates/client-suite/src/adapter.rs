@@ -136,6 +136,11 @@ impl Adapter {
         std::mem::take(&mut self.conversation)
     }
 
+    /// Whether it has had a request.
+    pub(crate) fn is_used(&self) -> bool {
+        self.last_number > 0
+    }
+
     /// Whether it has answered every request.
     pub(crate) fn is_idle(&self) -> bool {
         self.unanswered.is_empty()

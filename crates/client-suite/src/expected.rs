@@ -45,11 +45,12 @@ impl ExpectedFailures {
         self.0.iter().any(|entry| entry.is_for(test))
     }
 
-    /// Whether the test is listed, and has no failure that is not.
+    /// Whether the test is listed, was judged, and has no failure that is not listed.
     pub(crate) fn covers(&self, result: &TestResult) -> bool {
         let expects =
             |check| self.0.iter().any(|it| it.is_for(&result.test) && it.check.is_none_or(|it| it == check));
-        self.lists(&result.test) && result.failures().all(|failure| expects(failure.check))
+        let is_judged = result.obstacle.is_none() || result.failures().next().is_some();
+        is_judged && self.lists(&result.test) && result.failures().all(|failure| expects(failure.check))
     }
 }
 
@@ -98,6 +99,7 @@ mod tests {
         let expected = expected.expect("its own text");
         assert!(expected.covers(&result));
         assert!(!expected.covers(&failed("rollout", &[Check::Recovers, Check::RunsOnce])));
+        assert!(!expected.covers(&failed("rollout", &[])), "it was not judged");
         assert!(!expected.covers(&failed("takeover", &[Check::Recovers])));
     }
 

@@ -64,16 +64,19 @@ pub(crate) fn run(
     };
     let mut process = adapter.take().expect("the caller has started an adapter");
     let traffic = Traffic::new(test.workload, conditions.greeting);
+    let is_reused = process.is_used();
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
-    let mut trial = Trial { test, conditions, session, target: TAGS[0], is_pristine: true };
+    let mut trial = Trial { test, conditions, session, target: TAGS[0], is_pristine: true, is_deaf: false };
     let ending = trial.play();
-    let mut log = trial.session.log;
+    let (has_answered, mut log) = (trial.session.has_answered, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     match ending {
         Ok(()) | Err(Stop::GivenUp) => {}
         Err(Stop::Interrupted) => return Ok(None),
         Err(Stop::Obstacle(why)) => obstacle = Some(why),
         Err(Stop::Adapter(error)) if !error.has_exited => return Err(error),
+        // The client of an earlier test may be to blame. The repetition gets a new process.
+        Err(Stop::Adapter(error)) if is_reused && !has_answered => obstacle = Some(error.to_string()),
         Err(Stop::Adapter(error)) => {
             error.last_words.iter().for_each(|line| log.tell(format!("  stderr: {line}")));
             log.find(Finding::failure(Check::StaysAlive, error.to_string()));
@@ -93,6 +96,8 @@ struct Trial<'a> {
     target: &'static str,
     /// Whether all steps so far were seamless.
     is_pristine: bool,
+    /// Whether a subscriber is left on a silent connection.
+    is_deaf: bool,
 }
 
 impl Trial<'_> {
@@ -107,6 +112,11 @@ impl Trial<'_> {
             let spared: Vec<&str> = TAGS.into_iter().filter(is_spared).collect();
             self.session.traffic.publisher_tag = spared.first().unwrap_or(&self.target);
             steps.iter().try_for_each(|step| self.take_step(step, &spared))?;
+            // TCP would give up on the connection in the end, and then the subscriber has to come back.
+            if std::mem::take(&mut self.is_deaf) {
+                let killed = Situation::named("connections-killed").map_err(Stop::Obstacle)?;
+                self.take_step(&self.steps(killed)?[0], &spared)?;
+            }
         }
         self.watch_calm_cluster()?;
         self.check_commands()?;
@@ -224,7 +234,7 @@ impl Trial<'_> {
     fn await_recovery(&mut self, step: &Step) -> Result<(), Stop> {
         let (subscribes, limit) = (self.test.workload.subscribes(), self.conditions.limit);
         // Nothing tells a subscriber that its node is out of date.
-        if subscribes && step.symptom == Symptom::StaleNode {
+        if self.is_deaf || (subscribes && step.symptom == Symptom::StaleNode) {
             return Ok(());
         }
         // The specification asks for neither pings nor distrust of a node that answers.
@@ -238,7 +248,8 @@ impl Trial<'_> {
             self.session.cluster.check_slots().map_err(Stop::Obstacle)?;
             let text = format!("{} after {}, {trouble}", seconds(time), step.says);
             log.find(Finding { check, is_failure: !is_optional, text });
-            return Err(Stop::GivenUp);
+            self.is_deaf = subscribes;
+            return if is_optional { Ok(()) } else { Err(Stop::GivenUp) };
         }
         log.tell(format!("  the client works after {}", seconds(time)));
         if time > limit / 3 {
@@ -307,7 +318,7 @@ impl Trial<'_> {
 
     // ---- the end --------------------------------------------------------------------------------------------------
 
-    /// Looks for what does not end although the cluster is whole: overhead, and messages that arrive twice.
+    /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
     fn watch_calm_cluster(&mut self) -> Result<(), Stop> {
         let mut lasting = None;
         for _ in 0..CALM_ROUNDS {
@@ -318,18 +329,21 @@ impl Trial<'_> {
                 return Err(Stop::GivenUp);
             }
             let load = self.load().since(&before);
-            let doubled = self.session.traffic.lanes.iter().find(|lane| lane.progress.duplicates > 1);
-            lasting = match doubled.map(Lane::channel) {
-                Some(channel) => {
-                    Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
-                }
-                None if load.overhead() < CALM_OVERHEAD => return Ok(()),
-                None => {
-                    let text = format!("on a whole cluster, a few requests still cause {}", load.text());
-                    Finding::remark(Check::NoStorm, text)
-                }
-            }
-            .into();
+            let channel =
+                |is_it: fn(&&Lane) -> bool| self.session.traffic.lanes.iter().find(is_it).map(Lane::channel);
+            lasting = Some(if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
+                Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
+            } else if let Some(channel) = channel(|lane| lane.progress.has_gap) {
+                Finding::failure(
+                    Check::Subscriptions,
+                    format!("on a whole cluster, {channel} keeps losing messages"),
+                )
+            } else if load.overhead() >= CALM_OVERHEAD {
+                let text = format!("on a whole cluster, a few requests still cause {}", load.text());
+                Finding::remark(Check::NoStorm, text)
+            } else {
+                return Ok(());
+            });
         }
         lasting.into_iter().for_each(|finding| self.session.log.find(finding));
         Ok(())

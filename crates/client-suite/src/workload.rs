@@ -78,7 +78,11 @@ impl Workload {
     pub(crate) fn meets(self, needs: Needs) -> bool {
         match needs {
             Needs::Requests => !self.subscribes(),
-            Needs::Writes => !self.subscribes() && !matches!(self, Workload::Scans | Workload::ReplicaReads),
+            // A second BLPOP looks like the first, so it would not show that it was sent again.
+            Needs::Writes => matches!(
+                self,
+                Workload::Commands | Workload::Pipelines | Workload::Transactions | Workload::Scripts
+            ),
             _ => true,
         }
     }

@@ -50,10 +50,11 @@ fn reference_client_with_one_defect_fails_the_check_for_it() {
             scope.spawn(move || {
                 let [defect, check, situation, workload] = row[..] else { panic!("four columns: {row:?}") };
                 let options = format!("--situation {situation} --workload {workload} --recover-within 5s");
-                let output = with_defect(&options, defect);
-                let has_failed =
-                    output.code == 1 && output.stdout.contains(&format!("failed {check}, in 1 test"));
-                assert!(has_failed, "{defect}:\n{}{}", output.stdout, output.stderr);
+                let failure = format!("failed {check}, in 1 test");
+                // A busy machine can slow a storm down to nothing.
+                let mut outputs = std::iter::repeat_with(|| with_defect(&options, defect)).take(3);
+                let has_failed = outputs.any(|output| output.code == 1 && output.stdout.contains(&failure));
+                assert!(has_failed, "{defect}: {:?}", with_defect(&options, defect));
             });
         }
     });

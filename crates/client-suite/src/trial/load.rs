@@ -14,6 +14,8 @@ const FREE_OVERHEAD_PER_SECOND: u64 = 100;
 /// number of retries stay below the second.
 const NOTED_OVERHEAD: u64 = 10;
 const STORM_OVERHEAD: u64 = 30;
+/// Above this much for each request, a fault is kept longer to see where it leads.
+const RISING_OVERHEAD: u64 = 4;
 /// A pool may grow by a connection for each request in flight. Twice that, on one node, is a leak.
 const POOL_GROWTH: u64 = 8;
 
@@ -75,7 +77,7 @@ impl Load {
 
     /// Whether this may be the beginning of a storm.
     pub(super) fn is_rising(&self, requests: u64) -> bool {
-        self.overhead() > FREE_OVERHEAD / 2 + NOTED_OVERHEAD * requests
+        self.overhead() > RISING_OVERHEAD * requests.max(4)
     }
 
     /// Judges this as the load of so many requests in this much real time.

@@ -32,6 +32,8 @@ pub(super) struct Session<'a> {
     pub(super) log: Log,
     /// Whether the lanes begin new requests.
     pub(super) is_busy: bool,
+    /// Whether the adapter has answered any request of this session.
+    pub(super) has_answered: bool,
     /// The request that [`Session::call`] waits for, and its result.
     call: (u64, Option<Result<Value, String>>),
     stop: &'a AtomicBool,
@@ -44,7 +46,16 @@ impl<'a> Session<'a> {
         traffic: Traffic,
         stop: &'a AtomicBool,
     ) -> Self {
-        Session { adapter, cluster, traffic, log: Log::new(), is_busy: false, call: (0, None), stop }
+        Session {
+            adapter,
+            cluster,
+            traffic,
+            log: Log::new(),
+            is_busy: false,
+            has_answered: false,
+            call: (0, None),
+            stop,
+        }
     }
 
     /// Lets real time pass until a condition holds, for at most `limit`. Returns whether it holds.
@@ -69,6 +80,7 @@ impl<'a> Session<'a> {
         self.call = (self.adapter.next_number(), None);
         self.adapter.send(self.call.0, request);
         self.wait(limit, &|session| session.call.1.is_some())?;
+        self.has_answered |= self.call.1.is_some();
         Ok(match self.call.1.take() {
             Some(Ok(_)) => None,
             Some(Err(error)) => Some(format!("{name} fails: {error}")),
@@ -80,7 +92,10 @@ impl<'a> Session<'a> {
     pub(super) fn give(&mut self, orders: &[String]) -> Result<(), Stop> {
         for order in orders {
             self.log.detail(format!("RCSIM {order}"));
-            self.cluster.order(order).map_err(Stop::Obstacle)?;
+            if let Some(caveat) = self.cluster.order(order).map_err(Stop::Obstacle)?.strip_prefix("OK, but ")
+            {
+                self.log.tell(format!("  but {caveat}"));
+            }
         }
         self.cluster.reconnect();
         Ok(())

@@ -55,6 +55,8 @@ pub(super) struct Progress {
     pub(super) last_error: Option<String>,
     /// The messages that came more than once.
     pub(super) duplicates: u32,
+    /// Whether a message came before an earlier one.
+    pub(super) has_gap: bool,
     streak: u32,
     has_relapsed: bool,
 }
@@ -86,8 +88,8 @@ pub(super) struct Traffic {
     count: u32,
     /// The ids and titles of the requests that have ended with an error.
     failed: Vec<(u64, String)>,
-    /// The messages of this count by their text: the lane, and how often each has arrived.
-    published: BTreeMap<String, (usize, u32)>,
+    /// How often each message of this count has arrived, by its lane and its number.
+    published: BTreeMap<(usize, u64), u32>,
 }
 
 impl Traffic {
@@ -216,16 +218,21 @@ impl Traffic {
 
     /// Judges a message that a subscription has received.
     pub(super) fn note_message(&mut self, channel: &str, message: &str, log: &mut Log) {
-        if !message.strip_prefix(channel).is_some_and(|number| number.starts_with(" #")) {
+        let lane = self.lanes.iter().position(|lane| lane.channel() == channel);
+        let number =
+            message.strip_prefix(channel).and_then(|rest| rest.strip_prefix(" #")?.parse::<u64>().ok());
+        let Some((lane, number)) = lane.zip(number) else {
             let text = format!(
                 "the message \"{}\" arrived on the channel {channel}",
                 crate::adapter::shortened(message)
             );
             return log.find(Finding::failure(Check::RightReplies, text));
-        }
-        let Some((lane, arrivals)) = self.published.get_mut(message) else { return };
+        };
+        let progress = &mut self.lanes[lane].progress;
+        progress.has_gap |=
+            self.published.range((lane, 0)..(lane, number)).any(|(_, arrivals)| *arrivals == 0);
+        let Some(arrivals) = self.published.get_mut(&(lane, number)) else { return };
         *arrivals += 1;
-        let progress = &mut self.lanes[*lane].progress;
         match arrivals {
             1 => progress.note(None),
             2 => progress.duplicates += 1,
@@ -268,7 +275,7 @@ impl Traffic {
         } else if let Some(master) = cluster.master_of(self.publisher_tag) {
             cluster.send(&master, &[Command::new(["PUBLISH", &channel, &message])]);
         }
-        self.published.insert(message, (lane, 0));
+        self.published.insert((lane, number), 0);
     }
 }
 
@@ -330,6 +337,23 @@ mod tests {
         assert_eq!(weight(true, false, Answer::Repeated(2), false), Some(false));
         assert_eq!(weight(true, false, Answer::Repeated(2), true), Some(true));
         assert_eq!(weight(false, false, Answer::Repeated(2), false), Some(true));
+    }
+
+    #[test]
+    fn messages_show_gaps_duplicates_and_wrong_channels() {
+        let after = |messages: &[&str]| {
+            let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
+            let (mut traffic, mut log) =
+                (Traffic::new(Workload::PubSub, &greeting.expect("a greeting")), Log::new());
+            traffic.published = [((0, 1), 0), ((1, 2), 0), ((0, 3), 0)].into();
+            messages.iter().for_each(|message| traffic.note_message("{b}:news", message, &mut log));
+            let progress = &traffic.lanes[0].progress;
+            (progress.has_gap, progress.duplicates, log.finish().1.len())
+        };
+        assert_eq!(after(&["{b}:news #1", "{b}:news #3"]), (false, 0, 0));
+        assert_eq!(after(&["{b}:news #3"]), (true, 0, 0));
+        assert_eq!(after(&["{b}:news #1", "{b}:news #1"]), (false, 1, 0));
+        assert_eq!(after(&["{c}:news #2"]), (false, 0, 1));
     }
 
     #[test]

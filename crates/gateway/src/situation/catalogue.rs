@@ -275,7 +275,7 @@ fn rollout(script: &mut Script, moves_nodes: bool) -> Written {
 fn new_address(script: &mut Script) -> Written {
     let master = script.master.clone();
     script.step(Partial, format!("the master {master} is killed"), format!("crash {master}"));
-    script.step(Full, format!("{master} restarts at a new address"), script.move_node(&master));
+    script.step(Full, format!("{master} restarts at a new address"), script.start_elsewhere(&master));
     Ok(())
 }
 

@@ -131,11 +131,13 @@ impl Script {
         format!("{}\nfailover {node_and_mode}\n{}", self.node_timeouts(4), self.until_whole())
     }
 
-    /// Restarts a running or dead node at a new address.
+    /// Kills a node, and starts it at a new address.
     pub(super) fn move_node(&self, node: &str) -> String {
-        let (crash, restart) =
-            (json!({ "crash": node, "must-fire": false }), json!({ "restart": node, "address": "new" }));
-        format!("{crash}\n{restart}\n{}", self.until_whole())
+        format!("crash {node}\n{}", self.start_elsewhere(node))
+    }
+
+    pub(super) fn start_elsewhere(&self, node: &str) -> String {
+        format!("{}\n{}", json!({ "restart": node, "address": "new" }), self.until_whole())
     }
 
     /// Gives the added shard a few slots of another.
