@@ -106,7 +106,10 @@ pub(crate) fn explain(bug: &Bug) -> String {
     let mut line = |name: &str, value: &str| writeln!(text, "{name:<16} {value}").expect("text");
     line("In Redis 7.0.15:", bug.presence.word());
     if bug.presence != Presence::No {
-        line("Versions:", &by_version::versions_with(bug).join(", "));
+        let mut versions = by_version::versions_with(bug);
+        versions
+            .extend(bug.releases_without_model().iter().map(|release| format!("{release} (binaries only)")));
+        line("Versions:", &versions.join(", "));
         line("Seen on:", &seen::describe(bug));
     }
     line("Fix:", bug.cured);
@@ -178,5 +181,11 @@ mod tests {
             let is_shown = matches!(bug.shown, Demonstration::By(_));
             assert_eq!(story(bug).is_some(), is_shown, "{}", bug.id);
         }
+    }
+
+    #[test]
+    fn a_release_without_a_model_is_named() {
+        let text = explain(rcsim_runner::bug("X-53").expect("a bug"));
+        assert!(text.contains("Versions:        Valkey 8.0 (binaries only)\n"), "{text}");
     }
 }

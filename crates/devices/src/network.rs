@@ -435,9 +435,9 @@ impl<P: Clone> Network<P> {
         self.is_up(from) && self.is_up(to) && !self.rules.blocks(from, to)
     }
 
-    /// Whether a partition or a cut blocks the path from one host to another.
+    /// Whether a partition, a cut or the loss of all packets blocks the path from one host to another.
     pub fn is_cut(&self, from: HostIx, to: HostIx) -> bool {
-        self.rules.blocks(from, to)
+        self.rules.blocks(from, to) || self.rules.loses_all(from, to)
     }
 
     /// Which of these hosts can reach each other now, without those that have no power.

@@ -7,7 +7,7 @@ use rcsim_protocol::phrases::{agreeing, counted};
 
 use crate::advice::Adviser;
 use crate::cluster_state::{ClusterState, Status};
-use crate::health::{self, Fault, refusals};
+use crate::health::{self, Fault, Refusal, refusals};
 use crate::layout::Layout;
 use crate::repair::Repair;
 use crate::step::Step;
@@ -142,11 +142,13 @@ fn divided(state: &ClusterState) -> Option<Service> {
     let down = if failing.len() == masters.len() {
         "yes: no master serves its slots".to_owned()
     } else if !failing.is_empty() {
-        format!(
-            "partly: {} {} no requests",
-            state.names(&failing),
-            agreeing(failing.len(), "serves", "serve")
-        )
+        let (names, serve) = (state.names(&failing), agreeing(failing.len(), "serves", "serve"));
+        match masters.iter().any(|node| !failing.contains(node) && state.info(*node).is_some()) {
+            true => format!("partly: {names} {serve} no requests"),
+            false => {
+                format!("probably: {names} {serve} no requests, and nothing shows that other masters do")
+            }
+        }
     } else if masters.iter().any(|node| state.nodes[*node].is_back) && reporting(state, true).is_empty() {
         "probably, as long as a master is marked FAIL".to_owned()
     } else {
@@ -164,8 +166,17 @@ fn unusable_masters(state: &ClusterState) -> Option<Service> {
     let nodes: Vec<usize> = state.masters().into_iter().filter(is_unusable).collect();
     let cause = health::harm_to_clients(state, *nodes.first()?);
     let others = if nodes.len() > 1 { "; the others' causes are below" } else { "" };
+    let is_loading =
+        |node: &usize| state.info(*node).is_some_and(|info| refusals(info).contains(&Refusal::Loading));
+    let loading: Vec<usize> = nodes.iter().copied().filter(is_loading).collect();
     let down = match nodes.iter().any(|node| state.nodes[*node].silence.is_some()) {
         true => format!("probably in part: clients may fail on {}", state.names(&nodes)),
+        false if loading == nodes => format!("for reads and writes: they fail on {}", state.names(&nodes)),
+        false if !loading.is_empty() => format!(
+            "for reads and writes: reads fail on {}, and writes are likely to fail on {}",
+            state.names(&loading),
+            state.names(&nodes)
+        ),
         false => format!("for writes: they are likely to fail on {}", state.names(&nodes)),
     };
     Some((down, cause.map(|cause| format!("{}{others}", first_sentence(&cause)))))

@@ -2,7 +2,7 @@
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, with_commas};
-use rcsim_report::answer::{AnswerRow, percent};
+use rcsim_report::answer::{AnswerRow, DEGRADED_LINKS, percent};
 use rcsim_report::{Style, rounded};
 
 use crate::damage::in_seeds;
@@ -29,13 +29,21 @@ pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
 }
 
 fn down(tally: &Tally) -> AnswerRow {
-    let spread = &tally.damage.down_ms;
-    let row = match spread.affected_runs() {
-        0 => AnswerRow::new("down", Style::Good, "never"),
-        _ => AnswerRow::new("down", Style::Down, in_runs(spread))
-            .with(spread.in_words(&|ms| rounded(ms.saturating_mul(1_000_000)))),
+    let (damage, spread) = (&tally.damage, &tally.damage.down_ms);
+    let never_served =
+        damage.never_served.map(|runs| format!("some slots were never served {}", in_seeds(runs)));
+    let unfinished =
+        damage.stays_down.map(|runs| format!("at least; still down at the end {}", in_seeds(runs)));
+    let row = match (spread.affected_runs(), never_served) {
+        (0, Some(line)) => AnswerRow::new("down", Style::Down, line),
+        (0, None) if unfinished.is_none() => AnswerRow::new("down", Style::Good, "never"),
+        (_, never_served) => AnswerRow::new("down", Style::Down, in_runs(spread))
+            .with(spread.in_words(&|ms| rounded(ms.saturating_mul(1_000_000))))
+            .with(unfinished)
+            .with(never_served),
     };
-    as_measured(row, spread, tally)
+    let measured = spread.runs() + damage.never_served.map_or(0, |runs| runs.count);
+    as_measured(row.with(damage.degraded_links.map(|_| DEGRADED_LINKS.to_owned())), measured, tally)
 }
 
 fn requests(tally: &Tally) -> AnswerRow {
@@ -48,7 +56,7 @@ fn requests(tally: &Tally) -> AnswerRow {
             AnswerRow::new("requests", Style::Down, line).with(spread.in_words(&with_commas))
         }
     };
-    as_measured(row, spread, tally)
+    as_measured(row, spread.runs(), tally)
 }
 
 fn lost(tally: &Tally) -> AnswerRow {
@@ -60,7 +68,7 @@ fn lost(tally: &Tally) -> AnswerRow {
             AnswerRow::new("lost", Style::Down, line).with(spread.in_words(&with_commas))
         }
     };
-    as_measured(row, spread, tally)
+    as_measured(row, spread.runs(), tally)
 }
 
 fn in_runs(spread: &Spread) -> String {
@@ -68,12 +76,10 @@ fn in_runs(spread: &Spread) -> String {
 }
 
 /// Limits a row to the runs that have measured its figure.
-fn as_measured(row: AnswerRow, spread: &Spread, tally: &Tally) -> AnswerRow {
-    match tally.runs - spread.runs() {
+fn as_measured(row: AnswerRow, measured: u64, tally: &Tally) -> AnswerRow {
+    match tally.runs.saturating_sub(measured) {
         0 => row,
-        _ if spread.runs() == 0 => {
-            AnswerRow::new(row.label, Style::Doubt, "not measured (`rcsim run` says why)")
-        }
+        _ if measured == 0 => AnswerRow::new(row.label, Style::Doubt, "not measured (`rcsim run` says why)"),
         others => row.with([format!("not measured in {}", counted_with_commas(others, "other run"))]),
     }
 }
@@ -90,4 +96,27 @@ fn findings(tally: &Tally) -> AnswerRow {
         _ => format!("{} kinds, listed above: {}", all.len(), ids.join(", ")),
     };
     AnswerRow::new("findings", Style::Bad, line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::damage::Damage;
+
+    fn down_with(damage: Damage) -> String {
+        let mut tally = Tally::default();
+        tally.damage.add(1, damage);
+        tally.runs += 1;
+        down(&tally).lines.join("\n")
+    }
+
+    #[test]
+    fn the_time_down_says_what_it_leaves_out() {
+        let open = down_with(Damage { down_ms: Some(7_000), stays_down: true, ..Damage::default() });
+        assert!(open.ends_with("at least; still down at the end in 1 run (seed 1)"), "{open}");
+        let unserved = down_with(Damage { never_served: true, ..Damage::default() });
+        assert_eq!(unserved, "some slots were never served in 1 run (seed 1)");
+        let lossy = down_with(Damage { down_ms: Some(0), has_degraded_links: true, ..Damage::default() });
+        assert_eq!(lossy, format!("never\n{DEGRADED_LINKS}"));
+    }
 }

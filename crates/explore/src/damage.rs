@@ -2,6 +2,7 @@
 
 use rcsim_observe::{Impact, Summary};
 use rcsim_protocol::phrases::with_commas;
+use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_report::verdict::Membership;
 use serde_json::{Value, json};
 
@@ -21,6 +22,12 @@ pub struct Damage {
     pub are_losses_unknown: bool,
     /// The time in which some slot was down, in ms, rounded up; `None` if it was not measured.
     pub down_ms: Option<u64>,
+    /// Whether an outage lasted until the end, so that `down_ms` is a lower bound.
+    pub stays_down: bool,
+    /// Whether there is no `down_ms` because some slots were never served.
+    pub never_served: bool,
+    /// Whether links were slow or lossy, which `down_ms` may not show.
+    pub has_degraded_links: bool,
     /// The requests that were served, and those that were not; `None` without clients.
     pub requests: Option<(u64, u64)>,
     /// Whether a slot was not served, or a node had `cluster_state:fail`.
@@ -35,10 +42,14 @@ impl Damage {
     pub(crate) fn of(run: &Summary) -> Damage {
         let (membership, impact) = (Membership::of(run), Impact::of(run));
         let has_clients = !run.names.clients.is_empty();
+        let down = TimeDown::of(run);
         Damage {
             lost_writes: run.clients.lost_acknowledged,
             are_losses_unknown: !has_clients || impact.why_losses_are_unknown.is_some(),
-            down_ms: impact.down_ns().filter(|_| run.ending.has_served).map(|ns| ns.div_ceil(1_000_000)),
+            down_ms: down.ns().map(|ns| ns.div_ceil(1_000_000)),
+            stays_down: impact.is_still_down(),
+            never_served: down == TimeDown::NeverServed,
+            has_degraded_links: has_degraded_links(run),
             requests: has_clients.then(|| (impact.requests.served, impact.requests.not_served())),
             is_down: run.ending.has_served && !run.ending.is_up(),
             has_lone_node: !membership.alone.is_empty(),
@@ -61,17 +72,23 @@ impl Damage {
             "without_replica": self.lacks_replica,
             "losses_unknown": self.are_losses_unknown,
             "down_ms": self.down_ms,
+            "stays_down": self.stays_down,
+            "never_served": self.never_served,
+            "degraded_links": self.has_degraded_links,
             "served": self.requests.map(|(served, _)| served),
             "not_served": self.requests.map(|(_, not_served)| not_served),
         })
     }
 
-    /// Results files of earlier releases have no such object; their runs count as undamaged.
+    /// Results files of earlier releases lack the object or some keys. They do not say whether losses were measured.
     pub(crate) fn from_json(value: &Value) -> Damage {
         Damage {
             lost_writes: value["lost_writes"].as_u64().unwrap_or(0),
-            are_losses_unknown: value["losses_unknown"] == true || value.is_null(),
+            are_losses_unknown: value["losses_unknown"] != false,
             down_ms: value["down_ms"].as_u64(),
+            stays_down: value["stays_down"] == true,
+            never_served: value["never_served"] == true,
+            has_degraded_links: value["degraded_links"] == true,
             requests: value["served"].as_u64().zip(value["not_served"].as_u64()),
             is_down: value["down"] == true,
             has_lone_node: value["lone_node"] == true,
@@ -91,6 +108,9 @@ pub struct DamageTotals {
     pub served: u64,
     /// The acknowledged writes that each run lost.
     pub lost_writes: Spread,
+    pub(crate) stays_down: Option<Runs>,
+    pub(crate) never_served: Option<Runs>,
+    pub(crate) degraded_links: Option<Runs>,
     with_loss: Option<Runs>,
     down: Option<Runs>,
     lone_node: Option<Runs>,
@@ -111,6 +131,9 @@ impl DamageTotals {
         }
         let kinds = [
             (damage.lost_writes > 0, &mut self.with_loss),
+            (damage.stays_down, &mut self.stays_down),
+            (damage.never_served, &mut self.never_served),
+            (damage.has_degraded_links, &mut self.degraded_links),
             (damage.is_down, &mut self.down),
             (damage.has_lone_node, &mut self.lone_node),
             (damage.lacks_replica, &mut self.without_replica),
@@ -159,5 +182,17 @@ pub(crate) fn in_seeds(runs: Runs) -> String {
     match runs.count {
         1 => format!("in 1 run (seed {})", runs.first_seed),
         count => format!("in {} runs (first seed: {})", with_commas(count), runs.first_seed),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn losses_are_known_only_if_the_file_says_so() {
+        assert!(Damage::from_json(&json!({ "lost_writes": 0, "down": false })).are_losses_unknown);
+        let measured = Damage { stays_down: true, has_degraded_links: true, ..Damage::default() };
+        assert_eq!(Damage::from_json(&measured.to_json()), measured);
     }
 }

@@ -130,7 +130,7 @@ pub enum DownCause {
     Paused,
     /// Its event loop was blocked for at least a second, for example by a disk or a script.
     Blocked,
-    /// A partition or a cut separated it from the clients. Without clients: from the majority of the masters.
+    /// A partition, a cut or total loss separated it from the clients. Without clients: from the majority of the masters.
     CutOff,
     /// It saw the cluster as down, and answered CLUSTERDOWN.
     ClusterDown,
@@ -216,6 +216,8 @@ pub struct FaultImpact {
     pub fault: usize,
     /// Its start.
     pub from_ns: u64,
+    /// When the fault itself ended; `None` if it never did.
+    pub ended_ns: Option<u64>,
     /// The end of the period to which the figures belong.
     pub until_ns: u64,
     /// Whether that period overlaps the period of another fault. The figures then include what the other one did, and

@@ -120,8 +120,8 @@ pub trait WorldView {
     }
     /// Whether packets from one place reach the other now.
     fn reaches(&self, from: Place, to: Place) -> bool;
-    /// Whether a partition or a cut blocks the path from one host to another, whether or not they have power. Hosts are
-    /// numbered as in [`WorldView::host_addresses`].
+    /// Whether a partition, a cut or the loss of all packets blocks the path from one host to another, whether or not they
+    /// have power. Hosts are numbered as in [`WorldView::host_addresses`].
     fn is_path_cut(&self, _from: u32, _to: u32) -> bool {
         false
     }

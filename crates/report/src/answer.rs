@@ -21,11 +21,12 @@ use crate::client_failures::commonest_reason;
 use crate::ending::remarks;
 use crate::escape::in_line;
 use crate::fitted::wrap;
-use crate::narration::named;
+use crate::narration::{named, shortened_list};
 use crate::paint::{Paint, Style};
 use crate::time::{length, rounded};
 use crate::unjudged::UnjudgedGroup;
 use crate::verdict::{self, Membership};
+pub use downtime::{DEGRADED_LINKS, TimeDown, has_degraded_links};
 pub(crate) use faults::fault_table;
 pub use faults::outcome_in_words;
 pub use json::to_json;
@@ -76,7 +77,7 @@ pub fn rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
     rows.extend(
         (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
     );
-    rows.push(not_judged(run));
+    rows.push(not_judged(run, has_details));
     rows
 }
 
@@ -219,10 +220,27 @@ fn stopped_nodes(run: &Summary) -> Vec<String> {
     [clause(&["down", "off"], "down"), clause(&["paused"], "paused")].into_iter().flatten().collect()
 }
 
-fn not_judged(run: &Summary) -> AnswerRow {
+/// The expectations that were not checked, as quoted sentences, by reason.
+fn unchecked_expectations(run: &Summary) -> LiteMap<&str, Vec<String>> {
+    let mut groups: LiteMap<&str, Vec<String>> = LiteMap::new();
+    for expectation in run.expectations.iter().filter(|it| it.held.is_none()) {
+        if let Some(reason) = expectation.seen.strip_prefix("not checked: ") {
+            groups.entry(reason).or_default().push(format!("\"{}\"", expectation.text));
+        }
+    }
+    groups
+}
+
+fn not_judged(run: &Summary, has_details: bool) -> AnswerRow {
     let line = |group: &UnjudgedGroup<'_>| format!("{}, because {}", group.subject(), group.reason());
     let mut lines: Vec<String> = UnjudgedGroup::all_of(run).iter().map(line).collect();
-    let open = run.expectations.iter().filter(|it| it.held.is_none()).count() as u64;
+    let mut open = run.expectations.iter().filter(|it| it.held.is_none()).count() as u64;
+    for (reason, texts) in unchecked_expectations(run) {
+        open -= texts.len() as u64;
+        let noun = agreeing(texts.len(), "expectation", "expectations");
+        let list = if has_details { enumerated(&texts, "and") } else { shortened_list(texts) };
+        lines.push(format!("the {noun} {list}, because {reason}"));
+    }
     let unchecked = run.consistency.as_ref().map_or(0, |it| (it.unchecked.len() + it.undecided.len()) as u64);
     let others = [
         (open > 0).then(|| counted_with_commas(open, "expectation")),
@@ -254,5 +272,18 @@ mod tests {
         let text = lines(&rows(&run, false), usize::MAX, &Plain);
         assert_eq!(text[0], "  down        not measured, because n1 is hidden");
         assert!(text.contains(&"  lost        not measured, because n1 is hidden".to_owned()), "{text:#?}");
+    }
+
+    #[test]
+    fn an_expectation_that_was_not_checked_is_named_with_the_reason() {
+        let mut run = example::with_unjudged("");
+        run.expectations.push(rcsim_observe::summary::ExpectationResult {
+            text: "n1 is a replica".to_owned(),
+            held: None,
+            seen: "not checked: a server had crashed".to_owned(),
+        });
+        let line = "the expectation \"n1 is a replica\", because a server had crashed".to_owned();
+        let row = not_judged(&run, false);
+        assert!(row.lines.contains(&line), "{row:?}");
     }
 }

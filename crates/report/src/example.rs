@@ -94,6 +94,7 @@ fn impact() -> Impact {
         interval_ns: 60_000_000_000,
         intervals: vec![RequestInterval { requests, latency }],
         faults: vec![FaultImpact {
+            ended_ns: None,
             fault: 0,
             from_ns,
             until_ns: 60_000_000_000,

@@ -78,6 +78,16 @@ impl Bug {
         }
     }
 
+    /// The release series that have shown the bug and that no simulated version models: `Valkey 8.0`.
+    pub fn releases_without_model(&self) -> Vec<String> {
+        let has_model =
+            |series: Series| Version::ALL.iter().any(|(version, ..)| Series::from(*version) == series);
+        let seen = SEEN_IN.iter().filter(|(id, _)| *id == self.id).flat_map(|(_, seen)| seen.iter());
+        seen.filter(|(product, release)| !has_model(Series::of_server(product, release)))
+            .map(|(product, release)| format!("{product} {release}"))
+            .collect()
+    }
+
     /// Whether servers of this version have the bug, or a part of it.
     pub fn is_in(&self, version: impl Into<Series>) -> bool {
         matches!(self.presence_in(version), Presence::Yes | Presence::Partly)

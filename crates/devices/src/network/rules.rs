@@ -310,6 +310,16 @@ impl Rules {
         !self.blocked.is_empty() && from != to && self.blocked[from.index()].contains(to)
     }
 
+    /// Whether a rule loses every packet on this path. Of several rules that set the loss, the last one holds.
+    pub(super) fn loses_all(&self, from: HostIx, to: HostIx) -> bool {
+        let loss_of = |id: &u32| {
+            let rule = &self.all[*id as usize];
+            let how = rule.degradation.as_ref().filter(|_| rule.covers(from, to))?;
+            how.loss_per_million.filter(|_| how.only.is_empty() && how.count.is_none() && how.aim.is_none())
+        };
+        self.degrades(from, to) && self.in_force.iter().rev().find_map(loss_of) >= Some(1_000_000)
+    }
+
     /// The latency of a path that no rule affects, and that has neither loss nor a limit of bandwidth.
     #[inline]
     pub(super) fn only_latency(&self, from: HostIx, to: HostIx) -> Option<&DurationSampler> {

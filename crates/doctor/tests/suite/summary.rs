@@ -64,3 +64,14 @@ fn a_node_keeps_its_name_after_a_failover_a_new_address_and_the_loss_of_another_
     let alike = table(2, 0, &WHOLE).replace(&"04".repeat(20), &format!("0101{}", "04".repeat(18)));
     assert_says(&on_a_screen(&alike, 1), &["n-0101-0101", "n-0101-0404"], &[]);
 }
+
+#[test]
+fn the_first_line_claims_no_service_that_the_input_does_not_show() {
+    assert_says(
+        &collected(false, &[(2, "loading:1\n")]),
+        &["down? for reads and writes: they fail on n2"],
+        &[],
+    );
+    let alone = answer(&format!("{}cluster_state:fail\n", table(1, 0, &WHOLE)));
+    assert_says(&alone, &["down? probably: n1 serves no requests, and nothing shows"], &[]);
+}

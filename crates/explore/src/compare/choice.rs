@@ -5,6 +5,7 @@
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
+use rcsim_report::answer::DEGRADED_LINKS;
 
 use super::column::{Column, Problem};
 use super::measure::{Measure, NoiseTest, count, may_be_chance, seems_worse, time};
@@ -64,6 +65,14 @@ impl<'a> Choice<'a> {
         self.columns.iter().all(|column| column.runs.len() as u64 >= self.test.fewest_seeds())
     }
 
+    /// Whether several combinations passed, and one that leads has neither a time down nor requests to be ranked by.
+    pub(super) fn lacks_figures(&self) -> bool {
+        let is_blank =
+            |it: &Column<'_>| it.values(Measure::Down).is_empty() && it.values(Measure::NotServed).is_empty();
+        self.columns.iter().filter(|it| it.passes()).count() > 1
+            && self.columns[..self.best].iter().any(is_blank)
+    }
+
     /// The first line: the combinations that meet the expectations.
     pub(super) fn opening(&self) -> String {
         let passing: Vec<&Column<'_>> = self.columns.iter().filter(|column| column.passes()).collect();
@@ -83,11 +92,22 @@ impl<'a> Choice<'a> {
         let Some(first) = self.columns.first().filter(|first| !first.runs.is_empty()) else {
             return vec![("best", "unknown: no run has finished".to_owned())];
         };
+        let costs =
+            || self.columns.iter().flat_map(|column| column.runs.values()).map(|run| run.cost.as_ref());
+        if self.lacks_figures() {
+            let next = match costs().any(|cost| cost.is_none()) {
+                true => "an earlier release stored these runs, so run again with a new --out",
+                false => "`rcsim run` says why",
+            };
+            return vec![("best", format!("unknown: neither time down nor requests were measured; {next}"))];
+        }
         let mut lines = vec![("best", self.best_in_words(first)), ("cost", self.cost(first))];
         let reasons = self.reasons();
         lines.extend((!reasons.is_empty()).then(|| ("why", reasons.join("; "))));
         lines.extend(self.trade_off(first).map(|text| ("but", text)));
         lines.extend(self.noise(first).map(|text| ("noise", text)));
+        let has_degraded_links = costs().flatten().any(|cost| cost.has_degraded_links);
+        lines.extend(has_degraded_links.then(|| ("note", DEGRADED_LINKS.to_owned())));
         lines
     }
 
@@ -111,13 +131,14 @@ impl<'a> Choice<'a> {
 
     fn cost(&self, first: &Column<'_>) -> String {
         let worst = first.values(Measure::Down).into_iter().max().map(|micros| time(micros as f64));
+        let bound = if first.mean(Measure::StaysDown) > Some(0.0) { "≥ " } else { "" };
         let part = |measure: Measure| {
             let mean = first.mean(measure)?;
             let says = measure.says(mean);
             match measure {
-                Measure::Down if mean == 0.0 => Some("no time down".to_owned()),
-                Measure::Down if worst.as_ref() == Some(&says) => Some(format!("{says} down")),
-                Measure::Down => Some(format!("{says} down (at worst {})", worst.as_ref()?)),
+                Measure::Down if mean == 0.0 && bound.is_empty() => Some("no time down".to_owned()),
+                Measure::Down if worst.as_ref() == Some(&says) => Some(format!("{bound}{says} down")),
+                Measure::Down => Some(format!("{bound}{says} down (at worst {bound}{})", worst.as_ref()?)),
                 Measure::NotServed => Some(format!("{says} of requests served")),
                 Measure::Lost if mean == 0.0 => Some("no write lost".to_owned()),
                 Measure::Lost => Some(format!("{says} acknowledged writes lost")),

@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::impact::{FaultImpact, FaultOutcome, Impact};
-use rcsim_observe::{FindingKind, Summary, Verdict};
+use rcsim_observe::{ActionKind, FindingKind, Summary, Verdict};
 use rcsim_report::VerdictText;
+use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_runner::{Options, REPLY_ID, excuse, nemesis};
 use rcsim_scenario::{Scenario, Span};
 use serde_json::{Value, json};
 
 use crate::outcome::texts;
 
-/// A fault that ends by itself within this time is a stall, for which a failover is needless. It is the default node
+/// A fault that kills no process and ends within this time is a stall, for which a failover is needless. It is the default node
 /// timeout, so a cluster without tuning rides such a fault out.
 const LONGEST_STALL: Span = Span::from_secs(15);
 /// A fault with more targets is described without them.
@@ -26,8 +27,10 @@ pub(super) struct RunCost {
     pub(super) inconclusive: Option<String>,
     /// The time in which some slot was down, in µs; `None` if that cannot be told.
     pub(super) down_us: Option<u64>,
-    /// Whether an outage lasted until the scenario ended.
+    /// Whether an outage lasted until the scenario ended, or some slots were never served.
     pub(super) stays_down: bool,
+    /// Whether links were slow or lossy, which the time down may not show.
+    pub(super) has_degraded_links: bool,
     pub(super) served: u64,
     pub(super) due: u64,
     /// Whether all lost writes would have been noticed.
@@ -96,11 +99,15 @@ impl RunCost {
         let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
         let reason =
             || VerdictText::of(run).reason.trim_start_matches("the run is inconclusive: ").to_owned();
+        let down = TimeDown::of(run);
         RunCost {
             inconclusive: is_inconclusive.then(reason),
             problems,
-            down_us: impact.down_ns().map(|ns| ns / 1_000),
-            stays_down: impact.is_still_down() || healed_outage_ns(impact).is_some(),
+            down_us: down.ns().map(|ns| ns / 1_000),
+            stays_down: impact.is_still_down()
+                || healed_outage_ns(impact).is_some()
+                || down == TimeDown::NeverServed,
+            has_degraded_links: has_degraded_links(run),
             served: impact.requests.served,
             due: impact.requests.due(),
             knows_losses: impact.why_losses_are_unknown.is_none(),
@@ -117,6 +124,7 @@ impl RunCost {
             "inconclusive": self.inconclusive,
             "down_us": self.down_us,
             "stays_down": self.stays_down,
+            "degraded_links": self.has_degraded_links,
             "served": self.served,
             "due": self.due,
             "knows_losses": self.knows_losses,
@@ -141,6 +149,7 @@ impl RunCost {
             inconclusive: value["inconclusive"].as_str().map(str::to_owned),
             down_us: value["down_us"].as_u64(),
             stays_down: value["stays_down"].as_bool()?,
+            has_degraded_links: value["degraded_links"] == true,
             served: value["served"].as_u64()?,
             due: value["due"].as_u64()?,
             knows_losses: value["knows_losses"].as_bool()?,
@@ -152,9 +161,8 @@ impl RunCost {
 impl FaultCost {
     fn of(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> FaultCost {
         let (impact, ledger) = (Impact::of(run), &run.faults[fault.fault]);
-        let length =
-            plan.timeline.iter().find(|entry| entry.id == ledger.id).and_then(|it| it.action.length());
-        let is_stall = length.is_some_and(|length| length <= LONGEST_STALL);
+        let length = planned_length(&ledger.id, plan);
+        let is_stall = stall_ns(fault, run, plan).is_some();
         let was_healed =
             healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
         let is_random = ledger.id.starts_with(nemesis::ID_PREFIX);
@@ -166,7 +174,7 @@ impl FaultCost {
                 let length = length.map(|length| format!(" for {length}")).unwrap_or_default();
                 format!("{} {targets}", ledger.kind).trim_end().to_owned() + &length
             }),
-            down_us: fault.down_ns.map(|ns| ns / 1_000),
+            down_us: TimeDown::of(run).ns().and(fault.down_ns).map(|ns| ns / 1_000),
             not_served: (impact.requests.due() > 0).then_some(fault.not_served),
             lost: (impact.requests.due() > 0 && impact.why_losses_are_unknown.is_none())
                 .then_some(fault.lost_writes),
@@ -175,7 +183,6 @@ impl FaultCost {
                 _ if was_healed => Outcome::StillDown,
                 FaultOutcome::StayedUp => Outcome::StayedUp,
                 FaultOutcome::RiddenOut if is_stall => Outcome::RiddenOut,
-                FaultOutcome::Failover if is_stall && !fault.overlaps => Outcome::Needless,
                 FaultOutcome::Failover => Outcome::Failover,
                 FaultOutcome::StillDown => Outcome::StillDown,
                 FaultOutcome::RiddenOut | FaultOutcome::Unknown => Outcome::NoFailover,
@@ -184,17 +191,58 @@ impl FaultCost {
     }
 }
 
+fn planned_length(id: &str, plan: &Scenario) -> Option<Span> {
+    plan.timeline.iter().find(|entry| entry.id == id)?.action.length()
+}
+
+/// How long a fault lasted, if it was a stall. One that only the final heal has ended is judged by its `for`.
+fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> {
+    use ActionKind::{Clock, Cut, Disk, Network, Partition, Pause, Slow};
+    let ledger = &run.faults[fault.fault];
+    if !matches!(ledger.action_kind()?, Pause | Partition | Cut | Network | Clock | Disk | Slow) {
+        return None;
+    }
+    let healed_ns = Impact::of(run).healed_ns.unwrap_or(u64::MAX);
+    let length_ns = match fault.ended_ns.filter(|ended_ns| *ended_ns < healed_ns) {
+        Some(ended_ns) => ended_ns - fault.from_ns,
+        None => planned_length(&ledger.id, plan)?.as_nanos(),
+    };
+    (length_ns <= LONGEST_STALL.as_nanos()).then_some(length_ns)
+}
+
+/// A failover is needless if all faults that overlap are stalls. It counts once, for the longest of them.
+fn mark_needless(costs: &mut [FaultCost], run: &Summary, plan: &Scenario) {
+    let (mut groups, mut covered_ns) = (Vec::<Vec<(usize, Option<u64>)>>::new(), 0);
+    for (index, fault) in Impact::of(run).faults.iter().enumerate() {
+        let member = (index, stall_ns(fault, run, plan));
+        match groups.last_mut() {
+            Some(group) if fault.from_ns < covered_ns => group.push(member),
+            _ => groups.push(vec![member]),
+        }
+        covered_ns = covered_ns.max(fault.until_ns);
+    }
+    for group in groups.into_iter().filter(|group| group.iter().all(|(_, stall)| stall.is_some())) {
+        let replaced = group.into_iter().filter(|(index, _)| costs[*index].outcome == Outcome::Failover);
+        let longest = replaced.max_by_key(|(_, stall)| *stall);
+        if let Some((index, _)) = longest {
+            costs[index].outcome = Outcome::Needless;
+        }
+    }
+}
+
 /// The steps of a rollout overlap each other. If the run has no other fault, they are one fault with the cost of the run.
 fn faults(run: &Summary, plan: &Scenario) -> Vec<FaultCost> {
     let impact = Impact::of(run);
-    let steps: Vec<FaultCost> = impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect();
+    let mut steps: Vec<FaultCost> =
+        impact.faults.iter().map(|fault| FaultCost::of(fault, run, plan)).collect();
+    mark_needless(&mut steps, run, plan);
     let has_all = |rollout: &&str| steps.iter().all(|step| step.id.starts_with(&format!("{rollout}-")));
     let rollout = plan.timeline.iter().filter_map(|entry| entry.id.strip_suffix("-done")).find(has_all);
     let Some((rollout, first)) = rollout.zip(steps.first()) else { return steps };
     vec![FaultCost {
         id: rollout.to_owned(),
         says: Some(rollout.to_owned()),
-        down_us: impact.down_ns().map(|ns| ns / 1_000),
+        down_us: TimeDown::of(run).ns().map(|ns| ns / 1_000),
         not_served: first.not_served.map(|_| impact.requests.not_served()),
         lost: first.lost.map(|_| run.clients.lost_acknowledged),
         overlaps: false,

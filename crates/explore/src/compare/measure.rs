@@ -46,9 +46,9 @@ impl Measure {
         };
         let (served, due) = cost.map_or_else(stored, |cost| (cost.served, cost.due));
         match self {
-            Measure::StaysDown => {
-                cost.filter(|cost| cost.down_us.is_some()).map(|cost| cost.stays_down.into())
-            }
+            Measure::StaysDown => cost
+                .filter(|cost| cost.down_us.is_some() || cost.stays_down)
+                .map(|cost| cost.stays_down.into()),
             Measure::Lost => (due > 0 && cost.is_none_or(|cost| cost.knows_losses)).then_some(run.lost),
             Measure::Needless => {
                 let stalls =

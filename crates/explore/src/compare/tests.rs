@@ -262,3 +262,55 @@ fn percentiles_are_taken_by_nearest_rank() {
     let of = |count| Percentiles::of(1..=count).map(|it| [it.low, it.median, it.high]);
     assert_eq!([0, 1, 10, 100].map(of), [None, Some([1, 1, 1]), Some([1, 5, 10]), Some([5, 50, 95])]);
 }
+
+#[test]
+fn without_figures_there_is_no_tie() {
+    let (comparison, mut runs) = invented(2, 9, |_, _| (0, RunCost::default()));
+    assert!(comparison.conclusion(&runs, usize::MAX).contains("best   unknown: neither"));
+    for run in runs.values_mut() {
+        run.cost = None;
+    }
+    let text = comparison.conclusion(&runs, usize::MAX);
+    assert!(text.contains("with a new --out") && !text.contains("same figures"), "{text}");
+    assert_eq!(comparison.to_json(&runs)["best"], serde_json::json!([]));
+}
+
+#[test]
+fn the_cost_says_what_the_time_down_leaves_out() {
+    let cost = RunCost { stays_down: true, has_degraded_links: true, ..down_for(7_000) };
+    let text = conclusion(invented(2, 9, |_, _| (0, cost.clone())));
+    assert!(text.contains("per run ≥ 7s down") && text.contains("note   slow or lossy links"), "{text}");
+}
+
+fn cost_of(cluster: &str, timeline: &str) -> RunCost {
+    let text =
+        format!(r#"{{ "name": "x", "cluster": {cluster}, "timeline": [{timeline}], "until": "10s" }}"#);
+    let plan = rcsim_scenario::parse(&text, "x", &rcsim_runner::vocabulary())
+        .unwrap_or_else(|errors| panic!("{errors}"));
+    let options = rcsim_runner::Options::seeded(1);
+    RunCost::of(&rcsim_runner::run(&plan, &options), &plan, &options)
+}
+
+#[test]
+fn a_needless_failover_counts_once_however_the_stall_is_written() {
+    let needless = |timeline: &str| {
+        let cost = cost_of(r#"{ "settings": { "cluster-node-timeout": "1s" } }"#, timeline);
+        cost.faults.iter().filter(|fault| fault.outcome == super::cost::Outcome::Needless).count()
+    };
+    let stall = r#"{ "at": "1s", "pause": "n1", "for": "5s" }"#;
+    assert_eq!(needless(stall), 1);
+    assert_eq!(needless(r#"{ "at": "1s", "pause": "n1" }, { "at": "6s", "resume": "n1" }"#), 1);
+    assert_eq!(needless(&format!(r#"{stall}, {{ "at": "2s", "pause": "n6", "for": "10ms" }}"#)), 1);
+    assert_eq!(needless(&format!(r#"{stall}, {{ "at": "2s", "crash": "n6" }}"#)), 0);
+    assert_eq!(needless(r#"{ "at": "1s", "pause": "n1" }"#), 0);
+}
+
+#[test]
+fn slots_that_are_never_served_are_not_up() {
+    let cluster = r#"{ "masters": 1, "replicas": 0, "formed": false, "settings": { "cluster-require-full-coverage": "no" } }"#;
+    let some =
+        r#"{ "at": "1s", "command": { "node": "n1", "argv": ["CLUSTER", "ADDSLOTSRANGE", "0", "100"] } }"#;
+    let cost = cost_of(cluster, some);
+    assert_eq!((cost.down_us, cost.stays_down), (None, true));
+    assert_eq!(cost_of(cluster, "").down_us, None);
+}

@@ -15,19 +15,58 @@ use crate::time::{rounded, second_digits, stamp};
 const OUTAGES_SHOWN: usize = 3;
 const CAUSES_SHOWN: usize = 2;
 
+/// What to say beside a time down if [`has_degraded_links`].
+pub const DEGRADED_LINKS: &str =
+    "slow or lossy links count as down only at 100 % loss; requests show their cost";
+
+/// What can be said about the time in which some slot of a run was down.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TimeDown<'a> {
+    /// It was not measured, for this reason.
+    Unknown(&'a str),
+    /// No slot went down, but some were never served.
+    NeverServed,
+    /// In ns. It is a lower bound if [`Impact::is_still_down`].
+    Measured(u64),
+}
+
+impl TimeDown<'_> {
+    /// That of a finished run.
+    pub fn of(run: &Summary) -> TimeDown<'_> {
+        let impact = Impact::of(run);
+        match (&impact.why_downtime_is_unknown, impact.downtimes.as_slice()) {
+            (Some(why), _) => TimeDown::Unknown(why),
+            (None, []) if !run.ending.has_served => TimeDown::Unknown("no cluster was formed"),
+            (None, []) if !run.ending.outages.is_empty() => TimeDown::NeverServed,
+            (None, _) => TimeDown::Measured(impact.down_ns().unwrap_or(0)),
+        }
+    }
+
+    /// The time, if there is one.
+    pub const fn ns(self) -> Option<u64> {
+        match self {
+            TimeDown::Measured(ns) => Some(ns),
+            TimeDown::Unknown(_) | TimeDown::NeverServed => None,
+        }
+    }
+}
+
+/// Whether a fault has made links slow or lossy, which can stop requests although no slot counts as down.
+pub fn has_degraded_links(run: &Summary) -> bool {
+    let started = run.faults.iter().filter(|fault| !fault.started_ns.is_empty());
+    started.filter_map(|fault| fault.action_kind()?.harm()).any(|harm| harm == Harm::DegradesLinks)
+}
+
 pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
     let row = |style, line: String| AnswerRow::new("down", style, line);
     let impact = Impact::of(run);
-    if let Some(why) = &impact.why_downtime_is_unknown {
-        return row(Style::Doubt, format!("not measured, because {why}"));
-    }
-    let total = rounded(impact.down_ns().unwrap_or(0));
+    let total = match TimeDown::of(run) {
+        TimeDown::Unknown(why) => return row(Style::Doubt, format!("not measured, because {why}")),
+        TimeDown::NeverServed => return row(Style::Down, "some slots were never served".to_owned()),
+        TimeDown::Measured(ns) => rounded(ns),
+    };
     let so_far = if impact.is_still_down() { " so far" } else { "" };
     match impact.downtimes.as_slice() {
-        [] if !run.ending.has_served => {
-            row(Style::Doubt, "not measured, because no cluster was formed".into())
-        }
-        [] if !run.ending.outages.is_empty() => row(Style::Down, "some slots were never served".to_owned()),
         [] => row(Style::Good, "never: every slot always had a master".to_owned()).with(caveat(run)),
         [only] => row(Style::Down, format!("{total}{so_far}, {}", period(only, run)))
             .with([causes(only, run)])
@@ -43,11 +82,9 @@ pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
     }
 }
 
-/// Without clients, nothing shows the faults that leave a master running and reachable.
 fn caveat(run: &Summary) -> Option<String> {
-    let mut harms = run.faults.iter().filter_map(|fault| fault.action_kind()?.harm());
-    let is_hidden = run.names.clients.is_empty() && harms.any(|harm| harm == Harm::DegradesLinks);
-    is_hidden.then(|| "slow or lossy links do not count; add a client to measure them".to_owned())
+    let advice = if run.names.clients.is_empty() { ", so add a client" } else { "" };
+    has_degraded_links(run).then(|| format!("{DEGRADED_LINKS}{advice}"))
 }
 
 /// A line for each of the longest outages, in order of time.

@@ -17,7 +17,7 @@ pub fn to_json(run: &Summary) -> Value {
     let row =
         |row: &AnswerRow| json!({ "label": row.label, "lines": row.lines, "fine": row.style == Style::Good });
     json!({
-        "down_ms": impact.down_ns().filter(|_| run.ending.has_served).map(millis),
+        "down_ms": super::TimeDown::of(run).ns().map(millis),
         "still_down": impact.is_still_down(),
         "outages": impact.downtimes.iter().map(|it| outage(it, run)).collect::<Value>(),
         "requests": has_clients.then(|| json!({

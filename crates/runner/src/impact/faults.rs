@@ -54,7 +54,7 @@ struct Execution {
 }
 
 impl FaultLog {
-    /// Handles a record. If a partition or a cut begins or ends with it, returns whether one is active now.
+    /// Handles a record. If a fault that may cut a path begins or ends with it, returns whether one is active now.
     pub(super) fn observe(&mut self, record: &Record, timeline: &[Entry]) -> Option<bool> {
         let (Event::FaultStarted { fault } | Event::FaultEnded { fault }) = record.event else { return None };
         self.read_new_entries(timeline);
@@ -62,7 +62,7 @@ impl FaultLog {
         let entry = &mut self.entries[fault];
         let (is_start, is_cut) = (
             matches!(record.event, Event::FaultStarted { .. }),
-            entry.kind.harm() == Some(Harm::BlocksPackets),
+            matches!(entry.kind.harm(), Some(Harm::BlocksPackets | Harm::DegradesLinks)),
         );
         if !entry.kind.is_fault() {
             if is_start && entry.disturbs && self.active_faults == 0 {
@@ -116,7 +116,7 @@ impl FaultLog {
             let overlaps =
                 period.start < covered_ns || starts_ns.get(index + 1).is_some_and(|next| *next < period.end);
             covered_ns = covered_ns.max(period.end);
-            let impact = costs.within(execution.fault, &period, overlaps, end_ns);
+            let impact = costs.within(execution, &period, overlaps, end_ns);
             if execution.is_fault || impact.has_cost() {
                 impacts.push(impact);
             }
@@ -198,7 +198,7 @@ impl<'a> Costs<'a> {
             && self.requests.not_served_in(&(at_ns.saturating_sub(QUIET_NS)..at_ns)) == 0
     }
 
-    fn within(&self, fault: usize, period: &Range<u64>, overlaps: bool, end_ns: u64) -> FaultImpact {
+    fn within(&self, execution: &Execution, period: &Range<u64>, overlaps: bool, end_ns: u64) -> FaultImpact {
         let count = |times_ns: &[u64]| {
             let before = |ns: u64| times_ns.partition_point(|at_ns| *at_ns < ns) as u64;
             before(period.end) - before(period.start)
@@ -211,8 +211,9 @@ impl<'a> Costs<'a> {
         let share_ns = |downtime: &Downtime| downtime.until_ns - downtime.from_ns.max(period.start);
         let failovers = count(&self.promotions_ns);
         FaultImpact {
-            fault,
+            fault: execution.fault,
             from_ns: period.start,
+            ended_ns: (execution.until_ns != u64::MAX).then_some(execution.until_ns),
             until_ns: period.end.min(end_ns),
             overlaps,
             down_ns: downtimes.map(|downtimes| downtimes.iter().map(share_ns).sum()),

@@ -80,7 +80,7 @@ impl ServiceLog {
         }
     }
 
-    /// Notes who is cut off, after a partition or a cut has begun or ended.
+    /// Notes who is cut off, after a fault of the network has begun or ended.
     pub(super) fn look_at_network(&mut self, has_cuts: bool, view: &dyn WorldView) {
         self.has_cuts = has_cuts;
         for place in (0..self.masters.len() as u32).map(Place) {

@@ -31,6 +31,7 @@ fn a_master_is_down_while_it_cannot_answer() {
     for (fault, cause) in [
         (r#""pause": "n1", "for": "1200ms""#, DownCause::Paused),
         (r#""partition": [["n1"], ["*"]], "for": "1200ms""#, DownCause::CutOff),
+        (r#""network": { "between": ["n1", "*"], "loss": "100%" }, "for": "1200ms""#, DownCause::CutOff),
         (r#""command": { "node": "n1", "argv": ["DEBUG", "SLEEP", "1.2"] }"#, DownCause::Blocked),
     ] {
         let impact = impact("", &format!(r#"{{ "at": "2s", {fault} }}"#));
