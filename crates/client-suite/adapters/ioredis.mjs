@@ -84,7 +84,7 @@ write({
   advice: {
     recovers: "slotsRefreshInterval: 1000",
     subscriptions: "slotsRefreshInterval: 1000 and shardedSubscriberHealthCheckInterval: 1000",
-    "runs-once": "retryDelayOnFailover: 0 and redisOptions: { autoResendUnfulfilledCommands: false }",
+    "runs-once": "retryDelayOnFailover: 0",
   },
 });
 for await (const line of createInterface({ input: process.stdin })) {

@@ -94,7 +94,11 @@ write({
   version,
   workloads: [...workloads, ...(hasPubSub ? ["pub-sub", "sharded-pub-sub"] : [])],
   options: "rejectInFlight",
-  advice: { recovers: "topologyRefreshOnReconnectionAttemptStrategy: 500" },
+  advice: {
+    recovers: "topologyRefreshOnReconnectionAttemptStrategy: 500",
+    subscriptions:
+      "topologyRefreshOnReconnectionAttemptStrategy: 500; also pingInterval, socketTimeout and reconnectStrategy",
+  },
 });
 for await (const line of createInterface({ input: process.stdin })) {
   const { id, op, ...request } = JSON.parse(line);

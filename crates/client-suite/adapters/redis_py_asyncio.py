@@ -20,7 +20,6 @@ ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
     "healthy-shards": "require_full_coverage=False",
     "runs-once": "retry=Retry(NoBackoff(), 0)",
-    "subscriptions": "health_check_interval=1 notices a silent node",
 }
 
 

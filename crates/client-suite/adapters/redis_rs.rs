@@ -37,10 +37,9 @@ async fn main() -> Outcome<()> {
     let locked = include_str!("../Cargo.lock").split("name = \"redis\"").nth(1);
     let version = locked.and_then(|entry| entry.split('"').nth(1));
     let options = cfg!(feature = "pub-sub").then_some("RESP3, which pub/sub needs");
-    let advice = json!({"runs-once": "retries(0)", "redirects": "overall_response_timeout(None)"});
     println!(
         "{}",
-        json!({"client": "redis-rs", "version": version, "workloads": workloads, "options": options, "advice": advice})
+        json!({"client": "redis-rs", "version": version, "workloads": workloads, "options": options})
     );
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Some(line) = lines.next_line().await? {

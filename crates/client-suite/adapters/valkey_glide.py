@@ -18,7 +18,6 @@ WORKLOADS += ["pub-sub", "sharded-pub-sub"] + (["pipelines"] if hasattr(glide, "
 ADVICE = {
     "recovers": "periodic_checks=PeriodicChecksManualInterval(1)",
     "redirects": "BatchRetryStrategy(retry_server_error=True) for batches",
-    "subscriptions": "pubsub_reconciliation_interval=500 and periodic_checks=PeriodicChecksManualInterval(1)",
 }
 clients: list[Any] = []
 options: dict[str, Any] = {}

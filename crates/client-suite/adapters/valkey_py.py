@@ -20,7 +20,6 @@ ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
     "healthy-shards": "require_full_coverage=False",
     "runs-once": "cluster_error_retry_attempts=1",
-    "subscriptions": "health_check_interval=1 notices a silent node",
 }
 output = threading.Lock()
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import threading
 import time
 from collections.abc import Sequence
 
@@ -156,9 +157,9 @@ class RefreshesUnthrottled(Topology):
     """Asks every node for the map after each error, at once."""
 
     def doubt(self, error: Exception) -> None:
-        """Blocks the request until all nodes have been asked."""
+        """Does not look whether such requests are already in flight."""
         for node in self._sources():
-            self._ask(node)
+            threading.Thread(target=self._ask, args=[node], daemon=True).start()
 
 
 class LeaksOnRefresh(Pool):
