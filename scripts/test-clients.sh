@@ -17,6 +17,6 @@ python/bin/pip install --quiet --disable-pip-version-check redis==8.2.1
 "$rcsim" test-client --print-adapter redis-py >adapter.py
 "$rcsim" test-client --expect "$expected/redis-py.txt" "$@" -- python/bin/python adapter.py
 
-npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.0.0
+npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0
 "$rcsim" test-client --print-adapter ioredis >adapter.mjs
 "$rcsim" test-client --expect "$expected/ioredis.txt" "$@" -- node adapter.mjs
