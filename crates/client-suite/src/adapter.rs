@@ -218,7 +218,11 @@ impl Greeting {
         let names = fields["workloads"].as_array().filter(|names| !names.is_empty());
         let names = names.ok_or("a greeting needs a list of \"workloads\"")?;
         let workloads = names.iter().map(|name| Workload::named(name.as_str().unwrap_or_default()));
-        let workloads = workloads.collect::<Result<BTreeSet<_>, _>>()?.into_iter().collect();
+        let mut workloads = workloads.collect::<Result<BTreeSet<_>, _>>()?;
+        // It needs nothing more of an adapter.
+        if workloads.contains(&Workload::Commands) && workloads.iter().any(|it| it.subscribes()) {
+            workloads.insert(Workload::Mixed);
+        }
         let advice = fields["advice"].as_object().into_iter().flatten().map(|(check, advice)| {
             Ok((Check::named(check)?, text(advice).ok_or(format!("the advice for {check} must be text"))?))
         });
@@ -226,7 +230,7 @@ impl Greeting {
             client,
             version,
             options: text(&fields["options"]).filter(|options| !options.is_empty()),
-            workloads,
+            workloads: workloads.into_iter().collect(),
             is_concurrent: flag("concurrent", true)?,
             resends: flag("resends", false)?,
             advice: advice.collect::<Result<_, String>>()?,

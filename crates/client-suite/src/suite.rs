@@ -16,6 +16,9 @@ use crate::{AdapterError, ExpectedFailures, Greeting, OpenCluster, Outcome, Test
 /// The least and the most situations in a random combination.
 const COMBINED: (u64, u64) = (2, 4);
 
+/// The second pass runs this many times fewer tests at once.
+const CALM_DIVISOR: usize = 5;
+
 /// A run of the suite.
 pub struct Suite<'a> {
     /// The adapter's program and its arguments.
@@ -80,14 +83,21 @@ impl Suite<'_> {
         let conditions =
             Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
         let idle_adapters = Mutex::new(vec![adapter]);
-        let run = Run { suite: self, conditions, idle_adapters, done: AtomicUsize::new(0), all: tests.len() };
+        let run = Run {
+            suite: self,
+            conditions,
+            idle_adapters,
+            starts: Default::default(),
+            done: AtomicUsize::new(0),
+            all: tests.len(),
+        };
         // A workload that does not work without faults would only waste the time limit of each situation.
         let (baselines, others): (Vec<_>, Vec<_>) =
             tests.into_iter().partition(|(test, _)| test.is_baseline());
-        let mut results = run.in_parallel(&baselines, &[])?;
+        let mut results = run.in_two_passes(&baselines, &[])?;
         let is_unfit = |it: &&TestResult| !it.has_reached_end();
         let unfit: Vec<Workload> = results.iter().filter(is_unfit).map(|it| it.test.workload).collect();
-        results.extend(run.in_parallel(&others, &unfit)?);
+        results.extend(run.in_two_passes(&others, &unfit)?);
         let missing = run.all - results.len();
         drop(run);
         Ok(Results { greeting, tests: results, missing })
@@ -150,6 +160,8 @@ struct Run<'a> {
     conditions: Conditions<'a>,
     /// Processes whose last trial has ended well. Starting one for each trial would take most of the time.
     idle_adapters: Mutex<Vec<Adapter>>,
+    /// One of these is held while an adapter starts. Twenty starts at once would starve the clients that run.
+    starts: [Mutex<()>; 2],
     done: AtomicUsize,
     all: usize,
 }
@@ -158,8 +170,29 @@ struct Run<'a> {
 type Judged = Result<Option<TestResult>, AdapterError>;
 
 impl Run<'_> {
-    /// Judges tests, except those of `unfit` workloads. After an error of the adapter no further test begins.
-    fn in_parallel(&self, tests: &[Chosen], unfit: &[Workload]) -> Result<Vec<TestResult>, AdapterError> {
+    /// Judges tests, except those of `unfit` workloads. The usual obstacle is a busy machine, so those that meet one get
+    /// another chance with fewer at once.
+    fn in_two_passes(&self, tests: &[Chosen], unfit: &[Workload]) -> Result<Vec<TestResult>, AdapterError> {
+        let mut results = self.in_parallel(tests, unfit, self.suite.jobs)?;
+        let is_open =
+            |it: &&mut TestResult| it.outcome() == Outcome::NotJudged && !unfit.contains(&it.test.workload);
+        let open: Vec<&mut TestResult> = results.iter_mut().filter(is_open).collect();
+        let again: Vec<Chosen> = open.iter().map(|it| (it.test.clone(), it.seed)).collect();
+        self.done.fetch_sub(again.len(), Ordering::Relaxed);
+        let again = self.in_parallel(&again, unfit, self.suite.jobs.div_ceil(CALM_DIVISOR))?;
+        if again.len() == open.len() {
+            open.into_iter().zip(again).for_each(|(result, better)| *result = better);
+        }
+        Ok(results)
+    }
+
+    /// After an error of the adapter no further test begins.
+    fn in_parallel(
+        &self,
+        tests: &[Chosen],
+        unfit: &[Workload],
+        jobs: usize,
+    ) -> Result<Vec<TestResult>, AdapterError> {
         let (next, results) = (AtomicUsize::new(0), Mutex::new(Vec::new()));
         let work = || loop {
             let index = next.fetch_add(1, Ordering::Relaxed);
@@ -174,9 +207,7 @@ impl Run<'_> {
             results.lock().unwrap_or_else(PoisonError::into_inner).push((index, judged));
             (self.suite.progress)(self.done.fetch_add(1, Ordering::Relaxed) + 1, self.all);
         };
-        std::thread::scope(|scope| {
-            (0..self.suite.jobs.min(tests.len())).for_each(|_| drop(scope.spawn(work)))
-        });
+        std::thread::scope(|scope| (0..jobs.min(tests.len())).for_each(|_| drop(scope.spawn(work))));
         let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
         results.sort_by_key(|(index, _)| *index);
         results.into_iter().filter_map(|(_, judged)| judged.transpose()).collect()
@@ -247,6 +278,9 @@ impl Run<'_> {
     }
 
     fn new_adapter(&self) -> Result<Adapter, AdapterError> {
+        let free = self.starts.iter().find_map(|start| start.try_lock().ok());
+        let queue = &self.starts[self.done.load(Ordering::Relaxed) % self.starts.len()];
+        let _turn = free.unwrap_or_else(|| queue.lock().unwrap_or_else(PoisonError::into_inner));
         Adapter::start(self.suite.command, self.suite.stop).map(|(adapter, _)| adapter)
     }
 }

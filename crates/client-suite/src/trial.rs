@@ -30,6 +30,8 @@ use traffic::{Lane, Rules, Traffic};
 /// `SILENCE`, so that a request times out, and then an attempt to connect.
 const OUTAGE: Duration = Duration::from_millis(300);
 const SILENCE: Duration = Duration::from_millis(700);
+/// A fault that no failover can end is kept long enough for a client to run out of retries, or of pooled connections.
+const LONG_OUTAGE: Duration = Duration::from_secs(5);
 /// The healthy shards must answer within this time. It keeps a fault shorter than the node timeout.
 const HEALTHY_LIMIT: Duration = Duration::from_secs(4);
 /// What may be the beginning of a storm gets this much more time, because a busy machine slows a tight loop down.
@@ -161,11 +163,7 @@ impl Trial<'_> {
     }
 
     fn trouble_at_start(&mut self, connect: serde_json::Value) -> Result<Option<String>, Stop> {
-        let op = if self.test.workload == Workload::PubSub { "subscribe" } else { "ssubscribe" };
-        let lanes = self.session.traffic.lanes.iter().filter(|_| self.test.workload.subscribes());
-        let subscriptions: Vec<_> =
-            lanes.map(|lane| json!({ "op": op, "channel": lane.channel() })).collect();
-        for request in [connect].into_iter().chain(subscriptions) {
+        for request in [connect].into_iter().chain(self.session.traffic.subscriptions()) {
             if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
                 return Ok(Some(trouble));
             }
@@ -263,14 +261,17 @@ impl Trial<'_> {
 
     /// Keeps a fault for a while, and then looks whether the other shards can still be used.
     fn endure(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
-        let (is_silent, load, requests) =
-            (step.symptom == Symptom::Silence, self.load(), self.session.traffic.requests);
-        self.session.pass(if is_silent { self.session.traffic.timeout() + SILENCE } else { OUTAGE })?;
+        let (load, requests) = (self.load(), self.session.traffic.requests);
+        self.session.pass(match step.symptom {
+            Symptom::Silence => self.session.traffic.timeout() + SILENCE,
+            Symptom::LongOutage => LONG_OUTAGE,
+            _ => OUTAGE,
+        })?;
         if self.load().since(&load).is_rising(self.session.traffic.requests - requests) {
             self.session.pass(STORM_TIME)?;
         }
         // All classic subscriptions may share the connection that was hit.
-        if step.service != Service::Partial || self.test.workload == Workload::PubSub {
+        if step.service != Service::Partial || self.session.traffic.is_classic {
             return Ok(());
         }
         let is_spared = |lane: &&Lane| lane.tags.iter().all(|tag| spared.contains(tag));

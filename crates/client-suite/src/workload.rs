@@ -24,19 +24,22 @@ pub enum Workload {
     PubSub,
     /// SSUBSCRIBE.
     ShardedPubSub,
+    /// Subscriptions, sharded if the adapter has them, on a client that also sends commands.
+    Mixed,
 }
 
 /// Each with its name, and with the heading of its column.
-const NAMES: [(Workload, &str, &str); 9] = [
+const NAMES: [(Workload, &str, &str); 10] = [
     (Workload::Commands, "commands", "cmd"),
     (Workload::Pipelines, "pipelines", "pipe"),
-    (Workload::Transactions, "transactions", "multi"),
+    (Workload::Transactions, "transactions", "tx"),
     (Workload::Scripts, "scripts", "lua"),
-    (Workload::BlockingReads, "blocking-reads", "block"),
+    (Workload::BlockingReads, "blocking-reads", "blk"),
     (Workload::Scans, "scans", "scan"),
     (Workload::ReplicaReads, "replica-reads", "repl"),
     (Workload::PubSub, "pub-sub", "sub"),
     (Workload::ShardedPubSub, "sharded-pub-sub", "ssub"),
+    (Workload::Mixed, "mixed", "mix"),
 ];
 
 impl Workload {
@@ -71,7 +74,7 @@ impl Workload {
     }
 
     pub(crate) fn subscribes(self) -> bool {
-        matches!(self, Workload::PubSub | Workload::ShardedPubSub)
+        matches!(self, Workload::PubSub | Workload::ShardedPubSub | Workload::Mixed)
     }
 
     /// Whether it has the traffic that a situation needs.

@@ -94,6 +94,8 @@ pub enum Symptom {
     Usual,
     /// Connections stay open and get no answer, so only a timeout helps.
     Silence,
+    /// Connections are refused, and no failover can end that.
+    LongOutage,
     /// A node answers, but its view of the cluster is out of date.
     StaleNode,
     /// The keys of the key's slot are on two shards.

@@ -58,8 +58,8 @@ impl Request {
         let key = new_key(tag, id);
         let request = |title: &str, fields, expected| Request { fields, title: title.to_owned(), expected };
         match workload {
-            Workload::Commands if turn % 2 == 1 => command(write(tag, id)),
-            Workload::Commands => command(read(tag, turn / 2, Expected::Value)),
+            Workload::Commands | Workload::Mixed if turn % 2 == 1 => command(write(tag, id)),
+            Workload::Commands | Workload::Mixed => command(read(tag, turn / 2, Expected::Value)),
             Workload::ReplicaReads => command(read(tag, turn, Expected::ValueOfReplica)),
             // Only a command with a key can tell a client that its slot has moved.
             Workload::Scans if tags.len() == 1 || turn.is_multiple_of(2) => {

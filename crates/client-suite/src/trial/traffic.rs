@@ -1,13 +1,13 @@
 //! Keeps the client busy, and judges each answer and message.
 //!
-//! The traffic has four *lanes*, like four threads of an application. Each makes one request after the other on the keys of
+//! The traffic has four or five *lanes*, like threads of an application. Each makes one request after the other on the keys of
 //! a hash tag, or follows a channel on which the suite publishes.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use rcsim_protocol::Command;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::cluster::Cluster;
 use super::data::{TAGS, value_of};
@@ -41,11 +41,20 @@ pub(super) struct Rules {
 /// One thread of the application.
 #[derive(Debug)]
 pub(super) struct Lane {
+    role: Role,
     pub(super) tags: Vec<&'static str>,
     pub(super) progress: Progress,
     pending: Option<Pending>,
     due: Duration,
     turn: u64,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Role {
+    Requests,
+    Channel,
+    /// Requests beside subscriptions. Their recovery is judged in a workload of its own.
+    Background,
 }
 
 /// What has come of the requests that a lane has begun since the count was last started.
@@ -77,6 +86,8 @@ struct Pending {
 #[derive(Debug)]
 pub(super) struct Traffic {
     workload: Workload,
+    /// Whether it has classic subscriptions.
+    pub(super) is_classic: bool,
     is_concurrent: bool,
     resends: bool,
     pub(super) lanes: Vec<Lane>,
@@ -94,16 +105,26 @@ pub(super) struct Traffic {
 
 impl Traffic {
     pub(super) fn new(workload: Workload, greeting: &Greeting) -> Traffic {
-        let spans_shards = matches!(workload, Workload::Pipelines | Workload::Scans);
-        let lane = |(index, tag)| {
-            let tags = if index == 0 && spans_shards { TAGS.to_vec() } else { vec![tag] };
-            Lane { tags, progress: Progress::default(), pending: None, due: Duration::ZERO, turn: 0 }
+        let lanes =
+            |role, tags: &[&'static str]| tags.iter().map(|tag| Lane::new(role, tag)).collect::<Vec<_>>();
+        let mut lanes = match workload {
+            // With a single channel on each shard, a subscriber takes other paths than with two.
+            Workload::Mixed => [lanes(Role::Channel, &TAGS[..3]), lanes(Role::Background, &TAGS[..2])]
+                .into_iter()
+                .flatten()
+                .collect(),
+            _ => lanes(if workload.subscribes() { Role::Channel } else { Role::Requests }, &TAGS),
         };
+        if matches!(workload, Workload::Pipelines | Workload::Scans) {
+            lanes[0].tags = TAGS.to_vec();
+        }
+        let has_shard_channels = greeting.workloads.contains(&Workload::ShardedPubSub);
         Traffic {
+            is_classic: workload == Workload::PubSub || (workload == Workload::Mixed && !has_shard_channels),
             workload,
             is_concurrent: greeting.is_concurrent,
             resends: greeting.resends,
-            lanes: TAGS.into_iter().enumerate().map(lane).collect(),
+            lanes,
             requests: 0,
             publisher_tag: TAGS[1],
             rules: Rules::default(),
@@ -117,6 +138,13 @@ impl Traffic {
     pub(super) fn timeout(&self) -> Duration {
         let blocks = self.workload == Workload::BlockingReads;
         TIMEOUT + Duration::from_secs(if blocks { BLOCK_SECONDS } else { 0 })
+    }
+
+    /// The requests with which the client subscribes to its channels.
+    pub(super) fn subscriptions(&self) -> Vec<Value> {
+        let op = if self.is_classic { "subscribe" } else { "ssubscribe" };
+        let channels = self.lanes.iter().filter(|lane| lane.role == Role::Channel);
+        channels.map(|lane| json!({ "op": op, "channel": lane.channel() })).collect()
     }
 
     /// The rules for a step that is about to begin.
@@ -143,7 +171,7 @@ impl Traffic {
             if lane.pending.is_some() || lane.due > now {
                 continue;
             }
-            if self.workload.subscribes() {
+            if lane.role == Role::Channel {
                 lane.due = now + PAUSE;
                 self.publish(index, adapter.next_number(), cluster);
             } else if self.is_concurrent || adapter.is_idle() {
@@ -270,7 +298,7 @@ impl Traffic {
     fn publish(&mut self, lane: usize, number: u64, cluster: &mut Cluster) {
         let channel = self.lanes[lane].channel();
         let message = format!("{channel} #{number}");
-        if self.workload == Workload::ShardedPubSub {
+        if !self.is_classic {
             cluster.send_to_masters(&[Command::new(["SPUBLISH", &channel, &message])]);
         } else if let Some(master) = cluster.master_of(self.publisher_tag) {
             cluster.send(&master, &[Command::new(["PUBLISH", &channel, &message])]);
@@ -280,12 +308,24 @@ impl Traffic {
 }
 
 impl Lane {
+    fn new(role: Role, tag: &'static str) -> Lane {
+        Lane {
+            role,
+            tags: vec![tag],
+            progress: Progress::default(),
+            pending: None,
+            due: Duration::ZERO,
+            turn: 0,
+        }
+    }
+
     pub(super) fn channel(&self) -> String {
         format!("{}:news", self.tags[0])
     }
 
     pub(super) fn works(&self) -> bool {
-        self.progress.streak >= if self.progress.has_relapsed { STREAK_AFTER_RELAPSE } else { STREAK }
+        let needed = if self.progress.has_relapsed { STREAK_AFTER_RELAPSE } else { STREAK };
+        self.role == Role::Background || self.progress.streak >= needed
     }
 
     /// Why a lane of requests does not work.

@@ -372,7 +372,10 @@ fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
         false => (Partial, "the other shards go on"),
         true => (NoService, "the cluster is down"),
     };
-    script.step(service, format!("the shard of {} is killed, and {result}", script.master), fault);
+    let symptom = if needs_coverage { Symptom::Usual } else { Symptom::LongOutage };
+    script
+        .step(service, format!("the shard of {} is killed, and {result}", script.master), fault)
+        .with(symptom);
     script.step(Full, "the shard starts again".to_owned(), repair);
     Ok(())
 }
