@@ -1,7 +1,7 @@
 // Clients and terminals on the ring, and the way of their requests.
 
 import { add } from "lab/dom.js";
-import { distance, towards } from "lab/layout.js";
+import { towards } from "lab/layout.js";
 import { LINE, drawBox, drawLines, widthOf } from "lab/room.js";
 
 /** @typedef {import("./room.js").Room} Room */
@@ -86,7 +86,7 @@ export function drawRequest({ arrows, labels }, room, sender, request, ms) {
     add(arrows, "path", { class: `arrow ${mark}`, d: `M${start.x} ${start.y}L${back.x} ${back.y}` });
     add(arrows, "path", { class: `arrow-head ${mark}`, d: `M${end.x} ${end.y}L${back.x + dx} ${back.y + dy}L${back.x - dx} ${back.y - dy}z` });
     const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index] ?? `(${index + 1})`} ` : ""}${commandName(request)}: ${reply}`;
-    room.label(labels, { ...towards(start, end, distance(start, end) / 2), radius: 3 }, [text], mark, 56);
+    room.labelLine(labels, start, end, text, mark);
     return `M${start.x} ${start.y}L${end.x} ${end.y}${request.sender === "node" || mark === "waits" ? "" : `L${start.x} ${start.y}`}`;
   });
   return ways.join("");
@@ -94,5 +94,7 @@ export function drawRequest({ arrows, labels }, room, sender, request, ms) {
 
 /** @param {ClientRequest} request */
 function commandName({ words }) {
-  return words.slice(0, words[0].toUpperCase() === "CLUSTER" ? 2 : 1).join(" ");
+  // FORCE and TAKEOVER make another command of a failover.
+  const [option] = /^CLUSTER FAILOVER (\w+)$/i.exec(words.join(" "))?.slice(1) ?? [];
+  return option ? `FAILOVER ${option}` : words.slice(0, words[0].toUpperCase() === "CLUSTER" ? 2 : 1).join(" ");
 }

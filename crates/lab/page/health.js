@@ -39,10 +39,13 @@ export function healthOf({ nodes: names, answer }, states, ms) {
     disputed && `several masters claim ${counted(disputed, "slot")}`,
   ].filter(Boolean).join(", and ");
   const because = problems ? `: ${problems}.` : ".";
-  const detail = `${up} of ${asked.length} nodes see it up`;
+  const detail = "all running members agree";
   if (!up) return { mark: "bad", title: "✗ cluster down", detail, sentence: `The cluster is down${because}` };
-  if (up < asked.length) return { mark: "bad", title: "✗ nodes disagree", detail, sentence: `The cluster is down for ${asked.length - up} of ${asked.length} nodes${because}` };
+  const down = `${asked.length - up} of ${asked.length}`;
+  const disagreement = `${up < asked.length ? `The cluster is down for ${down} nodes` : "The nodes disagree"}${because}`;
   const gap = unserved ? `${counted(unserved, "slot")} not served` : unreachable;
+  if (disputed && !gap) return { mark: "warn", title: "! slots disputed", detail: "several masters claim them", sentence: disagreement };
+  if (up < asked.length) return { mark: "bad", title: "✗ nodes disagree", detail: `${down} say: cluster down`, sentence: disagreement };
   if (gap) return { mark: "warn", title: "! partly down", detail: gap, sentence: `The cluster is partly down${because}` };
   return { mark: "good", title: "✓ cluster up", detail, sentence: problems ? `The cluster is up, but ${problems}.` : `The cluster is up: ${rolesInWords(running)}.` };
 }

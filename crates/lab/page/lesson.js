@@ -23,6 +23,8 @@ import { SHOWN, drawQuestion } from "lab/question.js";
 const VIEWS = { beliefs: "Beliefs", slots: "Slots" };
 /** The most commands below the stage, and the most lines of output for each. */
 const COMMANDS = 2, OUTPUT = 4;
+/** The epoch in the words for an event. A step that does not speak of epochs leaves it out. */
+const EPOCH = / (?:with config|in) epoch \d+/;
 
 export class Lesson {
   /**
@@ -55,12 +57,15 @@ export class Lesson {
     const { says, question, event } = this.steps[this.step];
     const text = [says[0], ...(question?.answers ?? []).map((answer) => answer.says)].join();
     const isWanted = (/** @type {RegExp} */ words) => this.hasControls || words.test(text);
+    const isAtStop = !this.isAhead && !this.hasControls;
     return {
       epochs: /config epoch/i.test(text),
-      suspicions: isWanted(/FAIL\b/) || this.view === VIEWS.beliefs,
+      suspicions: isWanted(/FAIL\b/),
       pings: isWanted(/ping|gossip/) || this.isAhead,
       clients: isWanted(/client/),
-      event: this.isAhead || this.hasControls ? null : event,
+      gauges: this.hasControls,
+      since: isAtStop ? (this.steps[this.step - 1]?.t ?? 0) : null,
+      event: isAtStop && event ? { ...event, what: /epoch/.test(text) ? event.what : event.what.replace(EPOCH, "") } : null,
     };
   }
 
@@ -204,7 +209,7 @@ function drawCommands(parent, lines) {
   parent.hidden = !commands.length;
   parent.replaceChildren();
   for (const [typed, ...output] of commands.slice(-COMMANDS).map((command) => command.split("\n"))) {
-    add(parent, "span", {}, `${typed}\n`);
+    add(parent, "span", {}, `${typed.replaceAll(/\{(id|ip)-of:(\w+)\}/g, (_, what, node) => `<${what.toUpperCase()}\u00a0of\u00a0${node}>`)}\n`);
     add(parent, "b", {}, `${[...(output.length > OUTPUT ? ["  …"] : []), ...output.slice(-OUTPUT)].join("\n")}\n`);
   }
 }

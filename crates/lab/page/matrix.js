@@ -32,6 +32,7 @@ export class Matrix {
     table.style.setProperty("--nodes", String(names.length));
     const legend = add(parent, "p", { class: "signs", "aria-hidden": "true" });
     for (const [opinion, meaning] of LEGEND) add(legend, "span", { class: opinion, "data-sign": SIGNS[opinion] }, meaning);
+    add(legend, "span", { class: "reports", "data-sign": "x/y" }, "masters' reports: has/needs for FAIL");
     const head = add(add(table, "thead"), "tr");
     add(head, "td");
     names.forEach((name) => add(add(head, "th", { scope: "col" }), "span", {}, name));

@@ -22,7 +22,7 @@ const SHAPES = {
 const MOST_PINGS = 40;
 
 /** The part of its way at which a message other than PING and PONG appears. */
-const HEAD_START = 0.3;
+export const HEAD_START = 0.5;
 
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
 const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote" };
@@ -35,6 +35,17 @@ export function messageName(kind) {
 /** @param {string} kind of a message */
 export function isPing(kind) {
   return kind === "ping" || kind === "pong";
+}
+
+/**
+ * The messages other than PING and PONG that have not arrived at a time, as if sent just then: a still picture has each at its
+ * head start, and none that is only drawn longer than it took.
+ * @param {Packet[]} packets
+ * @param {number} ms
+ * @returns {Packet[]}
+ */
+export function haltedAt(packets, ms) {
+  return packets.flatMap(([, arrives, from, to, kind]) => (!isPing(kind) && arrives !== null && arrives > ms ? [[ms, arrives, from, to, kind]] : []));
 }
 
 /**
@@ -70,11 +81,13 @@ export function drawMessages(parent, packets, points, ms, shown) {
  */
 export function drawLegend(parent) {
   /** @type {[string, string][]} */
-  const words = [["ping", "PING"], ["pong", "PONG"], ["fail", "FAIL"], ["auth-req", "vote?"], ["auth-ack", "vote"]];
+  const words = [["ping", "PING"], ["pong", "PONG"], ["meet", "MEET"], ["update", "UPDATE"], ["fail", "FAIL message"], ["auth-req", "vote request"], ["auth-ack", "vote"]];
   for (const [kind, word] of words) {
     const item = add(parent, "span", { "data-kind": kind });
     add(add(item, "svg", { viewBox: "-10 -10 20 20" }), "path", { class: `packet ${kind}`, d: SHAPES[kind] });
     item.append(` ${word}`);
   }
-  add(parent, "span", {}, "● master  ○ replica  ▬ its data");
+  const signs = [["suspicion", "◌ nodes that miss its reply"], ["due", "◜ time until it asks"], ["alarm", "! sees the cluster down"], ["data", "▬ how up to date"]];
+  for (const [kind, words] of signs) add(parent, "span", { "data-kind": kind }, words);
+  for (const words of ["● master", "○ replica"]) add(parent, "span", {}, words);
 }

@@ -19,6 +19,7 @@ import { isMember } from "lab/states.js";
  * @property {number} colour of its shard
  * @property {Suspicion[]} suspicions
  * @property {number | null} left how many ms are left until it asks for votes
+ * @property {boolean} gauges whether it shows how much data it has, and that it sees the cluster down
  */
 
 /** @typedef {{ at: Point, radius: number }} Place */
@@ -60,7 +61,7 @@ export function drawFigure(group, where, figure) {
   const place = UNIT;
   const { at, radius } = place;
   const scale = where.radius / radius;
-  const { name, state, colour, suspicions } = figure;
+  const { name, state, colour, suspicions, gauges } = figure;
   const runs = state.process === "runs";
   const role = !runs ? state.process : state.master ? "master" : "replica";
   group.setAttribute("class", `node ${role} s${colour}`);
@@ -70,13 +71,13 @@ export function drawFigure(group, where, figure) {
   const around = add(group, "g", { "aria-hidden": "true" });
   add(group, "circle", { class: "body", cx: at.x, cy: at.y, r: role === "master" ? radius : radius - 2 });
   const size = Math.min(radius * (scale < 0.6 ? 0.9 : 0.68), (radius * 2.9) / Math.max(3, name.length));
-  const hasBar = runs && scale >= 0.6;
+  const hasBar = gauges && runs && scale >= 0.6;
   if (size * scale >= 7) add(group, "text", { class: "name", x: at.x, y: at.y + size * 0.36 - (hasBar ? 3 : 0), "font-size": size.toFixed(1) }, name);
   else add(group, "title", {}, name);
   if (hasBar) drawData(group, state);
-  if (!runs || !state.ok) drawBadge(group, place, state.process);
+  if (!runs || (gauges && !state.ok)) drawBadge(group, place, state.process);
   const opinion = drawSuspicions(around, place, suspicions);
-  const says = (runs && drawElection(group, place, figure)) || (runs && dataInWords(state).text && opinion.mark === "soft" ? dataInWords(state) : opinion);
+  const says = (runs && drawElection(group, place, figure)) || (runs && (gauges || state.master) && dataInWords(state).text && opinion.mark === "soft" ? dataInWords(state) : opinion);
   const is = { runs: state.master ? "a master" : "a replica", paused: "paused", down: "dead", off: "without power" }[state.process];
   const alarm = runs && !state.ok ? ", sees the cluster down" : "";
   group.setAttribute("aria-label", `${name}, ${is}${alarm}${says.text ? `, ${says.text}` : ""}`);
@@ -112,8 +113,8 @@ function dataInWords(state) {
 function drawBadge(group, { at, radius }, process) {
   const [x, y] = [at.x + radius * 0.8, at.y - radius * 0.8];
   if (process === "runs") {
-    add(group, "path", { class: "alarm", d: `M${x} ${y - 8}l8 14h-16z` });
-    add(group, "path", { class: "bang", d: `M${x} ${y - 2.5}v4m0 1.6v1.2` });
+    add(group, "rect", { class: "alarm", x: x - 6, y: y - 8, width: 12, height: 16, rx: 3 });
+    add(group, "path", { class: "bang", d: `M${x} ${y - 5}v6m0 2v2` });
   } else {
     add(group, "circle", { class: "badge", cx: x, cy: y, r: 8 });
     add(group, "path", { class: "gone", d: process === "paused" ? `M${x - 2.5} ${y - 3.5}v7m5 -7v7` : `M${x - 3.5} ${y - 3.5}l7 7m0 -7l-7 7` });
@@ -140,7 +141,7 @@ function drawSuspicions(group, { at, radius }, suspicions) {
     add(piece, "title", {}, `${viewer} ${says}`);
     counts[kind] += 1;
   });
-  if (counts.fail) return { text: `FAIL on ${counts.fail} of ${all} nodes`, mark: "bad" };
+  if (counts.fail) return { text: `marked FAIL by ${counts.fail} of ${all}`, mark: "bad" };
   // A single node that is cut off misses all others. A note at each of them would bury the one that matters.
   const isWorthNoting = (/** @type {number} */ count) => count > all / 10;
   if (isWorthNoting(counts.pfail)) return { text: `suspected by ${counts.pfail} of ${all} nodes`, mark: "warn" };
@@ -158,7 +159,7 @@ function drawElection(group, { at, radius }, { state, left }) {
   if (!state.stands) return null;
   if (left === null) {
     add(group, "circle", { class: "asking", cx: at.x, cy: at.y, r: radius + 6 });
-    return { text: `${state.stands.votes} of ${state.majority} votes`, mark: "", isPersonal: true };
+    return { text: `${state.stands.votes} of ${state.majority} needed votes`, mark: "", isPersonal: true };
   }
   add(group, "path", { class: "due", d: arc(at, radius + 6, 0, Math.min(1, left / 1000)) });
   return { text: left < 1 ? "is about to ask" : `asks in ${Math.round(left)} ms`, mark: "", isPersonal: true };

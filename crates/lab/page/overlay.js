@@ -4,6 +4,8 @@
 import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
 import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
+import { distance, towards } from "lab/layout.js";
+import { HEAD_START } from "lab/messages.js";
 import { labelsOf, wrapped } from "lab/notes.js";
 import { isRecorded } from "lab/recorded-page.js";
 import { drawWalls, drawZone, labelSides, zonesOf } from "lab/regions.js";
@@ -21,6 +23,7 @@ import { calm } from "lab/transport.js";
  * @property {import("./sides.js").Side[]} sides
  * @property {{ name: string, kind: string }[]} hosts the clients and the terminal that are shown
  * @property {ClientRequest[]} requests
+ * @property {import("./types.js").Packet[]} halted the messages that stand still, which no label may cover
  * @property {import("./losses.js").Pile[]} piles
  * @property {{ slot: number | null, holders: import("./types.js").Holder[] }} keys
  * @property {(number | null)[]} epochs by place: the config epochs that are shown
@@ -71,9 +74,9 @@ export class Overlay {
    * @param {Choices} choices
    */
   draw(layout, scene, nodes, choices) {
-    const { ms, sides, hosts, requests, piles, keys, epochs, details: { event } } = scene;
+    const { ms, sides, hosts, requests, halted, piles, keys, epochs, details: { event } } = scene;
     const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
-    const key = JSON.stringify([layout.size, sides, hosts, requests, results, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
+    const key = JSON.stringify([layout.size, sides, hosts, requests, results, halted, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
     if (key === this.drawn) return;
     this.drawn = key;
     const { below, labels } = this;
@@ -83,6 +86,10 @@ export class Overlay {
     const room = new Room(layout);
     room.taken.push(STATUS);
     this.actors = placeActors(room, hosts, sides);
+    for (const [, , from, to] of halted) {
+      const [start, end] = [layout.points[from], layout.points[to]];
+      if (start && end) room.taken.push({ ...towards(start, end, HEAD_START * distance(start, end)), width: 14, height: 14 });
+    }
     const isOff = (/** @type {number[]} */ places) => places.every((place) => nodes.isOff[place]);
     for (const [, places] of this.zones) drawZone(below, layout, places, isOff(places));
     drawWalls(below, layout, sides, this.actors);

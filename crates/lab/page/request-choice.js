@@ -43,6 +43,22 @@ export class RequestChoice {
     const lastOf = (/** @type {string} */ sender) => current.findLast((it) => it.sender === sender);
     return [lastOf("terminal"), lastOf("node"), ...clients.map(ofClient)].flatMap((it) => (it ? [it] : []));
   }
+
+  /**
+   * The same at a stop of a lesson: nothing that the stop before could show as done, and first of all what a client waits for.
+   * @param {ClientRequest[]} requests
+   * @param {string[]} clients
+   * @param {number} since the time of the stop before
+   * @param {number} ms
+   */
+  atStop(requests, clients, since, ms) {
+    const news = requests.filter((it) => it.to === null || it.to > since);
+    const chosen = this.choose(news, clients, ms, false);
+    const unanswered = clients.filter((name) => !chosen.some((it) => it.who === name));
+    const waiting = unanswered.flatMap((name) => news.find((it) => it.who === name && it.from <= ms && (it.to ?? Infinity) > ms) ?? []);
+    // Redirections have no times of their own, so only the first node is known to have been asked by now.
+    return [...chosen, ...waiting.map((it) => ({ ...it, hops: it.hops.slice(0, 1) }))];
+  }
 }
 
 /**

@@ -127,16 +127,17 @@ export class Ring {
     this.last = [states, scene, timeout];
     const { ms } = scene;
     const { points, radius } = this.layout;
-    this.drawLinks(states);
+    this.drawLinks(states, scene.sides);
+    const { gauges } = scene.details;
     this.nodes.forEach((node, place) => {
       const state = states[place];
       const suspicions = scene.details.suspicions ? this.suspicionsOf(states, place, ms, timeout) : [];
       const stands = state.process === "runs" ? state.stands : null;
       const left = stands && !stands.asked ? Math.max(0, stands.due - ms) : null;
-      const key = JSON.stringify([suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
+      const key = JSON.stringify([gauges, suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
       if (this.drawn[place] === key) return;
       this.drawn[place] = key;
-      const figure = { name: this.names[place], state, colour: shardColour(this.shards, place), suspicions, left };
+      const figure = { name: this.names[place], state, colour: shardColour(this.shards, place), suspicions, left, gauges };
       this.notes[place] = drawFigure(node, { at: points[place], radius }, figure);
     });
     const choices = { pile: this.choices.pile, zone: this.choices.zone };
@@ -144,9 +145,14 @@ export class Ring {
     this.drawStatus(scene.health);
   }
 
-  /** @param {NodeState[]} states */
-  drawLinks(states) {
-    const links = states.map((state) => (state.process === "runs" && !state.master ? state.of : null));
+  /**
+   * A line from each replica to its master, unless the master's writes cannot get there.
+   * @param {NodeState[]} states
+   * @param {import("./sides.js").Side[]} sides
+   */
+  drawLinks(states, sides) {
+    const isCut = (/** @type {number} */ place) => sides.some(({ places, unheard }) => places.includes(place) && unheard.includes(states[place].of ?? -1));
+    const links = states.map((state, place) => (state.process === "runs" && !state.master && !isCut(place) ? state.of : null));
     const key = JSON.stringify(links);
     if (key === this.linksDrawn) return;
     this.linksDrawn = key;

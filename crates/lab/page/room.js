@@ -110,6 +110,24 @@ export class Room {
   }
 
   /**
+   * Writes a text near the middle of a line: beside it if there is room, and otherwise across it.
+   * @param {Element} parent
+   * @param {Point} start
+   * @param {Point} end
+   * @param {string} text
+   * @param {string} mark
+   */
+  labelLine(parent, start, end, text, mark) {
+    const length = distance(start, end);
+    const middle = { ...towards(start, end, length / 2), radius: 3 };
+    const line = Array.from({ length: Math.ceil(length / GRID) }, (_, index) => ({ ...towards(start, end, index * GRID), width: 2, height: 2 }));
+    this.taken.push(...line);
+    if (this.label(parent, middle, [text], mark, GAPS[1])) return;
+    this.taken.length -= line.length;
+    this.label(parent, middle, [text], mark, GAPS[3]);
+  }
+
+  /**
    * Writes lines of text beside one of some nodes: as close as possible, and near the middle of them.
    * @param {Element} parent
    * @param {number[]} places

@@ -8,6 +8,7 @@ import { subjects } from "lab/story.js";
  * @typedef {object} Side
  * @property {string[]} hosts its nodes, clients and terminals
  * @property {number[]} places of its nodes
+ * @property {number[]} unheard the places of the nodes from which it gets nothing
  * @property {boolean} isWalled every side that has a cut is, except the largest
  * @property {boolean} isOneWay
  * @property {string[]} label
@@ -32,6 +33,8 @@ export function sidesAt(run, history, ms) {
   const states = history.at(t);
   const masters = states.flatMap((state, place) => (state.master && state.slots ? [place] : []));
   const all = Math.min(masters.length, new Set(masters.map((place) => history.shards[place])).size);
+  // After a failover the count is no longer that of the masters in the picture.
+  const hasNewMaster = history.at(ms).some((state, place) => state.master && state.slots && !masters.includes(place));
   const names = (/** @type {number[]} */ others, /** @type {number} */ own) =>
     others.length === withNodes.filter((it) => it !== own).length ? "the others" : subjects(others.flatMap((side) => places[side].map((place) => run.nodes[place])));
   return sides.flatMap((hosts, side) => {
@@ -41,9 +44,10 @@ export function sidesAt(run, history, ms) {
     const count = places[side].filter((place) => masters.includes(place) && states[place].process === "runs").length;
     /** @type {string[]} */
     let label = [];
-    if (isComplete && places[side].length) label = [2 * count > all ? "majority" : "minority", `${count} of ${all} masters`];
+    const share = 2 * count > all ? "majority" : "minority";
+    if (isComplete && places[side].length) label = hasNewMaster ? [`${share} side`] : [share, `${count} of ${all} masters`];
     else if (side !== largest && !isOneWay) label = [`cut off from ${names(out, side)}`];
     else if (side !== largest) label = [...(out.length ? [`cannot send to ${names(out, side)}`] : []), ...(into.length ? [`gets nothing from ${names(into, side)}`] : [])];
-    return [{ hosts, places: places[side], isWalled: side !== largest, isOneWay, label }];
+    return [{ hosts, places: places[side], unheard: into.flatMap((it) => places[it]), isWalled: side !== largest, isOneWay, label }];
   });
 }

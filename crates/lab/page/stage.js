@@ -6,7 +6,7 @@ import { healthOf } from "lab/health.js";
 import { Lanes } from "lab/lanes.js";
 import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
-import { isPing } from "lab/messages.js";
+import { haltedAt, isPing } from "lab/messages.js";
 import { split } from "lab/operations.js";
 import { MOST_CLIENTS, RequestChoice, drawRequestLines } from "lab/request-choice.js";
 import { Ring } from "lab/ring.js";
@@ -37,11 +37,13 @@ import { Traffic } from "lab/traffic.js";
  * @property {boolean} suspicions
  * @property {boolean} pings
  * @property {boolean} clients
+ * @property {boolean} gauges how much data each node has, and whether it sees the cluster down
+ * @property {number | null} since at a stop of a lesson: the stop before it. What was over by then is not shown again.
  * @property {import("./types.js").LessonStep["event"]} event is written beside its node
  */
 
 /** @type {Details} */
-export const USUAL = { epochs: false, suspicions: true, pings: true, clients: true, event: null };
+export const USUAL = { epochs: false, suspicions: true, pings: true, clients: true, gauges: true, since: null, event: null };
 
 export class Stage {
   /**
@@ -116,14 +118,18 @@ export class Stage {
 
   drawRing() {
     const { run, ms, traffic } = this;
-    const packets = traffic.around(ms, this.shown).filter((packet) => this.details.pings || !isPing(packet[4]));
+    const { pings, since } = this.details;
+    const around = traffic.around(ms, this.shown).filter((packet) => pings || !isPing(packet[4]));
+    const halted = since === null ? [] : haltedAt(around, ms);
+    const packets = since === null ? around : [...around.filter((packet) => isPing(packet[4])), ...halted];
     this.ring.drawPackets(packets, ms, this.shown);
     const period = (this.period = traffic.periodAt(ms) ?? (this.plays ? this.period : undefined));
     byId(`${this.side}ring`).ariaBusy = traffic.isLoading(ms) ? "true" : null;
     const search = this.search?.ms === ms ? this.search : null;
     const clients = run.clients.slice(0, this.details.clients ? MOST_CLIENTS : 0).map((client) => client.name);
     const earlier = traffic.periodAt(ms - 1000)?.requests.filter((it) => it.to !== null) ?? [];
-    const chosen = this.requests.choose([...earlier, ...(period?.requests ?? [])], clients, ms, this.plays);
+    const known = [...earlier, ...(period?.requests ?? [])];
+    const chosen = since === null ? this.requests.choose(known, clients, ms, this.plays) : this.requests.atStop(known, clients, since, ms);
     const requests = search?.request ? [search.request] : chosen;
     const slots = period?.slots.findLast(([t]) => t <= ms + 1e-6)?.[1];
     const { states } = this;
@@ -133,7 +139,7 @@ export class Stage {
     const epochs = states.map(({ process, slots, epoch }) => (this.details.epochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
-    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
+    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, halted, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
     this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { accessibility, labForTests, openPage } from "./browser.js";
+import { accessibility, labForTests, linkTo, openPage } from "./browser.js";
 import { overlaps } from "./overlaps.js";
 
 const lab = labForTests();
@@ -59,6 +59,23 @@ test("time runs to the next stop of a lesson, though the first frame may be olde
   assert.ok((await page.evaluate(() => document.documentElement.scrollWidth)) <= 360);
   assert.deepEqual(errors, []);
   await page.close();
+});
+
+test("a stop of a lesson draws nothing that contradicts its text", async () => {
+  /** @type {[string, number, number, RegExp, RegExp][]} A step with its time, what its stage says, and what it must not say. */
+  const stops = [
+    ["06-a-minority-stops", 3, 26_015, /minority 1 of 3 masters/, /SET: OK|behind/],
+    ["06-a-minority-stops", 4, 30_000, /slots disputed.*majority side/, /of 3 masters/],
+    ["13-when-nobody-can-vote", 4, 40_900, /FAILOVER TAKEOVER: OK/, /epoch/],
+  ];
+  for (const [name, lesson, ms, said, unsaid] of stops) {
+    const { page, errors } = await openPage(lab.browser, linkTo(lab.url, { from: `course/${name}`, lesson, ms }), { reducedMotion: "reduce" });
+    await page.locator("#ring:not([aria-busy])", { hasText: said }).waitFor();
+    assert.doesNotMatch((await page.locator("#ring").textContent()) ?? "", unsaid);
+    assert.equal(await page.locator("#ring :is(.alarm, .data, .link.s0)").count(), 0);
+    assert.deepEqual(errors, []);
+    await page.close();
+  }
 });
 
 test("the fullest steps fit a laptop and a phone, and a lecture enlarges the labels of the stage", async () => {

@@ -112,7 +112,7 @@ test("no headline contradicts the stage after random acts", { skip: Boolean(ONE_
 test("nodes of which the same is said share a label, unless a wall is between them", () => {
   const names = Array.from({ length: 10 }, (_, place) => `n${place + 1}`);
   const notes = names.map((_, place) => ({ text: `suspected by ${place ? 1 + (place % 2) : 9} of 9 nodes`, mark: "warn" }));
-  const wall = { hosts: ["n1"], places: [0], isWalled: true, isOneWay: false, label: [] };
+  const wall = { hosts: ["n1"], places: [0], unheard: [], isWalled: true, isOneWay: false, label: [] };
   assert.deepEqual(labelsOf(notes, names, [wall]).map((it) => it.lines.join(" ")), ["n1: suspected by 9 of 9 nodes", "n2, n3, n4 and 6 more: suspected by 1–2 of 9 nodes"]);
 });
 
