@@ -1,3 +1,5 @@
+//! The figures of small scenarios whose outages and losses are known.
+
 use rcsim_observe::Place;
 use rcsim_observe::impact::{DownCause, FaultOutcome, Impact};
 
