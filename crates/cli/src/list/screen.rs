@@ -37,7 +37,6 @@ const SETTINGS: &[&str] = &[
     "min-replicas-to-write",
     "appendonly",
     "appendfsync",
-    "save",
     "maxmemory",
 ];
 
