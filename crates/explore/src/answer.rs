@@ -18,7 +18,8 @@ pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
     }
     let at_the_end =
         AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "no damage found");
-    let mut rows = vec![down(tally), requests(tally), lost(tally), at_the_end, findings(tally)];
+    let mut rows =
+        vec![down(tally), failovers(tally), requests(tally), lost(tally), at_the_end, findings(tally)];
     let weaknesses = tally.weakness_clauses();
     rows.extend(
         (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
@@ -44,6 +45,15 @@ fn down(tally: &Tally) -> AnswerRow {
     };
     let measured = spread.runs() + damage.never_served.map_or(0, |runs| runs.count);
     as_measured(row.with(damage.degraded_links.map(|_| DEGRADED_LINKS.to_owned())), measured, tally)
+}
+
+fn failovers(tally: &Tally) -> AnswerRow {
+    let spread = &tally.damage.failovers;
+    let row = match spread.sum() {
+        0 => AnswerRow::new("failovers", Style::Good, "none"),
+        sum => AnswerRow::new("failovers", Style::Down, format!("{}, {}", with_commas(sum), in_runs(spread))),
+    };
+    as_measured(row, spread.runs(), tally)
 }
 
 fn requests(tally: &Tally) -> AnswerRow {
@@ -108,6 +118,16 @@ mod tests {
         tally.damage.add(1, damage);
         tally.runs += 1;
         down(&tally).lines.join("\n")
+    }
+
+    #[test]
+    fn failovers_are_counted_with_the_runs_that_had_one() {
+        let mut tally = Tally::default();
+        for (seed, count) in [(1, 0), (2, 2), (3, 1)] {
+            tally.damage.add(seed, Damage { failovers: Some(count), ..Damage::default() });
+            tally.runs += 1;
+        }
+        assert_eq!(failovers(&tally).lines, ["3, in 2 of 3 runs"]);
     }
 
     #[test]

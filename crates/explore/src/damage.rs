@@ -1,6 +1,6 @@
 //! Damage that the verdict of a run does not show, for one run and for a sweep.
 
-use rcsim_observe::{Impact, Summary};
+use rcsim_observe::{EventKind, Impact, Summary};
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_report::verdict::Membership;
@@ -30,6 +30,8 @@ pub struct Damage {
     pub has_degraded_links: bool,
     /// The requests that were served, and those that were not; `None` without clients.
     pub requests: Option<(u64, u64)>,
+    /// The promotions of replicas, also planned ones.
+    pub failovers: Option<u64>,
     /// Whether a slot was not served, or a node had `cluster_state:fail`.
     pub is_down: bool,
     /// Whether a running node knew no other node.
@@ -51,6 +53,7 @@ impl Damage {
             never_served: down == TimeDown::NeverServed,
             has_degraded_links: has_degraded_links(run),
             requests: has_clients.then(|| (impact.requests.served, impact.requests.not_served())),
+            failovers: Some(run.coverage.get(EventKind::Promoted.name()).copied().unwrap_or(0)),
             is_down: run.ending.has_served && !run.ending.is_up(),
             has_lone_node: !membership.alone.is_empty(),
             lacks_replica: !membership.without_replica.is_empty(),
@@ -77,6 +80,7 @@ impl Damage {
             "degraded_links": self.has_degraded_links,
             "served": self.requests.map(|(served, _)| served),
             "not_served": self.requests.map(|(_, not_served)| not_served),
+            "failovers": self.failovers,
         })
     }
 
@@ -90,6 +94,7 @@ impl Damage {
             never_served: value["never_served"] == true,
             has_degraded_links: value["degraded_links"] == true,
             requests: value["served"].as_u64().zip(value["not_served"].as_u64()),
+            failovers: value["failovers"].as_u64(),
             is_down: value["down"] == true,
             has_lone_node: value["lone_node"] == true,
             lacks_replica: value["without_replica"] == true,
@@ -108,6 +113,7 @@ pub struct DamageTotals {
     pub served: u64,
     /// The acknowledged writes that each run lost.
     pub lost_writes: Spread,
+    pub(crate) failovers: Spread,
     pub(crate) stays_down: Option<Runs>,
     pub(crate) never_served: Option<Runs>,
     pub(crate) degraded_links: Option<Runs>,
@@ -124,6 +130,9 @@ impl DamageTotals {
         }
         if let Some(down_ms) = damage.down_ms {
             self.down_ms.add(seed, down_ms);
+        }
+        if let Some(failovers) = damage.failovers {
+            self.failovers.add(seed, failovers);
         }
         if let Some((served, not_served)) = damage.requests {
             self.served = self.served.saturating_add(served);
@@ -172,6 +181,7 @@ impl DamageTotals {
                 "down_ms": self.down_ms.to_json(),
                 "not_served": self.not_served.to_json(),
                 "lost_writes": self.lost_writes.to_json(),
+                "failovers": self.failovers.to_json(),
             },
         })
     }

@@ -145,7 +145,9 @@ fn requests(run: &Summary) -> AnswerRow {
 fn worst_client(run: &Summary) -> Option<String> {
     let busy = run.availability.iter().filter(|it| it.operations > 0 && run.availability.len() > 1);
     let worst = busy.min_by_key(|it| u128::from(it.answered) * 1_000_000 / u128::from(it.operations))?;
-    Some(format!("worst client: {}, {} served", worst.client, percent(worst.answered, worst.operations)))
+    let (share, missed) =
+        (percent(worst.answered, worst.operations), worst.operations.saturating_sub(worst.answered));
+    Some(format!("worst client: {}, {share} served; {} not served", worst.client, with_commas(missed)))
 }
 
 fn lost(run: &Summary) -> AnswerRow {
