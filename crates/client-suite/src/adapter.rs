@@ -136,6 +136,11 @@ impl Adapter {
         std::mem::take(&mut self.conversation)
     }
 
+    /// The end of what it has written to standard error since the last call.
+    pub(crate) fn take_error_lines(&mut self) -> Vec<String> {
+        self.error_lines.lock().unwrap_or_else(PoisonError::into_inner).drain(..).collect()
+    }
+
     /// Whether it has had a request.
     pub(crate) fn is_used(&self) -> bool {
         self.last_number > 0
@@ -195,9 +200,7 @@ impl Adapter {
 
     fn error(&mut self, what: String, has_exited: bool) -> AdapterError {
         self.process.end();
-        let last_words =
-            self.error_lines.lock().unwrap_or_else(PoisonError::into_inner).iter().cloned().collect();
-        AdapterError { what, has_exited, last_words }
+        AdapterError { what, has_exited, last_words: self.take_error_lines() }
     }
 }
 

@@ -72,6 +72,11 @@ pub(crate) fn run(
     let ending = trial.play();
     let (has_answered, mut log) = (trial.session.has_answered, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
+    let error_lines = match &ending {
+        Err(Stop::Adapter(error)) => error.last_words.clone(),
+        _ => process.take_error_lines(),
+    };
+    error_lines.iter().for_each(|line| log.tell(format!("  stderr: {line}")));
     match ending {
         Ok(()) | Err(Stop::GivenUp) => {}
         Err(Stop::Interrupted) => return Ok(None),
@@ -80,7 +85,6 @@ pub(crate) fn run(
         // The client of an earlier test may be to blame. The repetition gets a new process.
         Err(Stop::Adapter(error)) if is_reused && !has_answered => obstacle = Some(error.to_string()),
         Err(Stop::Adapter(error)) => {
-            error.last_words.iter().for_each(|line| log.tell(format!("  stderr: {line}")));
             log.find(Finding::failure(Check::StaysAlive, error.to_string()));
         }
     }
@@ -337,10 +341,10 @@ impl Trial<'_> {
             } else if let Some(channel) = channel(|lane| lane.progress.has_gap) {
                 Finding::failure(
                     Check::Subscriptions,
-                    format!("on a whole cluster, {channel} keeps losing messages"),
+                    format!("on a healthy cluster, {channel} keeps losing messages"),
                 )
             } else if load.overhead() >= CALM_OVERHEAD {
-                let text = format!("on a whole cluster, a few requests still cause {}", load.text());
+                let text = format!("on a healthy cluster, a few requests still cause {}", load.text());
                 Finding::remark(Check::NoStorm, text)
             } else {
                 return Ok(());
@@ -371,7 +375,7 @@ impl Trial<'_> {
         let (session, limit) = (&mut self.session, self.conditions.limit);
         session.is_busy = false;
         if !session.wait(limit, &|session| session.adapter.is_idle())? {
-            let text = format!("on a whole cluster, a request has had no answer for {}", seconds(limit));
+            let text = format!("on a healthy cluster, a request has had no answer for {}", seconds(limit));
             session.log.find(Finding::failure(Check::Recovers, text));
             return Err(Stop::GivenUp);
         }

@@ -11,8 +11,12 @@ use crate::{Check, Finding, Outcome, TestResult, Workload};
 
 /// With more failures than this, their stories are left to the commands that repeat them.
 const TOLD_FAILURES: usize = 3;
-const LEGEND: &str =
-    "note: passed with a remark; xfail: failed as expected; ?: not judged; -: does not apply";
+const LEGEND: [(&str, &str); 4] = [
+    ("note", "passed with a remark"),
+    ("xfail", "failed as expected"),
+    ("?", "not judged"),
+    ("-", "does not apply"),
+];
 
 /// Lines that are wrapped as they are added.
 struct Page<'a> {
@@ -59,8 +63,10 @@ impl Report<'_> {
             let lines = table_within(&rows, &vec![Align::Left; rows[0].len()], page.width);
             page.lines.extend(lines.iter().map(|line| line.replace(Outcome::Failed.cell(), &failed)));
         }
-        if rows.iter().skip(1).flat_map(|row| &row[1..]).any(|cell| cell != "ok" && cell != "FAIL") {
-            page.add_styled(Style::Dim, LEGEND);
+        let used = LEGEND.iter().filter(|(cell, _)| rows.iter().flatten().any(|it| it == cell));
+        let legend: Vec<String> = used.map(|(cell, meaning)| format!("{cell}: {meaning}")).collect();
+        if !legend.is_empty() {
+            page.add_styled(Style::Dim, &legend.join("; "));
         }
     }
 
