@@ -53,7 +53,7 @@ pub(crate) struct TestClientArguments {
     #[arg(long, value_name = "PATH", value_hint = clap::ValueHint::ExecutablePath)]
     pub(crate) server: Option<String>,
     /// The number of tests at once, each with its own adapter process [default: 20; with --server 4]
-    #[arg(short, long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) jobs: Option<u16>,
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
