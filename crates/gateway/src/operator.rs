@@ -92,9 +92,10 @@ async fn migrate_slot(
     }
     migrate_keys(slot, usize::MAX, source, target).await?;
     target.ask(&["CLUSTER", "SETSLOT", slot, "NODE", target_id]).await?;
-    // A source that has given away its last slot may be a replica by now, which refuses this.
+    // A source that has given away its last slot may be a replica by now, which refuses this. Or its replicas have followed
+    // the slot, and cannot acknowledge it. Either way it learns the new owner from gossip.
     match source.ask(&["CLUSTER", "SETSLOT", slot, "NODE", target_id]).await {
-        Err(why) if !why.contains("SETSLOT only with") => Err(why),
+        Err(why) if !why.contains("SETSLOT only with") && !why.contains("NOREPLICAS") => Err(why),
         _ => Ok(()),
     }
 }

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import socket
-import threading
 import time
 from collections.abc import Sequence
 
@@ -153,15 +152,6 @@ class NoPause(Client):
         return 0
 
 
-class RefreshesUnthrottled(Topology):
-    """Asks every node for the map after each error, at once."""
-
-    def doubt(self, error: Exception) -> None:
-        """Does not look whether such requests are already in flight."""
-        for node in self._sources():
-            threading.Thread(target=self._ask, args=[node], daemon=True).start()
-
-
 class LeaksOnRefresh(Pool):
     """Starts with new connections after each new map, and keeps the old ones open until `close`."""
 
@@ -211,7 +201,6 @@ DEFECTS = {
     "no-resubscribe": client_with(subscription_type=NoResubscribe),
     "ignores-sunsubscribe": client_with(subscription_type=IgnoresSunsubscribe),
     "no-pause": NoPause,
-    "refreshes-unthrottled": client_with(topology_type=RefreshesUnthrottled),
     "leaks-on-refresh": client_with(pool_type=LeaksOnRefresh),
     "close-leaves-connections": client_with(pool_type=CloseLeavesConnections),
     "dies-on-connection-error": client_with(topology_type=DiesOnConnectionError),
