@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::io::{ErrorKind, Read};
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
@@ -15,6 +16,7 @@ use rcsim_protocol::{Command, Reply, RespVersion};
 
 use crate::order::Order;
 use crate::output_buffer::OutputBuffer;
+use crate::pieces::{Cutter, Pieces};
 
 /// Reading pauses while a client has more commands than this queued or unanswered. What it has not read of its replies
 /// does not count: client libraries send a whole pipeline before they read. A blocked client is read all the same, or its
@@ -62,6 +64,10 @@ pub(crate) struct ClientConnection {
     reply_mode: SuppressedReplies,
     version: RespVersion,
     unsent: OutputBuffer,
+    /// Set while its output is sent in pieces.
+    pieces: Option<Pieces>,
+    /// The number of commands that it may still send before it is dropped; `None` for any number.
+    commands_left: Option<u64>,
     /// Close the connection as soon as all replies are sent.
     closes_when_sent: bool,
     /// Close it after one more write, and drop the rest.
@@ -82,6 +88,8 @@ enum QueuedInput {
     ProtocolError(Option<Reply>),
     /// The client closed its side of the connection.
     End,
+    /// The first command beyond those that `drop-connections` allows.
+    Excess(Command),
     /// A line of an HTTP request.
     Http,
 }
@@ -103,6 +111,8 @@ pub(crate) enum ClientRequest {
     /// All commands that follow each other in the queue.
     Send(Vec<Command>),
     Obey(Order),
+    /// Close the connection instead of executing this command.
+    Drop(Command),
     /// The client has closed its side while it waits for replies.
     EndInput,
 }
@@ -139,6 +149,8 @@ impl ClientConnection {
             reply_mode: SuppressedReplies::None,
             version: RespVersion::Resp2,
             unsent: OutputBuffer::default(),
+            pieces: None,
+            commands_left: None,
             closes_when_sent: false,
             closes_after_write: false,
             is_aborted: false,
@@ -172,6 +184,39 @@ impl ClientConnection {
     /// The bytes that the socket has not taken.
     pub(crate) fn unsent_bytes(&self) -> u64 {
         self.unsent.len() as u64
+    }
+
+    /// The bytes that wait because the client does not read. Those that only wait for a pause are not its fault, and
+    /// must not count towards its output buffer limit.
+    pub(crate) fn backlog(&self) -> u64 {
+        if self.is_pausing() { 0 } else { self.unsent_bytes() }
+    }
+
+    /// Whether its output is between two pieces.
+    pub(crate) fn is_pausing(&self) -> bool {
+        self.pieces.as_ref().is_some_and(Pieces::is_pausing)
+    }
+
+    /// Sends its output in pieces from now on.
+    pub(crate) fn split_output(&mut self) {
+        self.pieces.get_or_insert_default();
+    }
+
+    /// Drops the connection at the first command after this many.
+    pub(crate) fn limit_commands(&mut self, count: u64) {
+        self.commands_left = Some(count);
+    }
+
+    /// Undoes [`Self::split_output`] and [`Self::limit_commands`].
+    pub(crate) fn end_faults(&mut self) {
+        (self.pieces, self.commands_left) = (None, None);
+    }
+
+    /// Closes the socket with RST instead of FIN, without waiting for a client that does not read.
+    pub(crate) fn end_with_reset(&mut self) {
+        // This fails only if the client has gone already.
+        let _ = socket2::SockRef::from(&self.socket).set_linger(Some(Duration::ZERO));
+        self.closes_after_write = true;
     }
 
     /// Takes the state of its connection at the node, before it is read.
@@ -236,6 +281,7 @@ impl ClientConnection {
                 Ok(Some(command)) if is_http(&command) => return self.end(QueuedInput::Http),
                 Ok(Some(command)) => match Order::of(&command) {
                     Some(order) => self.queue.push_back(QueuedInput::Order(order)),
+                    None if self.commands_left == Some(0) => return self.end(QueuedInput::Excess(command)),
                     None => self.queue_command(command),
                 },
                 Ok(None) => return,
@@ -246,6 +292,7 @@ impl ClientConnection {
 
     fn queue_command(&mut self, command: Command) {
         self.queued_commands += 1;
+        self.commands_left = self.commands_left.map(|left| left - 1);
         match self.queue.back_mut() {
             Some(QueuedInput::Commands(commands)) => commands.push(command),
             _ => self.queue.push_back(QueuedInput::Commands(vec![command])),
@@ -292,6 +339,7 @@ impl ClientConnection {
                     self.is_end_passed_on = true;
                     self.close();
                 }
+                QueuedInput::Excess(command) => return Some(ClientRequest::Drop(command)),
                 QueuedInput::Http => self.abort(),
             }
         }
@@ -427,12 +475,17 @@ impl ClientConnection {
     }
 
     /// Sends as much as the socket accepts. Returns `false` if the connection is over.
-    pub(crate) fn flush(&mut self) -> bool {
+    pub(crate) fn flush(&mut self, cutter: &mut Cutter) -> bool {
         if self.is_aborted {
             return false;
         }
-        self.unsent.send(&mut self.socket)
-            && !(self.closes_after_write || (self.closes_when_sent && self.unsent.len() == 0))
+        let is_open = match &mut self.pieces {
+            Some(pieces) => pieces.send(&mut self.unsent, &mut self.socket, cutter),
+            None => self.unsent.send(&mut self.socket),
+        };
+        // The last write includes all pieces that the socket takes.
+        let is_written = self.closes_after_write && !self.is_pausing();
+        is_open && !(is_written || (self.closes_when_sent && self.unsent.len() == 0))
     }
 }
 

@@ -1,11 +1,13 @@
 //! The connections of all real clients, and which of them have something to do.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use mio::net::TcpStream;
 use mio::{Registry, Token};
 
 use crate::client_connection::ClientConnection;
+use crate::pieces::{Cutter, PAUSE};
 
 /// All client connections.
 #[derive(Debug)]
@@ -21,6 +23,9 @@ pub(crate) struct GatewayClients {
     watched: Vec<usize>,
     /// How many wait for their connection or for a reply.
     waiting: usize,
+    cutter: Cutter,
+    /// Whether the last flush has left a client between two pieces of its output.
+    any_is_pausing: bool,
 }
 
 impl GatewayClients {
@@ -34,6 +39,8 @@ impl GatewayClients {
             active: Vec::new(),
             watched: Vec::new(),
             waiting: 0,
+            cutter: Cutter::default(),
+            any_is_pausing: false,
         }
     }
 
@@ -120,15 +127,29 @@ impl GatewayClients {
         self.waiting > 0
     }
 
+    /// How long the gateway may wait for its sockets. None of them reports the end of a pause between two pieces.
+    pub(crate) fn longest_wait(&self) -> Duration {
+        if self.any_is_pausing { PAUSE } else { Duration::MAX }
+    }
+
+    /// Ends `split-replies` and `drop-connections` for all clients.
+    pub(crate) fn end_faults(&mut self) {
+        self.all.values_mut().for_each(ClientConnection::end_faults);
+    }
+
     /// Sends pending replies. Removes the connections that are over, and returns their simulated connections. Only
     /// those that have more to read stay active. `overflows` gets a simulated connection and the bytes that its socket has
     /// not taken, and returns whether these are too many.
     pub(crate) fn flush(&mut self, mut overflows: impl FnMut(u32, u64) -> bool) -> Vec<u32> {
         let mut closed = Vec::new();
+        self.any_is_pausing = false;
         for token in std::mem::take(&mut self.active) {
             let Some(client) = self.all.get_mut(&token) else { continue };
             client.is_active = false;
-            if client.flush() && !client.connection.is_some_and(|it| overflows(it, client.unsent_bytes())) {
+            if client.flush(&mut self.cutter)
+                && !client.connection.is_some_and(|it| overflows(it, client.backlog()))
+            {
+                self.any_is_pausing |= client.is_pausing();
                 if client.wants_read() {
                     client.is_active = true;
                     self.active.push(token);

@@ -214,7 +214,10 @@ impl Gateway {
         }
         // Its only effect may be on connects, which the operating system handles unseen.
         let names_clients = first.action.targets().iter().any(|target| names_host(target, CLIENTS_NAME));
-        if names_clients && first.action.kind().is_network_fault() && entry.get("must-fire").is_none() {
+        // The simulation does not see the faults that a heal ends at the gateway either.
+        let heals_clients = matches!(first.action, Action::Heal) && self.has_connection_faults();
+        let acts_unseen = heals_clients || (names_clients && first.action.kind().is_network_fault());
+        if acts_unseen && entry.get("must-fire").is_none() {
             entry["must-fire"] = false.into();
         }
         if entry["order"] == "replicas-first" {
@@ -233,6 +236,11 @@ impl Gateway {
         let before = self.processes();
         self.timed_orders.note_fault(&self.simulation);
         self.simulation.add_entries(addition)?;
+        match first.action {
+            Action::Heal if acts_now => self.heal_connections(),
+            Action::Heal => self.connection_faults.await_heal(id.clone()),
+            _ => {}
+        }
         let warnings = self.simulation.take_real_server_warnings();
         Ok(match exit {
             Some(status) => Started::until_end_of(id, status.into()),

@@ -14,6 +14,7 @@ use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
 use crate::command_faults::{CommandFaults, Triggered};
+use crate::connection_faults::ConnectionFaults;
 use crate::injected_replies::Injections;
 use crate::listening::Seed;
 use crate::membership::Removal;
@@ -41,6 +42,7 @@ pub struct Gateway {
     pub(crate) story: Story,
     pub(crate) client_log: ClientLog,
     pub(crate) command_faults: CommandFaults,
+    pub(crate) connection_faults: ConnectionFaults,
     pub(crate) injections: Injections,
     pub(crate) removals: Vec<Removal>,
     /// The run that ended with the last reset.
@@ -84,6 +86,7 @@ impl Gateway {
             story: Story::default(),
             client_log: ClientLog::default(),
             command_faults: CommandFaults::default(),
+            connection_faults: ConnectionFaults::default(),
             injections: Injections::default(),
             removals: Vec::new(),
             ended: None,
@@ -179,6 +182,7 @@ impl Gateway {
         }
         self.advance_simulation();
         self.correct_clocks();
+        self.follow_awaited_heals();
         for token in self.clients.active() {
             self.handle_requests(token)?;
         }
@@ -208,6 +212,7 @@ impl Gateway {
             || self.pace.is_fast_forward(now_ns, is_client_waiting);
         let next_ns = self.simulation.next_at().map_or(u64::MAX, Span::as_nanos);
         let wait = if is_busy { Duration::ZERO } else { self.pace.wait(next_ns, is_client_waiting) };
+        let wait = self.clients.longest_wait().min(wait);
         match self.poll.poll(&mut self.events, Some(wait.min(longest))) {
             Err(error) if error.kind() != std::io::ErrorKind::Interrupted => {
                 return Err(GatewayError::Poll(error));
@@ -254,6 +259,12 @@ impl Gateway {
                         self.client_log.note_left(connection);
                         self.simulation.end_input(self.external_client, connection);
                         self.order_queue.note_unconfirmed_input(self.simulation.now());
+                    }
+                }
+                ClientRequest::Drop(command) => {
+                    if let Some(connection) = connection {
+                        self.client_log.note_commands(connection, &[command]);
+                        self.drop_connection(connection);
                     }
                 }
                 ClientRequest::Obey(order) => self.submit_order(token, order),

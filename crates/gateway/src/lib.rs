@@ -20,6 +20,7 @@
 //! | `operations`, `membership` | failover, reshard, move-slot and reboot; adding and removing nodes |
 //! | `operator` | the program that sends the commands for these |
 //! | `command_faults`, `injected_replies`, `command_filter` | faults that a client's command triggers |
+//! | `connection_faults`, `pieces` | connections that are killed or dropped, and replies in pieces |
 //! | `client_log`, `activity`, `lost_writes` | the clients' side of the story |
 //! | `origin` | starts the cluster, also after a reset |
 //! | `addresses`, `announcement` | the addresses to which nodes send clients |
@@ -47,6 +48,7 @@ mod client_log;
 mod clients;
 mod command_faults;
 mod command_filter;
+mod connection_faults;
 mod control;
 mod error;
 mod gateway;
@@ -63,6 +65,7 @@ mod order_queue;
 mod origin;
 mod output_buffer;
 pub mod pace;
+mod pieces;
 mod port;
 mod ports;
 mod real_servers;

@@ -115,6 +115,7 @@ impl Gateway {
             let connection = self.simulation.open(self.external_client, &name).expect("the node exists");
             self.client_log.add_connection(connection, place, &name);
             self.clients.add(socket, Some(connection), self.poll.registry()).map_err(GatewayError::Poll)?;
+            self.apply_connection_faults(connection, place);
         }
         Ok(())
     }

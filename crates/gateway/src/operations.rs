@@ -2,12 +2,10 @@
 
 use rcsim_observe::{EventKind, Place, Process, WorldView};
 use rcsim_protocol::{Reply, Slot};
-use rcsim_report::Symbol;
 use rcsim_scenario::{Action, Script, Span};
 use serde_json::json;
 
 use crate::Gateway;
-use crate::client_log::client_line;
 use crate::control::Started;
 use crate::operator::{Endpoint, Job};
 use crate::order::Goal;
@@ -42,8 +40,9 @@ impl Gateway {
             ("remove-node", _) => usage("remove-node <node>"),
             ("remove-shard", [node]) => self.remove_shard(node),
             ("remove-shard", _) => usage("remove-shard <node>"),
-            ("kill-connections", nodes @ [_, ..]) => self.kill_connections(nodes),
-            ("kill-connections", []) => usage("kill-connections <node> …"),
+            ("kill-connections", words) => self.kill_connections(words),
+            ("split-replies", nodes) => self.split_replies(nodes),
+            ("drop-connections", words) => self.drop_connections(words),
             ("seed", [node]) => self.point_seed(node),
             ("seed", _) => usage("seed <node>|any"),
             ("reboot", nodes @ [_, ..]) => self.reboot(nodes),
@@ -131,23 +130,6 @@ impl Gateway {
         let id = self.simulation.next_entry_id("cli");
         self.simulation.start_program(TERMINAL, title, job.into_program());
         id
-    }
-
-    /// Closes the connections of real clients to these nodes, whatever they are used for.
-    fn kill_connections(&mut self, targets: &[&str]) -> Result<Started, String> {
-        let (nodes, now_ns) = (self.places_of(targets)?, self.simulation.now().as_nanos());
-        let connections = self.clients.of_nodes().map(|(connection, _)| connection);
-        let killed: Vec<u32> =
-            connections.filter(|it| nodes.contains(&self.client_log.place_of(*it))).collect();
-        if killed.is_empty() {
-            return Ok(Started::with_remark("nothing has changed: no client is connected there".to_owned()));
-        }
-        for connection in killed {
-            let what = format!("lose a connection to {}", self.client_log.node_of(connection));
-            self.client_log.add_line(client_line(now_ns, Symbol::Fault, what, "kill-connections".to_owned()));
-            self.disconnect(connection);
-        }
-        Ok(Started::default())
     }
 
     /// Starts the nodes that are down; the others are stopped first.

@@ -168,6 +168,7 @@ impl Gateway {
         pace.jump_to(simulation.now().as_nanos());
         (self.story, self.client_log, self.command_faults, self.injections, self.removals) =
             Default::default();
+        self.connection_faults = Default::default();
         self.order_queue.restart_time();
         (self.pace, self.external_client, self.scenario) = (pace, external_client, scenario);
         self.ended = Some(std::mem::replace(&mut self.simulation, simulation));

@@ -58,9 +58,16 @@ impl OutputBuffer {
 
     /// Writes as much as the socket takes. Returns `false` if the connection is over.
     pub(crate) fn send(&mut self, socket: &mut impl Write) -> bool {
-        while self.length > 0 {
+        self.send_at_most(socket, self.length)
+    }
+
+    /// The same for only the next `most` bytes.
+    pub(crate) fn send_at_most(&mut self, socket: &mut impl Write, most: usize) -> bool {
+        let kept = self.length.saturating_sub(most);
+        while self.length > kept {
             let buffer = self.first.front().unwrap_or(&self.last);
-            match socket.write(&buffer[self.sent..]) {
+            let end = buffer.len().min(self.sent + self.length - kept);
+            match socket.write(&buffer[self.sent..end]) {
                 Ok(0) => return false,
                 Ok(length) => {
                     self.sent += length;
@@ -77,7 +84,12 @@ impl OutputBuffer {
                 Err(error) => return error.kind() == ErrorKind::WouldBlock,
             }
         }
-        self.last.shrink_to(KEPT);
+        if self.length == 0 {
+            self.last.shrink_to(KEPT);
+        } else if self.first.is_empty() && self.sent > self.length.max(LARGE) {
+            // A buffer that is refilled between pieces never gets empty, and would keep all that it has sent.
+            self.last.drain(..std::mem::take(&mut self.sent));
+        }
         true
     }
 }

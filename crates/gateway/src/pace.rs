@@ -23,6 +23,20 @@ const TIME_SLICE: Duration = Duration::from_millis(50);
 /// at real speed.
 const FAST_FORWARD_LIMIT_NS: u64 = 10_000_000_000;
 
+/// A moment in real time.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct RealDeadline(Instant);
+
+impl RealDeadline {
+    pub(crate) fn after(wait: Duration) -> RealDeadline {
+        RealDeadline(Instant::now() + wait)
+    }
+
+    pub(crate) fn has_passed(self) -> bool {
+        Instant::now() >= self.0
+    }
+}
+
 /// The speed of virtual time.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {

@@ -1,0 +1,173 @@
+//! Faults on the connections of real clients: `kill-connections`, `split-replies` and `drop-connections`.
+//!
+//! The last two belong to a node's place and not to its process, so they outlast a restart.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_observe::Place;
+use rcsim_report::Symbol;
+
+use crate::Gateway;
+use crate::client_connection::ClientConnection;
+use crate::client_log::client_line;
+use crate::control::Started;
+
+const KILL_USAGE: &str = "usage: kill-connections <node> … [rst]";
+const SPLIT_USAGE: &str = "usage: split-replies <node> …";
+const DROP_USAGE: &str = "usage: drop-connections <node> … <number of commands>";
+
+/// The faults that last until `heal` or `reset`.
+#[derive(Debug, Default)]
+pub(crate) struct ConnectionFaults {
+    splitting: BTreeSet<Place>,
+    /// The number of commands that a new connection to the node gets answered.
+    dropping: BTreeMap<Place, u64>,
+    /// The ids of the `heal` entries that wait for their `when`.
+    awaited_heals: Vec<String>,
+}
+
+impl ConnectionFaults {
+    pub(crate) fn await_heal(&mut self, id: String) {
+        self.awaited_heals.push(id);
+    }
+}
+
+impl Gateway {
+    /// Closes the connections of real clients to some nodes, whatever they are used for.
+    pub(crate) fn kill_connections(&mut self, words: &[&str]) -> Result<Started, String> {
+        let (targets, resets) = match words {
+            [targets @ .., last] if last.eq_ignore_ascii_case("rst") => (targets, true),
+            targets => (targets, false),
+        };
+        let killed = self.connections_to(&self.struck_nodes(targets, KILL_USAGE)?);
+        if killed.is_empty() {
+            return Ok(Started::with_remark("nothing has changed: no client is connected there".to_owned()));
+        }
+        for connection in killed {
+            if resets {
+                self.change_client(connection, &ClientConnection::end_with_reset);
+            }
+            self.take_connection(
+                connection,
+                if resets { "kill-connections rst" } else { "kill-connections" },
+            );
+        }
+        Ok(Started::default())
+    }
+
+    /// From now on, all that some nodes send to real clients arrives in pieces.
+    pub(crate) fn split_replies(&mut self, targets: &[&str]) -> Result<Started, String> {
+        let nodes = self.struck_nodes(targets, SPLIT_USAGE)?;
+        if nodes.is_empty() {
+            return Ok(Started::without_target());
+        }
+        for connection in self.connections_to(&nodes) {
+            self.change_client(connection, &ClientConnection::split_output);
+        }
+        let what = format!("get the replies of {} in pieces", self.names_of(&nodes));
+        self.tell(Symbol::Fault, what, "split-replies");
+        self.connection_faults.splitting.extend(nodes);
+        Ok(Started::default())
+    }
+
+    /// From now on, some nodes close each new connection after a number of commands.
+    pub(crate) fn drop_connections(&mut self, words: &[&str]) -> Result<Started, String> {
+        let (count, targets) = words.split_last().ok_or(format!("the node is missing; {DROP_USAGE}"))?;
+        let count: u64 = count
+            .parse()
+            .map_err(|_| format!("\"{count}\" is not a number of commands, from 0 on; {DROP_USAGE}"))?;
+        let nodes = self.struck_nodes(targets, DROP_USAGE)?;
+        if nodes.is_empty() {
+            return Ok(Started::without_target());
+        }
+        let when = match count {
+            0 => "at once".to_owned(),
+            1 => "after 1 command".to_owned(),
+            _ => format!("after {count} commands"),
+        };
+        let what = format!("will lose each new connection to {} {when}", self.names_of(&nodes));
+        self.tell(Symbol::Fault, what, "drop-connections");
+        self.connection_faults.dropping.extend(nodes.into_iter().map(|node| (node, count)));
+        Ok(Started::default())
+    }
+
+    /// Applies the faults of its node to a connection that has just been accepted.
+    pub(crate) fn apply_connection_faults(&mut self, connection: u32, node: Place) {
+        if self.connection_faults.splitting.contains(&node) {
+            self.change_client(connection, &ClientConnection::split_output);
+        }
+        match self.connection_faults.dropping.get(&node).copied() {
+            Some(0) => self.drop_connection(connection),
+            Some(count) => self.change_client(connection, &|client| client.limit_commands(count)),
+            None => {}
+        }
+    }
+
+    /// Closes a connection that has had all the commands that `drop-connections` allows.
+    pub(crate) fn drop_connection(&mut self, connection: u32) {
+        self.take_connection(connection, "drop-connections");
+    }
+
+    /// Whether a `heal` has anything to end at the gateway.
+    pub(crate) fn has_connection_faults(&self) -> bool {
+        !(self.connection_faults.splitting.is_empty() && self.connection_faults.dropping.is_empty())
+    }
+
+    /// Ends the lasting faults, also for the connections that are open.
+    pub(crate) fn heal_connections(&mut self) {
+        let faults = &mut self.connection_faults;
+        let (splitting, dropping) =
+            (std::mem::take(&mut faults.splitting), std::mem::take(&mut faults.dropping));
+        if !splitting.is_empty() {
+            self.tell(Symbol::Up, "get whole replies again".to_owned(), "heal");
+        }
+        if !dropping.is_empty() {
+            self.tell(Symbol::Up, "keep their new connections again".to_owned(), "heal");
+        }
+        self.clients.end_faults();
+    }
+
+    /// Ends the lasting faults if a `heal` with a `when` has acted.
+    pub(crate) fn follow_awaited_heals(&mut self) {
+        let awaited = &mut self.connection_faults.awaited_heals;
+        let before = awaited.len();
+        awaited.retain(|id| self.simulation.has_entry_ended(id) != Some(true));
+        if awaited.len() < before {
+            self.heal_connections();
+        }
+    }
+
+    fn struck_nodes(&self, targets: &[&str], usage: &str) -> Result<Vec<Place>, String> {
+        if targets.is_empty() {
+            return Err(format!("the node is missing; {usage}"));
+        }
+        self.places_of(targets).map_err(|why| format!("{why}; {usage}"))
+    }
+
+    fn names_of(&self, nodes: &[Place]) -> String {
+        nodes.iter().map(|node| self.name_of(*node)).collect::<Vec<_>>().join(", ")
+    }
+
+    fn connections_to(&self, nodes: &[Place]) -> Vec<u32> {
+        let connections = self.clients.of_nodes().map(|(connection, _)| connection);
+        connections.filter(|it| nodes.contains(&self.client_log.place_of(*it))).collect()
+    }
+
+    fn change_client(&mut self, connection: u32, change: &dyn Fn(&mut ClientConnection)) {
+        if let Some(token) = self.clients.token_of(connection) {
+            self.clients.change(token, change);
+        }
+    }
+
+    fn take_connection(&mut self, connection: u32, order: &str) {
+        let what = format!("lose a connection to {}", self.client_log.node_of(connection));
+        self.tell(Symbol::Fault, what, order);
+        self.disconnect(connection);
+    }
+
+    /// Adds a line about the real clients to the story.
+    pub(crate) fn tell(&mut self, symbol: Symbol, what: String, order: &str) {
+        let now_ns = self.simulation.now().as_nanos();
+        self.client_log.add_line(client_line(now_ns, symbol, what, order.to_owned()));
+    }
+}
