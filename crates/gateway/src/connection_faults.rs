@@ -111,6 +111,7 @@ impl Gateway {
     /// Whether a `heal` has anything to end at the gateway.
     pub(crate) fn has_connection_faults(&self) -> bool {
         !(self.connection_faults.splitting.is_empty() && self.connection_faults.dropping.is_empty())
+            || self.mapped_addresses.is_some()
     }
 
     /// Ends the lasting faults, also for the connections that are open.
@@ -125,6 +126,7 @@ impl Gateway {
             self.tell(Symbol::Up, "keep their new connections again".to_owned(), "heal");
         }
         self.clients.end_faults();
+        self.announce_ipv4();
     }
 
     /// Ends the lasting faults if a `heal` with a `when` has acted.

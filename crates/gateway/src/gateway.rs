@@ -17,6 +17,7 @@ use crate::command_faults::{CommandFaults, Triggered};
 use crate::connection_faults::ConnectionFaults;
 use crate::injected_replies::Injections;
 use crate::listening::Seed;
+use crate::mapped_addresses::MappedAddresses;
 use crate::membership::Removal;
 use crate::memory::MemoryLimits;
 use crate::order_port;
@@ -44,6 +45,8 @@ pub struct Gateway {
     pub(crate) command_faults: CommandFaults,
     pub(crate) connection_faults: ConnectionFaults,
     pub(crate) injections: Injections,
+    /// Set while `announce-ipv6` lasts.
+    pub(crate) mapped_addresses: Option<MappedAddresses>,
     pub(crate) removals: Vec<Removal>,
     /// The run that ended with the last reset.
     pub(crate) ended: Option<Simulation>,
@@ -88,6 +91,7 @@ impl Gateway {
             command_faults: CommandFaults::default(),
             connection_faults: ConnectionFaults::default(),
             injections: Injections::default(),
+            mapped_addresses: None,
             removals: Vec::new(),
             ended: None,
             external_client,
@@ -297,6 +301,9 @@ impl Gateway {
             self.order_queue.note_unconfirmed_input(self.simulation.now());
         }
         self.command_faults.watch(connection, expected.saturating_sub(commands.len()), &commands);
+        if let Some(addresses) = &mut self.mapped_addresses {
+            addresses.watch(connection, &commands);
+        }
         let replica = self.replica_address(token, &commands);
         self.simulation.send_pipeline(self.external_client, connection, commands);
         replica.map_or(Ok(()), |address| self.accept_replica(token, connection, address))
@@ -348,6 +355,9 @@ impl Gateway {
         self.order_queue.note_unconfirmed_input(self.simulation.now());
         self.command_faults.forget_connection(connection);
         self.injections.forget_connection(connection);
+        if let Some(addresses) = &mut self.mapped_addresses {
+            addresses.forget_connection(connection);
+        }
     }
 
     // ---- the simulation -----------------------------------------------------------------------------------------
@@ -430,13 +440,16 @@ impl Gateway {
 
     /// Passes replies from the simulation to the clients; returns whether there were any.
     fn deliver_replies(&mut self) -> bool {
-        let received = self.simulation.received(self.external_client);
+        let mut received = self.simulation.received(self.external_client);
         if received.is_empty() {
             self.deliver_replication_bytes();
             return false;
         }
         let now_ns = self.simulation.now().as_nanos();
         self.pace.note_reply(now_ns);
+        if let Some(addresses) = &mut self.mapped_addresses {
+            received.iter_mut().for_each(|it| addresses.rewrite(it));
+        }
         let mut received = received.into_iter().peekable();
         while let Some(connection) = received.peek().map(Received::connection) {
             if self.command_faults.expects_replies(connection) || self.injections.expects_replies(connection)

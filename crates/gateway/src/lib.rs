@@ -23,7 +23,7 @@
 //! | `connection_faults`, `pieces` | connections that are killed or dropped, and replies in pieces |
 //! | `client_log`, `activity`, `lost_writes` | the clients' side of the story |
 //! | `origin` | starts the cluster, also after a reset |
-//! | `addresses`, `announcement` | the addresses to which nodes send clients |
+//! | `addresses`, `announcement`, `mapped_addresses` | the addresses to which nodes send clients |
 //! | `memory` | keeps the data within the memory of this machine |
 //! | `listening`, `ports`, `port` | the listening ports, and the nodes that they lead to |
 //! | `clients`, `client_connection`, `output_buffer` | the connections of real clients |
@@ -55,6 +55,7 @@ mod gateway;
 mod injected_replies;
 mod listening;
 mod lost_writes;
+mod mapped_addresses;
 mod membership;
 mod memory;
 mod operations;

@@ -43,6 +43,8 @@ impl Gateway {
             ("kill-connections", words) => self.kill_connections(words),
             ("split-replies", nodes) => self.split_replies(nodes),
             ("drop-connections", words) => self.drop_connections(words),
+            ("announce-ipv6", []) => self.announce_ipv6(),
+            ("announce-ipv6", _) => usage("announce-ipv6, without arguments"),
             ("seed", [node]) => self.point_seed(node),
             ("seed", _) => usage("seed <node>|any"),
             ("reboot", nodes @ [_, ..]) => self.reboot(nodes),

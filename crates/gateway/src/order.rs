@@ -24,6 +24,7 @@ const HELP: &[&str] = &[
     "split-replies <node> …: real clients get the replies of these nodes in pieces, until heal.",
     "drop-connections <node> … <count>: these nodes close each new connection after so many commands, until heal.",
     "inject-reply <node> <count> <reply>: the next commands with keys get this reply, and are not executed.",
+    "announce-ipv6: real clients see the nodes at ::ffff:127.0.0.1, until heal.",
     "rollout [ordinal|replicas-first|failover-first]: starts a rolling restart of all nodes.",
     "lose-reply <command> [<key>]: the next such command is executed, but its client gets no reply.",
     "lose-reply * [<key prefix>]: the same for the next write.",

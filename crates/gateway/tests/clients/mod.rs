@@ -7,6 +7,7 @@ mod disconnects;
 mod injected_replies;
 mod limits;
 mod lost_writes;
+mod mapped_addresses;
 mod membership;
 mod situations;
 mod snapshots;
