@@ -13,7 +13,6 @@ const { version } = load("ioredis/package.json");
 const hasShardedSubscribers = version.localeCompare("5.6.0", "en", { numeric: true }) >= 0;
 
 /** @type {any} */ let client;
-/** @type {any} */ let subscriber;
 /** @type {(options?: object) => any} */ let create;
 
 /** @type {(line: object) => void} */
@@ -26,13 +25,8 @@ const execute = async (batch, commands) => {
   /** @type {[Error | null, unknown][]} */ const replies = await batch.exec();
   return replies.map(([error, reply]) => (error ? { error: String(error) } : reply));
 };
-/** @type {(method: string, channel: string, options: object) => Promise<void>} */
-const subscribe = async (method, channel, options) => {
-  /** @type {(channel: string, message: string) => void} */
-  const deliver = (channel, message) => write({ channel, message });
-  subscriber ??= create(options).on("message", deliver).on("smessage", deliver);
-  await subscriber[method](channel);
-};
+/** @type {(channel: string, message: string) => void} */
+const deliver = (channel, message) => write({ channel, message });
 
 /** @type {Record<string, (request: any) => unknown>} */
 const operations = {
@@ -40,9 +34,9 @@ const operations = {
     const redisOptions = { connectTimeout: timeout_ms, commandTimeout: timeout_ms };
     const common = { redisOptions, slotsRefreshTimeout: timeout_ms, scaleReads: replicas ? "slave" : "master" };
     create = (options) => new Cluster(seeds, { ...common, ...options }).on("error", console.error);
-    [client, subscriber] = [create(), undefined];
+    client = create().on("message", deliver);
   },
-  close: () => [client, subscriber].forEach((cluster) => cluster?.disconnect()),
+  close: () => client.disconnect(),
   command: ({ args }) => call(client, args),
   // A pipeline of ioredis goes to one node, so each hash tag gets its own.
   /** @param {{commands: string[][]}} request */
@@ -70,8 +64,15 @@ const operations = {
     for (const node of client.nodes("master")) for await (const page of node.scanStream({ match })) keys.push(...page);
     return keys;
   },
-  subscribe: ({ channel }) => subscribe("subscribe", channel, {}),
-  ssubscribe: ({ channel }) => subscribe("ssubscribe", channel, { shardedSubscribers: true }),
+  subscribe: async ({ channel }) => void (await client.subscribe(channel)),
+  async ssubscribe({ channel }) {
+    // Only a new client can take this option. Subscriptions come before all other requests.
+    if (!client.options.shardedSubscribers) {
+      client.disconnect();
+      client = create({ shardedSubscribers: true }).on("smessage", deliver);
+    }
+    await client.ssubscribe(channel);
+  },
 };
 
 const workloads = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"];

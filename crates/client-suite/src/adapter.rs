@@ -222,9 +222,10 @@ impl Greeting {
         let names = names.ok_or("a greeting needs a list of \"workloads\"")?;
         let workloads = names.iter().map(|name| Workload::named(name.as_str().unwrap_or_default()));
         let mut workloads = workloads.collect::<Result<BTreeSet<_>, _>>()?;
-        // It needs nothing more of an adapter.
-        if workloads.contains(&Workload::Commands) && workloads.iter().any(|it| it.subscribes()) {
-            workloads.insert(Workload::Mixed);
+        // These need nothing more of an adapter.
+        if workloads.contains(&Workload::Commands) {
+            let mixed = workloads.iter().any(|it| it.subscribes()).then_some(Workload::Mixed);
+            workloads.extend([Workload::Varied, Workload::NewClients].into_iter().chain(mixed));
         }
         let advice = fields["advice"].as_object().into_iter().flatten().map(|(check, advice)| {
             Ok((Check::named(check)?, text(advice).ok_or(format!("the advice for {check} must be text"))?))
@@ -248,11 +249,9 @@ pub(crate) fn text(value: &Value) -> Option<String> {
 
 /// The beginning of a text, in one line.
 pub(crate) fn shortened(text: &str) -> String {
-    let text = text.trim().replace(['\r', '\n'], " ");
-    match text.char_indices().nth(QUOTED_LENGTH) {
-        Some((end, _)) => format!("{}…", &text[..end]),
-        None => text,
-    }
+    let text = text.trim();
+    let end = text.char_indices().nth(QUOTED_LENGTH).map_or(text.len(), |(end, _)| end);
+    text[..end].replace(['\r', '\n'], " ") + if end < text.len() { "…" } else { "" }
 }
 
 fn object(line: &str) -> Result<Value, String> {

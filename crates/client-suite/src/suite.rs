@@ -124,7 +124,7 @@ impl Selection {
         let table = rows.iter().flat_map(|situations| {
             workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
         });
-        let table = table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it.needs)));
+        let table = table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it)));
         let tests: Vec<Chosen> = match self.seeds.clone() {
             None => table.map(|test| (test, None)).collect(),
             Some(seeds) => {

@@ -4,8 +4,10 @@
 
 mod cluster;
 mod data;
+mod ending;
 mod load;
 mod log;
+mod new_clients;
 mod request;
 mod session;
 mod traffic;
@@ -15,7 +17,7 @@ use std::time::{Duration, Instant};
 
 pub use cluster::{OpenCluster, default_cluster};
 use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::adapter::Adapter;
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
@@ -23,6 +25,7 @@ use cluster::Cluster;
 use data::TAGS;
 use load::Load;
 use log::seconds;
+use new_clients::Client;
 use session::{Session, Stop};
 use traffic::{Lane, Rules, Traffic};
 
@@ -38,11 +41,6 @@ const HEALTHY_LIMIT: Duration = Duration::from_secs(4);
 const STORM_TIME: Duration = Duration::from_secs(2);
 /// The lanes run this long before a step, so that blocking reads are blocked.
 const BEFORE_STEP: Duration = Duration::from_millis(40);
-/// The time for a client to close the connections that it no longer needs.
-const CLOSING_TIME: Duration = Duration::from_secs(2);
-/// A healthy cluster is watched this many times for overhead that does not end, and this much of it counts.
-const CALM_ROUNDS: usize = 4;
-const CALM_OVERHEAD: u64 = 3;
 
 /// What all trials share.
 #[derive(Clone, Copy)]
@@ -60,7 +58,7 @@ pub(crate) fn run(
     adapter: &mut Option<Adapter>,
     conditions: Conditions<'_>,
 ) -> Result<Option<TestResult>, AdapterError> {
-    let cluster = match Cluster::open(conditions.open) {
+    let cluster = match Cluster::open(conditions.open, test.workload) {
         Ok(cluster) => cluster,
         Err(why) => return Ok(Some(TestResult::not_judged(test.clone(), why))),
     };
@@ -68,7 +66,17 @@ pub(crate) fn run(
     let traffic = Traffic::new(test.workload, conditions.greeting);
     let is_reused = process.is_used();
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
-    let mut trial = Trial { test, conditions, session, target: TAGS[0], is_pristine: true, is_deaf: false };
+    let mut trial = Trial {
+        test,
+        conditions,
+        session,
+        target: TAGS[0],
+        is_pristine: true,
+        is_deaf: false,
+        connect: Value::Null,
+        client: Client::Working,
+        has_failed_connect: false,
+    };
     let ending = trial.play();
     let (has_answered, mut log) = (trial.session.has_answered, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
@@ -104,6 +112,11 @@ struct Trial<'a> {
     is_pristine: bool,
     /// Whether a subscriber is left on a silent connection.
     is_deaf: bool,
+    /// The request that creates a client.
+    connect: Value,
+    client: Client,
+    /// Whether a `connect` has failed, and so left nothing that could be closed.
+    has_failed_connect: bool,
 }
 
 impl Trial<'_> {
@@ -124,10 +137,7 @@ impl Trial<'_> {
                 self.take_step(&self.steps(killed)?[0], &spared)?;
             }
         }
-        self.watch_calm_cluster()?;
-        self.check_commands()?;
-        self.session.traffic.check_failed_writes(&mut self.session.cluster, &mut self.session.log);
-        self.close_client(connections_at_start)
+        self.end(connections_at_start)
     }
 
     fn steps(&self, situation: &Situation) -> Result<Vec<Step>, Stop> {
@@ -150,9 +160,9 @@ impl Trial<'_> {
         self.session.log.tell("the client starts".to_owned());
         let (timeout_ms, replicas) =
             (self.session.traffic.timeout().as_millis() as u64, self.test.workload == Workload::ReplicaReads);
-        let connect =
+        self.connect =
             json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
-        match self.trouble_at_start(connect)? {
+        match self.trouble_at_start()? {
             None => self.session.log.end_step(),
             Some(trouble) if steps.is_some() || self.test.is_baseline() => {
                 self.session
@@ -166,8 +176,8 @@ impl Trial<'_> {
         Ok(steps)
     }
 
-    fn trouble_at_start(&mut self, connect: serde_json::Value) -> Result<Option<String>, Stop> {
-        for request in [connect].into_iter().chain(self.session.traffic.subscriptions()) {
+    fn trouble_at_start(&mut self) -> Result<Option<String>, Stop> {
+        for request in [self.connect.clone()].into_iter().chain(self.session.traffic.subscriptions()) {
             if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
                 return Ok(Some(trouble));
             }
@@ -202,6 +212,7 @@ impl Trial<'_> {
         self.session.give(&step.orders)?;
         self.session.traffic.start_count();
         let ending = match step.service {
+            _ if self.test.workload == Workload::NewClients => self.replace_client(step),
             Service::Full | Service::Seamless => {
                 self.await_symptom(step.symptom, &load).and_then(|()| self.await_recovery(step))
             }
@@ -236,14 +247,15 @@ impl Trial<'_> {
     fn await_recovery(&mut self, step: &Step) -> Result<(), Stop> {
         let (subscribes, limit) = (self.test.workload.subscribes(), self.conditions.limit);
         // Nothing tells a subscriber that its node is out of date.
-        if self.is_deaf || (subscribes && step.symptom == Symptom::StaleNode) {
+        if self.is_deaf || (subscribes && matches!(step.symptom, Symptom::StaleNode | Symptom::EmptyNode)) {
             return Ok(());
         }
-        // The specification asks for neither pings nor distrust of a node that answers.
-        let is_optional =
-            step.symptom == Symptom::StaleNode || (subscribes && step.symptom == Symptom::Silence);
-        let start = self.session.log.now();
-        let trouble = self.trouble_within(if is_optional { limit / 3 } else { limit })?;
+        let (start, is_optional) = (self.session.log.now(), self.is_recovery_optional(step));
+        let patience = if is_optional { limit / 3 } else { limit };
+        let trouble = match self.await_client(patience)? {
+            None => self.trouble_within(patience.saturating_sub(self.session.log.now() - start))?,
+            trouble => trouble,
+        };
         let (check, time) = (self.main_check(), self.session.log.now() - start);
         let log = &mut self.session.log;
         if let Some(trouble) = trouble {
@@ -261,6 +273,12 @@ impl Trial<'_> {
             ));
         }
         Ok(())
+    }
+
+    /// The specification asks for neither pings nor distrust of a node that has a map, however old.
+    fn is_recovery_optional(&self, step: &Step) -> bool {
+        step.symptom == Symptom::StaleNode
+            || (self.test.workload.subscribes() && step.symptom == Symptom::Silence)
     }
 
     /// Keeps a fault for a while, and then looks whether the other shards can still be used.
@@ -308,7 +326,7 @@ impl Trial<'_> {
 
     fn trouble(&self, lane: &Lane, limit: Duration) -> String {
         match self.test.workload.subscribes() {
-            true => format!("no messages arrive on {}", lane.channel()),
+            true => format!("no messages arrive on {}", lane.channel),
             false => lane.trouble(limit),
         }
     }
@@ -319,83 +337,5 @@ impl Trial<'_> {
 
     fn load(&self) -> Load {
         Load::of(&self.session.cluster.activity())
-    }
-
-    // ---- the end --------------------------------------------------------------------------------------------------
-
-    /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
-    fn watch_calm_cluster(&mut self) -> Result<(), Stop> {
-        let mut lasting = None;
-        for _ in 0..CALM_ROUNDS {
-            let before = self.load();
-            self.session.traffic.start_count();
-            if let Some(trouble) = self.trouble_within(self.conditions.limit)? {
-                self.session.log.find(Finding::failure(self.main_check(), format!("in the end, {trouble}")));
-                return Err(Stop::GivenUp);
-            }
-            let load = self.load().since(&before);
-            let channel =
-                |is_it: fn(&&Lane) -> bool| self.session.traffic.lanes.iter().find(is_it).map(Lane::channel);
-            lasting = Some(if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
-                Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
-            } else if let Some(channel) = channel(|lane| lane.progress.has_gap) {
-                Finding::failure(
-                    Check::Subscriptions,
-                    format!("on a healthy cluster, {channel} keeps losing messages"),
-                )
-            } else if load.overhead() >= CALM_OVERHEAD {
-                let text = format!("on a healthy cluster, a few requests still cause {}", load.text());
-                Finding::remark(Check::NoStorm, text)
-            } else {
-                return Ok(());
-            });
-        }
-        lasting.into_iter().for_each(|finding| self.session.log.find(finding));
-        Ok(())
-    }
-
-    /// Looks whether the nodes got what the workload stands for.
-    fn check_commands(&mut self) -> Result<(), Stop> {
-        let (nodes, masters) = (self.session.cluster.activity(), self.session.cluster.masters());
-        let reads_of_replicas = load::count(nodes.iter().filter(|node| !masters.contains(&node.node)), "GET");
-        match self.test.workload {
-            Workload::Transactions if load::count(&nodes, "INCRBY") > load::count(&nodes, "MULTI") => {
-                let text = "the commands of a transaction were sent without MULTI".to_owned();
-                self.session.log.find(Finding::failure(Check::RightReplies, text));
-            }
-            Workload::ReplicaReads if self.test.is_baseline() && reads_of_replicas == 0 => {
-                return Err(Stop::Obstacle("the client sends no read to a replica".to_owned()));
-            }
-            _ => {}
-        }
-        Ok(())
-    }
-
-    fn close_client(&mut self, connections_at_start: u64) -> Result<(), Stop> {
-        let (session, limit) = (&mut self.session, self.conditions.limit);
-        session.is_busy = false;
-        if !session.wait(limit, &|session| session.adapter.is_idle())? {
-            let text = format!("on a healthy cluster, a request has had no answer for {}", seconds(limit));
-            session.log.find(Finding::failure(Check::Recovers, text));
-            return Err(Stop::GivenUp);
-        }
-        let leak = |session: &Session<'_>| load::leak(&session.cluster.activity(), connections_at_start);
-        session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
-        leak(session).into_iter().for_each(|finding| session.log.find(finding));
-        session.log.tell("the client is closed".to_owned());
-        let open = |session: &Session<'_>| {
-            session.cluster.activity().iter().map(|it| it.open_connections).sum::<u64>()
-        };
-        let trouble = session.call(json!({ "op": "close" }), limit)?;
-        if !session.wait(CLOSING_TIME, &|session| open(session) == 0)? {
-            let text = format!(
-                "{} after close, connections are still open: {}",
-                seconds(CLOSING_TIME),
-                open(session)
-            );
-            session.log.find(Finding::failure(Check::NoLeak, text));
-        }
-        trouble.into_iter().for_each(|trouble| session.log.find(Finding::remark(Check::NoLeak, trouble)));
-        Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! The ways in which an application uses a client.
 
-use rcsim_gateway::Needs;
+use rcsim_gateway::{Needs, Seeds, Situation};
 use rcsim_scenario::nearest;
 
 /// One way to use a client. Each gets a client of its own, so that one cannot repair the slot map for another.
@@ -26,10 +26,14 @@ pub enum Workload {
     ShardedPubSub,
     /// Subscriptions, sharded if the adapter has them, on a client that also sends commands.
     Mixed,
+    /// Commands, pipelines, transactions and scripts in turn, with unusual keys, values and error replies.
+    Varied,
+    /// Single reads and writes, with a new client after each step.
+    NewClients,
 }
 
 /// Each with its name, and with the heading of its column.
-const NAMES: [(Workload, &str, &str); 10] = [
+const NAMES: [(Workload, &str, &str); 12] = [
     (Workload::Commands, "commands", "cmd"),
     (Workload::Pipelines, "pipelines", "pipe"),
     (Workload::Transactions, "transactions", "tx"),
@@ -40,6 +44,8 @@ const NAMES: [(Workload, &str, &str); 10] = [
     (Workload::PubSub, "pub-sub", "sub"),
     (Workload::ShardedPubSub, "sharded-pub-sub", "ssub"),
     (Workload::Mixed, "mixed", "mix"),
+    (Workload::Varied, "varied", "var"),
+    (Workload::NewClients, "new-clients", "new"),
 ];
 
 impl Workload {
@@ -77,9 +83,13 @@ impl Workload {
         matches!(self, Workload::PubSub | Workload::ShardedPubSub | Workload::Mixed)
     }
 
-    /// Whether it has the traffic that a situation needs.
-    pub(crate) fn meets(self, needs: Needs) -> bool {
-        match needs {
+    /// Whether it fits a situation.
+    pub(crate) fn meets(self, situation: &Situation) -> bool {
+        match situation.needs {
+            // A new client needs a seed that lives, and would not be the one that a fault has waited for.
+            needs if self == Workload::NewClients => {
+                needs == Needs::Nothing && situation.seeds != Seeds::OneMaster
+            }
             Needs::Requests => !self.subscribes(),
             // A second BLPOP looks like the first, so it would not show that it was sent again.
             Needs::Writes => matches!(

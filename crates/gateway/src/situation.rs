@@ -94,7 +94,7 @@ pub enum Symptom {
     Usual,
     /// Connections stay open and get no answer, so only a timeout helps.
     Silence,
-    /// Connections are refused, and no failover can end that.
+    /// No connection succeeds, and no failover can end that.
     LongOutage,
     /// A node answers, but its view of the cluster is out of date.
     StaleNode,
@@ -104,6 +104,8 @@ pub enum Symptom {
     Error(&'static str),
     /// The next write is executed, and its connection is closed before the reply.
     LostReply,
+    /// A node has left the cluster, but still answers.
+    EmptyNode,
 }
 
 impl Situation {

@@ -10,7 +10,8 @@ use rcsim_protocol::{Command, Reply, key_slot};
 use rcsim_scenario::{Scenario, State};
 use serde_json::{Value, json};
 
-use super::data::{TAGS, stored_keys, value_of};
+use super::data::{TAGS, UNUSUAL_ENTRIES, stored_keys, unusual_entry, value_of};
+use crate::Workload;
 
 /// Opens a cluster at free ports of this address, with the model or with server binaries.
 pub type OpenCluster<'a> = &'a (dyn Fn(SocketAddr, Pace) -> Result<Gateway, String> + Sync);
@@ -35,7 +36,7 @@ pub(super) struct Cluster {
 }
 
 impl Cluster {
-    pub(super) fn open(open: OpenCluster<'_>) -> Result<Cluster, String> {
+    pub(super) fn open(open: OpenCluster<'_>, workload: Workload) -> Result<Cluster, String> {
         // By the machine's date, BLPOP does not time out when a step lets virtual time pass.
         let mut gateway = open((Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date())?;
         let host = gateway.simulation_mut().add_external_client("suite");
@@ -44,7 +45,11 @@ impl Cluster {
         cluster.order("until replicas-attached")?;
         for tag in TAGS {
             let pairs = stored_keys(tag).flat_map(|key| [key.clone(), value_of(&key)]);
-            let argv: Vec<String> = ["MSET".to_owned()].into_iter().chain(pairs).collect();
+            let unusual = (0..UNUSUAL_ENTRIES)
+                .filter(|_| workload == Workload::Varied)
+                .map(|it| unusual_entry(tag, it));
+            let unusual = unusual.filter_map(|(key, value)| Some([key, value?])).flatten();
+            let argv: Vec<String> = ["MSET".to_owned()].into_iter().chain(pairs).chain(unusual).collect();
             let node = cluster.master_of(tag).ok_or(format!("no master serves {tag}"))?;
             match cluster.gateway.simulation_mut().command(&node, argv) {
                 Ok(Some(reply)) if !reply.is_error() => {}

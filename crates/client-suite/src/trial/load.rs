@@ -16,6 +16,8 @@ const NOTED_OVERHEAD: u64 = 10;
 const STORM_OVERHEAD: u64 = 30;
 /// Above this much for each request, a fault is kept longer to see where it leads.
 const RISING_OVERHEAD: u64 = 4;
+/// So many redirects, and as many requests for the map, show that asking for the map does not help a client.
+const FUTILE_REFRESHES: u64 = 10;
 /// A pool may grow by a connection for each request in flight. Twice that, on one node, is a leak.
 const POOL_GROWTH: u64 = 8;
 
@@ -78,6 +80,11 @@ impl Load {
     /// Whether this may be the beginning of a storm.
     pub(super) fn is_rising(&self, requests: u64) -> bool {
         self.overhead() > RISING_OVERHEAD * requests.max(4)
+    }
+
+    /// Whether the client keeps being redirected although it keeps fetching the map.
+    pub(super) fn refreshes_in_vain(&self) -> bool {
+        self.errors("MOVED").min(self.topology_requests) >= FUTILE_REFRESHES
     }
 
     /// Judges this as the load of so many requests in this much real time.

@@ -5,7 +5,7 @@
 
 use serde_json::{Value, json};
 
-use super::data::{STORED_PATTERN, TAGS, stored_key, stored_keys, value_of};
+use super::data::{SMALL_ENTRIES, STORED_PATTERN, TAGS, stored_key, stored_keys, unusual_entry, value_of};
 use crate::Workload;
 use crate::adapter::{shortened, text};
 
@@ -29,6 +29,9 @@ enum Expected {
     Value(String),
     /// The same, or nothing: a replica does not redirect for a key that its master has moved away.
     ValueOfReplica(String),
+    Nothing,
+    /// An error reply. A library may end the whole request with it.
+    Refusal,
     Increment(u64),
     List(Vec<Expected>),
     /// The element that the suite pushes to this key, or nothing after the timeout.
@@ -41,7 +44,7 @@ enum Expected {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Answer {
     Right,
-    /// Nothing, which is allowed but no success.
+    /// Nothing, or an error that was asked for. That is allowed, but no success.
     Empty,
     /// A scan lacks keys with these tags.
     Incomplete(Vec<&'static str>),
@@ -58,8 +61,10 @@ impl Request {
         let key = new_key(tag, id);
         let request = |title: &str, fields, expected| Request { fields, title: title.to_owned(), expected };
         match workload {
-            Workload::Commands | Workload::Mixed if turn % 2 == 1 => command(write(tag, id)),
-            Workload::Commands | Workload::Mixed => command(read(tag, turn / 2, Expected::Value)),
+            Workload::Commands | Workload::Mixed | Workload::NewClients => match turn % 2 {
+                1 => command(write(tag, id)),
+                _ => command(read(tag, turn / 2, Expected::Value)),
+            },
             Workload::ReplicaReads => command(read(tag, turn, Expected::ValueOfReplica)),
             // Only a command with a key can tell a client that its slot has moved.
             Workload::Scans if tags.len() == 1 || turn.is_multiple_of(2) => {
@@ -69,11 +74,8 @@ impl Request {
                 request("a scan", json!({ "op": "scan", "match": STORED_PATTERN }), Expected::Scan)
             }
             Workload::Pipelines => {
-                let reads = tags.iter().map(|tag| read(tag, turn, Expected::Value));
-                let (commands, expected): (Vec<_>, _) =
-                    tags.iter().map(|tag| write(tag, id)).chain(reads).unzip();
-                let title = format!("a pipeline on {}", tags.join(" "));
-                request(&title, json!({ "op": "pipeline", "commands": commands }), Expected::List(expected))
+                let reads = rotated(tags, turn).map(|tag| read(tag, turn, Expected::Value));
+                pipeline(tags, rotated(tags, turn).map(|tag| write(tag, id)).chain(reads))
             }
             Workload::Transactions => {
                 let fields =
@@ -91,7 +93,26 @@ impl Request {
                 let fields = json!({ "op": "blpop", "key": key, "seconds": BLOCK_SECONDS });
                 request(&format!("BLPOP on {tag}"), fields, Expected::Element(key))
             }
-            Workload::PubSub | Workload::ShardedPubSub => unreachable!("subscribers make no requests"),
+            Workload::PubSub | Workload::ShardedPubSub | Workload::Varied => {
+                unreachable!("it has no requests of its own")
+            }
+        }
+    }
+
+    /// The same for the workload `varied`, in which a request is like those of `kind`, but reads unusual values.
+    pub(super) fn varied(kind: Workload, tags: &[&str], id: u64, turn: u64) -> Request {
+        let is_refused = turn % 3 == 2;
+        match kind {
+            Workload::Commands if is_refused => command(refused_write(tags[0])),
+            Workload::Commands => command(unusual_read(tags[0], id)),
+            Workload::Pipelines => {
+                let commands = |tag| {
+                    let refused = is_refused.then(|| refused_write(tag));
+                    refused.into_iter().chain([write(tag, id), unusual_read(tag, id % SMALL_ENTRIES)])
+                };
+                pipeline(tags, rotated(tags, turn).flat_map(commands))
+            }
+            _ => Request::new(kind, tags, id, turn),
         }
     }
 
@@ -101,7 +122,11 @@ impl Request {
     }
 
     pub(super) fn judge(&self, result: Result<Value, String>) -> Answer {
-        result.map_or_else(Answer::Error, |reply| self.expected.compare(&reply))
+        match result {
+            Ok(reply) => self.expected.compare(&reply),
+            Err(_) if self.expected.has_refusal() => Answer::Empty,
+            Err(error) => Answer::Error(error),
+        }
     }
 }
 
@@ -116,8 +141,15 @@ pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
 }
 
 impl Expected {
+    fn has_refusal(&self) -> bool {
+        match self {
+            Expected::List(parts) => parts.iter().any(Expected::has_refusal),
+            _ => matches!(self, Expected::Refusal),
+        }
+    }
+
     fn compare(&self, reply: &Value) -> Answer {
-        if let Some(error) = reply.get("error") {
+        if let Some(error) = reply.get("error").filter(|_| !matches!(self, Expected::Refusal)) {
             return Answer::Error(shortened(&text(error).unwrap_or_else(|| error.to_string())));
         }
         let wrong =
@@ -125,9 +157,13 @@ impl Expected {
         let (word, list) = (text(reply), reply.as_array());
         match self {
             Expected::ValueOfReplica(_) | Expected::Element(_) if reply.is_null() => Answer::Empty,
+            Expected::Nothing if reply.is_null() => Answer::Right,
+            Expected::Nothing => wrong("null"),
+            Expected::Refusal if reply.get("error").is_some() => Answer::Right,
+            Expected::Refusal => wrong("an error"),
             Expected::Value(value) | Expected::ValueOfReplica(value) => match word.as_ref() == Some(value) {
                 true => Answer::Right,
-                false => wrong(&format!("\"{value}\"")),
+                false => wrong(&shortened(&json!(value).to_string())),
             },
             Expected::Increment(increment) => match word.and_then(|word| word.parse::<u64>().ok()) {
                 Some(sum) if sum == *increment => Answer::Right,
@@ -173,6 +209,31 @@ fn write(tag: &str, id: u64) -> (Vec<String>, Expected) {
     (vec!["INCRBY".to_owned(), new_key(tag, id), increment.to_string()], Expected::Increment(increment))
 }
 
+fn unusual_read(tag: &str, number: u64) -> (Vec<String>, Expected) {
+    let (key, value) = unusual_entry(tag, number);
+    (vec!["GET".to_owned(), key], value.map_or(Expected::Nothing, Expected::Value))
+}
+
+/// The stored value is no number.
+fn refused_write(tag: &str) -> (Vec<String>, Expected) {
+    (vec!["INCRBY".to_owned(), stored_key(tag, 0), "1".to_owned()], Expected::Refusal)
+}
+
+/// Each shard comes first in turn, because what a client does after an error depends on what it has sent before.
+fn rotated<'a>(tags: &[&'a str], turn: u64) -> impl Iterator<Item = &'a str> {
+    tags.iter().copied().cycle().skip(turn as usize % tags.len()).take(tags.len())
+}
+
+fn pipeline(tags: &[&str], commands: impl Iterator<Item = (Vec<String>, Expected)>) -> Request {
+    let (commands, expected): (Vec<_>, _) = commands.unzip();
+    let title = format!("a pipeline on {}", tags.join(" "));
+    Request {
+        fields: json!({ "op": "pipeline", "commands": commands }),
+        title,
+        expected: Expected::List(expected),
+    }
+}
+
 fn command((words, expected): (Vec<String>, Expected)) -> Request {
     let tag = words[1].split(':').next().unwrap_or_default();
     let title = format!("{} on {tag}", words[0]);
@@ -204,6 +265,17 @@ mod tests {
         assert_eq!(of(json!([{ "error": "MOVED" }, "value of {b}:stored:1"])), Answer::Error("MOVED".into()));
         assert!(matches!(of(json!([{ "error": "MOVED" }, "value of {b}:stored:2"])), Answer::Wrong(_)));
         assert!(matches!(of(json!([1_000_000_007])), Answer::Wrong(_)));
+    }
+
+    #[test]
+    fn an_error_that_was_asked_for_must_come_at_its_place() {
+        let of = |result| Request::varied(Workload::Pipelines, &["{b}"], 3, 2).judge(result);
+        let error = json!({ "error": "ERR value is not an integer" });
+        assert_eq!(of(Ok(json!([error, 1_000_000_003, null]))), Answer::Right);
+        assert_eq!(of(Err("the pipeline has an error".to_owned())), Answer::Empty);
+        for replies in [json!([1_000_000_003, error, null]), json!([error, 1_000_000_003, ""])] {
+            assert!(matches!(of(Ok(replies.clone())), Answer::Wrong(_)), "{replies}");
+        }
     }
 
     #[test]

@@ -77,15 +77,29 @@ impl<'a> Session<'a> {
     /// Sends a request that belongs to no lane, and waits for it. Returns what went wrong, if anything.
     pub(super) fn call(&mut self, request: Value, limit: Duration) -> Result<Option<String>, Stop> {
         let name = request["op"].as_str().unwrap_or_default().to_owned();
-        self.call = (self.adapter.next_number(), None);
-        self.adapter.send(self.call.0, request);
-        self.wait(limit, &|session| session.call.1.is_some())?;
-        self.has_answered |= self.call.1.is_some();
-        Ok(match self.call.1.take() {
+        self.begin_call(request);
+        Ok(match self.end_call(limit)? {
             Some(Ok(_)) => None,
             Some(Err(error)) => Some(format!("{name} fails: {error}")),
             None => Some(format!("{name} has had no answer for {}", seconds(limit))),
         })
+    }
+
+    pub(super) fn begin_call(&mut self, request: Value) {
+        self.call = (self.adapter.next_number(), None);
+        self.adapter.send(self.call.0, request);
+    }
+
+    /// The result of the last call, if it comes within `limit`. If not, it can be waited for again.
+    pub(super) fn end_call(&mut self, limit: Duration) -> Result<Option<Result<Value, String>>, Stop> {
+        self.has_answered |= self.wait(limit, &|session| session.call.1.is_some())?;
+        Ok(self.call.1.take())
+    }
+
+    /// Stops the lanes. Returns whether their requests end within `limit`.
+    pub(super) fn rest(&mut self, limit: Duration) -> Result<bool, Stop> {
+        self.is_busy = false;
+        self.wait(limit, &|session| session.adapter.is_idle())
     }
 
     /// Gives orders. The cluster serves the client meanwhile, but no lane begins a request.

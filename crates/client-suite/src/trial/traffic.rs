@@ -1,6 +1,6 @@
 //! Keeps the client busy, and judges each answer and message.
 //!
-//! The traffic has four or five *lanes*, like threads of an application. Each makes one request after the other on the keys of
+//! The traffic has four to six *lanes*, like threads of an application. Each makes one request after the other on the keys of
 //! a hash tag, or follows a channel on which the suite publishes.
 
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, new_key};
 use crate::adapter::Adapter;
 use crate::{Check, Finding, Greeting, Workload};
 
-/// The pause of a lane between two requests or messages.
+/// A lane begins a request, or has a message published, at most this often.
 const PAUSE: Duration = Duration::from_millis(25);
 /// BLPOP gets its element after this time, and again whenever it has passed.
 const PUSH_DELAY: Duration = Duration::from_millis(60);
@@ -42,6 +42,7 @@ pub(super) struct Rules {
 #[derive(Debug)]
 pub(super) struct Lane {
     role: Role,
+    pub(super) channel: String,
     pub(super) tags: Vec<&'static str>,
     pub(super) progress: Progress,
     pending: Option<Pending>,
@@ -86,6 +87,8 @@ struct Pending {
 #[derive(Debug)]
 pub(super) struct Traffic {
     workload: Workload,
+    /// The kinds of request that the workload `varied` makes in turn.
+    kinds: Vec<Workload>,
     /// Whether it has classic subscriptions.
     pub(super) is_classic: bool,
     is_concurrent: bool,
@@ -115,11 +118,14 @@ impl Traffic {
                 .collect(),
             _ => lanes(if workload.subscribes() { Role::Channel } else { Role::Requests }, &TAGS),
         };
-        if matches!(workload, Workload::Pipelines | Workload::Scans) {
+        if matches!(workload, Workload::Pipelines | Workload::Scans | Workload::Varied) {
             lanes[0].tags = TAGS.to_vec();
         }
         let has_shard_channels = greeting.workloads.contains(&Workload::ShardedPubSub);
+        let kinds = [Workload::Commands, Workload::Pipelines, Workload::Transactions, Workload::Scripts];
+        let has = |kind: &Workload| *kind == Workload::Commands || greeting.workloads.contains(kind);
         Traffic {
+            kinds: kinds.into_iter().filter(has).collect(),
             is_classic: workload == Workload::PubSub || (workload == Workload::Mixed && !has_shard_channels),
             workload,
             is_concurrent: greeting.is_concurrent,
@@ -142,9 +148,23 @@ impl Traffic {
 
     /// The requests with which the client subscribes to its channels.
     pub(super) fn subscriptions(&self) -> Vec<Value> {
-        let op = if self.is_classic { "subscribe" } else { "ssubscribe" };
-        let channels = self.lanes.iter().filter(|lane| lane.role == Role::Channel);
-        channels.map(|lane| json!({ "op": op, "channel": lane.channel() })).collect()
+        self.lanes
+            .iter()
+            .filter(|lane| lane.role == Role::Channel)
+            .map(|lane| self.subscription(lane))
+            .collect()
+    }
+
+    /// Adds another channel with this tag, and returns the request that subscribes to it.
+    pub(super) fn add_channel(&mut self, tag: &'static str) -> Value {
+        let lane = Lane { channel: format!("{tag}:late"), ..Lane::new(Role::Channel, tag) };
+        let request = self.subscription(&lane);
+        self.lanes.push(lane);
+        request
+    }
+
+    fn subscription(&self, lane: &Lane) -> Value {
+        json!({ "op": if self.is_classic { "subscribe" } else { "ssubscribe" }, "channel": lane.channel })
     }
 
     /// The rules for a step that is about to begin.
@@ -176,7 +196,14 @@ impl Traffic {
                 self.publish(index, adapter.next_number(), cluster);
             } else if self.is_concurrent || adapter.is_idle() {
                 let id = adapter.next_number();
-                let request = Request::new(self.workload, &lane.tags, id, lane.turn);
+                let request = match self.workload {
+                    Workload::Varied => {
+                        let kind = self.kinds[(lane.turn as usize + index) % self.kinds.len()];
+                        Request::varied(kind, &lane.tags, id, lane.turn)
+                    }
+                    workload => Request::new(workload, &lane.tags, id, lane.turn),
+                };
+                lane.due = now + PAUSE;
                 adapter.send(id, request.fields.clone());
                 let (count, is_seamless, push_at) = (self.count, self.rules.is_seamless, now + PUSH_DELAY);
                 lane.pending =
@@ -213,7 +240,6 @@ impl Traffic {
         let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
         let is_seamless = pending.is_seamless && (is_redirect || at - pending.sent < self.timeout());
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
-        lane.due = log.now() + PAUSE;
         let error = match &answer {
             Answer::Error(error) => Some(error.clone()),
             Answer::Incomplete(tags) if tags.iter().any(|tag| Some(*tag) != self.rules.open_slot) => {
@@ -246,7 +272,7 @@ impl Traffic {
 
     /// Judges a message that a subscription has received.
     pub(super) fn note_message(&mut self, channel: &str, message: &str, log: &mut Log) {
-        let lane = self.lanes.iter().position(|lane| lane.channel() == channel);
+        let lane = self.lanes.iter().position(|lane| lane.channel == channel);
         let number =
             message.strip_prefix(channel).and_then(|rest| rest.strip_prefix(" #")?.parse::<u64>().ok());
         let Some((lane, number)) = lane.zip(number) else {
@@ -296,7 +322,7 @@ impl Traffic {
     }
 
     fn publish(&mut self, lane: usize, number: u64, cluster: &mut Cluster) {
-        let channel = self.lanes[lane].channel();
+        let channel = self.lanes[lane].channel.clone();
         let message = format!("{channel} #{number}");
         if !self.is_classic {
             cluster.send_to_masters(&[Command::new(["SPUBLISH", &channel, &message])]);
@@ -311,16 +337,13 @@ impl Lane {
     fn new(role: Role, tag: &'static str) -> Lane {
         Lane {
             role,
+            channel: format!("{tag}:news"),
             tags: vec![tag],
             progress: Progress::default(),
             pending: None,
             due: Duration::ZERO,
             turn: 0,
         }
-    }
-
-    pub(super) fn channel(&self) -> String {
-        format!("{}:news", self.tags[0])
     }
 
     pub(super) fn works(&self) -> bool {
@@ -355,7 +378,7 @@ impl Progress {
 }
 
 /// Whether an error text speaks of MOVED or ASK, also as in `MovedError`.
-fn names_redirect(error: &str) -> bool {
+pub(super) fn names_redirect(error: &str) -> bool {
     let mut words = error.split(|letter: char| !letter.is_ascii_alphabetic()).map(str::to_ascii_lowercase);
     words.any(|word| ["moved", "movederror", "ask", "askerror"].contains(&word.as_str()))
 }

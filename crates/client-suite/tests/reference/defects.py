@@ -9,8 +9,8 @@ from collections.abc import Sequence
 
 from client import Client, Job
 from connection import Address, Command, Connection, Pool, Reply, ServerError
-from subscription import Subscription
-from topology import SLOTS, Topology
+from subscription import Listener, Subscription
+from topology import SLOTS, Shard, Topology, slot_of
 
 
 class StaleMap(Topology):
@@ -181,6 +181,100 @@ class DiesOnConnectionError(Topology):
         super().doubt(error)
 
 
+class EmptyMapWhileFetching(Topology):
+    """Empties the map when it asks for a new one, which goes unnoticed while the answer is quick."""
+
+    is_fetching = False
+
+    def _fetch(self, node: Address) -> list[Reply]:
+        self.is_fetching = True
+        try:
+            return super()._fetch(node)
+        finally:
+            self.is_fetching = False
+
+
+class FailsWhileFetching(Client):
+    """Refuses requests while it has no map."""
+
+    topology_type = EmptyMapWhileFetching
+    _topology: EmptyMapWhileFetching
+
+    def command(self, key: str, command: Command) -> Reply:
+        """Does not wait for the new map."""
+        if self._topology.is_fetching:
+            raise ConnectionError("the slot map is empty")
+        return super().command(key, command)
+
+
+class SlotZeroIsNoSlot(Topology):
+    """Takes slot 0 for a command without a key, which may go to any node."""
+
+    def shard_of(self, key: str) -> Shard:
+        """Sends the keys of slot 0 to the master of another slot."""
+        return super().shard_of(key if slot_of(key) else "a")
+
+
+class DecodesEachRead(Connection):
+    """Turns the bytes of each read into text, even if a character continues in the next."""
+
+    def _receive(self) -> None:
+        length = len(self._received)
+        super()._receive()
+        text = self._received[length:].decode(errors="surrogateescape")
+        self._received = self._received[:length] + text.encode(errors="replace")
+
+
+class PoolThatDecodesEachRead(Pool):
+    """Has such connections."""
+
+    def _open(self, address: Address) -> Connection:
+        return DecodesEachRead(address, self._dial(address))
+
+
+class SplitsAtFirstColon(Topology):
+    """Expects no colon in the host of a redirect."""
+
+    def follow(self, redirect: ServerError, sender: Address) -> Address:
+        """Finds no port in an IPv6 address."""
+        if str(redirect).count(":") > 1:
+            raise ConnectionError("the port is not a number")
+        return super().follow(redirect, sender)
+
+
+class OnlyFirstSeed(Topology):
+    """Needs its first seed to start."""
+
+    def _sources(self) -> list[Address]:
+        return super()._sources() if self.loaded.is_set() else self._seeds[:1]
+
+
+class NoReadonly(Client):
+    """Reads from replicas without READONLY, and fetches the map after each of their redirects."""
+
+    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool) -> None:
+        super().__init__(seeds, timeout, replicas=False)
+        self._replicas = replicas
+
+    def _settle(self, job: Job, replies: list[Reply], node: Address) -> None:
+        super()._settle(job, replies, node)
+        if not job.done:
+            self._topology._ask(node)
+
+
+class NoNewChannelAfterFault(Client):
+    """Restores its subscriptions after a fault, but takes no new ones."""
+
+    _first_master: Address | None = None
+
+    def subscribe(self, command: str, channel: str, listener: Listener) -> None:
+        """Ignores the channel if the map has changed since the first subscription."""
+        master = self._topology.shard_of("b").master
+        self._first_master = self._first_master or master
+        if master == self._first_master:
+            super().subscribe(command, channel, listener)
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -204,4 +298,11 @@ DEFECTS = {
     "leaks-on-refresh": client_with(pool_type=LeaksOnRefresh),
     "close-leaves-connections": client_with(pool_type=CloseLeavesConnections),
     "dies-on-connection-error": client_with(topology_type=DiesOnConnectionError),
+    "fails-while-fetching": FailsWhileFetching,
+    "slot-zero-is-no-slot": client_with(topology_type=SlotZeroIsNoSlot),
+    "decodes-each-read": client_with(pool_type=PoolThatDecodesEachRead),
+    "splits-at-first-colon": client_with(topology_type=SplitsAtFirstColon),
+    "only-first-seed": client_with(topology_type=OnlyFirstSeed),
+    "no-readonly": NoReadonly,
+    "no-new-channel-after-fault": NoNewChannelAfterFault,
 }

@@ -150,10 +150,18 @@ impl Script {
         format!("move-slot {} {to}\nadvance 1s", self.slot)
     }
 
-    /// Changes a setting of these nodes, which are separated by blanks.
-    pub(super) fn configure(&self, nodes: &str, name: &str, value: &str) -> String {
+    /// Sends a command to these nodes, which are separated by blanks.
+    pub(super) fn command(&self, nodes: &str, argv: &[&str]) -> String {
         let nodes: Vec<&str> = nodes.split(' ').collect();
-        json!({ "command": { "node": nodes, "argv": ["CONFIG", "SET", name, value] } }).to_string()
+        json!({ "command": { "node": nodes, "argv": argv } }).to_string()
+    }
+
+    pub(super) fn configure(&self, nodes: &str, name: &str, value: &str) -> String {
+        self.command(nodes, &["CONFIG", "SET", name, value])
+    }
+
+    pub(super) fn require_coverage(&self, is_required: bool) -> String {
+        self.configure("all", "cluster-require-full-coverage", if is_required { "yes" } else { "no" })
     }
 
     fn node_timeouts(&self, count: i64) -> String {

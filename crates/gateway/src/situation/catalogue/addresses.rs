@@ -1,0 +1,100 @@
+//! Situations in which nodes restart, get new addresses, or are named in another way.
+
+use serde_json::json;
+
+use super::Written;
+use super::slots::{move_in_halves, slot_half_moved};
+use crate::gateway::CLIENTS_NAME;
+use crate::situation::Service::{Full, Partial};
+use crate::situation::Symptom;
+use crate::situation::script::Script;
+
+pub(super) fn rollout(script: &mut Script, moves_nodes: bool) -> Written {
+    for node in script.all() {
+        let (mut says, mut orders) = match moves_nodes {
+            true => (format!("{node} restarts at a new address"), script.move_node(&node)),
+            false => (format!("{node} restarts"), format!("reboot {node}\n{}", script.until_whole())),
+        };
+        if let Some(replica) = script.replicas_of(&node).first() {
+            says = format!("{replica} takes over, and {says}");
+            orders = format!("{}\n{orders}", script.fail_over(replica));
+        }
+        script.step(Full, says, orders);
+    }
+    Ok(())
+}
+
+pub(super) fn new_address(script: &mut Script) -> Written {
+    let master = script.master.clone();
+    script.step(Partial, format!("the master {master} is killed"), format!("crash {master}"));
+    script.step(Full, format!("{master} restarts at a new address"), script.start_elsewhere(&master));
+    Ok(())
+}
+
+pub(super) fn address_reused(script: &mut Script) -> Written {
+    let (master, other) = (script.master.clone(), script.other_master()?);
+    let restart = json!({ "restart": other, "old-address-of": master });
+    let orders = format!("{}\ncrash {other}\n{restart}\n{}", script.move_node(&master), script.until_whole());
+    script.step(
+        Full,
+        format!("{master} restarts at a new address, and {other} at the old one of {master}"),
+        orders,
+    );
+    Ok(())
+}
+
+/// The nodes move in turn, or they would not find each other. The partition hides that from the client.
+pub(super) fn all_addresses_change(script: &mut Script) -> Written {
+    let moves: Vec<String> = script.all().iter().map(|node| script.move_node(node)).collect();
+    let orders = format!("partition {CLIENTS_NAME}\n{}\nheal\nkill-connections all", moves.join("\n"));
+    script.step(Full, "all nodes restart at new addresses".to_owned(), orders);
+    Ok(())
+}
+
+pub(super) fn seed_moves(script: &mut Script) -> Written {
+    let (master, other, whole) = (script.master.clone(), script.other_master()?, script.until_whole());
+    let orders = format!("crash {master}\nseed {other}\n{}", script.until_replaced()?);
+    script.step(
+        Full,
+        format!("the master {master} is replaced, and the seed address leads to {other}"),
+        orders,
+    );
+    script.step(
+        Full,
+        format!("{master} returns as a replica"),
+        format!("restart {master}\nseed any\n{whole}"),
+    );
+    Ok(())
+}
+
+pub(super) fn lost_seed(script: &mut Script, fault: &str) -> Written {
+    let (master, replaced, whole) = (script.master.clone(), script.until_replaced()?, script.until_whole());
+    let symptom = if fault == "crash" { Symptom::Usual } else { Symptom::Silence };
+    let says = format!("the master {master} is gone, and has been replaced");
+    script.step(Full, says, format!("{fault} {master}\n{replaced}")).with(symptom);
+    script.step(Full, format!("{master} returns as a replica"), format!("restart {master}\n{whole}"));
+    Ok(())
+}
+
+/// Both the map and the redirects name nodes in this way. At the end they use IP addresses, because a node that restarts
+/// would forget its name.
+pub(super) fn endpoints(script: &mut Script, kind: &str) -> Written {
+    let target = script.move_target()?;
+    let name = |name| script.configure("all", "cluster-announce-hostname", name);
+    let prefer = |kind| script.configure("all", "cluster-preferred-endpoint-type", kind);
+    // Gossip has to spread the names before they are used.
+    let orders = format!("{}\n{}\n{}", name("localhost"), script.until_failed(), prefer(kind));
+    let repair = format!("{}\n{}", prefer("ip"), name(""));
+    script.step(Full, format!("the nodes prefer the endpoint type {kind}"), orders);
+    move_in_halves(script, &target);
+    script.step(Full, "the nodes announce IP addresses again".to_owned(), repair);
+    Ok(())
+}
+
+/// The addresses are the IPv4-mapped form of the usual ones, so the nodes need not listen elsewhere.
+pub(super) fn ipv6(script: &mut Script) -> Written {
+    script.step(Full, "the nodes announce IPv6 addresses".to_owned(), "announce-ipv6".to_owned());
+    slot_half_moved(script)?;
+    script.step(Full, "the nodes announce IPv4 addresses again".to_owned(), "heal".to_owned());
+    Ok(())
+}

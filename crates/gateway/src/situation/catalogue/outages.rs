@@ -1,0 +1,88 @@
+//! Situations in which a client can reach no node, or none of a shard.
+
+use super::Written;
+use crate::gateway::CLIENTS_NAME;
+use crate::situation::Service::{Full, None as NoService, Partial};
+use crate::situation::Symptom;
+use crate::situation::script::Script;
+
+pub(super) fn total_outage(script: &mut Script) -> Written {
+    let (all, whole) = (script.all().join(" "), script.until_whole());
+    script.step(NoService, "all nodes are killed".to_owned(), format!("crash {all}"));
+    script.step(Full, "all nodes start again".to_owned(), format!("restart {all}\n{whole}"));
+    Ok(())
+}
+
+/// The partition hides from the client that the master is back for a moment, without which no replica has data to offer.
+pub(super) fn long_outage(script: &mut Script) -> Written {
+    let (master, all) = (script.master.clone(), script.all().join(" "));
+    let (replaced, whole) = (script.until_replaced()?, script.until_whole());
+    let repair =
+        format!("partition {CLIENTS_NAME}\nrestart {all}\n{whole}\ncrash {master}\n{replaced}\nheal");
+    script
+        .step(NoService, "all nodes are killed".to_owned(), format!("crash {all}"))
+        .with(Symptom::LongOutage);
+    script.step(Full, format!("all nodes but {master} are back, and a replica has replaced it"), repair);
+    script.step(Full, format!("{master} returns as a replica"), format!("restart {master}\n{whole}"));
+    Ok(())
+}
+
+pub(super) fn silent_outage(script: &mut Script) -> Written {
+    let (all, whole) = (script.all().join(" "), script.until_whole());
+    let fault = format!("crash {all}\nadvance 100ms\npartition {CLIENTS_NAME}");
+    script
+        .step(NoService, "all nodes are killed, and cannot be reached".to_owned(), fault)
+        .with(Symptom::LongOutage);
+    script.step(Full, "all nodes start again".to_owned(), format!("restart {all}\n{whole}\nheal"));
+    Ok(())
+}
+
+pub(super) fn cluster_down(script: &mut Script) -> Written {
+    dead_shard(script, true)
+}
+
+pub(super) fn shard_lost(script: &mut Script) -> Written {
+    dead_shard(script, false)
+}
+
+fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
+    script.other_master()?;
+    let (shard, whole) = (script.shard(), script.until_whole());
+    let coverage = |is_needed| script.require_coverage(is_needed);
+    let fault = format!("{}\ncrash {shard}\n{}", coverage(needs_coverage), script.until_failed());
+    let repair =
+        format!("restart {shard}\n{whole}\n{}", coverage(script.settings.cluster_require_full_coverage));
+    let (service, result) = match needs_coverage {
+        false if script.masters().len() < 3 => {
+            return Err("the other masters would have no majority".to_owned());
+        }
+        false => (Partial, "the other shards go on"),
+        true => (NoService, "the cluster is down"),
+    };
+    let symptom = if needs_coverage { Symptom::Usual } else { Symptom::LongOutage };
+    script
+        .step(service, format!("the shard of {} is killed, and {result}", script.master), fault)
+        .with(symptom);
+    script.step(Full, "the shard starts again".to_owned(), repair);
+    Ok(())
+}
+
+pub(super) fn client_cut_off(script: &mut Script) -> Written {
+    let says = "the client is cut off from all nodes".to_owned();
+    script.step(NoService, says, format!("partition {CLIENTS_NAME}")).with(Symptom::Silence);
+    // TCP may wait long before it sends lost packets again.
+    script.step(Full, "the network is back".to_owned(), "heal\nadvance 10s".to_owned());
+    Ok(())
+}
+
+/// The client finds out from the replies to what it sends on new connections, such as its subscriptions.
+pub(super) fn missed_changes(script: &mut Script) -> Written {
+    let (target, replica) = (script.move_target()?, script.replica()?);
+    let changes = format!("{}\n{}", script.move_slot(&target), script.fail_over(&replica));
+    let says = format!(
+        "the client is disconnected, slot {} moves to {target}, and {replica} takes over",
+        script.slot
+    );
+    script.step(Full, says, format!("partition {CLIENTS_NAME}\n{changes}\nkill-connections all\nheal"));
+    Ok(())
+}
