@@ -153,8 +153,9 @@ impl Trial<'_> {
         let seeds = self.session.cluster.seeds(only.map_or(Seeds::SeedPort, |it| it.seeds), self.target);
         let seeds = seeds.map_err(Stop::Obstacle)?;
         let mut steps = only.filter(|it| it.starts_before_client).map(|it| self.steps(it)).transpose()?;
-        if let Some(first) = steps.as_mut().map(|steps| steps.remove(0)) {
-            self.session.log.tell(first.says);
+        let first = steps.as_mut().map(|steps| steps.remove(0));
+        if let Some(first) = &first {
+            self.session.log.tell(first.says.clone());
             self.session.give(&first.orders)?;
         }
         self.session.log.tell("the client starts".to_owned());
@@ -162,6 +163,10 @@ impl Trial<'_> {
             (self.session.traffic.timeout().as_millis() as u64, self.test.workload == Workload::ReplicaReads);
         self.connect =
             json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
+        if first.is_some_and(|first| first.service == Service::None) {
+            self.client = Client::Closed;
+            return self.connect_during_fault().map(|()| steps);
+        }
         match self.trouble_at_start()? {
             None => self.session.log.end_step(),
             Some(trouble) if steps.is_some() || self.test.is_baseline() => {

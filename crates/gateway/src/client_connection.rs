@@ -66,6 +66,8 @@ pub(crate) struct ClientConnection {
     unsent: OutputBuffer,
     /// Set while its output is sent in pieces.
     pieces: Option<Pieces>,
+    /// Whether it breaks in the middle of its next output.
+    truncates_output: bool,
     /// The number of commands that it may still send before it is dropped; `None` for any number.
     commands_left: Option<u64>,
     /// Close the connection as soon as all replies are sent.
@@ -150,6 +152,7 @@ impl ClientConnection {
             version: RespVersion::Resp2,
             unsent: OutputBuffer::default(),
             pieces: None,
+            truncates_output: false,
             commands_left: None,
             closes_when_sent: false,
             closes_after_write: false,
@@ -202,13 +205,19 @@ impl ClientConnection {
         self.pieces.get_or_insert_default();
     }
 
+    /// Closes the connection in the middle of its next output.
+    pub(crate) fn truncate_output(&mut self) {
+        self.truncates_output = true;
+    }
+
     /// Drops the connection at the first command after this many.
     pub(crate) fn limit_commands(&mut self, count: u64) {
         self.commands_left = Some(count);
     }
 
-    /// Undoes [`Self::split_output`] and [`Self::limit_commands`].
+    /// Undoes [`Self::split_output`], [`Self::truncate_output`] and [`Self::limit_commands`].
     pub(crate) fn end_faults(&mut self) {
+        self.truncates_output = false;
         (self.pieces, self.commands_left) = (None, None);
     }
 
@@ -477,6 +486,10 @@ impl ClientConnection {
     /// Sends as much as the socket accepts. Returns `false` if the connection is over.
     pub(crate) fn flush(&mut self, cutter: &mut Cutter) -> bool {
         if self.is_aborted {
+            return false;
+        }
+        if self.truncates_output && self.unsent.len() > 0 {
+            self.unsent.send_at_most(&mut self.socket, self.unsent.len() / 2);
             return false;
         }
         let is_open = match &mut self.pieces {

@@ -1,4 +1,5 @@
-//! Faults on the connections of real clients: `kill-connections`, `split-replies` and `drop-connections`.
+//! Faults on the connections of real clients: `kill-connections`, `truncate-replies`, `split-replies` and
+//! `drop-connections`.
 //!
 //! The last two belong to a node's place and not to its process, so they outlast a restart.
 
@@ -12,13 +13,17 @@ use crate::client_connection::ClientConnection;
 use crate::client_log::client_line;
 use crate::control::Started;
 
+const NO_CONNECTION: &str = "nothing has changed: no client is connected there";
 const KILL_USAGE: &str = "usage: kill-connections <node> … [rst]";
+const TRUNCATE_USAGE: &str = "usage: truncate-replies <node> …";
 const SPLIT_USAGE: &str = "usage: split-replies <node> …";
 const DROP_USAGE: &str = "usage: drop-connections <node> … <number of commands>";
 
 /// The faults that last until `heal` or `reset`.
 #[derive(Debug, Default)]
 pub(crate) struct ConnectionFaults {
+    /// Whether connections may still wait for the output that breaks them.
+    is_truncating: bool,
     splitting: BTreeSet<Place>,
     /// The number of commands that a new connection to the node gets answered.
     dropping: BTreeMap<Place, u64>,
@@ -41,7 +46,7 @@ impl Gateway {
         };
         let killed = self.connections_to(&self.struck_nodes(targets, KILL_USAGE)?);
         if killed.is_empty() {
-            return Ok(Started::with_remark("nothing has changed: no client is connected there".to_owned()));
+            return Ok(Started::with_remark(NO_CONNECTION.to_owned()));
         }
         for connection in killed {
             if resets {
@@ -52,6 +57,20 @@ impl Gateway {
                 if resets { "kill-connections rst" } else { "kill-connections" },
             );
         }
+        Ok(Started::default())
+    }
+
+    /// The open connections to some nodes will break in the middle of their next output.
+    pub(crate) fn truncate_replies(&mut self, targets: &[&str]) -> Result<Started, String> {
+        let nodes = self.struck_nodes(targets, TRUNCATE_USAGE)?;
+        let connections = self.connections_to(&nodes);
+        self.connection_faults.is_truncating = true;
+        if connections.is_empty() {
+            return Ok(Started::with_remark(NO_CONNECTION.to_owned()));
+        }
+        connections.into_iter().for_each(|it| self.change_client(it, &ClientConnection::truncate_output));
+        let what = format!("will get half of the next reply on each connection to {}", self.names_of(&nodes));
+        self.tell(Symbol::Fault, what, "truncate-replies");
         Ok(Started::default())
     }
 
@@ -111,12 +130,14 @@ impl Gateway {
     /// Whether a `heal` has anything to end at the gateway.
     pub(crate) fn has_connection_faults(&self) -> bool {
         !(self.connection_faults.splitting.is_empty() && self.connection_faults.dropping.is_empty())
+            || self.connection_faults.is_truncating
             || self.mapped_addresses.is_some()
     }
 
     /// Ends the lasting faults, also for the connections that are open.
     pub(crate) fn heal_connections(&mut self) {
         let faults = &mut self.connection_faults;
+        faults.is_truncating = false;
         let (splitting, dropping) =
             (std::mem::take(&mut faults.splitting), std::mem::take(&mut faults.dropping));
         if !splitting.is_empty() {

@@ -41,6 +41,7 @@ impl Gateway {
             ("remove-shard", [node]) => self.remove_shard(node),
             ("remove-shard", _) => usage("remove-shard <node>"),
             ("kill-connections", words) => self.kill_connections(words),
+            ("truncate-replies", nodes) => self.truncate_replies(nodes),
             ("split-replies", nodes) => self.split_replies(nodes),
             ("drop-connections", words) => self.drop_connections(words),
             ("announce-ipv6", []) => self.announce_ipv6(),

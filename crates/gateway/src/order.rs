@@ -21,6 +21,7 @@ const HELP: &[&str] = &[
     "remove-shard <node>: moves the slots of its shard to the other masters, and removes the shard's nodes.",
     "seed <node>|any: returns a further, stable address whose new connections lead to this node, or to any.",
     "kill-connections <node> … [rst]: closes the connections of real clients to these nodes; rst resets them.",
+    "truncate-replies <node> …: the open connections to these nodes break in the middle of their next reply.",
     "split-replies <node> …: real clients get the replies of these nodes in pieces, until heal.",
     "drop-connections <node> … <count>: these nodes close each new connection after so many commands, until heal.",
     "inject-reply <node> <count> <reply>: the next commands with keys get this reply, and are not executed.",

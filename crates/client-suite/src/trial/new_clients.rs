@@ -1,4 +1,5 @@
-//! The workload `new-clients`: an application that is restarted after each step, also in the middle of a fault.
+//! Clients that are created while the cluster has a fault, and the workload `new-clients`, which replaces its client
+//! after each step.
 
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ const PATIENCE: Duration = Duration::from_secs(1);
 /// The pause of an application before it tries again to create its client.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The state of a trial's client. In the other workloads it is always `Working`.
+/// The state of a trial's client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Client {
     Closed,
@@ -47,6 +48,11 @@ impl Trial<'_> {
         if matches!(self.client, Client::Working | Client::Unproven) {
             self.close_if_idle()?;
         }
+        self.connect_during_fault()
+    }
+
+    /// Tries once to create a client if there is none, and lets it meet the fault.
+    pub(super) fn connect_during_fault(&mut self) -> Result<(), Stop> {
         if self.client == Client::Closed {
             self.try_to_connect(PATIENCE)?;
         }

@@ -232,6 +232,24 @@ class PoolThatDecodesEachRead(Pool):
         return DecodesEachRead(address, self._dial(address))
 
 
+class KeepsHalfReply(Pool):
+    """Does not reset the parser when it connects to a node again."""
+
+    def __init__(self, timeout: float, replicas: bool) -> None:
+        super().__init__(timeout, replicas)
+        self._rests: dict[Address, bytes] = {}
+
+    def discard(self, connection: Connection, error: Exception | None = None) -> None:
+        """Remembers what the connection has not parsed."""
+        self._rests[connection.address] = connection._received
+        super().discard(connection, error)
+
+    def _open(self, address: Address) -> Connection:
+        connection = super()._open(address)
+        connection._received = self._rests.pop(address, b"")
+        return connection
+
+
 class SplitsAtFirstColon(Topology):
     """Expects no colon in the host of a redirect."""
 
@@ -301,6 +319,7 @@ DEFECTS = {
     "fails-while-fetching": FailsWhileFetching,
     "slot-zero-is-no-slot": client_with(topology_type=SlotZeroIsNoSlot),
     "decodes-each-read": client_with(pool_type=PoolThatDecodesEachRead),
+    "keeps-half-reply": client_with(pool_type=KeepsHalfReply),
     "splits-at-first-colon": client_with(topology_type=SplitsAtFirstColon),
     "only-first-seed": client_with(topology_type=OnlyFirstSeed),
     "no-readonly": NoReadonly,

@@ -66,6 +66,8 @@ pub(super) static ALL: &[Situation] = &[
     situation("total-outage", "all nodes are killed, and return", outages::total_outage),
     situation("long-outage", "all nodes are killed for a long time, and a master does not return with them", outages::long_outage),
     situation("silent-outage", "all nodes are killed, and for a long time not even a connect is answered", outages::silent_outage),
+    situation("starts-in-outage", "the client starts while all nodes are down", outages::total_outage)
+        .before_client().needing(Needs::Requests),
     situation("cluster-down", "a whole shard dies, and the others reply CLUSTERDOWN", outages::cluster_down),
     situation("shard-lost", "a whole shard dies, and the others go on without full coverage", outages::shard_lost),
     situation("client-cut-off", "the client can reach no node for a while", outages::client_cut_off),
@@ -74,6 +76,7 @@ pub(super) static ALL: &[Situation] = &[
     situation("connections-killed", "all connections are closed, three times", |script| connections::closed(script, "close", "")),
     situation("connections-reset", "all connections are reset, three times", |script| connections::closed(script, "reset", " rst")),
     situation("handshake-interrupted", "new connections are closed after up to three commands", connections::handshake_interrupted),
+    situation("truncated-replies", "connections break in the middle of a reply, four times", connections::truncated_replies),
     situation("split-replies", "replies and messages arrive in pieces", connections::split_replies),
 
     situation("slow-master-crashes", "master-crashes on a slow network", |script| slow(script, failovers::master_crashes)),

@@ -1,4 +1,4 @@
-//! Connections that are reset, that carry replies in pieces, or that end during the handshake.
+//! Connections that are reset, that carry replies in pieces, or that end during a reply or the handshake.
 
 use std::collections::BTreeSet;
 use std::io::{ErrorKind, Read};
@@ -77,6 +77,21 @@ fn split_output_is_delivered_before_a_close() {
     let kill_self = format!("CLIENT KILL ID {} SKIPME no", n1.ask("CLIENT ID"));
     assert_eq!(n1.ask_all(&["ECHO before", &kill_self]), ["before", "1"]);
     assert_eq!(n1.read_reply(), None);
+}
+
+#[test]
+fn open_connections_break_in_the_middle_of_their_next_reply() {
+    let stage = Stage::new();
+    let (mut hit, mut spared, mut half) = (stage.client("n1"), stage.client("n1"), String::new());
+    assert_eq!([hit.ask("PING"), spared.ask("PING")], ["PONG"; 2]);
+    stage.play(&["truncate-replies n1"]);
+    hit.send(&["ECHO abcdefghi"]);
+    hit.socket.read_to_string(&mut half).expect("an orderly close");
+    assert_eq!(half, "$9\r\nabc");
+    assert_eq!(stage.client("n1").ask("PING"), "PONG");
+    stage.play(&["heal"]);
+    assert_eq!(spared.ask("PING"), "PONG");
+    stage.assert_sound();
 }
 
 #[test]

@@ -38,6 +38,15 @@ pub(super) fn handshake_interrupted(script: &mut Script) -> Written {
     Ok(())
 }
 
+pub(super) fn truncated_replies(script: &mut Script) -> Written {
+    for _ in 0..4 {
+        let says = "all connections break in the middle of their next reply".to_owned();
+        script.step(Full, says, "truncate-replies all".to_owned());
+    }
+    script.step(Full, "replies arrive whole again".to_owned(), "heal".to_owned());
+    Ok(())
+}
+
 /// The moves make the client read redirects and maps, and the new connections the replies of its handshake.
 pub(super) fn split_replies(script: &mut Script) -> Written {
     script.step(Seamless, "replies begin to arrive in pieces".to_owned(), "split-replies all".to_owned());
