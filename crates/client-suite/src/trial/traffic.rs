@@ -22,6 +22,8 @@ const PAUSE: Duration = Duration::from_millis(25);
 const PUSH_DELAY: Duration = Duration::from_millis(60);
 /// The client's timeout, beyond the time for which a request blocks.
 const TIMEOUT: Duration = Duration::from_millis(500);
+/// An event loop starts its timers from the time at which its turn began, so they can fire a little early.
+const TIMER_ERROR: Duration = Duration::from_millis(20);
 /// A lane works after this many successes in a row. Once it has relapsed it needs more, so that luck is not enough for a
 /// client that tries a dead node every other time.
 const STREAK: u32 = 4;
@@ -238,7 +240,8 @@ impl Traffic {
         let answer = pending.request.judge(result);
         // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.
         let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
-        let is_seamless = pending.is_seamless && (is_redirect || at - pending.sent < self.timeout());
+        let may_have_timed_out = at - pending.sent + TIMER_ERROR >= self.timeout();
+        let is_seamless = pending.is_seamless && (is_redirect || !may_have_timed_out);
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
         let error = match &answer {
             Answer::Error(error) => Some(error.clone()),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import binascii
+import itertools
 import threading
 import time
 from collections.abc import Sequence
@@ -46,7 +47,7 @@ class Topology:
 
     def masters(self) -> list[Address]:
         """Returns the masters of all slots."""
-        shards = set(self._shards)
+        shards = {shard for shard, _ in itertools.groupby(self._shards)}
         if None in shards:
             raise ConnectionError("some slots have no known master")
         return sorted({shard.master for shard in shards if shard})

@@ -1,7 +1,7 @@
 //! Situations that disturb connections or single replies, while the cluster stays whole.
 
 use super::Written;
-use super::slots::move_back_and_forth;
+use super::slots::six_moves;
 use crate::situation::Service::{Full, None as NoService, Partial, Seamless};
 use crate::situation::Symptom;
 use crate::situation::script::Script;
@@ -50,7 +50,7 @@ pub(super) fn truncated_replies(script: &mut Script) -> Written {
 /// The moves make the client read redirects and maps, and the new connections the replies of its handshake.
 pub(super) fn split_replies(script: &mut Script) -> Written {
     script.step(Seamless, "replies begin to arrive in pieces".to_owned(), "split-replies all".to_owned());
-    move_back_and_forth(script, 6)?;
+    six_moves(script)?;
     script.step(Full, "all nodes close their connections".to_owned(), "kill-connections all".to_owned());
     script.step(Full, "replies arrive whole again".to_owned(), "heal".to_owned());
     Ok(())

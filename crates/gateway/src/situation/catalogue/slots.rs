@@ -10,7 +10,12 @@ pub(super) fn slot_moves(script: &mut Script) -> Written {
     move_back_and_forth(script, 12)
 }
 
-pub(super) fn move_back_and_forth(script: &mut Script, moves: usize) -> Written {
+/// Some clients fetch the map only at every fifth redirect.
+pub(super) fn six_moves(script: &mut Script) -> Written {
+    move_back_and_forth(script, 6)
+}
+
+fn move_back_and_forth(script: &mut Script, moves: usize) -> Written {
     let pair = [script.move_target()?, script.master.clone()];
     for node in pair.iter().cycle().take(moves) {
         script.step(Seamless, format!("slot {} moves to {node}", script.slot), script.move_slot(node));
