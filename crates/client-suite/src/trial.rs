@@ -76,6 +76,7 @@ pub(crate) fn run(
         connect: Value::Null,
         client: Client::Working,
         has_failed_connect: false,
+        usual_connections: None,
     };
     let ending = trial.play();
     let (has_answered, mut log) = (trial.session.has_answered, trial.session.log);
@@ -117,12 +118,13 @@ struct Trial<'a> {
     client: Client,
     /// Whether a `connect` has failed, and so left nothing that could be closed.
     has_failed_connect: bool,
+    /// The most connections to one node when the client first worked.
+    usual_connections: Option<u64>,
 }
 
 impl Trial<'_> {
     fn play(&mut self) -> Result<(), Stop> {
         let mut early_steps = self.start_client()?;
-        let connections_at_start = load::most_connections(&self.session.cluster.activity()).1;
         self.aim();
         for situation in &self.test.situations {
             let steps = early_steps.take().map_or_else(|| self.steps(situation), Ok)?;
@@ -137,7 +139,7 @@ impl Trial<'_> {
                 self.take_step(&self.steps(killed)?[0], &spared)?;
             }
         }
-        self.end(connections_at_start)
+        self.end()
     }
 
     fn steps(&self, situation: &Situation) -> Result<Vec<Step>, Stop> {
@@ -326,7 +328,17 @@ impl Trial<'_> {
     /// Waits until all lanes work; otherwise returns the trouble of one that does not.
     fn trouble_within(&mut self, limit: Duration) -> Result<Option<String>, Stop> {
         self.session.wait(limit, &|session| session.traffic.lanes.iter().all(Lane::works))?;
-        Ok(self.session.traffic.lanes.iter().find(|lane| !lane.works()).map(|lane| self.trouble(lane, limit)))
+        let trouble = self
+            .session
+            .traffic
+            .lanes
+            .iter()
+            .find(|lane| !lane.works())
+            .map(|lane| self.trouble(lane, limit));
+        if trouble.is_none() && self.usual_connections.is_none() {
+            self.usual_connections = Some(load::most_connections(&self.session.cluster.activity()).1);
+        }
+        Ok(trouble)
     }
 
     fn trouble(&self, lane: &Lane, limit: Duration) -> String {

@@ -132,7 +132,7 @@ impl GatewayClients {
         if self.any_is_pausing { PAUSE } else { Duration::MAX }
     }
 
-    /// Ends `split-replies` and `drop-connections` for all clients.
+    /// Ends `split-replies`, `truncate-replies` and `drop-connections` for all clients.
     pub(crate) fn end_faults(&mut self) {
         self.all.values_mut().for_each(ClientConnection::end_faults);
     }

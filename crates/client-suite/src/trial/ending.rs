@@ -6,8 +6,9 @@ use serde_json::json;
 
 use super::data::{TAGS, UNUSUAL_KEYS};
 use super::log::seconds;
+use super::request::names_redirect;
 use super::session::{Session, Stop};
-use super::traffic::{Lane, names_redirect};
+use super::traffic::Lane;
 use super::{STORM_TIME, Trial, load};
 use crate::{Check, Finding, Workload};
 
@@ -20,8 +21,7 @@ const CALM_OVERHEAD: u64 = 3;
 const READS_PER_KEY: u64 = 8;
 
 impl Trial<'_> {
-    /// `connections_at_start` are the most that the client had to one node before the first step.
-    pub(super) fn end(&mut self, connections_at_start: u64) -> Result<(), Stop> {
+    pub(super) fn end(&mut self) -> Result<(), Stop> {
         self.watch_calm_cluster()?;
         self.check_commands()?;
         self.session.traffic.check_failed_writes(&mut self.session.cluster, &mut self.session.log);
@@ -31,7 +31,7 @@ impl Trial<'_> {
         if self.test.workload == Workload::Varied && self.test.is_baseline() {
             self.check_slots_of_keys()?;
         }
-        self.close_client(connections_at_start)
+        self.close_client()
     }
 
     /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
@@ -113,9 +113,13 @@ impl Trial<'_> {
         for _ in 0..READS_PER_KEY {
             if let Some(trouble) = self.session.call(request.clone(), self.conditions.limit)? {
                 // A library may refuse a key.
-                let is_failure = names_redirect(&trouble) || !self.session.adapter.is_idle();
-                let text = format!("with the key \"{key}\", the {trouble}");
-                return Ok(Some(Finding { check: Check::Redirects, is_failure, text }));
+                let (text, is_failure) =
+                    (format!("with the key \"{key}\", the {trouble}"), names_redirect(&trouble));
+                if self.session.adapter.is_idle() {
+                    return Ok(Some(Finding { check: Check::Redirects, is_failure, text }));
+                }
+                self.session.log.find(Finding::failure(Check::Redirects, text));
+                return Err(Stop::GivenUp);
             }
         }
         let redirects = self.load().since(&before).errors("MOVED");
@@ -154,7 +158,8 @@ impl Trial<'_> {
         Ok(())
     }
 
-    fn close_client(&mut self, connections_at_start: u64) -> Result<(), Stop> {
+    fn close_client(&mut self) -> Result<(), Stop> {
+        let connections_at_start = self.usual_connections.expect("the client has worked on the calm cluster");
         self.rest()?;
         let (session, limit, is_failure) =
             (&mut self.session, self.conditions.limit, !self.has_failed_connect);

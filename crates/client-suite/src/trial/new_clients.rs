@@ -35,10 +35,13 @@ impl Trial<'_> {
         if matches!(step.service, Service::Partial | Service::None) {
             return self.replace_during_fault();
         }
-        // How an old client recovers is judged in the other workloads.
+        // How an old client recovers is judged in the other workloads, unless it is too busy to be closed.
         if self.client == Client::Working {
             self.session.pass(LAST_MOMENT)?;
-            self.close_if_idle()?;
+            if !self.close_if_idle()? {
+                self.await_recovery(step)?;
+                self.close_if_idle()?;
+            }
         }
         self.await_recovery(step)
     }
@@ -59,32 +62,49 @@ impl Trial<'_> {
         self.session.pass(OUTAGE)
     }
 
-    /// Not every library may be closed while it is in use.
-    fn close_if_idle(&mut self) -> Result<(), Stop> {
+    /// Not every library may be closed while it is in use. Returns whether the client is closed.
+    fn close_if_idle(&mut self) -> Result<bool, Stop> {
         if !self.session.rest(PATIENCE)? {
+            self.session
+                .log
+                .tell("  the client is kept, because it has not answered all requests".to_owned());
             self.session.is_busy = true;
-            return Ok(());
+            return Ok(false);
         }
         self.session.log.tell("  the client is closed, and a new one starts".to_owned());
         self.client = Client::Closed;
         self.session.traffic.start_count();
-        let Some(trouble) = self.session.call(json!({ "op": "close" }), self.conditions.limit)? else {
-            return Ok(());
-        };
-        self.session.log.find(Finding::remark(Check::NoLeak, trouble));
-        // What is left of it is no fault of the next client, and the protocol allows only one at a time.
-        Err(Stop::Obstacle("the old client could not be closed".to_owned()))
+        let trouble = self.session.call(json!({ "op": "close" }), self.conditions.limit)?;
+        trouble.into_iter().for_each(|it| self.session.log.find(Finding::remark(Check::NoLeak, it)));
+        match self.session.adapter.is_idle() {
+            true => Ok(true),
+            false => {
+                Err(Stop::Obstacle("no new client can start, because close has had no answer".to_owned()))
+            }
+        }
     }
 
-    /// Waits until there is a client, and creates it as often as that fails. Otherwise returns what went wrong last.
+    /// Waits until there is a client, and creates it as often as that fails. Otherwise returns what went wrong.
     pub(super) fn await_client(&mut self, limit: Duration) -> Result<Option<String>, Stop> {
-        let end = self.session.log.now() + limit;
+        let (end, mut error) = (self.session.log.now() + limit, None);
         while matches!(self.client, Client::Closed | Client::Starting) {
-            match self.try_to_connect(end.saturating_sub(self.session.log.now()))? {
-                Some(trouble) if self.session.log.now() + RETRY_PAUSE >= end => return Ok(Some(trouble)),
-                Some(_) => self.session.pass(RETRY_PAUSE)?,
-                None => {}
+            let began_in_fault = self.client == Client::Starting;
+            let Some(trouble) = self.try_to_connect(end.saturating_sub(self.session.log.now()))? else {
+                break;
+            };
+            if self.client == Client::Closed && !began_in_fault {
+                error = Some(trouble.clone());
             }
+            // The last attempt has only the rest of the time, so an earlier error says more.
+            if self.session.log.now() + RETRY_PAUSE >= end {
+                return Ok(error.or(Some(trouble)));
+            }
+            self.session.pass(RETRY_PAUSE)?;
+        }
+        if let Some(error) = error {
+            self.session
+                .log
+                .find(Finding::remark(Check::Recovers, format!("although the cluster works, {error}")));
         }
         self.client = Client::Working;
         Ok(None)

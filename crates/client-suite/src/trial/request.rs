@@ -1,7 +1,7 @@
 //! The requests of each workload, and whether an answer is theirs.
 //!
-//! No two requests have the same right answer. A write adds a number of its own to a new key, so its reply also shows how
-//! often it was executed.
+//! A stored value names its key, and a write adds a number of its own to a new key. So a reply shows whose it is, and how
+//! often a write was executed.
 
 use serde_json::{Value, json};
 
@@ -124,7 +124,7 @@ impl Request {
     pub(super) fn judge(&self, result: Result<Value, String>) -> Answer {
         match result {
             Ok(reply) => self.expected.compare(&reply),
-            Err(_) if self.expected.has_refusal() => Answer::Empty,
+            Err(error) if self.expected.has_refusal() && !names_redirect(&error) => Answer::Empty,
             Err(error) => Answer::Error(error),
         }
     }
@@ -140,6 +140,12 @@ pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
     Expected::Increment(LEAST_INCREMENT + id).compare(&value.into())
 }
 
+/// Whether an error text speaks of MOVED or ASK, also as in `MovedError`.
+pub(super) fn names_redirect(error: &str) -> bool {
+    let mut words = error.split(|letter: char| !letter.is_ascii_alphabetic()).map(str::to_ascii_lowercase);
+    words.any(|word| ["moved", "movederror", "ask", "askerror"].contains(&word.as_str()))
+}
+
 impl Expected {
     fn has_refusal(&self) -> bool {
         match self {
@@ -149,7 +155,9 @@ impl Expected {
     }
 
     fn compare(&self, reply: &Value) -> Answer {
-        if let Some(error) = reply.get("error").filter(|_| !matches!(self, Expected::Refusal)) {
+        let is_asked_for =
+            |error: &Value| matches!(self, Expected::Refusal) && !names_redirect(&error.to_string());
+        if let Some(error) = reply.get("error").filter(|error| !is_asked_for(error)) {
             return Answer::Error(shortened(&text(error).unwrap_or_else(|| error.to_string())));
         }
         let wrong =
@@ -273,6 +281,9 @@ mod tests {
         let error = json!({ "error": "ERR value is not an integer" });
         assert_eq!(of(Ok(json!([error, 1_000_000_003, null]))), Answer::Right);
         assert_eq!(of(Err("the pipeline has an error".to_owned())), Answer::Empty);
+        for redirect in [Err("MOVED".to_owned()), Ok(json!([{ "error": "MOVED" }, 1_000_000_003, null]))] {
+            assert_eq!(of(redirect), Answer::Error("MOVED".to_owned()));
+        }
         for replies in [json!([1_000_000_003, error, null]), json!([error, 1_000_000_003, ""])] {
             assert!(matches!(of(Ok(replies.clone())), Answer::Wrong(_)), "{replies}");
         }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::cluster::Cluster;
 use super::data::{TAGS, value_of};
 use super::log::Log;
-use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, new_key};
+use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, names_redirect, new_key};
 use crate::adapter::Adapter;
 use crate::{Check, Finding, Greeting, Workload};
 
@@ -201,7 +201,12 @@ impl Traffic {
                 let request = match self.workload {
                     Workload::Varied => {
                         let kind = self.kinds[(lane.turn as usize + index) % self.kinds.len()];
-                        Request::varied(kind, &lane.tags, id, lane.turn)
+                        Request::varied(
+                            kind,
+                            &lane.tags,
+                            id,
+                            lane.turn / self.kinds.len() as u64 + index as u64,
+                        )
                     }
                     workload => Request::new(workload, &lane.tags, id, lane.turn),
                 };
@@ -237,6 +242,7 @@ impl Traffic {
         else {
             return;
         };
+        let is_refused = result.is_err();
         let answer = pending.request.judge(result);
         // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.
         let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
@@ -252,6 +258,8 @@ impl Traffic {
         };
         if let Some(error) = &error {
             log.error(title, error);
+        }
+        if error.is_some() || is_refused {
             self.failed.push((id, title.clone()));
         }
         if pending.count == self.count && answer != Answer::Empty {
@@ -378,12 +386,6 @@ impl Progress {
             (self.streak, self.successes) = (self.streak + 1, self.successes + 1);
         }
     }
-}
-
-/// Whether an error text speaks of MOVED or ASK, also as in `MovedError`.
-pub(super) fn names_redirect(error: &str) -> bool {
-    let mut words = error.split(|letter: char| !letter.is_ascii_alphabetic()).map(str::to_ascii_lowercase);
-    words.any(|word| ["moved", "movederror", "ask", "askerror"].contains(&word.as_str()))
 }
 
 #[cfg(test)]
