@@ -318,7 +318,10 @@ mod tests {
     #[test]
     fn a_greeting_is_checked() {
         let (_, greeting) = start(GREETING).expect("it greets");
-        assert_eq!(greeting.workloads, [Workload::Commands, Workload::Scans]);
+        assert_eq!(
+            greeting.workloads,
+            [Workload::Commands, Workload::Scans, Workload::Varied, Workload::NewClients]
+        );
         for (line, why) in [
             ("hello", "not a JSON object"),
             (r#"{"client": "c", "workloads": ["scans"]}"#, "needs \"version\""),
