@@ -29,7 +29,7 @@ fn with_defect(options: &str, defect: &str) -> CommandOutput {
 
 /// Runs the first test with a shell script as the adapter.
 fn with_script(options: &str, script: &str) -> CommandOutput {
-    suite(&format!("--situation healthy --recover-within 1s {options}"), &["sh", "-c", script])
+    suite(&format!("--situation healthy --workload cmd --recover-within 1s {options}"), &["sh", "-c", script])
 }
 
 #[test]
