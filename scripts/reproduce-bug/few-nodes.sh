@@ -235,6 +235,23 @@ case $bug in
     if [ "$(cli 3 -n 1 KEYS '{foo}2')" = '{foo}2' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  X-60)
+    start_cluster 3
+    attach 3 2
+    wait_until is_synced 3
+    wait_until has_replica 2
+    # What node 1 sends node 2 for CLUSTER MIGRATESLOTS. The job's name is any 40 characters.
+    id=$(cli 1 CLUSTER MYID) request=$'*10\r\n'
+    for word in CLUSTER SYNCSLOTS ESTABLISH SOURCE "$id" NAME "$id" SLOTSRANGE 5061 5061; do
+      request+="\$${#word}"$'\r\n'"$word"$'\r\n'
+    done
+    exec 3<>/dev/tcp/127.0.0.1/7002
+    printf %s "${request:0:25}" >&3
+    sleep 0.5
+    printf %s "${request:25}" >&3
+    sleep 2
+    judge 3 'inline protocol from primary' 0
+    ;;
   undeleted-key)
     start_cluster 2
     attach 2 1

@@ -518,6 +518,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
     Bug {
+        id: "X-60",
+        title: "The target of an atomic slot migration corrupts its replication stream if the request arrives in pieces",
+        presence: Presence::Later,
+        cured: "none is known",
+        upstream: "",
+        breaks: &["S28"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -66,6 +66,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "one of the nodes, or the source of its data, deleted all keys for a sync that failed; until a full sync",
         divergence::flushed_keys,
     ),
+    weakness(
+        "X-60",
+        &["S28"],
+        "the replica has found an inline command in its stream, and has not begun an atomic slot import that its master \
+         has begun; until a full sync from a later snapshot",
+        divergence::cut_import_request,
+    ),
     exemption(
         "replica-obeys-maxmemory",
         &["S28", "S29"],

@@ -3,7 +3,7 @@
 //! The cause is an event that has changed the data of some of the nodes, but not of all. Data travel with full syncs and
 //! snapshots, and the effect of the event travels with them.
 
-use rcsim_observe::reason::{DataSource, PromotionCause};
+use rcsim_observe::reason::{DataSource, PromotionCause, SlotMark, SlotMigrationStage};
 use rcsim_observe::{Event, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, SlotSet};
 
@@ -14,6 +14,8 @@ use crate::weaknesses::detector::{Mark, Scene, Violation};
 const UNREADABLE_PAYLOAD: &str = "DUMP payload version";
 /// Parts of the errors that a missing or a surplus key causes.
 const ERRORS_OF_KEYS: [&str; 5] = ["BUSYKEY", "WRONGTYPE", "NOGROUP", "no such key", "key to exist"];
+/// Parts of the two errors that a replica reports for an inline command in its stream.
+const INLINE_ERRORS: [&str; 2] = ["invalid RESP", "inline protocol"];
 
 /// A master passes RESTORE on with the payload that it got (DV-68).
 pub(super) fn refused_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -87,6 +89,40 @@ pub(super) fn unknown_migration_partner(violation: &Violation, scene: Scene<'_>)
     };
     let mut masters = master.table().into_iter().filter(|node| has_flag(master, *node, NodeFlags::MASTER));
     (command.eq_ignore_ascii_case("cluster|setslot") && masters.any(is_refused)).then(|| Mark::of(record))
+}
+
+/// The target of an atomic slot migration passes on only the last piece of the request that starts it (DV-58). A replica
+/// takes that piece for an inline command, and never logs the import.
+pub(super) fn cut_import_request(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let record = violation.detail::<Record>()?;
+    let Event::ReplicationError { master, error, .. } = &record.event else { return None };
+    let (replica, master) = (record.place?, scene.world.place_of((*master)?)?);
+    if !INLINE_ERRORS.iter().any(|part| error.contains(part)) {
+        return None;
+    }
+    // The replica's stream begins at its last snapshot.
+    let snapshot_ns = scene
+        .newest(replica, |event| matches!(event, Event::ReplicationUp { full: true, .. }))
+        .and_then(|sync| {
+            scene.records_until(master, sync.at_ns).find(|it| matches!(it.event, Event::FullResync { .. }))
+        })
+        .map_or(0, |snapshot| snapshot.at_ns);
+    let is_missed = |start: &&Record| {
+        started_import(start).is_some_and(|slots| {
+            !scene.records_since(replica, start.at_ns).any(|it| started_import(it) == Some(slots))
+        })
+    };
+    scene.records_since(master, snapshot_ns).find(is_missed).map(Mark::of)
+}
+
+/// The slots of the import, if the record is the start of one.
+fn started_import(record: &Record) -> Option<&SlotSet> {
+    match &record.event {
+        Event::SlotMigration {
+            mark: SlotMark::Importing, stage: SlotMigrationStage::Started, slots, ..
+        } => Some(&slots.0),
+        _ => None,
+    }
 }
 
 /// The newest event that `harm` recognises, that concerns the violation's slot, and that only some of its nodes have in
@@ -204,6 +240,41 @@ mod tests {
                 "{error}"
             );
         }
+    }
+
+    #[test]
+    fn dv_58_an_import_explains_an_inline_command_only_if_the_replica_has_missed_its_start() {
+        fn import(bench: &mut CheckBench, place: u32) {
+            let (mark, stage) = (SlotMark::Importing, SlotMigrationStage::Started);
+            let slots = rcsim_observe::MovedSlots(SlotSet::range(Slot::LAST, Slot::LAST));
+            let first = Slot::LAST.number();
+            bench.event(place, Event::SlotMigration { mark, other: node(2), slots, count: 1, first, stage });
+            bench.advance(MS);
+        }
+        fn explain(version: Version, text: &str, history: fn(&mut CheckBench)) -> Vec<Option<&'static str>> {
+            let mut bench = CheckBench::of_version(3, 3, version);
+            history(&mut bench);
+            let (master, command) = (Some(node(0)), "".into());
+            bench.event(3, Event::ReplicationError { master, command, slot: None, error: text.into() });
+            bench.known("S28")
+        }
+        let (valkey, inline) = (Version::Valkey91, "invalid RESP");
+        for text in [inline, "Protocol error (Master using the inline protocol. Desync?)"] {
+            assert_eq!(explain(valkey, text, |bench| import(bench, 0)), [Some("X-60")]);
+        }
+        assert_eq!(explain(valkey, "Protocol error (invalid bulk length)", |bench| import(bench, 0)), [None]);
+        assert_eq!(explain(Version::Redis8, inline, |bench| import(bench, 0)), [None]);
+        assert_eq!(explain(valkey, inline, |bench| import(bench, 1)), [None]);
+        let received = |bench: &mut CheckBench| {
+            import(bench, 0);
+            import(bench, 3);
+        };
+        assert_eq!(explain(valkey, inline, received), [None]);
+        let synced = |bench: &mut CheckBench| {
+            import(bench, 0);
+            sync(bench, 3);
+        };
+        assert_eq!(explain(valkey, inline, synced), [None]);
     }
 
     #[test]
