@@ -217,6 +217,28 @@ case $bug in
     if [ "$replies" = '1 0' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  uncounted-flush)
+    options=(--save '' --repl-ping-replica-period 3600 --repl-timeout 7200) # No PING moves the offset.
+    start_pair
+    start 3
+    cli 3 REPLICAOF 127.0.0.1 7001 >/dev/null
+    wait_until is_synced 3
+    cli 1 EVAL 'for i = 1, 1000000 do redis.call("SET", i, i) end' 0 >/dev/null
+    for node in 2 3; do wait_until has_info "$node" db0:keys=1000000; done
+    send 3 'CONFIG SET masterauth wrong' 'CLIENT KILL TYPE master'
+    send 1 FLUSHALL &
+    for _ in $(seq 1000); do
+      if [ "$(cli 2 DBSIZE)" = 0 ]; then break; fi
+    done
+    cli 2 REPLICAOF NO ONE >/dev/null
+    send 3 'REPLICAOF 127.0.0.1 7002' 'CONFIG SET masterauth ""'
+    wait_until is_synced 3
+    sleep 2
+    keys="$(cli 2 DBSIZE) $(cli 3 DBSIZE)"
+    echo "DBSIZE on the new master and its replica: $keys"
+    if [ "$keys" = '0 1000000' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   imported-database)
     options=(--cluster-databases 2)
     start_cluster 3

@@ -78,7 +78,7 @@ pub(crate) fn draw_with_commands(
         && dice.one_in(3)
         && !migrates_slots(&scenario);
     adapt(&mut scenario, has_databases, dice);
-    let menu = Menu::draw(table, &setup, dice);
+    let menu = Menu::draw(table, &setup, release, dice);
     let writer = Writer::new(menu, setup.busy, has_databases, dice);
     Traffic::new(&setup, writer, &mut scenario).add(oracle.unwrap_or(Oracle::Replicas));
     scenario

@@ -90,6 +90,10 @@ impl<'a, 'd> Writer<'a, 'd> {
             }
             parameters => parameters.iter().for_each(|parameter| self.add(parameter, &mut draft)),
         }
+        if self.menu.flushes_async && command.is_in("flushall flushdb") {
+            draft.words.truncate(1);
+            draft.words.push("ASYNC".to_owned());
+        }
         if is_known_to_damage(&draft.words) {
             draft.words = vec!["PING".to_owned()];
         }

@@ -1,5 +1,8 @@
 //! The commands that are never drawn, and those that one scenario draws from.
 
+use rcsim_protocol::ServerFamily;
+use rcsim_protocol::settings::Release;
+
 use super::keys::Kind;
 use super::table::{CommandTable, Syntax};
 use crate::everything::dice::Dice;
@@ -48,15 +51,30 @@ pub(super) struct Menu<'a> {
     drastic: Vec<&'a Syntax>,
     /// It is only sent where a restart follows.
     pub(super) shutdown: Option<&'a Syntax>,
+    /// Whether FLUSHALL and FLUSHDB always get ASYNC. Without it, a replica of Redis 7.4 or later is empty before its
+    /// offset counts the command (`uncounted-flush`), and no event tells that from a new bug.
+    pub(super) flushes_async: bool,
 }
 
 impl<'a> Menu<'a> {
     /// Chooses a few types of keys, so that the commands of a scenario meet.
-    pub(super) fn draw(table: &'a CommandTable, setup: &Setup, dice: &mut Dice<'_>) -> Menu<'a> {
+    pub(super) fn draw(
+        table: &'a CommandTable,
+        setup: &Setup,
+        release: Release,
+        dice: &mut Dice<'_>,
+    ) -> Menu<'a> {
         let kinds = Vec::from_iter((0..dice.pick(&[1, 2, 3, 8])).map(|_| dice.pick(&Kind::DRAWN)));
         let shutdown = table.0.iter().find(|command| command.name == "shutdown");
-        let mut menu =
-            Menu { kinds, shutdown, groups: Vec::new(), occupying: Vec::new(), drastic: Vec::new() };
+        let flushes_async = release.family() == ServerFamily::Redis && release.series() >= (7, 4);
+        let mut menu = Menu {
+            kinds,
+            shutdown,
+            flushes_async,
+            groups: Vec::new(),
+            occupying: Vec::new(),
+            drastic: Vec::new(),
+        };
         let is_drastic = dice.one_in(2);
         for command in table.0.iter().filter(|command| is_drawn(command)) {
             if command.is_in(DISTURBING) || command.is_in(FLUSHING) {

@@ -131,6 +131,25 @@ fn randomkey_has_a_connection_without_transactions() {
 }
 
 #[test]
+fn a_flush_is_always_asynchronous_only_since_redis_7_4() {
+    for (version, expected) in
+        [("redis-7.0", "FLUSHALL"), ("redis-7.4", "FLUSHALL ASYNC"), ("valkey-9.1", "FLUSHALL")]
+    {
+        let text =
+            r#"{ "name": "x", "cluster": { "version": "VERSION" }, "nemesis": { "faults": "everything" } }"#;
+        let template = parse(&text.replace("VERSION", version)).expect("it is valid");
+        let release = Release::of(template.cluster.version);
+        let flush = (1..=200).find_map(|seed| {
+            let [mut choices, mut own] =
+                ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+            let scenario = draw_with_commands(&template, &mut choices, release, &table(), &mut own);
+            lines(&scenario).into_iter().find(|line| line.starts_with("FLUSHALL"))
+        });
+        assert_eq!(flush.as_deref(), Some(expected), "{version}");
+    }
+}
+
+#[test]
 fn pfmerge_is_drawn_only_with_a_source() {
     let damages = |line: &str| menu::is_known_to_damage(&Vec::from_iter(line.split(' ').map(str::to_owned)));
     assert_eq!(["PFMERGE a", "PFMERGE a b", "PFCOUNT a"].map(damages), [true, false, false]);
