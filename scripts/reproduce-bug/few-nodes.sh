@@ -132,6 +132,27 @@ case $bug in
     sleep 1
     judge 1 'ASSERTION FAILED ===' 1
     ;;
+  X-61)
+    start_cluster 3
+    for node in 2 3; do attach "$node" 1; done
+    for node in 2 3; do wait_until is_synced "$node"; done
+    sleep 4 # All nodes hear of the roles.
+    first=$(cli 1 CLUSTER MYID)
+    kill -STOP "${pids[1]}"
+    cli 2 CLUSTER FAILOVER TAKEOVER >/dev/null
+    wait_until has_info 3 master_port:7002
+    kill -STOP "${pids[2]}"
+    # Without its links to node 3, node 1 hears of the first failover before the second.
+    send 3 "DEBUG CLUSTERLINK KILL ALL $first" 'CLUSTER FAILOVER TAKEOVER'
+    kill -CONT "${pids[1]}"
+    sleep 0.3
+    kill -CONT "${pids[2]}"
+    sleep 8
+    line=$(cli 2 CLUSTER NODES | grep myself)
+    echo "$line"
+    if [[ $line == *myself,master*connected ]] && is_synced 2; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   nested-sync)
     start_cluster 3
     cli 1 DEBUG POPULATE 4000 key 100 >/dev/null

@@ -250,6 +250,7 @@ embedded! {
     "regressions/X-42-a-loaded-file-is-not-synced"
     "regressions/X-5-a-replica-of-a-replica-stays-one"
     "regressions/X-6-a-torn-nodes-conf-forgets-the-vote"
+    "regressions/X-61-an-old-message-promotes-a-replica"
     "regressions/X-7-a-new-node-inherits-a-suspicion"
     "regressions/X-8-the-report-of-a-demoted-master-counts"
     "regressions/X-9-a-restarted-master-counts-alone"

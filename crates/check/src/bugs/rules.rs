@@ -528,6 +528,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
     Bug {
+        id: "X-61",
+        title: "An old message turns a replica into a master without slots that keeps replicating",
+        presence: Presence::Later,
+        cured: "no version: Redis since 7.4 has it; Valkey since 8.1 does not",
+        upstream: "",
+        breaks: &["S12"],
+        finds: &["X-61", "S12"],
+        shown: Demonstration::By("regressions/X-61-an-old-message-promotes-a-replica"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -33,7 +33,7 @@ impl Bug {
             "EL-05" => fixed_by(Change::RefusedLearnOwners),
             "EL-06" => lessened_by(Change::FailedMastersRank),
             "EL-07" => fixed_by(Change::SmallerIdBreaksTies),
-            "EP-09" => {
+            "EP-09" | "X-61" => {
                 only_if(version.has(Change::SuccessorIsKnown) && !version.has(Change::StaleRolesAreIgnored))
             }
             "FD-01" => fixed_by(Change::ReportsComeFromVoters),

@@ -226,6 +226,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "a master lost the slot and deleted its keys without propagating that, and the shard has not owned it since",
         |it, scene| trace(it, scene, stray_keys::dropped),
     ),
+    weakness(
+        "X-61",
+        &["S12"],
+        "an old message made a replica of the slot's owner a master without slots, and it has neither changed its role nor \
+         restarted since",
+        stray_keys::promoted_by_old_message,
+    ),
     exemption(
         "reassigned-slot",
         &["S12"],

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use rcsim_observe::reason::{BindCause, CloseCause, ReconfigureCause, SlotMark};
+use rcsim_observe::reason::{BindCause, CloseCause, PromotionCause, ReconfigureCause, SlotMark};
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::Change;
 
@@ -220,6 +220,28 @@ pub(super) fn reassigned(it: &Inheritance<'_>) -> Option<Mark> {
     let mut gains = it.keys.history.own_moves(taker).filter(|gain| gain.taker.is_some());
     let gain = gains.find(|gain| gain.at_ns <= it.promotion.at_ns)?;
     (gain.cause == BindCause::Command && it.was_behind()).then(|| Mark::of(&gain.record))
+}
+
+/// A replica that a demoted master names as its successor becomes a master, and goes on replicating (DV-8, DV-71). So it
+/// may have received the keys after that promotion.
+pub(super) fn promoted_by_old_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let keys: &StrayKeys = violation.detail()?;
+    let me = scene.running(keys.holder)?.me();
+    let mut roles = scene.records(keys.holder).filter(|it| {
+        matches!(it.event, Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. })
+    });
+    let promotion = roles.next()?;
+    let Event::Promoted { cause: PromotionCause::Update, slots: 0, .. } = promotion.event else {
+        return None;
+    };
+    let Event::Reconfigured { master, .. } = roles.next()?.event else { return None };
+    let was_named = scene.records(keys.holder).filter(|it| it.at_ns == promotion.at_ns).any(
+        |it| matches!(it.event, Event::RoleSeen { master: Some(named), was_master: true, .. } if named == me),
+    );
+    let last = keys.history.moves_at(keys.holder).find(|it| it.at_ns <= promotion.at_ns)?;
+    let has_owned_since = keys.history.own_moves(me).any(|it| it.at_ns > promotion.at_ns);
+    (was_named && last.to == Some(master) && !has_owned_since)
+        .then(|| Mark::of(promotion).for_slots(keys.history.slots.clone()))
 }
 
 /// DELSLOTS leaves the keys, and a later claim deletes only those of a slot that the node still owns (SO-11).

@@ -436,6 +436,26 @@ fn so_11_keys_stay_in_a_slot_that_an_operator_has_deleted() {
 }
 
 #[test]
+fn dv_8_a_replica_that_an_old_message_has_promoted_keeps_the_keys_of_its_master() {
+    // Node 1 loses the slot to node 0, and follows `master`. Then node 2 announces that it replicates `named`.
+    fn promotes(it: &mut Story, master: u32, named: u32) -> &mut Story {
+        let (master, cause) = (node(master), ReconfigureCause::SlotsTaken);
+        it.moves(1, (1, 2), (0, 9), Claim).at(1, Event::Reconfigured { master, was_master: true, cause });
+        let (cause, old_master) = (PromotionCause::Update, Some(node(2)));
+        let promotion = Event::Promoted { cause, old_master, epoch: Epoch(2), slots: 0 };
+        it.bench.advance(MS);
+        it.bench.turn(Some(Place(1)), vec![promotion, role_seen(2, Some(named))]);
+        it.has_key(1)
+    }
+    explains_in(Version::Redis8, "X-61", &["S12"], &|it| _ = promotes(it, 0, 1));
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
+    assert_eq!(told(&|it| _ = promotes(it, 2, 1)), "?", "the slot is not its master's");
+    assert_eq!(told(&|it| _ = promotes(it, 0, 0)), "?", "the message names another node");
+    assert_eq!(told(&|it| _ = promotes(it, 0, 1).restarts(1)), "?");
+    assert_eq!(tell(Version::Valkey91, 0, "S12", &|it| _ = promotes(it, 0, 1)), "?");
+}
+
+#[test]
 fn mig_4_keys_stay_at_the_target() {
     explains("MI-06", &["S12"], &|it| {
         _ = it.has_key(1).opens(1, Importing).closes(1, Importing, CloseCause::Stable)
