@@ -151,6 +151,28 @@ fn the_audit_names_what_differs_between_nodes_or_after_the_restart() {
 }
 
 #[test]
+fn the_audit_lets_a_restart_delete_only_keys_of_foreign_slots_dv_15() {
+    // DEBUG POPULATE does not look at the owner of a slot.
+    let populate = command("1s", "n1", "DEBUG POPULATE 10");
+    for (shutdown, expected) in
+        [("SAVE NOW", CLEAN), ("NOSAVE NOW", "the restart has changed: n1 has the data")]
+    {
+        let source = audit::source(&["n1", "n2"].map(str::to_owned), 3, Demand::Consistency, shutdown);
+        let text = format!(
+            r#"{{ "name": "x", "until": "16s",
+                 "cluster": {{ "masters": 2, "replicas": 0, "version": "redis-8",
+                               "settings": {{ "enable-debug-command": "yes" }} }},
+                 "timeline": [{populate}, {{ "at": "2s", "sh": {source:?} }},
+                     {{ "when": {{ "event": "exited", "nth": 2 }}, "after": "10ms", "restart": "all" }}] }}"#
+        );
+        let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
+        let run = crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
+        let output = run.programs[0].standard_output();
+        assert!(output.contains(expected), "{output}");
+    }
+}
+
+#[test]
 fn only_a_strict_audit_demands_that_the_cluster_settles() {
     let crash = r#"{ "at": "1s", "crash": "n2" }"#;
     assert!(audited(crash, Demand::Consistency, "").contains(CLEAN));
