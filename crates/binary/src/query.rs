@@ -26,4 +26,6 @@ pub enum Query<'a> {
     },
     /// `1` if the server has paused the writes of clients, for any reason; otherwise `0`.
     WritesPaused,
+    /// `1` if the server is in the middle of a script; otherwise `0`.
+    ScriptRuns,
 }

@@ -225,6 +225,7 @@ pub enum Function {
     CountKeys,
     IsActionPaused,
     AreClientsPaused,
+    IsScriptRunning,
     RegisterCounters,
     Main,
 }
@@ -234,7 +235,7 @@ impl Function {
     pub const COUNT: usize = Self::SYMBOLS.len();
 
     /// The symbols of each function.
-    pub const SYMBOLS: [(Self, &[&str]); 17] = [
+    pub const SYMBOLS: [(Self, &[&str]); 18] = [
         (Self::DescribeNodes, &["clusterGenNodesDescription"]),
         (Self::FreeString, &["sdsfree"]),
         (Self::ListNodes, &["RM_GetClusterNodesList", "VM_GetClusterNodesList"]),
@@ -250,6 +251,7 @@ impl Function {
         (Self::CountKeys, &["countKeysInSlot"]),
         (Self::IsActionPaused, &["isPausedActions"]),
         (Self::AreClientsPaused, &["areClientsPaused"]),
+        (Self::IsScriptRunning, &["scriptIsRunning"]),
         (Self::RegisterCounters, &["__gcov_init", "llvm_gcov_init"]),
         (Self::Main, &["main"]),
     ];
@@ -418,6 +420,8 @@ pub mod query {
     pub const KEY_COUNTS: u64 = 5;
     /// Whether the writes of clients are paused.
     pub const WRITES_PAUSED: u64 = 6;
+    /// Whether a script is running.
+    pub const SCRIPT_RUNS: u64 = 7;
     /// The slot that is reserved for [`SNAPSHOT`].
     pub const SNAPSHOT_SLOT: usize = super::SLOTS - 1;
 }

@@ -109,6 +109,36 @@ fn binary_replica_with_a_key_that_its_master_lacks_is_a_finding_s14() {
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_data_is_not_compared_in_the_middle_of_a_slow_script_but_after_it_s14() {
+    // The second DEBUG DIGEST makes a comparison due just when the script has deleted the key, and yields.
+    let keys = r#""cluster": { "masters": 1, "settings": { "enable-debug-command": "yes", "busy-reply-threshold": "1" } },
+        "until": "3s", "timeline": [
+        { "at": "400ms", "command": { "node": "n1", "argv": ["SET", "a", "1"] } },
+        { "at": "500ms", "slow": { "node": "n1", "loop": "10ms" }, "for": "1500ms" },
+        { "at": "500ms", "command": { "node": "n2", "argv": ["DEBUG", "DIGEST"] } },
+        { "at": "550ms", "command": { "node": "n1", "argv": ["session:a", "DEBUG DIGEST"] } },
+        { "at": "550ms", "command": { "node": "n1",
+          "argv": ["session:b", "EVAL \"redis.call('DEL', 'a') for round = 1, 8000000 do end\" 1 a"] } },
+        { "at": "2500ms", "command": { "node": "n2", "argv": ["DEBUG", "POPULATE", "0"] } } ]"#;
+    for path in binaries() {
+        assert_passed(&run(&path, keys));
+        let with_stray_key = keys.replace(r#""POPULATE", "0""#, r#""POPULATE", "1""#);
+        assert_eq!(run(&path, &with_stray_key).findings[0].id, "S14");
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_whose_child_is_killed_reports_a_failed_save_like_the_model_rb_3() {
+    let keys = r#""cluster": { "masters": 1 }, "process": { "save-per-key": "300ms" }, "until": "1s", "timeline": [
+        { "at": "400ms", "command": { "node": "n1", "argv": ["SET", "a", "1"] } },
+        { "at": "500ms", "command": { "node": "n1", "argv": ["BGSAVE"] } },
+        { "at": "600ms", "crash": "n1", "child": true } ], "expect": [{ "event": "rdb-save-failed", "count": 1 }]"#;
+    binaries().iter().for_each(|path| assert_passed(&run(path, keys)));
+}
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_atomic_slot_migration_is_seen_if_the_server_has_it_dv_58() {
     // A server knows at most one of the two commands.
     let keys = r#""clients": [ { "name": "c1" } ], "until": "3s", "expect": [ { "lost-acknowledged-writes": 0 } ],

@@ -8,9 +8,12 @@ use super::files::{FileFact, FileKind};
 use super::info::Info;
 use crate::context::Context;
 
-/// The beginnings of log lines, each with its event. No checker depends on these events.
-const LOGGED_EVENTS: [(&str, Event); 9] = [
+/// The beginnings of log lines, each with its event. They can explain a violation, but no checker needs them.
+const LOGGED_EVENTS: [(&str, Event); 11] = [
     (message::BGSAVE_FAILED, Event::RdbSaveFailed),
+    // A child that the server ends itself gets another signal, and is no failure.
+    ("Background saving terminated by signal 9", Event::RdbSaveFailed),
+    ("Background AOF rewrite terminated by signal 9", Event::AofRewriteFailed),
     (message::SAVE_NOT_FORKED, Event::RdbSaveFailed),
     (message::SAVE_FAILED, Event::RdbSaveFailed),
     (message::REWRITE_FAILED, Event::AofRewriteFailed),

@@ -1,6 +1,6 @@
 //! The data half of the node's view. The methods have the meanings of those of `NodeView`.
 
-use rcsim_binary::BinaryProcess;
+use rcsim_binary::{BinaryProcess, Query};
 use rcsim_formats::value::{KeyEntry, digest};
 use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, Fact, StoredValue};
 use rcsim_protocol::{Offset, Slot, key_slot};
@@ -37,6 +37,10 @@ impl DataInspector {
         let info = self.state.replication(process).filter(|info| info.has_backlog && !info.is_syncing)?;
         // With two channels, Valkey loads the snapshot before it takes over its ID and offset, and INFO shows no sync.
         if self.master_link.is_in_full_sync() && info.master.is_some() && !info.is_link_up {
+            return None;
+        }
+        // A slow script polls too, and its writes are propagated only at its end.
+        if process.query(Query::ScriptRuns).is_some_and(|answer| answer.starts_with(b"1")) {
             return None;
         }
         Some(DataPoint {

@@ -92,6 +92,7 @@ extern "C" fn run() -> ! {
             query::SNAPSHOT => snapshot(),
             query::KEY_COUNTS => key_counts(),
             query::WRITES_PAUSED => writes_paused(),
+            query::SCRIPT_RUNS => script_runs(),
             _ => None,
         }
     };
@@ -245,7 +246,18 @@ unsafe fn writes_paused() -> Option<()> {
     // SAFETY: this is the signature of the first function; the second has no parameter, and ignores it.
     let is_paused: extern "C" fn(u32) -> u32 =
         unsafe { function(Function::IsActionPaused).or_else(|| function(Function::AreClientsPaused)) }?;
-    let answer = if is_paused(CLIENT_WRITES) == 0 { b"0" } else { b"1" };
+    answer_whether(is_paused(CLIENT_WRITES) != 0)
+}
+
+/// # Safety
+/// The server must have started.
+unsafe fn script_runs() -> Option<()> {
+    // SAFETY: this is the signature of the function, which only reads a pointer.
+    let is_running: extern "C" fn() -> u32 = unsafe { function(Function::IsScriptRunning) }?;
+    answer_whether(is_running() != 0)
+}
+
+fn answer_whether(is_true: bool) -> Option<()> {
     clear_answer();
-    append_answer(&[answer])
+    append_answer(&[if is_true { b"1" } else { b"0" }])
 }
