@@ -3,8 +3,11 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `mark` | what a run shows, and how the two runs of a pair differ |
+//! | `mark` | what a run shows |
+//! | `pair` | how the two runs of a pair differ |
 //! | `builds` | makes one run on one of the two builds |
+//! | `replies` | the first reply in which the two runs of a pair differ |
+//! | `setbacks` | what is compared by its number, such as full syncs |
 //! | `suspects` | which differences get a trial |
 //! | `trial` | the sequential test with further seeds of one plan |
 //! | `frequency` | the sign test over all pairs |
@@ -24,8 +27,11 @@ pub(crate) mod frequency;
 mod human;
 mod json;
 mod mark;
+mod pair;
+mod replies;
 mod reproducer;
 mod schedule;
+mod setbacks;
 mod suspects;
 #[cfg(test)]
 mod tests;
@@ -39,7 +45,9 @@ pub use builds::Builds;
 pub use conclusion::{Basis, Change, ChangeKind, Conclusion};
 pub(crate) use evidence::FILE as EVIDENCE_FILE;
 pub use human::GateReport;
-pub use mark::{Counts, Mark, Pair, Side};
+pub use mark::{Mark, Side};
+pub use pair::{Counts, Pair};
+pub use replies::ChangedReply;
 pub use reproducer::{Reproducer, Unshrinkable};
 
 use crate::folder::{Folder, FolderError};

@@ -1,6 +1,6 @@
 //! The results of a run that concern its server binaries. They travel beside the [`Summary`](crate::Summary).
 
-use rcsim_protocol::Version;
+use rcsim_protocol::{Command, Reply, Version};
 
 use crate::record::Place;
 
@@ -20,6 +20,8 @@ pub struct BinaryReport {
     pub notes: Vec<String>,
     /// The log and the files of each node that ran a binary, if the run was asked to keep them.
     pub files: Vec<NodeFiles>,
+    /// The commands of `command` entries with their replies, in the order of sending. Only a gate keeps them.
+    pub exchanges: Vec<Exchange>,
 }
 
 impl BinaryReport {
@@ -77,6 +79,31 @@ impl NodeFiles {
     /// Creates the entry.
     pub fn new(node: String, log: Vec<u8>, files: Vec<(String, Vec<u8>)>) -> NodeFiles {
         NodeFiles { node, log, files }
+    }
+}
+
+/// A command that a binary got from a `command` entry, and its reply.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Exchange {
+    /// The node's name in the scenario.
+    pub node: String,
+    /// The number of the connection in the node's process.
+    pub connection: u32,
+    /// The virtual time at which the command was sent, in ns.
+    pub sent_ns: u64,
+    /// The run's fingerprint at that time.
+    pub history: u128,
+    /// The command.
+    pub command: Command,
+    /// The time of the reply in ns, and the reply; `None` if there was none.
+    pub reply: Option<(u64, Reply)>,
+}
+
+impl Exchange {
+    /// A command that has no reply yet.
+    pub fn new(node: String, connection: u32, sent_ns: u64, history: u128, command: Command) -> Exchange {
+        Exchange { node, connection, sent_ns, history, command, reply: None }
     }
 }
 

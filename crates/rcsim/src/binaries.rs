@@ -29,7 +29,9 @@ use std::sync::Arc;
 pub use gate::{Change, Gate, GateOutcome};
 use rcsim_explore::BinaryRecord;
 use rcsim_observe::Summary;
-pub use rcsim_observe::binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBinary};
+pub use rcsim_observe::binaries::{
+    BinaryReport, Crash, CrashReport, Exchange, NodeFiles, Unjudged, UsedBinary,
+};
 use rcsim_protocol::Version;
 use rcsim_runner::{Binary, JudgedRun, Options, ServerError};
 use rcsim_scenario::Scenario;

@@ -84,7 +84,7 @@ mod similar_findings;
 mod slot_batches;
 pub mod stop;
 pub mod table;
-mod time;
+pub mod time;
 pub mod unjudged;
 pub mod verdict;
 

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 /// `T+25.102s`: seconds since the start of the run, with at least `digits` digits before the point, truncated to
 /// milliseconds.
-pub(crate) fn stamp(at_ns: u64, digits: usize) -> String {
+pub fn stamp(at_ns: u64, digits: usize) -> String {
     let millis = at_ns / 1_000_000;
     format!("T+{:0digits$}.{:03}s", millis / 1000, millis % 1000)
 }

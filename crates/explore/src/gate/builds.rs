@@ -6,7 +6,8 @@ use rcsim_observe::Verdict;
 use rcsim_runner::{Keep, Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 
-use super::mark::{Pair, Shown, Side};
+use super::mark::{Shown, Side};
+use super::pair::Pair;
 use crate::outcome::{RunConclusion, SeedResult};
 use crate::sweep::{Sweep, outcome_and_summary};
 
@@ -38,9 +39,10 @@ pub(super) trait Bench: Sync {
         go_on: &dyn Fn() -> bool,
     ) -> Option<(SeedResult, Shown)> {
         let (scenario, servers) = self.setup(side, plan);
+        let servers = servers.clone().keeping_exchanges();
         let options = Options { keep: Keep::Nothing, ..Options::seeded(seed) };
         let mut shown = Shown::default();
-        let outcome = outcome_and_summary(&scenario, &options, servers, go_on, &mut |summary, report| {
+        let outcome = outcome_and_summary(&scenario, &options, &servers, go_on, &mut |summary, report| {
             shown = Shown::of_summary(summary, report, plan);
         });
         Some(match outcome.transpose()? {
@@ -63,7 +65,7 @@ pub(super) trait Bench: Sync {
     /// Runs a plan on both sides.
     fn pair(&self, plan: &Scenario, seed: u64, go_on: &dyn Fn() -> bool) -> Option<Pair> {
         let patched = self.shown(Side::Patched, plan, seed, go_on)?;
-        Some(Pair { patched, base: self.shown(Side::Base, plan, seed, go_on)? })
+        Some(Pair::new(patched, self.shown(Side::Base, plan, seed, go_on)?))
     }
 }
 

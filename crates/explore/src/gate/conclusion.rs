@@ -8,7 +8,9 @@ use rcsim_scenario::Scenario;
 
 use super::evidence::Evidence;
 use super::frequency::{self, is_more_frequent};
-use super::mark::{Counts, Mark, Pair, Shown, Side};
+use super::mark::{Mark, Shown, Side};
+use super::pair::{Counts, Pair};
+use super::replies::ChangedReply;
 use super::reproducer::Reproducer;
 use super::trial::{Test, Trial};
 use crate::coverage::Runs;
@@ -36,6 +38,12 @@ pub struct Conclusion {
     pub risk_ppm: u64,
     /// Regressions, then what could not be confirmed, then cures; of each kind the gravest first.
     pub changes: Vec<Change>,
+    /// The number of commands that `command` entries sent to the patched build.
+    pub commands: u64,
+    /// The number of those whose replies were compared.
+    pub compared_replies: u64,
+    /// For each command name, the pairs in which it was the first to get another reply, with the first such reply.
+    pub changed_replies: BTreeMap<String, (Runs, ChangedReply)>,
     /// How often each build showed each mark in the pairs of the sweep.
     pub marks: BTreeMap<Mark, Counts>,
     /// The pairs in which the base, or only the patched build, ended in an error, with the first error.
@@ -71,7 +79,7 @@ pub struct Change {
     pub number: usize,
     /// The mark.
     pub mark: Mark,
-    /// The mark's text in the run; empty unless it is a finding or an outage.
+    /// The mark's text in the run; empty unless it is a finding, an outage or a setback.
     pub example: String,
     /// The seed that drew the plan.
     pub seed: u64,
@@ -170,6 +178,9 @@ impl Conclusion {
             is_settled: evidence.is_settled,
             risk_ppm: risk_ppm + frequency::RISK_PPM,
             changes: numbered(finder.changes, evidence),
+            commands: compared().map(|pair| pair.replies.sent).sum(),
+            compared_replies: compared().map(|pair| pair.replies.compared).sum(),
+            changed_replies: changed_replies(evidence),
             marks: finder.marks,
             errors: errors(evidence),
         };
@@ -311,6 +322,19 @@ fn numbered(mut changes: Vec<Change>, evidence: &Evidence) -> Vec<Change> {
         }
     }
     changes
+}
+
+fn changed_replies(evidence: &Evidence) -> BTreeMap<String, (Runs, ChangedReply)> {
+    let mut by_name: BTreeMap<String, (Runs, ChangedReply)> = BTreeMap::new();
+    for (seed, pair) in evidence.pairs.iter().filter(|(_, pair)| pair.is_compared()) {
+        if let Some(changed) = &pair.replies.changed {
+            by_name
+                .entry(changed.name.clone())
+                .and_modify(|(runs, _)| runs.add(*seed))
+                .or_insert_with(|| (Runs::one(*seed), changed.clone()));
+        }
+    }
+    by_name
 }
 
 fn errors(evidence: &Evidence) -> BTreeMap<Side, (Runs, String)> {

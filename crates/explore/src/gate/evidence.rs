@@ -9,7 +9,8 @@ use serde_json::{Value, json};
 
 use super::Gated;
 use super::conclusion::Conclusion;
-use super::mark::{Mark, Pair, Side};
+use super::mark::{Mark, Side};
+use super::pair::Pair;
 use super::reproducer::Reproducer;
 use super::suspects::Case;
 use super::trial::Trial;

@@ -1,7 +1,8 @@
 //! Finds marks that one build shows clearly more often over all pairs: a one-sided sign test, with the Bonferroni
 //! correction for the number of marks.
 
-use super::mark::{Counts, Side};
+use super::mark::Side;
+use super::pair::Counts;
 
 /// The bound on the probability that chance makes any mark of a build look more frequent, in parts per million.
 pub(super) const RISK_PPM: u64 = 1_000;

@@ -1,16 +1,21 @@
 //! The report of a gate for users. It ends with the answer, and with the command that repeats the first regression or
 //! the gate.
 
+use std::cmp::Reverse;
+
 use rcsim_observe::Verdict;
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted, counted_with_commas, with_commas};
 use rcsim_report::checks::{Check, FailedCheck};
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
+use rcsim_report::time::stamp;
 use rcsim_report::{Interest, Paint, Plain, Style};
 
 use super::Gated;
 use super::conclusion::{Basis, Change, ChangeKind};
-use super::mark::{Counts, Mark, Side};
+use super::mark::{Kind, Mark, Side};
+use super::pair::Counts;
 use super::reproducer::Reproducer;
 use crate::binary_record::BinaryRecord;
 use crate::damage::in_seeds;
@@ -21,6 +26,9 @@ use crate::sweep_definition::SweepDefinition;
 
 /// The longest text of a finding that the report shows, in characters.
 const EXAMPLE: usize = 400;
+
+/// The number of commands whose changed replies the report shows.
+const CHANGED_REPLIES: usize = 5;
 
 /// A finished gate, with what its report needs besides.
 pub struct GateReport<'a> {
@@ -59,6 +67,7 @@ impl GateReport<'_> {
             let details = self.details(change, level.is_some()).into_iter().map(|line| indented(2, &line));
             sections.push([paint.paint(style, &title(change))].into_iter().chain(details).collect());
         }
+        sections.push(section("changed replies (check that the patch means them)", self.changed_replies()));
         sections.push(section("runs that ended in an error", self.errors()));
         if level.is_some() {
             let tally = &self.gated.swept.tally;
@@ -138,6 +147,8 @@ impl GateReport<'_> {
             SweepStop::PartsMissing => format!("{done} done, the other parts are missing"),
         };
         let (compared, identical) = (with_commas(conclusion.compared), with_commas(conclusion.identical));
+        let (replies, commands) =
+            (with_commas(conclusion.compared_replies), with_commas(conclusion.commands));
         // Rounded up, because it is a bound.
         let tenths = conclusion.risk_ppm.div_ceil(1_000).min(1_000);
         let risk = format!("the chance of a false regression is at most {}.{} %", tenths / 10, tenths % 10);
@@ -147,6 +158,7 @@ impl GateReport<'_> {
             ("base", BinaryRecord::describe(&definition.baseline)),
             ("seeds", format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())),
             ("pairs", format!("{compared} compared, {identical} of them identical")),
+            ("replies", format!("{replies} of {commands} compared")),
             ("trials", format!("{}; {risk}", with_commas(conclusion.trials))),
         ];
         table(&rows.map(|(name, value)| vec![name.to_owned(), value]), &[Align::Left; 2])
@@ -169,6 +181,27 @@ impl GateReport<'_> {
         lines.extend(Side::BOTH.map(|side| (self.of_change)(change, side)));
         let divergence = change.reproducer.iter().filter(|_| has_divergence).flat_map(|it| &it.divergence);
         lines.extend(divergence.filter(|line| !line.is_empty()).map(|line| format!("│ {line}")));
+        lines
+    }
+
+    /// The most frequent ones.
+    fn changed_replies(&self) -> Vec<String> {
+        let mut changes = Vec::from_iter(self.gated.conclusion.changed_replies.values());
+        changes.shared_sort_by_key(|(runs, _)| Reverse(runs.count));
+        let mut lines = Vec::new();
+        for (runs, first) in changes.iter().take(CHANGED_REPLIES) {
+            lines.push(format!("{} {}:", first.name, in_seeds(*runs)));
+            let details = [
+                format!("{} {} gets {}", stamp(first.at_ns, 2), first.node, first.command),
+                format!("patched  {}", first.patched),
+                format!("base     {}", first.base),
+                (self.of_seed)(runs.first_seed, Side::Patched),
+            ];
+            lines.extend(details.iter().map(|line| indented(2, line)));
+        }
+        if let Some(others @ [_, ..]) = changes.get(CHANGED_REPLIES..) {
+            lines.push(format!("and {}; `--format json` has all", counted(others.len(), "other command")));
+        }
         lines
     }
 
@@ -197,7 +230,10 @@ impl GateReport<'_> {
         match (marks.len(), in_full) {
             (0, _) => Vec::new(),
             (count, false) => {
-                vec![format!("-v compares {}: findings, weaknesses, losses, outages", counted(count, "mark"))]
+                vec![format!(
+                    "-v compares {}: findings, weaknesses, losses, outages, setbacks",
+                    counted(count, "mark")
+                )]
             }
             (_, true) => table(&rows, &[Align::Right, Align::Right, Align::Left]),
         }
@@ -262,6 +298,9 @@ impl GateReport<'_> {
         } else if conclusion.compared > 0 && conclusion.identical == conclusion.compared {
             clauses.push("the patch changed no run, so these seeds may not reach it".to_owned());
         }
+        if let count @ 1.. = conclusion.changed_replies.len() {
+            clauses.push(format!("the patch changes replies to {}", counted(count, "command")));
+        }
         let is_other_release = |patched: &BinaryRecord| {
             self.definition
                 .baseline
@@ -291,6 +330,7 @@ impl GateReport<'_> {
 fn title(change: &Change) -> String {
     let is_frequency = matches!(change.basis, Basis::Sweep(_));
     let how = match change.kind {
+        ChangeKind::Cure if change.mark.kind == Kind::Setback => "the base has ",
         ChangeKind::Regression if is_frequency => "more often: ",
         ChangeKind::Cure if is_frequency => "less often: ",
         _ => "",

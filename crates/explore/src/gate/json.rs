@@ -5,7 +5,8 @@ use serde_json::{Map, Value, json};
 
 use super::conclusion::{Basis, Change, ChangeKind};
 use super::human::GateReport;
-use super::mark::{Counts, Mark, Side};
+use super::mark::{Mark, Side};
+use super::pair::Counts;
 use super::reproducer::{Reproducer, stop_word};
 use crate::binary_record::BinaryRecord;
 use crate::json::{seen, to_json};
@@ -20,6 +21,11 @@ impl GateReport<'_> {
             let mut object = seen(*runs);
             object["error"] = error.as_str().into();
             (side.word().to_owned(), object)
+        });
+        let changed_replies = conclusion.changed_replies.values().map(|(runs, first)| {
+            let mut object = seen(*runs);
+            object["first"] = first.to_json();
+            object
         });
         let mut object =
             to_json(self.definition, &self.gated.swept, &|seed| (self.of_seed)(seed, Side::Patched));
@@ -37,6 +43,9 @@ impl GateReport<'_> {
             "regressions": changes(ChangeKind::Regression),
             "unconfirmed": changes(ChangeKind::Unconfirmed),
             "cures": changes(ChangeKind::Cure),
+            "commands": conclusion.commands,
+            "compared_replies": conclusion.compared_replies,
+            "changed_replies": changed_replies.collect::<Value>(),
             "errors": errors.collect::<Map<_, _>>(),
             "marks": conclusion.marks.iter().map(mark).collect::<Value>(),
         });

@@ -1,13 +1,15 @@
-//! What a run shows, as a set of marks, and how the two runs of a pair differ.
+//! What a run shows, as a set of marks.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
+use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary, Verdict};
 use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
+use super::setbacks;
 use crate::compare::RunFigures;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
 use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
@@ -68,13 +70,15 @@ pub(super) enum Kind {
     Loss,
     Damage,
     Outage,
+    /// More of a [setback](super::setbacks) than the other run has.
+    Setback,
     Exemption,
     Unjudged,
     Inconclusive,
 }
 
 impl Kind {
-    const WORDS: [(Kind, &str); 11] = [
+    const WORDS: [(Kind, &str); 12] = [
         (Kind::Crash, "crash"),
         (Kind::Finding, "finding"),
         (Kind::Expectation, "expectation"),
@@ -83,6 +87,7 @@ impl Kind {
         (Kind::Loss, "loss"),
         (Kind::Damage, "damage"),
         (Kind::Outage, "outage"),
+        (Kind::Setback, "setback"),
         (Kind::Exemption, "exemption"),
         (Kind::Unjudged, "unjudged"),
         (Kind::Inconclusive, "inconclusive"),
@@ -92,8 +97,8 @@ impl Kind {
 /// Something bad that a run can show, without the details that differ from run to run.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
-    kind: Kind,
-    name: String,
+    pub(super) kind: Kind,
+    pub(super) name: String,
 }
 
 impl Mark {
@@ -109,6 +114,11 @@ impl Mark {
     /// Whether it is a failure that a sound server never shows.
     pub(super) fn is_grave(&self) -> bool {
         self.tier() == 0
+    }
+
+    /// Whether a run has it only in comparison with another.
+    pub(super) const fn is_relative(&self) -> bool {
+        matches!(self.kind, Kind::Outage | Kind::Setback)
     }
 
     /// Whether one run with it is reason to doubt a patch. A known crash may be a new one in the same place, and a run that
@@ -207,6 +217,7 @@ impl fmt::Display for Mark {
             | Kind::Damage => f.write_str(name),
             Kind::Loss => write!(f, "lost writes ({name})"),
             Kind::Outage => f.write_str("a much longer outage after the loss of a master"),
+            Kind::Setback => write!(f, "more {name}"),
             Kind::Exemption => write!(f, "the exemption {name}"),
             Kind::Unjudged => write!(f, "{name} not judged"),
             Kind::Inconclusive => write!(f, "a run without a verdict ({name})"),
@@ -241,8 +252,12 @@ pub(super) struct Shown {
     pub(super) marks: BTreeMap<Mark, String>,
     /// The longest time from the loss of a master until all slots were served, in µs; `u64::MAX` for never.
     pub(super) outage_us: u64,
+    /// The number of each setback that it has had.
+    pub(super) setbacks: BTreeMap<String, u64>,
     /// Why the run has no result: a binary cannot be simulated, or rcsim panicked.
     pub(super) error: Option<String>,
+    /// Its commands and replies, until [`Pair::new`](super::Pair::new) has compared them.
+    pub(super) exchanges: Vec<Exchange>,
 }
 
 impl Shown {
@@ -257,6 +272,8 @@ impl Shown {
         Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
+            setbacks: setbacks::count(run, &figures),
+            exchanges: report.exchanges.clone(),
             ..Shown::default()
         }
     }
@@ -289,13 +306,34 @@ impl Shown {
         Shown { error: Some(error), ..Shown::default() }
     }
 
-    /// Whether it has the mark, or one that resembles it. For an outage, whether it is long enough to be longer than
-    /// another.
+    /// Whether it has the mark, or one that resembles it. For an outage or a setback, whether another run could have
+    /// clearly less.
     pub(super) fn has_like(&self, mark: &Mark) -> bool {
         match mark.kind {
-            Kind::Outage => self.outage_us > OUTAGE_MARGIN_US,
+            Kind::Outage | Kind::Setback => self.exceeds(&Shown::default(), mark),
             _ => self.marks.keys().any(|own| own.resembles(mark)),
         }
+    }
+
+    /// Whether it has clearly more of an outage or a setback than `other`.
+    pub(super) fn exceeds(&self, other: &Shown, mark: &Mark) -> bool {
+        match mark.kind {
+            Kind::Outage => {
+                let longer_us = other.outage_us.saturating_add(other.outage_us / 2);
+                self.outage_us > longer_us.saturating_add(OUTAGE_MARGIN_US)
+            }
+            _ => setbacks::are_more(&mark.name, self.count_of(mark), other.count_of(mark)),
+        }
+    }
+
+    pub(super) fn count_of(&self, setback: &Mark) -> u64 {
+        self.setbacks.get(&setback.name).copied().unwrap_or(0)
+    }
+
+    /// The outage, and the setbacks that it has had.
+    pub(super) fn relative_marks(&self) -> impl Iterator<Item = Mark> {
+        let setbacks = self.setbacks.keys().map(|name| Mark::new(Kind::Setback, name));
+        [Mark::new(Kind::Outage, "")].into_iter().chain(setbacks)
     }
 
     /// Like [`Shown::has_like`], but two crashes in different places are different bugs.
@@ -317,160 +355,28 @@ impl Shown {
         self.marks.keys().filter(|mark| mark.is_alarming())
     }
 
-    fn to_json(&self) -> Value {
+    pub(super) fn to_json(&self) -> Value {
         let marks: Vec<Value> = self.marks.iter().map(|(mark, text)| json!([mark.to_json(), text])).collect();
-        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "error": self.error })
+        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "setbacks": self.setbacks, "error": self.error })
     }
 
-    fn from_json(value: &Value) -> Option<Shown> {
+    pub(super) fn from_json(value: &Value) -> Option<Shown> {
         let mark = |entry: &Value| Some((Mark::from_json(&entry[0])?, entry[1].as_str()?.to_owned()));
+        let count = |(name, count): (&String, &Value)| Some((name.clone(), count.as_u64()?));
         Some(Shown {
             fingerprint: value["fingerprint"].as_str()?.to_owned(),
             marks: value["marks"].as_array()?.iter().map(mark).collect::<Option<_>>()?,
             outage_us: value["outage_us"].as_u64()?,
+            // The folders of earlier releases have none.
+            setbacks: value["setbacks"]
+                .as_object()
+                .into_iter()
+                .flatten()
+                .map(count)
+                .collect::<Option<_>>()?,
             error: value["error"].as_str().map(str::to_owned),
+            exchanges: Vec::new(),
         })
-    }
-}
-
-/// The runs of both builds with one plan and one seed.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Pair {
-    pub(super) patched: Shown,
-    pub(super) base: Shown,
-}
-
-impl Pair {
-    pub(super) const fn of(&self, side: Side) -> &Shown {
-        match side {
-            Side::Patched => &self.patched,
-            Side::Base => &self.base,
-        }
-    }
-
-    /// Whether both runs have a result.
-    pub(super) const fn is_compared(&self) -> bool {
-        self.patched.error.is_none() && self.base.error.is_none()
-    }
-
-    /// Whether at least one of the runs has a verdict.
-    pub(super) fn has_verdict(&self) -> bool {
-        [&self.patched, &self.base]
-            .iter()
-            .any(|run| run.marks.keys().all(|mark| mark.kind != Kind::Inconclusive))
-    }
-
-    /// Whether only this side has the mark.
-    pub(super) fn has_alone(&self, side: Side, mark: &Mark) -> bool {
-        let (this, other) = (self.of(side), self.of(side.other()));
-        let is_alone = match mark.kind {
-            Kind::Outage => {
-                let longer_us = other.outage_us.saturating_add(other.outage_us / 2);
-                this.outage_us > longer_us.saturating_add(OUTAGE_MARGIN_US)
-            }
-            _ if other.lacks_first_of(mark) => false,
-            _ if this.marks.contains_key(mark) => !other.marks.contains_key(mark),
-            _ => this.has_like(mark) && !other.has_like(mark),
-        };
-        is_alone && self.is_compared()
-    }
-
-    /// Whether the pair is evidence against this side: it has the mark alone, and the other run had its chance to show
-    /// it. A run that crashed early loses no writes later, and a run that did not judge an invariant has no finding.
-    pub(super) fn accuses(&self, side: Side, mark: &Mark) -> bool {
-        let other = side.other();
-        let is_blind_to = |one: &Mark, finding: &Mark| {
-            one.kind == Kind::Unjudged && finding.tier() < one.tier() && one.name == finding.id()
-        };
-        let hides = |own: &Mark| {
-            let is_in_the_way =
-                is_blind_to(own, mark) || (own.tier() < mark.tier() && !is_blind_to(mark, own));
-            is_in_the_way && !self.of(side).has_like(own)
-        };
-        self.has_alone(side, mark) && !self.of(other).marks.keys().any(hides)
-    }
-
-    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
-    pub(super) fn may_follow(&self, side: Side, cause: &Mark, mark: &Mark) -> bool {
-        cause.tier() <= mark.tier() && self.of(side).has_same(cause) && self.has_alone(side, cause)
-    }
-
-    /// The marks of which the pair accuses this side, the gravest first.
-    pub(super) fn suspects(&self, side: Side) -> Vec<Mark> {
-        let mut marks: Vec<Mark> = self.of(side).marks.keys().cloned().collect();
-        let outage = Mark::new(Kind::Outage, "");
-        marks.insert(marks.partition_point(|mark| *mark < outage), outage);
-        marks.retain(|mark| self.accuses(side, mark));
-        marks
-    }
-
-    /// The text of this side's finding, or the lengths of the outages.
-    pub(super) fn example(&self, side: Side, mark: &Mark) -> String {
-        let length = |side| match self.of(side).outage_us {
-            u64::MAX => "never".to_owned(),
-            micros => format!("after {} ms", micros / 1_000),
-        };
-        match mark.kind {
-            Kind::Outage => format!(
-                "all slots were served again: {} with the patch, {} with the base",
-                length(Side::Patched),
-                length(Side::Base)
-            ),
-            _ => self.of(side).marks.get(mark).cloned().unwrap_or_default(),
-        }
-    }
-
-    pub(crate) fn to_json(&self) -> Value {
-        json!({ "patched": self.patched.to_json(), "base": self.base.to_json() })
-    }
-
-    pub(crate) fn from_json(value: &Value) -> Option<Pair> {
-        Some(Pair { patched: Shown::from_json(&value["patched"])?, base: Shown::from_json(&value["base"])? })
-    }
-}
-
-/// How often each build showed a mark in some pairs.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
-    /// The number of pairs.
-    pub pairs: u64,
-    /// The patched build's runs with the mark.
-    pub patched: u64,
-    /// The base's runs with the mark.
-    pub base: u64,
-}
-
-impl Counts {
-    pub(super) fn add(&mut self, pair: &Pair, mark: &Mark) {
-        let shows = |side| {
-            let has_it = mark.kind != Kind::Outage && pair.of(side).has_same(mark);
-            u64::from(has_it || pair.has_alone(side, mark))
-        };
-        self.pairs += 1;
-        self.patched += shows(Side::Patched);
-        self.base += shows(Side::Base);
-    }
-
-    pub(super) const fn of(self, side: Side) -> u64 {
-        match side {
-            Side::Patched => self.patched,
-            Side::Base => self.base,
-        }
-    }
-
-    pub(super) fn to_json(self) -> Value {
-        json!({ "pairs": self.pairs, "patched": self.patched, "base": self.base })
-    }
-
-    pub(super) fn from_json(value: &Value) -> Option<Counts> {
-        let number = |key: &str| value[key].as_u64();
-        Some(Counts { pairs: number("pairs")?, patched: number("patched")?, base: number("base")? })
-    }
-}
-
-impl fmt::Display for Counts {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {} runs with the patch, {} with the base", self.patched, self.pairs, self.base)
     }
 }
 

@@ -6,7 +6,8 @@ use serde_json::{Value, json};
 use thiserror::Error;
 
 use super::builds::{Bench, Builds};
-use super::mark::{Counts, Mark, Pair, Shown, Side};
+use super::mark::{Mark, Shown, Side};
+use super::pair::{Counts, Pair};
 use crate::difference::part;
 use crate::shrink::{ScenarioSize, ShrinkStop, shrink_against_base};
 use crate::threads;
@@ -24,7 +25,7 @@ pub struct Reproducer {
     pub mark: Mark,
     /// The scenario, with its seed.
     pub scenario: Scenario,
-    /// The text of the mark in its run; empty unless it is a finding or an outage.
+    /// The text of the mark in its run; empty unless it is a finding, an outage or a setback.
     pub example: String,
     /// The size before shrinking.
     pub before: ScenarioSize,
@@ -247,7 +248,7 @@ impl Oracle<'_> {
         if !patched.has_same(self.mark) {
             return Some(None);
         }
-        let pair = Pair { patched, base: self.bench.shown(Side::Base, scenario, seed, self.go_on)? };
+        let pair = Pair::new(patched, self.bench.shown(Side::Base, scenario, seed, self.go_on)?);
         let passes =
             pair.base.marks.keys().all(|mark| !mark.fails_a_run() || self.base.marks.contains_key(mark));
         Some(

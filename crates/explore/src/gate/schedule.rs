@@ -10,7 +10,8 @@ use rcsim_scenario::Scenario;
 use super::builds::Bench;
 use super::conclusion::{Basis, Change, ChangeKind, Conclusion};
 use super::evidence::Evidence;
-use super::mark::{Pair, Side};
+use super::mark::Side;
+use super::pair::Pair;
 use super::reproducer::Reproducer;
 use super::suspects::{Case, Suspects};
 use super::trial::Trial;
@@ -122,7 +123,7 @@ impl Job {
             Job::Pair(seed) => {
                 let plan = plan(gate, bench, seed);
                 let (result, patched) = bench.run(Side::Patched, &plan, seed, go_on)?;
-                let pair = Pair { patched, base: bench.shown(Side::Base, &plan, seed, go_on)? };
+                let pair = Pair::new(patched, bench.shown(Side::Base, &plan, seed, go_on)?);
                 Some(Done::Pair(Box::new(SeedResult { pair: Some(Box::new(pair)), ..result })))
             }
             Job::Trial(case, pair) => {

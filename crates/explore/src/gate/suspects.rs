@@ -2,11 +2,13 @@
 //!
 //! A patch that only shifts timing makes common marks appear on either side at random, and trials for all of them
 //! would leave no time for new seeds. So a mark gets a further trial each time that its suspects double, and for every
-//! two by which they outnumber those of the other side.
+//! two by which they outnumber those of the other side. Setbacks differ in most such pairs, so they get a trial only
+//! while one side has more than twice the suspects of the other.
 
 use std::collections::BTreeMap;
 
-use super::mark::{Mark, Pair, Side};
+use super::mark::{Kind, Mark, Side};
+use super::pair::Pair;
 
 /// The further trials of a grave mark of the patched build. The first plans that show it may reproduce it badly.
 const EXTRA_FOR_GRAVE: u64 = 3;
@@ -56,7 +58,11 @@ impl Suspects {
         history.suspects += 1;
         let extra = if side == Side::Patched && mark.is_grave() { EXTRA_FOR_GRAVE } else { 0 };
         let surplus = history.suspects.saturating_sub(opposite);
-        let is_granted = history.trials <= extra + u64::from(history.suspects.ilog2()) + surplus / 2;
+        let doublings = u64::from(history.suspects.ilog2());
+        let is_granted = match mark.kind {
+            Kind::Setback => history.trials <= 2 * doublings && history.suspects > 2 * opposite,
+            _ => history.trials <= extra + doublings + surplus / 2,
+        };
         history.trials += u64::from(is_granted);
         is_granted
     }

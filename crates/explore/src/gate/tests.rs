@@ -153,7 +153,7 @@ fn a_wrong_reply_that_the_base_shares_hides_no_other() {
         let model = Builds { patched: Servers::default(), base: Servers::default() };
         model.shown(Side::Base, &plan, 1, &|| true).expect("it runs")
     };
-    let suspects = Pair { patched: shown("b"), base: shown("a") }.suspects(Side::Patched);
+    let suspects = Pair::new(shown("b"), shown("a")).suspects(Side::Patched);
     assert_eq!(Vec::from_iter(suspects.iter().map(Mark::id)), ["expect-reply/command-2"]);
 }
 
@@ -269,6 +269,44 @@ fn only_a_much_longer_outage_is_a_regression() {
             run(1, &move |side, _, _| Shown { outage_us: outage_us(side), ..Shown::default() });
         assert_eq!(conclusion.ended, RunConclusion::Judged(verdict), "{patched_ms}");
     }
+}
+
+fn with_setbacks(counts: &[(&str, u64)]) -> Shown {
+    Shown {
+        setbacks: counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect(),
+        ..Shown::default()
+    }
+}
+
+#[test]
+fn one_more_full_sync_is_a_regression_but_lost_writes_need_a_margin() {
+    for (name, patched, base, expected) in [
+        ("full syncs", 3, 2, "violated; regression more full syncs in 1"),
+        ("full syncs", 2, 3, "passed; cure more full syncs in 1"),
+        ("lost writes", 40, 20, "passed"),
+        ("lost writes", 41, 20, "violated; regression more lost writes in 1"),
+    ] {
+        let count = move |side| if side == Side::Patched { patched } else { base };
+        assert_eq!(told(&run(1, &move |side, _, _| with_setbacks(&[(name, count(side))])).0), expected);
+    }
+}
+
+#[test]
+fn a_setback_that_may_be_the_price_of_a_shorter_outage_is_no_regression() {
+    let (conclusion, _) = run(1, &|side, _, _| match side {
+        Side::Patched => with_setbacks(&[("full syncs", 1)]),
+        Side::Base => Shown { outage_us: u64::MAX, ..Shown::default() },
+    });
+    assert_eq!(conclusion.ended, RunConclusion::Judged(Verdict::Passed));
+}
+
+#[test]
+fn setbacks_that_vary_by_chance_pass_and_cost_few_trials() {
+    let (conclusion, runs) = run(300, &|side, plan, seed| {
+        with_setbacks(&[("full syncs", u64::from(by_chance(50, side, plan, seed)))])
+    });
+    assert_eq!(told(&conclusion), "passed");
+    assert!(runs < 700, "{runs} runs for 300 pairs");
 }
 
 #[test]

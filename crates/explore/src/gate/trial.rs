@@ -12,7 +12,8 @@ use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
 use super::builds::Bench;
-use super::mark::{Counts, Mark, Pair, Shown, Side};
+use super::mark::{Mark, Shown, Side};
+use super::pair::{Counts, Pair};
 use super::suspects::Case;
 
 /// The score of a pair in which only the other build shows the mark.
@@ -184,10 +185,7 @@ impl Runs<'_> {
     }
 
     fn pair(&mut self, index: usize) -> Option<Pair> {
-        Some(Pair {
-            patched: self.shown(Side::Patched, index)?.clone(),
-            base: self.shown(Side::Base, index)?.clone(),
-        })
+        Some(Pair::new(self.shown(Side::Patched, index)?.clone(), self.shown(Side::Base, index)?.clone()))
     }
 
     fn shown(&mut self, side: Side, index: usize) -> Option<&Shown> {

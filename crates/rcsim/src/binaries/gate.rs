@@ -55,6 +55,8 @@ pub struct GateOutcome {
     pub unconfirmed: Vec<Change>,
     /// What the patch removes.
     pub cures: Vec<Change>,
+    /// The names of the commands to which the patched build replies differently. They do not affect the verdict.
+    pub changed_replies: Vec<String>,
     report: String,
 }
 
@@ -143,6 +145,7 @@ impl Gate {
             regressions: changes(ChangeKind::Regression),
             unconfirmed: changes(ChangeKind::Unconfirmed),
             cures: changes(ChangeKind::Cure),
+            changed_replies: gated.conclusion.changed_replies.keys().cloned().collect(),
             report,
         })
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rcsim_binary::{Binary, BinaryError, Exit, Identity};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
-use rcsim_observe::binaries::{BinaryReport, NodeFiles, UsedBinary};
+use rcsim_observe::binaries::{BinaryReport, Exchange, NodeFiles, UsedBinary};
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Settings, Version};
 use rcsim_scenario::{ConfigFile, Scenario};
@@ -32,6 +32,7 @@ pub(crate) struct Binaries {
     has_config_file: bool,
     used_binaries: Vec<UsedBinary>,
     notes: Vec<String>,
+    exchanges: Vec<Exchange>,
     /// The first fatal error.
     error: Option<ServerError>,
 }
@@ -173,6 +174,11 @@ impl Binaries {
         self.servers.keeps_inputs
     }
 
+    /// The list for the commands of `command` entries; `None` if the run does not keep them.
+    pub(crate) fn exchanges(&mut self) -> Option<&mut Vec<Exchange>> {
+        self.servers.keeps_exchanges.then_some(&mut self.exchanges)
+    }
+
     /// Notes that a node has started a process of its binary.
     pub(crate) fn note_start(&mut self, place: Place) {
         let node = &mut self.nodes[place.index()];
@@ -264,6 +270,7 @@ impl Binaries {
     pub(crate) fn report(&self, read_files: impl Fn(Place) -> Vec<(String, Vec<u8>)>) -> BinaryReport {
         let mut report = BinaryReport::default();
         (report.binaries, report.notes) = (self.used_binaries.clone(), self.notes.clone());
+        report.exchanges.clone_from(&self.exchanges);
         for (place, node) in (0..).map(Place).zip(&self.nodes) {
             if self.servers.keeps_files && self.used_binaries.iter().any(|used| used.places.contains(&place))
             {

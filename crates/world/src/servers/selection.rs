@@ -19,6 +19,7 @@ pub struct Servers {
     pub(super) for_versions: Vec<(Version, Arc<dyn Binary>)>,
     pub(super) keeps_files: bool,
     pub(super) keeps_inputs: bool,
+    pub(super) keeps_exchanges: bool,
     breakpoint: Option<Breakpoint>,
 }
 
@@ -81,6 +82,12 @@ impl Servers {
     #[must_use]
     pub fn keeping_inputs(self) -> Servers {
         Servers { keeps_inputs: true, ..self }
+    }
+
+    /// Adds the commands of `command` entries and their replies to the report.
+    #[must_use]
+    pub fn keeping_exchanges(self) -> Servers {
+        Servers { keeps_exchanges: true, ..self }
     }
 
     /// Calls `on_stop` at this virtual time, in ns. The run continues when the call returns.

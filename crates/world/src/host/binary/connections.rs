@@ -8,8 +8,9 @@ use rcsim_devices::{ConnId, Delivery, End, Ended, HostIx, What};
 use rcsim_engine::Span;
 use rcsim_inspect::InspectedServer;
 use rcsim_node::ConnectionId;
-use rcsim_protocol::Command;
+use rcsim_protocol::{Command, Reply};
 
+use super::exchanges::OpenExchanges;
 use super::quirks::{Quirk, Quirks};
 use super::replies::{Replies, Unreadable};
 use super::send_buffers::Route;
@@ -32,6 +33,7 @@ pub(super) struct Connections {
     /// Console commands that wait until the server listens.
     queued_console_commands: Vec<(ConnectionId, Vec<Command>)>,
     pub(super) sessions: Sessions,
+    exchanges: OpenExchanges,
     /// The port on which the server accepts clients; `None` until it listens.
     client_port: Option<u16>,
     listening_ports: Vec<u16>,
@@ -267,7 +269,11 @@ impl Connections {
     }
 
     /// Passes each queued console command on a new local connection, if the server listens. Returns whether it did so.
-    pub(super) fn pass_console_commands(&mut self, server: &mut InspectedServer) -> bool {
+    pub(super) fn pass_console_commands(
+        &mut self,
+        server: &mut InspectedServer,
+        cx: &mut HostContext<'_>,
+    ) -> bool {
         let Some(port) = self.client_port.filter(|_| !self.queued_console_commands.is_empty()) else {
             return false;
         };
@@ -279,6 +285,7 @@ impl Connections {
                 command.write_resp(&mut bytes);
                 replies.note_command(command);
             }
+            self.exchanges.note_commands(socket, &commands, cx);
             self.consoles.insert(socket, (connection, replies));
             server.push(Input::Accepted { socket, local, remote });
             server.record_writes_of(socket);
@@ -288,7 +295,11 @@ impl Connections {
     }
 
     /// Passes the queued commands of sessions, if the server listens. Returns whether it did so.
-    pub(super) fn pass_session_commands(&mut self, server: &mut InspectedServer) -> bool {
+    pub(super) fn pass_session_commands(
+        &mut self,
+        server: &mut InspectedServer,
+        cx: &mut HostContext<'_>,
+    ) -> bool {
         let Some(port) = self.client_port.filter(|_| !self.sessions.queued.is_empty()) else { return false };
         let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
         for (name, commands) in std::mem::take(&mut self.sessions.queued) {
@@ -304,6 +315,7 @@ impl Connections {
                     socket
                 }
             };
+            self.exchanges.note_commands(socket, &commands, cx);
             server.push(self.sessions.write(socket, name, &commands));
         }
         true
@@ -316,19 +328,26 @@ impl Connections {
         server: &InspectedServer,
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Input>, BinaryError> {
-        if let Err(invalid_reply) = self.sessions.check_replies(socket, bytes) {
+        let note_reply = &mut |reply: &Reply| self.exchanges.note_reply(socket, reply, cx);
+        if let Err(invalid_reply) = self.sessions.check_replies(socket, bytes, note_reply) {
             invalid_reply.into_iter().for_each(|event| cx.record(server.node_view(), event));
             return Ok(Some(Input::EndOfStream(socket)));
         }
         let Some((connection, replies)) = self.consoles.get_mut(&socket) else { return Ok(None) };
         replies.feed(bytes);
         let mut decoded = replies.decode();
-        if matches!(decoded, Ok(Some(_))) && cx.skip_login_reply(*connection) {
+        if let Ok(Some(login_reply)) = &decoded
+            && cx.skip_login_reply(*connection)
+        {
+            self.exchanges.note_reply(socket, login_reply, cx);
             decoded = replies.decode();
         }
         match decoded {
             Ok(None) => return Ok(None),
-            Ok(Some(reply)) => _ = cx.answer_console(*connection, reply),
+            Ok(Some(reply)) => {
+                self.exchanges.note_reply(socket, &reply, cx);
+                cx.answer_console(*connection, reply);
+            }
             Err(Unreadable::Invalid) => {
                 cx.record(server.node_view(), replies.invalid_reply_event("the console"));
                 cx.abandon_console_command(*connection);

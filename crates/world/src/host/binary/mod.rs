@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `connections` | listening ports, TCP connections, and the console |
 //! | `sessions` | the console connections that stay open |
+//! | `exchanges` | pairs the console's commands with their replies, for a gate |
 //! | `send_buffers` | the room that sockets have for writes |
 //! | `quirks` | the rare behaviours of Linux that the seed has chosen |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
@@ -19,6 +20,7 @@
 mod connections;
 mod data_costs;
 mod disk_requests;
+mod exchanges;
 mod files;
 mod quirks;
 mod replies;
@@ -137,7 +139,7 @@ impl ServerProcess for HostedBinary {
         cx: &mut HostContext<'_>,
     ) {
         self.connections.queue_console_commands(connection, commands);
-        self.connections.pass_console_commands(&mut self.server);
+        self.connections.pass_console_commands(&mut self.server, cx);
         self.run_until_blocked(cx);
     }
 
@@ -149,7 +151,7 @@ impl ServerProcess for HostedBinary {
         cx: &mut HostContext<'_>,
     ) {
         self.connections.sessions.queued.push((name.to_owned(), commands));
-        self.connections.pass_session_commands(&mut self.server);
+        self.connections.pass_session_commands(&mut self.server, cx);
         self.run_until_blocked(cx);
     }
 
@@ -285,8 +287,8 @@ impl HostedBinary {
             }
         }
         self.steps = steps;
-        has_answers |= self.connections.pass_console_commands(&mut self.server);
-        has_answers |= self.connections.pass_session_commands(&mut self.server);
+        has_answers |= self.connections.pass_console_commands(&mut self.server, cx);
+        has_answers |= self.connections.pass_session_commands(&mut self.server, cx);
         Ok(Some(wait?).filter(|_| !has_answers && cx.machine.has_process()))
     }
 

@@ -1,12 +1,12 @@
 //! The console connections of a binary that stay open for later entries of the timeline.
 //!
-//! Their replies are only checked for valid RESP.
+//! A run only checks that their replies are valid RESP.
 
 use std::collections::BTreeMap;
 
 use rcsim_binary::{Input, SocketId};
 use rcsim_observe::Event;
-use rcsim_protocol::Command;
+use rcsim_protocol::{Command, Reply};
 
 use super::replies::{Replies, Unreadable};
 
@@ -40,14 +40,19 @@ impl Sessions {
         Input::Data(socket, bytes)
     }
 
-    /// Checks the bytes that the server has written, if they are for a session. After bytes that cannot be decoded the
-    /// session has ended; the error has the event if they are invalid.
-    pub(super) fn check_replies(&mut self, socket: SocketId, bytes: &[u8]) -> Result<(), Option<Event>> {
+    /// Checks the bytes that the server has written, if they are for a session, and passes each reply to `take`. After
+    /// bytes that cannot be decoded the session has ended; the error has the event if they are invalid.
+    pub(super) fn check_replies(
+        &mut self,
+        socket: SocketId,
+        bytes: &[u8],
+        take: &mut dyn FnMut(&Reply),
+    ) -> Result<(), Option<Event>> {
         let Some((name, replies)) = self.open.get_mut(&socket) else { return Ok(()) };
         replies.feed(bytes);
         let event = loop {
             match replies.decode() {
-                Ok(Some(_)) => {}
+                Ok(Some(reply)) => take(&reply),
                 Ok(None) => return Ok(()),
                 Err(Unreadable::Invalid) => {
                     break Some(replies.invalid_reply_event(&format!("the session {name}")));

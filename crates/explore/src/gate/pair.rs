@@ -1,0 +1,168 @@
+//! How the two runs of a pair differ, and how often each build shows a mark.
+
+use std::fmt;
+
+use rcsim_protocol::SharedSort;
+use serde_json::{Value, json};
+
+use super::mark::{Kind, Mark, Shown, Side};
+use super::replies::ReplyComparison;
+
+/// The runs of both builds with one plan and one seed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Pair {
+    pub(super) patched: Shown,
+    pub(super) base: Shown,
+    pub(super) replies: ReplyComparison,
+}
+
+impl Pair {
+    pub(super) fn new(mut patched: Shown, mut base: Shown) -> Pair {
+        let [of_patched, of_base] = [&mut patched, &mut base].map(|run| std::mem::take(&mut run.exchanges));
+        Pair { patched, base, replies: ReplyComparison::of(&of_patched, &of_base) }
+    }
+
+    pub(super) const fn of(&self, side: Side) -> &Shown {
+        match side {
+            Side::Patched => &self.patched,
+            Side::Base => &self.base,
+        }
+    }
+
+    /// Whether both runs have a result.
+    pub(super) const fn is_compared(&self) -> bool {
+        self.patched.error.is_none() && self.base.error.is_none()
+    }
+
+    /// Whether at least one of the runs has a verdict.
+    pub(super) fn has_verdict(&self) -> bool {
+        [&self.patched, &self.base]
+            .iter()
+            .any(|run| run.marks.keys().all(|mark| mark.kind != Kind::Inconclusive))
+    }
+
+    /// Whether only this side has the mark.
+    pub(super) fn has_alone(&self, side: Side, mark: &Mark) -> bool {
+        let (this, other) = (self.of(side), self.of(side.other()));
+        let is_alone = match mark.kind {
+            Kind::Outage | Kind::Setback => this.exceeds(other, mark),
+            _ if other.lacks_first_of(mark) => false,
+            _ if this.marks.contains_key(mark) => !other.marks.contains_key(mark),
+            _ => this.has_like(mark) && !other.has_like(mark),
+        };
+        is_alone && self.is_compared()
+    }
+
+    /// Whether the pair is evidence against this side: it has the mark alone, and the other run had its chance to show
+    /// it. A run that crashed early loses no writes later, and a run that did not judge an invariant has no finding.
+    pub(super) fn accuses(&self, side: Side, mark: &Mark) -> bool {
+        let other = side.other();
+        let is_blind_to = |one: &Mark, finding: &Mark| {
+            one.kind == Kind::Unjudged && finding.tier() < one.tier() && one.name == finding.id()
+        };
+        let hides = |own: &Mark| {
+            let is_in_the_way =
+                is_blind_to(own, mark) || (own.tier() < mark.tier() && !is_blind_to(mark, own));
+            is_in_the_way && !self.of(side).has_like(own)
+        };
+        self.has_alone(side, mark) && !self.of(other).marks.keys().any(hides) && !self.is_trade(side, mark)
+    }
+
+    /// Whether the mark is a setback that may be the price of a shorter outage or of fewer other setbacks, as the full sync
+    /// after a failover that the other build did not manage.
+    fn is_trade(&self, side: Side, mark: &Mark) -> bool {
+        let other = side.other();
+        mark.kind == Kind::Setback && self.of(other).relative_marks().any(|own| self.has_alone(other, &own))
+    }
+
+    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
+    pub(super) fn may_follow(&self, side: Side, cause: &Mark, mark: &Mark) -> bool {
+        cause.tier() <= mark.tier() && self.of(side).has_same(cause) && self.has_alone(side, cause)
+    }
+
+    /// The marks of which the pair accuses this side, the gravest first.
+    pub(super) fn suspects(&self, side: Side) -> Vec<Mark> {
+        let run = self.of(side);
+        let mut marks: Vec<Mark> = run.marks.keys().cloned().chain(run.relative_marks()).collect();
+        marks.shared_sort_by_key(Mark::clone);
+        marks.retain(|mark| self.accuses(side, mark));
+        marks
+    }
+
+    /// The text of this side's finding, or both sides' outages or setbacks.
+    pub(super) fn example(&self, side: Side, mark: &Mark) -> String {
+        let length = |side| match self.of(side).outage_us {
+            u64::MAX => "never".to_owned(),
+            micros => format!("after {} ms", micros / 1_000),
+        };
+        match mark.kind {
+            Kind::Outage => format!(
+                "all slots were served again: {} with the patch, {} with the base",
+                length(Side::Patched),
+                length(Side::Base)
+            ),
+            Kind::Setback => {
+                let [patched, base] = Side::BOTH.map(|side| self.of(side).count_of(mark));
+                format!("{}: {patched} with the patch, {base} with the base", mark.name)
+            }
+            _ => self.of(side).marks.get(mark).cloned().unwrap_or_default(),
+        }
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        json!({ "patched": self.patched.to_json(), "base": self.base.to_json(), "replies": self.replies.to_json() })
+    }
+
+    pub(crate) fn from_json(value: &Value) -> Option<Pair> {
+        Some(Pair {
+            patched: Shown::from_json(&value["patched"])?,
+            base: Shown::from_json(&value["base"])?,
+            replies: ReplyComparison::from_json(&value["replies"])?,
+        })
+    }
+}
+
+/// How often each build showed a mark in some pairs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// The number of pairs.
+    pub pairs: u64,
+    /// The patched build's runs with the mark.
+    pub patched: u64,
+    /// The base's runs with the mark.
+    pub base: u64,
+}
+
+impl Counts {
+    pub(super) fn add(&mut self, pair: &Pair, mark: &Mark) {
+        let shows = |side| {
+            let has_it = !mark.is_relative() && pair.of(side).has_same(mark);
+            u64::from(has_it || pair.has_alone(side, mark))
+        };
+        self.pairs += 1;
+        self.patched += shows(Side::Patched);
+        self.base += shows(Side::Base);
+    }
+
+    pub(super) const fn of(self, side: Side) -> u64 {
+        match side {
+            Side::Patched => self.patched,
+            Side::Base => self.base,
+        }
+    }
+
+    pub(super) fn to_json(self) -> Value {
+        json!({ "pairs": self.pairs, "patched": self.patched, "base": self.base })
+    }
+
+    pub(super) fn from_json(value: &Value) -> Option<Counts> {
+        let number = |key: &str| value[key].as_u64();
+        Some(Counts { pairs: number("pairs")?, patched: number("patched")?, base: number("base")? })
+    }
+}
+
+impl fmt::Display for Counts {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} of {} runs with the patch, {} with the base", self.patched, self.pairs, self.base)
+    }
+}
