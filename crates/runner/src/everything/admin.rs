@@ -299,6 +299,17 @@ pub(super) fn write_ballast(script: &mut Script<'_, '_>, count: u64) {
     ));
 }
 
+/// More bytes than a backlog of 16 KiB holds, however the server rounds its size.
+pub(super) const OVERFLOW_BYTES: u64 = 60_000;
+
+/// Writes about this many bytes to a master of the first busy slot, and deletes them again. The reply is 1.
+pub(super) fn write_and_delete(script: &mut Script<'_, '_>, master: &str, bytes: u64) {
+    let source = "for i = 1, 3 do redis.call('SET', KEYS[1], string.rep('x', ARGV[1])) end \
+                  return redis.call('DEL', KEYS[1])";
+    let argv = ["EVAL", source, "1", &script.setup.busy.key(0, "large"), &(bytes / 3).to_string()];
+    script.add(command(host(master), &argv));
+}
+
 /// Makes snapshots larger than the buffers of a connection, so that a master has to wait for its replica.
 pub(super) fn inflate_snapshots(script: &mut Script<'_, '_>) {
     set_for_a_while(script, "all", "rdbcompression", "no");
@@ -349,6 +360,7 @@ pub(super) fn change_epoch(script: &mut Script<'_, '_>) {
 pub(super) fn change_members(script: &mut Script<'_, '_>) {
     let lines = [
         "CLUSTER FORGET id-of:$node",
+        "CLUSTER RESET",
         "CLUSTER RESET SOFT",
         "CLUSTER RESET HARD",
         "CLUSTER REPLICATE NO ONE",

@@ -1,8 +1,8 @@
 //! The end of a shift: its repairs, and a script that checks what no invariant looks at.
 //!
 //! The script is `audit.sh`. In a settled cluster, all nodes must give the same CLUSTER SLOTS and one shard for each
-//! master with slots, replicas must have the keys and functions of their masters, and no save may be stuck. A restart of all nodes
-//! must then change neither the node table nor the data.
+//! master with slots, replicas must have the history, keys and functions of their masters, and no save may be stuck. A
+//! restart of all nodes must then change neither the node table nor the data.
 
 use rcsim_scenario::{Action, Awaited, State};
 

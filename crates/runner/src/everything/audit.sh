@@ -1,8 +1,10 @@
 # Prints what is wrong with a cluster that has had time to settle, restarts it, and prints what the restart has changed.
 # The caller sets nodes, rounds, is_strict and shutdown. Without options for SHUTDOWN, the masters only reload their data.
 ask() { for node in $nodes; do redis-cli -h $node "$@" 2>&1 | tr -d '\r' | grep . | sed "s/^/$node /"; done; }
-tables() { ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sort -u; }
+# A replica is listed with the config epoch of its master. The nodes disagree on it if that master is a replica too.
+tables() { ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sed -E 's/(slave[^ ]* [^ ]+) [0-9]+/\1/' | sort -u; }
 data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort); }
+field() { redis-cli -h $1 INFO replication persistence | tr -d '\r' | grep ^$2: | cut -d : -f 2; }
 unsettled() {
   table=$(tables)
   test $(echo "$table" | wc -l) = $(echo $nodes | wc -w) || echo "the node tables differ: $table"
@@ -11,6 +13,7 @@ unsettled() {
 }
 inconsistent() {
   ask INFO persistence | grep -E '(_in_progress|_scheduled|loading):1'
+  ask PING | grep -v PONG
   table=$(tables)
   masters=$(echo "$table" | grep -c master)
   # After a failover, two masters without slots can share a shard.
@@ -23,6 +26,8 @@ inconsistent() {
     test $shards -ge $owners && test $shards -le $masters || echo "$node has $shards shards for $masters masters"
     master=$(redis-cli -h $node ROLE | head -n 2 | tr '\n' ' ' | grep ^slave | cut -d ' ' -f 2)
     test -z "$master" || test "$(data $node)" = "$(data $master)" || echo "$node has other keys or functions than its master"
+    test -z "$master" || test "$(field $node master_replid)" = "$(field $master master_replid)" || echo "$node has another replication ID than its master"
+    test "$(field $node aof_enabled)" = $(redis-cli -h $node CONFIG GET appendonly | grep -c yes) || echo "the AOF of $node does not follow appendonly"
   done
 }
 settle() {
@@ -35,10 +40,28 @@ settle() {
   done
   test -z "$is_settled$is_strict" || found=${found:-${wrong:+$1: $wrong}}
 }
-state() { tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u; for node in $nodes; do echo $node has the data $(data $node); done; }
+# The number of keys that a master has in its own slots, and then in other slots. KEYS and COUNTKEYSINSLOT can hide the latter.
+counts() {
+  ranges=$(redis-cli -h $1 CLUSTER NODES | grep myself | cut -d ' ' -f 9- | tr ' ' '\n' | grep '^[0-9]' | sed -E 's/^([0-9]+)$/\1-\1/' | tr - ' ')
+  redis-cli -h $1 EVAL "local own = 0 for i = 1, #ARGV, 2 do for slot = tonumber(ARGV[i]), tonumber(ARGV[i + 1]) do own = own + redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) end end return {own, redis.call('DBSIZE') - own}" 0 $ranges
+}
+state() {
+  tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u
+  for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do
+    case " $mixed " in
+      *" $node "*) echo $node has the data $(counts $node | head -n 1) $(data $node | sed 's/^[0-9a-f]*//') ;;
+      *) echo $node has the data $(data $node) ;;
+    esac
+  done
+}
 # A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
 ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
+# A replica that was promoted before it synced with its new shard has keys of its former one, which a restart may delete.
+mixed=
+test -n "$wrong" || test -z "$shutdown" || for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do
+  if counts $node | tail -n 1 | grep -q '^[1-9]'; then mixed="$mixed $node"; fi
+done
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done

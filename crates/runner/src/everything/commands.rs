@@ -11,7 +11,7 @@
 //! | [`arguments`] | one command, drawn from its grammar |
 //! | [`bursts`] | the commands that one connection gets at once: transactions, scripts, blocking commands |
 //! | [`traffic`] | when, and to which nodes, the bursts are sent |
-//! | [`themes`] | the themes that exist only for these commands |
+//! | [`themes`], [`troubles`] | the themes that exist only for these commands, and some of their episodes |
 
 mod arguments;
 mod bursts;
@@ -22,6 +22,7 @@ mod table;
 mod tests;
 mod themes;
 mod traffic;
+pub(super) mod troubles;
 
 use rcsim_protocol::Change;
 use rcsim_protocol::settings::Release;
@@ -64,7 +65,7 @@ pub(crate) fn draw_with_commands(
         template.cluster.settings.is_empty() && template.nemesis.iter().all(|it| it.versions.is_empty());
     let mut themes = THEMES.to_vec();
     themes.retain(|(_, (theme, _))| is_standard || !theme.needs_standard_setup);
-    let (theme, oracle) = dice.one_in(4).then(|| dice.pick_weighted(&themes)).unzip();
+    let (theme, oracle) = dice.one_in(3).then(|| dice.pick_weighted(&themes)).unzip();
     let (setup, mut scenario) = draw_in_theme(template, theme, Some(release), choices);
     // An orderly theme knows which keys and replies to expect.
     if theme.is_none() {

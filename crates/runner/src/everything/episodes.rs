@@ -1,5 +1,6 @@
 //! The table of all episodes, and their sequence in one scenario.
 
+use super::commands::troubles;
 use super::script::Script;
 use super::themes::Sequence;
 use super::{
@@ -102,6 +103,11 @@ pub(super) const REWRITE: Episode =
     Episode { add: |script| script.command("n1", "BGREWRITEAOF"), causes: FILES };
 pub(super) const MOVE_WITH_KEYS: Episode =
     Episode { add: super::commands::move_with_keys, causes: SLOT_MOVE };
+pub(super) const LIMIT: Episode = Episode { add: troubles::limit, causes: &[] };
+pub(super) const STALE_REPLICAS: Episode = Episode { add: troubles::stale_replicas, causes: &[] };
+pub(super) const FAILING_DISK: Episode = Episode { add: troubles::failing_disk, causes: &[] };
+pub(super) const BUSY_SCRIPT: Episode = Episode { add: troubles::busy_script, causes: &[] };
+pub(super) const FULL_SYNC: Episode = Episode { add: troubles::full_sync, causes: &[] };
 pub(super) const ATOMIC_MOVE: Episode = Episode { add: atomic_moves::planned, causes: ATOMIC_SLOT_MOVE };
 pub(super) const DISTURBED_MOVE: Episode = Episode { add: atomic_moves::disturbed, causes: ATOMIC_SLOT_MOVE };
 pub(super) const ORPHANING: Episode = Episode { add: faults::orphaning, causes: FAILOVER };

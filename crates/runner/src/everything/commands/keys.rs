@@ -99,7 +99,8 @@ impl Key {
         let (count, width) = match may_be_large && dice.one_in(4) {
             // Beyond the limits of the compact encodings, of one propagated command, and of a server's buffers.
             true => dice.pick(&[(140, 1), (600, 1), (2200, 1), (3, 70), (3, 9000), (2, 70_000)]),
-            false => (dice.between(1, 6), 1),
+            // Only a stream can exist without elements.
+            false => (dice.between(u64::from(self.kind != Kind::Stream), 6), 1),
         };
         let (key, addition) = (self.name(busy), self.kind.addition());
         let element = match width {
@@ -112,7 +113,7 @@ impl Key {
             _ => format!("EVAL 'local k=KEYS[1] for i=1,{count} do local e={element} redis.call({addition}) end' 1 {key}"),
         });
         if self.kind == Kind::Stream {
-            lines.push(format!("XGROUP CREATE {key} g1 0"));
+            lines.push(format!("XGROUP CREATE {key} g1 0 MKSTREAM"));
         }
         lines
     }

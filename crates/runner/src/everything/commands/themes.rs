@@ -1,7 +1,10 @@
 //! The themes that exist only for random commands. Their runs are short, and mostly have no clients.
 
+use rcsim_scenario::Scenario;
+
 use super::keys::Key;
 use crate::everything::atomic_moves;
+use crate::everything::dice::{Dice, ms};
 use crate::everything::episodes::*;
 use crate::everything::script::Script;
 use crate::everything::themes::{REPLICATION, Sequence, Theme};
@@ -18,11 +21,13 @@ pub(super) enum Oracle {
 }
 
 /// The themes with their weights.
-pub(super) const THEMES: [(usize, (&Theme, Oracle)); 5] = [
+pub(super) const THEMES: [(usize, (&Theme, Oracle)); 7] = [
     (3, (&ONE_SHARD, Oracle::Replicas)),
     (3, (&FILES, Oracle::Reload)),
     (2, (&FAILOVERS, Oracle::Replicas)),
     (4, (&MOVES, Oracle::Replicas)),
+    (4, (&REFUSALS, Oracle::Replicas)),
+    (3, (&SYNCS, Oracle::Replicas)),
     (1, (&DEPARTURE, Oracle::Departure)),
 ];
 
@@ -56,7 +61,26 @@ const FILES: Theme = Theme {
     episodes: &[REWRITE],
     sequence: Sequence::Orderly,
     needs_standard_setup: true,
+    adapt: prefer_commands,
     ..ONE_SHARD
+};
+
+const REFUSALS: Theme = Theme {
+    name: "random commands on nodes that refuse them",
+    episodes: &[LIMIT, LIMIT, STALE_REPLICAS, FAILING_DISK, BUSY_SCRIPT],
+    most_episodes: 4,
+    sequence: Sequence::Orderly,
+    // Its episodes set limits back to their defaults.
+    needs_standard_setup: true,
+    adapt: vary_syncs,
+    ..ONE_SHARD
+};
+
+const SYNCS: Theme = Theme {
+    name: "random commands and full syncs",
+    episodes: &[FULL_SYNC, FULL_SYNC, FULL_SYNC, FULL_SYNC, MANUAL_FAILOVER],
+    most_episodes: 8,
+    ..REFUSALS
 };
 
 const FAILOVERS: Theme = Theme {
@@ -102,6 +126,28 @@ const DEPARTURE: Theme = Theme {
     most_episodes: 2,
     ..FILES
 };
+
+/// Chooses one of the ways to sync, which an orderly theme would leave alone, and makes the backlog small.
+fn vary_syncs(scenario: &mut Scenario, dice: &mut Dice<'_>) {
+    scenario.process.save_per_key = ms(dice.on_log_scale(16, 200));
+    for (name, value) in [
+        ("repl-backlog-size", "16384"),
+        ("repl-diskless-load", dice.pick(&["swapdb", "on-empty-db", "disabled"])),
+        ("repl-diskless-sync-delay", "0"),
+    ] {
+        set(scenario, name, value);
+    }
+}
+
+/// An append-only file of commands has code of its own for each type of key.
+fn prefer_commands(scenario: &mut Scenario, dice: &mut Dice<'_>) {
+    set(scenario, "aof-use-rdb-preamble", dice.pick(&["no", "no", "yes"]));
+}
+
+fn set(scenario: &mut Scenario, name: &str, value: &str) {
+    scenario.cluster.settings.retain(|(other, _)| other != name);
+    scenario.cluster.settings.push((name.to_owned(), value.to_owned()));
+}
 
 /// A slow slot move that takes the keys of the pool and of the clients along, a few at a time.
 pub(in crate::everything) fn move_with_keys(script: &mut Script<'_, '_>) {

@@ -188,6 +188,14 @@ impl<'a, 'd> Traffic<'a, 'd> {
             self.send(&When::At(ms(now_ms)), &node, "check", vec![digest.clone()]);
         }
         if oracle == Oracle::Reload {
+            if self.writer.dice.one_in(2) {
+                self.send(
+                    &When::At(ms(now_ms.saturating_sub(100))),
+                    &shard,
+                    "check",
+                    vec!["BGREWRITEAOF".to_owned()],
+                );
+            }
             // Blocked clients would take elements from the half-loaded keys.
             let lines = vec!["CLIENT KILL TYPE normal".to_owned(), "DEBUG LOADAOF".to_owned(), digest];
             self.send(&When::At(ms(now_ms + 1)), &shard, "check", lines);

@@ -2,7 +2,8 @@
 
 use super::model::{EMPTY_SLOT, Model, Shard, counter};
 use super::steps::{
-    PORT, REPLY_MS, demand, demand_error, demand_in_session, demand_of_all, demand_output, demand_redirection,
+    PORT, REPLY_MS, demand, demand_error, demand_in_any_form, demand_of_all, demand_output,
+    demand_redirection,
 };
 use crate::everything::actions::{contains, equals, owns, within};
 use crate::everything::script::Script;
@@ -44,12 +45,7 @@ fn compare_replica(script: &mut Script<'_, '_>, model: &Model, replica: &str, co
         true => model.slots[slot].count.to_string(),
         false => format!("MOVED {} ", script.setup.busy.number(slot)),
     };
-    demand_in_session(
-        script,
-        replica,
-        &["READONLY", &format!("{command} {}", counter(script, slot))],
-        &reply,
-    );
+    demand_in_any_form(script, replica, &["READONLY"], [command, &counter(script, slot)], &reply);
 }
 
 /// After a heartbeat round, all nodes must have the same table: addresses, flags, masters, epochs, links and slots.

@@ -3,12 +3,13 @@
 use rcsim_scenario::Action;
 
 use super::model::{Model, Shard};
-use super::replication::{OVERFLOW_BYTES, SHORT_TIMEOUT, fill_backlog};
+use super::replication::{SHORT_TIMEOUT, fill_backlog};
 use super::steps::{
     REPLY_MS, SNAPSHOT_MS, configure, demand, demand_info, demand_ok, heal, separate, settle, wait_between,
     wait_until,
 };
 use crate::everything::actions::{DiskFault, LinkFault, contains, equals, event, host, hosts, restart};
+use crate::everything::admin::OVERFLOW_BYTES;
 use crate::everything::script::Script;
 
 /// The replicas of a shard start one after the other, and need full syncs while their master takes writes.

@@ -2,7 +2,7 @@
 
 use rcsim_scenario::{Expectation, ReplyPattern};
 
-use super::steps::{REPLY_MS, demand, demand_in_session, demand_ok};
+use super::steps::{REPLY_MS, demand, demand_in_any_form, demand_in_session, demand_ok};
 use crate::everything::actions::{equals, fails_with, is_master, is_replica};
 use crate::everything::script::Script;
 
@@ -164,7 +164,11 @@ impl Model {
 
     /// Demands that the owner of the first busy slot refuses a write with this error.
     pub(super) fn fail_to_write(&self, script: &mut Script<'_, '_>, error: &str) {
-        demand(script, self.owner(0), &format!("INCR {}", counter(script, 0)), fails_with(error));
+        let (owner, key) = (self.owner(0), counter(script, 0));
+        match script.setup.has_binaries() {
+            true => demand_in_any_form(script, owner, &[], ["INCR", &key], &format!("{error} ")),
+            false => demand(script, owner, &format!("INCR {key}"), fails_with(error)),
+        }
     }
 
     /// Writes a key into the first busy slot that the model does not count, because the drill must lose it.

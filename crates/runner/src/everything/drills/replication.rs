@@ -8,12 +8,10 @@ use super::steps::{
     Outage, REPLY_MS, SNAPSHOT_MS, configure, demand, demand_error, demand_in_session, demand_info,
     demand_of_all, demand_ok, heal, separate, settle, slow_down_network, wait_for_service,
 };
-use crate::everything::actions::{LinkFault, command, equals, fails_with, host, pause, stop, within};
+use crate::everything::actions::{LinkFault, equals, fails_with, host, pause, stop, within};
+use crate::everything::admin::{self, OVERFLOW_BYTES};
 use crate::everything::ambushes;
 use crate::everything::script::Script;
-
-/// More bytes than the backlog holds, however the server rounds its size.
-pub(super) const OVERFLOW_BYTES: u64 = 60_000;
 
 /// A `repl-timeout` in seconds, and the time in ms after which it has certainly ended a silent link (RP-12).
 pub(super) const SHORT_TIMEOUT: (&str, u64) = ("3", 5300);
@@ -176,10 +174,7 @@ pub(super) fn flush(script: &mut Script<'_, '_>, model: &mut Model) {
 
 /// Writes about this many bytes to the owner of the first busy slot, and leaves no key behind.
 pub(super) fn fill_backlog(script: &mut Script<'_, '_>, model: &Model, bytes: u64) {
-    let source = "for i = 1, 3 do redis.call('SET', KEYS[1], string.rep('x', ARGV[1])) end \
-                  return redis.call('DEL', KEYS[1])";
-    let argv = ["EVAL", source, "1", &script.setup.busy.key(0, "large"), &(bytes / 3).to_string()];
-    script.add(command(host(model.owner(0)), &argv));
+    admin::write_and_delete(script, model.owner(0), bytes);
     script.expect_reply(equals("1"));
     script.wait(REPLY_MS);
 }

@@ -85,6 +85,27 @@ pub(super) fn demand_in_session(script: &mut Script<'_, '_>, node: &str, lines: 
     script.wait(REPLY_MS * lines.len() as u64);
 }
 
+/// Demands this reply, as in [`demand_output`], to a command with one key. `first` are earlier commands of its
+/// connection. A binary gets the command alone, in a transaction or in a script, which must make no difference.
+pub(super) fn demand_in_any_form(
+    script: &mut Script<'_, '_>,
+    node: &str,
+    first: &[&str],
+    [name, key]: [&str; 2],
+    reply: &str,
+) {
+    let (plain, is_error) = (format!("{name} {key}"), reply.ends_with(' '));
+    let eval = if name == "GET" { "EVAL_RO" } else { "EVAL" };
+    let in_script = format!("{eval} \"return redis.call(ARGV[1], KEYS[1])\" 1 {key} {name}");
+    let (lines, reply) = match script.setup.has_binaries().then(|| script.dice.between(0, 2)) {
+        Some(1) => (vec!["MULTI", &plain, "EXEC"], if is_error { "EXECABORT " } else { reply }),
+        // A replica cannot know that a script will write, and refuses it in other words.
+        Some(2) if first.is_empty() || name == "GET" => (vec![&*in_script], reply),
+        _ => (vec![&*plain], reply),
+    };
+    demand_in_session(script, node, &[first, &lines].concat(), reply);
+}
+
 /// Starts a shell command, whose output must be this text. If the text ends with a space, anything may follow.
 pub(super) fn demand_output(script: &mut Script<'_, '_>, command: &str, output: &str) {
     let echo = rcsim_scenario::Script::new(&format!("echo \"output: $({command});\""))
