@@ -70,7 +70,7 @@ impl Bug {
             "X-36" => only_if(version.has(Change::TargetsFetchSlots)),
             "X-38" => only_if(version.has(Change::SavesWaitForTurnEnd)),
             // The model never has these, so the changes only name the releases that do.
-            "X-51" => fixed_by(Change::ReportsComeFromVoters),
+            "X-51" => fixed_by(Change::FailedMastersRank),
             "X-52" | "X-55" | "X-59" => only_if(version.has(Change::SetslotReplicatesFirst)),
             "X-60" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-58" => only_if(version.has(Change::ConfigIsReplaced)),

@@ -322,6 +322,16 @@ mod tests {
     }
 
     #[test]
+    fn x_51_explains_its_panic_in_valkey_only_before_8_1() {
+        for (release, expected) in [("Valkey 8.0.1", Some("X-51")), ("Valkey 8.1.1", None)] {
+            let mut bench = server(release);
+            bench.event(0, Event::ShutdownWaits);
+            let report = report("panic 'Unknown btype in replyToBlockedClientTimedOut().'", "beforeSleep");
+            assert_eq!(crash(bench, report), expected, "{release}");
+        }
+    }
+
+    #[test]
     fn x_51_explains_its_panic_only_while_a_shutdown_waits() {
         for (last, expected) in [(Event::ShutdownWaits, Some("X-51")), (Event::ShutdownCancelled, None)] {
             let mut bench = CheckBench::new(3, 0);

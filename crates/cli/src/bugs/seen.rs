@@ -63,7 +63,7 @@ pub(super) fn tried() -> String {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::Version;
+    use rcsim_protocol::{Series, Version};
 
     use super::*;
 
@@ -74,6 +74,17 @@ mod tests {
             for id in ids.split(' ') {
                 let bug = rcsim_runner::bug(id).expect("the bug exists");
                 assert!(bug.is_in(Version::of_server(product, release)), "{server} has shown {id}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_bug_without_a_scenario_is_known_in_every_release_that_has_shown_it() {
+        for (id, servers) in SEEN_WITHOUT_SCENARIO {
+            let bug = rcsim_runner::bug(id).expect("the bug exists");
+            for server in servers.split(", ") {
+                let (product, release) = server.split_once(' ').expect("a product and its release");
+                assert!(bug.is_in(Series::of_server(product, release)), "{server} has shown {id}");
             }
         }
     }
