@@ -153,6 +153,20 @@ case $bug in
     if [[ $line == *myself,master*connected ]] && is_synced 2; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  X-62)
+    if [[ $("$server" --version) == Valkey* ]]; then options=(--enable-debug-assert yes); fi # Redis lacks the setting.
+    start_cluster 1
+    cli 1 DEBUG SET-ACTIVE-EXPIRE 0 >/dev/null # Otherwise the expiry cycle may find the key first.
+    cli 1 SET a 1 PX 100 >/dev/null
+    sleep 0.5
+    replies=$(printf '%s\n' MULTI 'SET b 1' 'KEYS *' EXEC | cli 1 2>&1 || true)
+    if grep --quiet --line-regexp a <<<"$replies"; then
+      echo 'KEYS has listed an expired key'
+      finish seen 0
+    fi
+    sleep 1
+    judge 1 'ASSERTION FAILED ===' 1
+    ;;
   nested-sync)
     start_cluster 3
     cli 1 DEBUG POPULATE 4000 key 100 >/dev/null

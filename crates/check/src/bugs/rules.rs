@@ -538,6 +538,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/X-61-an-old-message-promotes-a-replica"),
     },
     Bug {
+        id: "X-62",
+        title: "KEYS in a transaction looks for the TTL of each key in the slot of the transaction",
+        presence: Presence::Later,
+        cured: "Valkey 8.1.1 does not have it",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

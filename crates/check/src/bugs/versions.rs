@@ -14,6 +14,7 @@ const SEEN_IN: &[(&str, &[(&str, &str)])] = &[
     ("X-54", &[("Valkey", "8.0"), ("Valkey", "8.1")]),
     ("X-56", &[("Redis", "8.6")]),
     ("X-57", &[("Valkey", "8.0"), ("Valkey", "8.1")]),
+    ("X-62", &[("Valkey", "8.0")]),
 ];
 
 impl Bug {

@@ -80,6 +80,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the server failed the assertion on a key's slot while a flush looked for the keys that blocked clients wait for",
         awaited_key_in_other_slot,
     ),
+    weakness(
+        "X-62",
+        &["S21"],
+        "the server failed the assertion on a key's slot while KEYS checked whether a key had expired",
+        listed_key_in_other_slot,
+    ),
 ];
 
 /// A master keeps the snapshot channel of a replica for 60 s after it has closed, and a sync may take as long again.
@@ -143,6 +149,10 @@ fn repeated_field(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 fn awaited_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     assertion("== server.current_client->slot", "scanDatabaseForDeletedKeys", violation, scene)
+}
+
+fn listed_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    assertion("== server.current_client->slot", "keysCommand", violation, scene)
 }
 
 /// The present event, if the server has failed an assertion with this text below this function.
@@ -241,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn x_53_x_56_and_x_59_explain_only_their_own_assertion_caller_and_release() {
+    fn x_53_x_56_x_59_and_x_62_explain_only_their_own_assertion_caller_and_release() {
         let statistics = "clusterSlotStatsDecrNetworkBytesOutForReplication";
         for (id, condition, caller, [affected, fixed]) in [
             (
@@ -257,6 +267,7 @@ mod tests {
                 "scanDatabaseForDeletedKeys",
                 ["Valkey 9.1.0", "Redis 8.8.0"],
             ),
+            ("X-62", "== server.current_client->slot", "keysCommand", ["Valkey 8.0.1", "Valkey 8.1.1"]),
         ] {
             let known = |release, condition, caller| {
                 crash(server(release), report(&format!("assertion '{condition}'"), caller))
