@@ -128,8 +128,8 @@ impl MasterLink {
     /// Handles bytes that the server writes to a connection that it has opened.
     pub(super) fn send(&mut self, socket: SocketId, bytes: &[u8], state: &DataState, cx: &mut Context<'_>) {
         // A forked child keeps a connection open that the server has closed, so the next one may begin first.
-        if let Some(main) =
-            self.main.as_ref().filter(|main| main.socket != socket && main.stage != Stage::FullSync)
+        // That holds in a full sync too: the connection for the snapshot never sends PING.
+        if let Some(main) = self.main.as_ref().filter(|main| main.socket != socket)
             && bytes.eq_ignore_ascii_case(PING)
         {
             self.close(main.socket, state, cx);

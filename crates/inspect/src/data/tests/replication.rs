@@ -52,6 +52,20 @@ fn a_new_link_may_begin_while_a_forked_child_keeps_the_old_one_open() {
 }
 
 #[test]
+fn a_new_link_may_begin_while_a_forked_child_keeps_that_of_an_aborted_full_sync_open() {
+    let (mut bench, next) = (replica(), SocketId::Opened(2));
+    let read = bench.receive(LINK, b"+DUALCHANNELSYNC\r\n");
+    bench.run(&[read]);
+    let events = bench.run(&[send(next, resp(&["PING"]))]);
+    assert_eq!(events, [Event::SyncAborted { why: ReplicationDown::Lost, received: 0 }]);
+    let read = bench.receive(next, b"+PONG\r\n");
+    let request = send(next, resp(&[&format!("PSYNC {REPLICATION_ID} 101")]));
+    assert_eq!(bench.run(&[read, request, Output::Close(LINK)]), []);
+    let read = bench.receive(next, b"+CONTINUE\r\n");
+    assert_eq!(bench.run(&[read]), [link_up(false, 100)]);
+}
+
+#[test]
 fn a_promotion_repoints_the_link() {
     let mut bench = replica();
     let read = bench.receive(LINK, b"+CONTINUE\r\n");
