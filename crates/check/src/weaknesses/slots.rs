@@ -246,6 +246,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         stray_keys::deleted_slot,
     ),
     exemption(
+        "split-shard",
+        &["S12"],
+        "a successor deleted another slot before it announced its promotion, a second replica took over that slot before \
+         the old master's deletion of the keys reached it, and its shard has not owned their slot since",
+        |it, scene| trace(it, scene, stray_keys::split_shard),
+    ),
+    exemption(
         "paused-cleanup",
         &["S12"],
         "an atomic import has failed, and Redis keeps its keys while writes are paused",

@@ -5,7 +5,7 @@
 
 use std::ops::Range;
 
-use rcsim_observe::reason::{BindCause, CloseCause, PromotionCause, ReconfigureCause, SlotMark};
+use rcsim_observe::reason::{BindCause, CloseCause, ExitCause, PromotionCause, ReconfigureCause, SlotMark};
 use rcsim_observe::{Event, Place, Record};
 use rcsim_protocol::Change;
 
@@ -220,6 +220,36 @@ pub(super) fn reassigned(it: &Inheritance<'_>) -> Option<Mark> {
     let mut gains = it.keys.history.own_moves(taker).filter(|gain| gain.taker.is_some());
     let gain = gains.find(|gain| gain.at_ns <= it.promotion.at_ns)?;
     (gain.cause == BindCause::Command && it.was_behind()).then(|| Mark::of(&gain.record))
+}
+
+/// A successor that deletes a slot before its first claim leaves that slot to the old master, whose other replicas then do
+/// not follow it (SO-14). One of them can take over that slot, with the keys of all the others.
+pub(super) fn split_shard(it: &Inheritance<'_>) -> Option<Mark> {
+    let (scene, promoted_ns) = (it.scene, it.promotion.at_ns);
+    let last = it.last_move()?;
+    let mut gains = it.keys.history.own_moves(last.to?).filter(|gain| gain.taker.is_some());
+    let gain = gains.find(|gain| gain.at_ns <= last.at_ns)?;
+    let mut turn = it.before().take_while(|record| record.at_ns == promoted_ns);
+    let rest = turn.find_map(|record| match &record.event {
+        Event::SlotsMoved { slots, cause: BindCause::Promotion, .. } => Some(&slots.0),
+        _ => None,
+    })?;
+    let mut unannounced =
+        scene.records_until(gain.place, last.at_ns).take_while(|record| record.at_ns >= gain.at_ns);
+    let deletion = unannounced.find(|record| match &record.event {
+        Event::SlotsMoved { slots, to: None, cause: BindCause::Command, .. } => {
+            !slots.0.intersection(rest).is_empty()
+        }
+        _ => false,
+    })?;
+    // A master that dies of the deletion adds nothing to its stream, so its replica does not look behind.
+    let has_died = scene.records_since(it.master.place, gain.at_ns).any(|record| {
+        record.at_ns <= promoted_ns
+            && matches!(record.event, Event::Exited { why: ExitCause::DeletionWhilePaused })
+    });
+    let checks_keys = scene.version_at(it.heir.place, promoted_ns)?.has(Change::PromotionChecksKeys);
+    (gain.cause == BindCause::Promotion && !checks_keys && (has_died || it.was_behind()))
+        .then(|| Mark::of(deletion).touching(it.keys.holder))
 }
 
 /// A replica that a demoted master names as its successor becomes a master, and goes on replicating (DV-8, DV-71). So it

@@ -490,6 +490,30 @@ fn so_11_keys_stay_at_the_successor_of_their_former_owner() {
 }
 
 #[test]
+fn so_14_a_replica_that_takes_over_the_rest_of_a_split_shard_keeps_all_keys() {
+    // Node 1 replaces node 0 and deletes a slot. Node 3 has the stream up to `received`, and takes over slot 7.
+    fn splits(it: &mut Story, deleted: u16, received: u64, exit: Option<ExitCause>) {
+        (it.view(0).offset, it.view(3).offset) = (Offset(9), Offset(received));
+        it.moves(1, (0, 1), (1, 2), Promotion);
+        it.at(1, slots_moved(moved_slots([deleted]), (1, 2), (NOBODY, 0), Command, false));
+        it.moves(3, (0, 1), (1, 2), Claim).moves(0, (0, 1), (1, 2), Claim);
+        it.at(0, exit.map_or(Event::Crashed, |why| Event::Exited { why }));
+        it.all_believe(1).has_key(3).bench.world.take_over(3, 0, Epoch(9));
+        let rest = slots_moved(moved_slots([7]), (0, 1), (3, 9), Promotion, false);
+        it.bench.advance(MS);
+        it.bench.turn(Some(Place(3)), vec![rest, promoted(PromotionCause::Election, 0, 9)]);
+    }
+    explains_in(Version::Redis8, "split-shard", &["S12"], &|it| splits(it, 7, 8, None));
+    let dies = |it: &mut Story| splits(it, 7, 9, Some(ExitCause::DeletionWhilePaused));
+    explains_in(Version::Redis8, "split-shard", &["S12"], &dies);
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
+    assert_eq!(told(&|it| splits(it, 7, 9, None)), "?", "the replica had all deletions");
+    assert_eq!(told(&|it| splits(it, 8, 8, None)), "?", "the replica took over another slot");
+    let later = tell(Version::Valkey91, 0, "S12", &|it| splits(it, 7, 8, None));
+    assert_eq!(later, "?", "a promotion deletes such keys (DV-15)");
+}
+
+#[test]
 fn rp_28_a_replica_brings_keys_from_another_shard_until_it_synchronises() {
     for (version, name) in [(Version::Redis70, "EL-03"), (Version::Valkey91, "X-25")] {
         explains_in(version, name, &["S12"], &|it| {
