@@ -173,6 +173,26 @@ fn the_audit_lets_a_restart_delete_only_keys_of_foreign_slots_dv_15() {
 }
 
 #[test]
+fn the_audit_leaves_a_replica_of_a_replica_to_the_invariants_so_10() {
+    // n3 hears of the demotion of n1 before the claim of n2, and stays with n1 (X-5).
+    let source = audit::source(&["n1", "n2", "n3"].map(str::to_owned), 3, Demand::Health, "");
+    let takeover = command("1s", "n2", "CLUSTER FAILOVER TAKEOVER");
+    let text = format!(
+        r#"{{ "name": "x", "until": "30s",
+             "cluster": {{ "masters": 1, "replicas": 2, "version": "redis-8",
+                           "settings": {{ "enable-debug-command": "yes" }} }},
+             "timeline": [
+                 {{ "at": "900ms", "network": {{ "between": ["n2", "n3"], "latency": "500ms" }}, "for": "1s" }},
+                 {takeover}, {{ "at": "8s", "sh": {source:?} }}] }}"#
+    );
+    let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
+    let run = crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
+    assert_eq!(seconds_of(&run, "reconfigured"), [1], "only n1 follows n2");
+    let output = run.programs[0].standard_output();
+    assert!(output.contains(CLEAN), "{output}");
+}
+
+#[test]
 fn only_a_strict_audit_demands_that_the_cluster_settles() {
     let crash = r#"{ "at": "1s", "crash": "n2" }"#;
     assert!(audited(crash, Demand::Consistency, "").contains(CLEAN));
