@@ -252,6 +252,41 @@ case $bug in
     if [ "$replies" = '1 0' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  paused-expiry)
+    options=(--cluster-enabled no)
+    start 1
+    send 1 'DEBUG SET-ACTIVE-EXPIRE 0' 'SET k 1 PX 1' # Otherwise the expiry cycle may find the key first.
+    sleep 0.1
+    send 1 MULTI 'CLIENT PAUSE 10 WRITE' 'RPUSH k a' EXEC
+    sleep 1
+    if [ "$(cli 1 LLEN k 2>&1 || true)" = 0 ]; then
+      echo 'the element is lost'
+      finish seen 0
+    fi
+    judge 1 'is not true' 0
+    ;;
+  early-command)
+    start_cluster 2
+    attach 2 1
+    wait_until is_synced 2
+    cli 1 EVAL 'for i = 1, 100000 do redis.call("SET", "{a}" .. i, redis.sha1hex(i)) end' 1 '{a}' >/dev/null
+    wait_until has_info 2 db0:keys=100000
+    send 2 'SHUTDOWN SAVE'
+    wait_until is_gone 2
+    options=(--key-load-delay -10) # So that the client surely connects during the load.
+    start 2
+    exec 3<>/dev/tcp/127.0.0.1/7002
+    reply=-LOADING
+    while [[ $reply == -LOADING* ]]; do
+      printf 'FLUSHALL\r\n' >&3
+      read -r reply <&3
+    done
+    wait_until is_synced 2
+    keys="$(cli 1 DBSIZE) $(cli 2 DBSIZE)"
+    echo "reply: ${reply%?}; DBSIZE on the master and its replica: $keys"
+    if [ "$keys" = '100000 0' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   uncounted-flush)
     options=(--save '' --repl-ping-replica-period 3600 --repl-timeout 7200) # No PING moves the offset.
     start_pair

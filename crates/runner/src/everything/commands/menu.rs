@@ -137,9 +137,11 @@ pub(super) fn is_drawn(command: &Syntax) -> bool {
         && !UNREADABLE_GROUPS.contains(&command.group.as_str())
 }
 
-/// Whether a line looks at the keys of all slots, and deletes the expired ones, itself or in a script.
-pub(super) fn expires_in_any_slot(line: &str) -> bool {
-    line.split(' ').any(|word| matches!(word, "SCAN" | "RANDOMKEY"))
+/// Whether a line makes unchanged servers mishandle expired keys if it is in a transaction (`docs/bugs-found.md`). After
+/// CLIENT PAUSE, a write finds such a key missing, but cannot create it (`paused-expiry`). SCAN and RANDOMKEY, also in a
+/// script, propagate its deletion, but keep it if it is in another slot (`undeleted-key`).
+pub(super) fn is_unsafe_in_transaction(line: &str) -> bool {
+    line.starts_with("CLIENT PAUSE") || line.split(' ').any(|word| matches!(word, "SCAN" | "RANDOMKEY"))
 }
 
 /// Whether these words are a command that is known to damage data.

@@ -36,6 +36,7 @@ fn table() -> CommandTable {
         ("lrotate", "list", "write", rotate),
         ("wipe", "server", "admin", Vec::new()),
         ("flushall", "server", "write", Vec::new()),
+        ("client|pause", "connection", "admin", Vec::new()),
         ("ping", "connection", "", Vec::new()),
         ("randomkey", "generic", "readonly", Vec::new()),
     ];
@@ -118,16 +119,33 @@ fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
 }
 
 #[test]
-fn randomkey_has_a_connection_without_transactions() {
-    let mut sent = 0;
-    for entry in (1..=10).flat_map(|seed| drawn(seed).timeline) {
+fn randomkey_and_pauses_have_a_connection_without_transactions() {
+    let (commands, mut seen) = (["RANDOMKEY", "CLIENT PAUSE"], [false; 2]);
+    for entry in (1..=40).flat_map(|seed| drawn(seed).timeline) {
         let Action::Command { argv, .. } = &entry.action else { continue };
         let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
-        let is_scanning = argv[0] == "session:random-scan";
-        assert!(argv[1..].iter().all(|line| (line == "RANDOMKEY") == is_scanning), "{argv:?}");
-        sent += usize::from(is_scanning);
+        for line in &argv[1..] {
+            let index = commands.iter().position(|command| *command == line.as_str());
+            assert_eq!(index.is_some(), argv[0] == "session:random-plain", "{argv:?}");
+            if let Some(index) = index {
+                seen[index] = true;
+            }
+        }
     }
-    assert!(sent > 0);
+    assert_eq!(seen, [true; 2]);
+}
+
+#[test]
+fn a_burst_at_a_start_comes_after_the_first_cron_run() {
+    let mut bursts = 0;
+    for entry in (1..=20).flat_map(|seed| drawn(seed).timeline) {
+        let When::On { event, after, .. } = &entry.when else { continue };
+        if event == "started" && entry.id.ends_with("random-commands") {
+            assert!(after.as_millis() >= 2, "{}", entry.id);
+            bursts += 1;
+        }
+    }
+    assert!(bursts > 0);
 }
 
 #[test]

@@ -4,7 +4,7 @@ use rcsim_scenario::{Action, Awaited, Entry, ReplyPattern, Scenario, Session, Sp
 
 use super::arguments::Writer;
 use super::keys::{Key, Kind};
-use super::menu::expires_in_any_slot;
+use super::menu::is_unsafe_in_transaction;
 use super::themes::Oracle;
 use crate::everything::actions::{command, contains, equals, host, restart};
 use crate::everything::dice::ms;
@@ -31,9 +31,12 @@ const EVENTS: [&str; 12] = [
 /// The number of connections to a node that commands may occupy. A new one replaces the oldest.
 const OCCUPIED_CONNECTIONS: u64 = 12;
 
-/// The connection for SCAN and RANDOMKEY. Any other may be in a transaction, where unchanged servers propagate the deletion
-/// of an expired key of another slot, but keep the key (`docs/bugs-found.md`).
-const SCANNING_SESSION: &str = "scan";
+/// The connection for the commands that must not be in a transaction, as any other may be in one.
+const PLAIN_SESSION: &str = "plain";
+
+/// The time after a start by which the first cron run is over, in ms. Until then, an unchanged replica executes commands
+/// like a master (`early-command` in `docs/bugs-found.md`).
+const FIRST_CRON_MS: u64 = 2;
 
 /// The time after the last burst in which all pauses and timed waits end, in ms.
 const LONGEST_WAIT_MS: u64 = 3000;
@@ -97,6 +100,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
             let (event, nth) =
                 (self.writer.dice.pick(&EVENTS).to_owned(), self.writer.dice.pick(&[1, 1, 2, 3]));
             let (after, node) = (self.delay(), self.writer.dice.one_in(2).then_some("it"));
+            let after = if event == "started" { after.saturating_add(ms(FIRST_CRON_MS)) } else { after };
             self.burst(&When::On { event, node: None, nth, after }, node);
         }
     }
@@ -242,16 +246,16 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     fn send(&mut self, when: &When, node: &str, name: &str, mut lines: Vec<String>) {
-        let mut scans = Vec::new();
+        let mut plain = Vec::new();
         for line in &mut lines {
             if self.misleading.iter().any(|command| line.starts_with(command)) {
                 "PING".clone_into(line);
-            } else if expires_in_any_slot(line) {
-                scans.push(std::mem::replace(line, "PING".to_owned()));
+            } else if is_unsafe_in_transaction(line) {
+                plain.push(std::mem::replace(line, "PING".to_owned()));
             }
         }
-        if !scans.is_empty() {
-            self.write(when, node, SCANNING_SESSION, scans);
+        if !plain.is_empty() {
+            self.write(when, node, PLAIN_SESSION, plain);
         }
         self.write(when, node, name, lines);
     }
