@@ -2,12 +2,12 @@
 //!
 //! The client's time is real. The cluster's is too, except while a step's orders run: a failover takes no time at all.
 
+mod client;
 mod cluster;
 mod data;
 mod ending;
 mod load;
 mod log;
-mod new_clients;
 mod request;
 mod session;
 mod traffic;
@@ -17,15 +17,14 @@ use std::time::{Duration, Instant};
 
 pub use cluster::{OpenCluster, default_cluster};
 use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
-use serde_json::{Value, json};
 
 use crate::adapter::Adapter;
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
+use client::Client;
 use cluster::Cluster;
 use data::TAGS;
 use load::Load;
 use log::seconds;
-use new_clients::Client;
 use session::{Session, Stop};
 use traffic::{Lane, Rules, Traffic};
 
@@ -41,6 +40,8 @@ const HEALTHY_LIMIT: Duration = Duration::from_secs(4);
 const STORM_TIME: Duration = Duration::from_secs(2);
 /// The lanes run this long before a step, so that blocking reads are blocked.
 const BEFORE_STEP: Duration = Duration::from_millis(40);
+/// An old client gets this long to notice a change, so that it is closed while it fetches the map or reconnects.
+const LAST_MOMENT: Duration = Duration::from_millis(40);
 
 /// What all trials share.
 #[derive(Clone, Copy)]
@@ -73,9 +74,7 @@ pub(crate) fn run(
         target: TAGS[0],
         is_pristine: true,
         is_deaf: false,
-        connect: Value::Null,
-        client: Client::Working,
-        has_failed_connect: false,
+        client: Client::default(),
         usual_connections: None,
     };
     let ending = trial.play();
@@ -113,11 +112,7 @@ struct Trial<'a> {
     is_pristine: bool,
     /// Whether a subscriber is left on a silent connection.
     is_deaf: bool,
-    /// The request that creates a client.
-    connect: Value,
     client: Client,
-    /// Whether a `connect` has failed, and so left nothing that could be closed.
-    has_failed_connect: bool,
     /// The most connections to one node when the client first worked.
     usual_connections: Option<u64>,
 }
@@ -161,13 +156,10 @@ impl Trial<'_> {
             self.session.give(&first.orders)?;
         }
         self.session.log.tell("the client starts".to_owned());
-        let (timeout_ms, replicas) =
-            (self.session.traffic.timeout().as_millis() as u64, self.test.workload == Workload::ReplicaReads);
-        self.connect =
-            json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
+        let replicas = self.test.workload == Workload::ReplicaReads;
+        self.client = Client::new(&seeds, self.session.traffic.timeout(), replicas);
         if first.is_some_and(|first| first.service == Service::None) {
-            self.client = Client::Closed;
-            return self.connect_during_fault().map(|()| steps);
+            return self.client.start_during_fault(&mut self.session).map(|()| steps);
         }
         match self.trouble_at_start()? {
             None => self.session.log.end_step(),
@@ -184,7 +176,10 @@ impl Trial<'_> {
     }
 
     fn trouble_at_start(&mut self) -> Result<Option<String>, Stop> {
-        for request in [self.connect.clone()].into_iter().chain(self.session.traffic.subscriptions()) {
+        if let Some(trouble) = self.client.start(&mut self.session, self.conditions.limit)? {
+            return Ok(Some(trouble));
+        }
+        for request in self.session.traffic.subscriptions() {
             if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
                 return Ok(Some(trouble));
             }
@@ -235,6 +230,26 @@ impl Trial<'_> {
         ending
     }
 
+    /// A step of `new-clients`: closes the client and creates another, which must work if the cluster does.
+    fn replace_client(&mut self, step: &Step) -> Result<(), Stop> {
+        let limit = self.conditions.limit;
+        if matches!(step.service, Service::Partial | Service::None) {
+            self.session.pass(OUTAGE)?;
+            self.client.close_if_idle(&mut self.session, limit)?;
+            return self.client.start_during_fault(&mut self.session);
+        }
+        if self.client.is_working() {
+            self.session.pass(LAST_MOMENT)?;
+            self.client.close_if_idle(&mut self.session, limit)?;
+        }
+        // How an old client recovers is judged in the other workloads, unless it was too busy to be closed.
+        if self.client.is_working() {
+            self.await_recovery(step)?;
+            self.client.close_if_idle(&mut self.session, limit)?;
+        }
+        self.await_recovery(step)
+    }
+
     /// A fault that waits for a command proves nothing until it has struck.
     fn await_symptom(&mut self, symptom: Symptom, before: &Load) -> Result<(), Stop> {
         let has_struck = |session: &Session<'_>| {
@@ -259,7 +274,7 @@ impl Trial<'_> {
         }
         let (start, is_optional) = (self.session.log.now(), self.is_recovery_optional(step));
         let patience = if is_optional { limit / 3 } else { limit };
-        let trouble = match self.await_client(patience)? {
+        let trouble = match self.client.await_start(&mut self.session, patience)? {
             None => self.trouble_within(patience.saturating_sub(self.session.log.now() - start))?,
             trouble => trouble,
         };

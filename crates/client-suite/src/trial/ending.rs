@@ -22,7 +22,10 @@ const READS_PER_KEY: u64 = 8;
 
 impl Trial<'_> {
     pub(super) fn end(&mut self) -> Result<(), Stop> {
-        self.watch_calm_cluster()?;
+        if let Some(finding) = self.lasting_flaw()? {
+            self.session.log.find(finding);
+            self.check_futile_refreshes()?;
+        }
         self.check_commands()?;
         self.session.traffic.check_failed_writes(&mut self.session.cluster, &mut self.session.log);
         if self.test.workload.subscribes() {
@@ -35,7 +38,7 @@ impl Trial<'_> {
     }
 
     /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
-    fn watch_calm_cluster(&mut self) -> Result<(), Stop> {
+    fn lasting_flaw(&mut self) -> Result<Option<Finding>, Stop> {
         let mut lasting = None;
         for _ in 0..CALM_ROUNDS {
             let before = self.load();
@@ -59,10 +62,14 @@ impl Trial<'_> {
                 let text = format!("on a healthy cluster, a few requests still cause {}", load.text());
                 Finding::remark(Check::NoStorm, text)
             } else {
-                return Ok(());
+                return Ok(None);
             });
         }
-        lasting.into_iter().for_each(|finding| self.session.log.find(finding));
+        Ok(lasting)
+    }
+
+    /// Looks whether the client keeps being redirected although it keeps fetching the map.
+    fn check_futile_refreshes(&mut self) -> Result<(), Stop> {
         let before = self.load();
         self.session.pass(STORM_TIME)?;
         let load = self.load().since(&before);
@@ -162,7 +169,7 @@ impl Trial<'_> {
         let connections_at_start = self.usual_connections.expect("the client has worked on the calm cluster");
         self.rest()?;
         let (session, limit, is_failure) =
-            (&mut self.session, self.conditions.limit, !self.has_failed_connect);
+            (&mut self.session, self.conditions.limit, !self.client.has_failed_connect());
         let leak = |session: &Session<'_>| load::leak(&session.cluster.activity(), connections_at_start);
         session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
         leak(session).into_iter().for_each(|finding| session.log.find(Finding { is_failure, ..finding }));
@@ -170,7 +177,7 @@ impl Trial<'_> {
         let open = |session: &Session<'_>| {
             session.cluster.activity().iter().map(|it| it.open_connections).sum::<u64>()
         };
-        let trouble = session.call(json!({ "op": "close" }), limit)?;
+        self.client.close(session, limit)?;
         if !session.wait(CLOSING_TIME, &|session| open(session) == 0)? {
             let text = format!(
                 "{} after close, connections are still open: {}",
@@ -179,7 +186,6 @@ impl Trial<'_> {
             );
             session.log.find(Finding { check: Check::NoLeak, is_failure, text });
         }
-        trouble.into_iter().for_each(|trouble| session.log.find(Finding::remark(Check::NoLeak, trouble)));
         Ok(())
     }
 }

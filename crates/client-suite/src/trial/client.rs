@@ -1,0 +1,154 @@
+//! The life of a trial's client: `connect`, its retries during and after a fault, and `close`.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::OUTAGE;
+use super::log::seconds;
+use super::session::{Session, Stop};
+use crate::{Check, Finding};
+
+/// During a fault, requests and `connect` are waited for this long. They may take until it ends.
+const PATIENCE: Duration = Duration::from_secs(1);
+/// The pause of an application before it tries again to create its client.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// The client in the adapter's process. There is at most one at a time.
+#[derive(Debug, Default)]
+pub(super) struct Client {
+    /// The request that creates it.
+    connect: Value,
+    state: State,
+    has_failed_connect: bool,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum State {
+    #[default]
+    Closed,
+    /// `connect` has no answer yet.
+    Starting,
+    /// It was created during a fault, and has not yet shown that it gets over it.
+    Unproven,
+    Working,
+}
+
+impl Client {
+    /// A client that is yet to be created with these settings.
+    pub(super) fn new(seeds: &Value, timeout: Duration, replicas: bool) -> Client {
+        let timeout_ms = timeout.as_millis() as u64;
+        let connect =
+            json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
+        Client { connect, ..Client::default() }
+    }
+
+    pub(super) fn is_working(&self) -> bool {
+        self.state == State::Working
+    }
+
+    /// Whether a `connect` has failed, and so left nothing that could be closed.
+    pub(super) fn has_failed_connect(&self) -> bool {
+        self.has_failed_connect
+    }
+
+    /// Creates the first client, with a single attempt. Returns what went wrong, if anything.
+    pub(super) fn start(
+        &mut self,
+        session: &mut Session<'_>,
+        limit: Duration,
+    ) -> Result<Option<String>, Stop> {
+        self.state = State::Working;
+        session.call(self.connect.clone(), limit)
+    }
+
+    /// Tries once to create a client if there is none, and lets it meet the fault.
+    pub(super) fn start_during_fault(&mut self, session: &mut Session<'_>) -> Result<(), Stop> {
+        if self.state == State::Closed {
+            self.try_to_connect(session, PATIENCE)?;
+        }
+        session.pass(OUTAGE)
+    }
+
+    /// Waits until there is a client, and creates it as often as that fails. Otherwise returns what went wrong.
+    pub(super) fn await_start(
+        &mut self,
+        session: &mut Session<'_>,
+        limit: Duration,
+    ) -> Result<Option<String>, Stop> {
+        let (end, mut error) = (session.log.now() + limit, None);
+        while !self.exists() {
+            let began_in_fault = self.state == State::Starting;
+            let Some(trouble) = self.try_to_connect(session, end.saturating_sub(session.log.now()))? else {
+                break;
+            };
+            if self.state == State::Closed && !began_in_fault {
+                error = Some(trouble.clone());
+            }
+            // The last attempt has only the rest of the time, so an earlier error says more.
+            if session.log.now() + RETRY_PAUSE >= end {
+                return Ok(error.or(Some(trouble)));
+            }
+            session.pass(RETRY_PAUSE)?;
+        }
+        if let Some(error) = error {
+            session
+                .log
+                .find(Finding::remark(Check::Recovers, format!("although the cluster works, {error}")));
+        }
+        self.state = State::Working;
+        Ok(None)
+    }
+
+    /// Makes room for a new client. Not every library may be closed while it is in use, so a busy one is kept.
+    pub(super) fn close_if_idle(&mut self, session: &mut Session<'_>, limit: Duration) -> Result<(), Stop> {
+        if !self.exists() {
+            return Ok(());
+        }
+        if !session.rest(PATIENCE)? {
+            session.log.tell("  the client is kept, because it has not answered all requests".to_owned());
+            session.is_busy = true;
+            return Ok(());
+        }
+        session.log.tell("  the client is closed, and a new one starts".to_owned());
+        session.traffic.start_count();
+        self.close(session, limit)?;
+        match session.adapter.is_idle() {
+            true => Ok(()),
+            false => {
+                Err(Stop::Obstacle("no new client can start, because close has had no answer".to_owned()))
+            }
+        }
+    }
+
+    /// Closes a client that has no request in flight. If that fails, it gets a remark.
+    pub(super) fn close(&mut self, session: &mut Session<'_>, limit: Duration) -> Result<(), Stop> {
+        self.state = State::Closed;
+        let trouble = session.call(json!({ "op": "close" }), limit)?;
+        trouble.into_iter().for_each(|it| session.log.find(Finding::remark(Check::NoLeak, it)));
+        Ok(())
+    }
+
+    fn exists(&self) -> bool {
+        matches!(self.state, State::Unproven | State::Working)
+    }
+
+    /// Sends `connect` unless one is still open, and waits for it. Returns what went wrong, if anything.
+    fn try_to_connect(&mut self, session: &mut Session<'_>, limit: Duration) -> Result<Option<String>, Stop> {
+        if self.state == State::Closed {
+            session.begin_call(self.connect.clone());
+        }
+        let trouble;
+        (self.state, trouble) = match session.end_call(limit)? {
+            Some(Ok(_)) => (State::Unproven, None),
+            Some(Err(error)) => {
+                session.log.error("connect", &error);
+                self.has_failed_connect = true;
+                (State::Closed, Some(format!("connect fails: {error}")))
+            }
+            None => (State::Starting, Some(format!("connect has had no answer for {}", seconds(limit)))),
+        };
+        session.is_busy = trouble.is_none();
+        Ok(trouble)
+    }
+}
