@@ -6,6 +6,7 @@ mod client;
 mod cluster;
 mod data;
 mod ending;
+mod leak;
 mod load;
 mod log;
 mod request;
@@ -212,6 +213,7 @@ impl Trial<'_> {
         let (start, load, requests) = (Instant::now(), self.load(), self.session.traffic.requests);
         self.session.log.tell(step.says.clone());
         self.session.give(&step.orders)?;
+        self.client.update_leftovers(&self.session);
         self.session.traffic.start_count();
         let ending = match step.service {
             _ if self.test.workload == Workload::NewClients => self.replace_client(step),
@@ -351,7 +353,8 @@ impl Trial<'_> {
             .find(|lane| !lane.works())
             .map(|lane| self.trouble(lane, limit));
         if trouble.is_none() && self.usual_connections.is_none() {
-            self.usual_connections = Some(load::most_connections(&self.session.cluster.activity()).1);
+            self.usual_connections =
+                Some(self.client.leftovers().most_others(&self.session.cluster.activity()));
         }
         Ok(trouble)
     }

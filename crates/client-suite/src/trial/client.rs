@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use rcsim_gateway::NodeActivity;
 use serde_json::{Value, json};
 
 use super::OUTAGE;
+use super::leak::Leftovers;
 use super::log::seconds;
 use super::session::{Session, Stop};
 use crate::{Check, Finding};
@@ -20,7 +22,9 @@ pub(super) struct Client {
     /// The request that creates it.
     connect: Value,
     state: State,
-    has_failed_connect: bool,
+    /// The nodes as they were when the latest attempt to connect began.
+    before_attempt: Vec<NodeActivity>,
+    leftovers: Leftovers,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -47,9 +51,13 @@ impl Client {
         self.state == State::Working
     }
 
-    /// Whether a `connect` has failed, and so left nothing that could be closed.
-    pub(super) fn has_failed_connect(&self) -> bool {
-        self.has_failed_connect
+    pub(super) fn leftovers(&self) -> &Leftovers {
+        &self.leftovers
+    }
+
+    /// Looks which connections of failed attempts can still be open.
+    pub(super) fn update_leftovers(&mut self, session: &Session<'_>) {
+        self.leftovers.forget_closed(&session.cluster.activity());
     }
 
     /// Creates the first client, with a single attempt. Returns what went wrong, if anything.
@@ -136,6 +144,8 @@ impl Client {
     /// Sends `connect` unless one is still open, and waits for it. Returns what went wrong, if anything.
     fn try_to_connect(&mut self, session: &mut Session<'_>, limit: Duration) -> Result<Option<String>, Stop> {
         if self.state == State::Closed {
+            self.update_leftovers(session);
+            self.before_attempt = session.cluster.activity();
             session.begin_call(self.connect.clone());
         }
         let trouble;
@@ -143,7 +153,7 @@ impl Client {
             Some(Ok(_)) => (State::Unproven, None),
             Some(Err(error)) => {
                 session.log.error("connect", &error);
-                self.has_failed_connect = true;
+                self.leftovers.add_attempt(&self.before_attempt, &session.cluster.activity());
                 (State::Closed, Some(format!("connect fails: {error}")))
             }
             None => (State::Starting, Some(format!("connect has had no answer for {}", seconds(limit)))),

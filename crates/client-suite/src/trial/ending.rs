@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use rcsim_gateway::NodeActivity;
 use serde_json::json;
 
 use super::data::{TAGS, UNUSUAL_KEYS};
+use super::leak::Leftovers;
 use super::log::seconds;
 use super::request::names_redirect;
 use super::session::{Session, Stop};
@@ -168,24 +170,21 @@ impl Trial<'_> {
     fn close_client(&mut self) -> Result<(), Stop> {
         let connections_at_start = self.usual_connections.expect("the client has worked on the calm cluster");
         self.rest()?;
-        let (session, limit, is_failure) =
-            (&mut self.session, self.conditions.limit, !self.client.has_failed_connect());
-        let leak = |session: &Session<'_>| load::leak(&session.cluster.activity(), connections_at_start);
-        session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
-        leak(session).into_iter().for_each(|finding| session.log.find(Finding { is_failure, ..finding }));
-        session.log.tell("the client is closed".to_owned());
-        let open = |session: &Session<'_>| {
-            session.cluster.activity().iter().map(|it| it.open_connections).sum::<u64>()
-        };
-        self.client.close(session, limit)?;
-        if !session.wait(CLOSING_TIME, &|session| open(session) == 0)? {
-            let text = format!(
-                "{} after close, connections are still open: {}",
-                seconds(CLOSING_TIME),
-                open(session)
-            );
-            session.log.find(Finding { check: Check::NoLeak, is_failure, text });
-        }
+        self.check_leak(&|leftovers, nodes| leftovers.growth(nodes, connections_at_start))?;
+        self.session.log.tell("the client is closed".to_owned());
+        self.client.close(&mut self.session, self.conditions.limit)?;
+        self.check_leak(&|leftovers, nodes| leftovers.after_close(nodes, &seconds(CLOSING_TIME)))
+    }
+
+    /// Notes a leak, unless it is gone within `CLOSING_TIME`.
+    fn check_leak(
+        &mut self,
+        judge: &dyn Fn(&Leftovers, &[NodeActivity]) -> Option<Finding>,
+    ) -> Result<(), Stop> {
+        let leftovers = self.client.leftovers();
+        let leak = |session: &Session<'_>| judge(leftovers, &session.cluster.activity());
+        self.session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
+        leak(&self.session).into_iter().for_each(|finding| self.session.log.find(finding));
         Ok(())
     }
 }

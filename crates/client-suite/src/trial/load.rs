@@ -1,4 +1,4 @@
-//! The load that a client puts on the nodes: storms and leaks.
+//! The load that a client puts on the nodes, and whether it is a storm.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -18,8 +18,6 @@ const STORM_OVERHEAD: u64 = 30;
 const RISING_OVERHEAD: u64 = 4;
 /// So many redirects, and as many requests for the map, show that asking for the map does not help a client.
 const FUTILE_REFRESHES: u64 = 10;
-/// A pool may grow by a connection for each request in flight. Twice that, on one node, is a leak.
-const POOL_GROWTH: u64 = 8;
 
 /// What the client has done, on all nodes together.
 #[derive(Clone, Debug, Default)]
@@ -102,21 +100,6 @@ impl Load {
 /// How often these nodes have got a command.
 pub(super) fn count<'a>(nodes: impl IntoIterator<Item = &'a NodeActivity>, command: &str) -> u64 {
     nodes.into_iter().filter_map(|node| node.commands.get(command)).sum()
-}
-
-/// The node to which the client has most connections, and their number.
-pub(super) fn most_connections(nodes: &[NodeActivity]) -> (&str, u64) {
-    let busiest = nodes.iter().max_by_key(|node| node.open_connections);
-    busiest.map_or(("", 0), |node| (&node.node, node.open_connections))
-}
-
-/// Whether connections have piled up, if no node had more than `at_start` at first.
-pub(super) fn leak(nodes: &[NodeActivity], at_start: u64) -> Option<Finding> {
-    let (node, open) = most_connections(nodes);
-    let text = format!(
-        "the client holds {open} connections to {node}; at first it had at most {at_start} to a node"
-    );
-    (open > at_start + POOL_GROWTH).then(|| Finding::failure(Check::NoLeak, text))
 }
 
 #[cfg(test)]
