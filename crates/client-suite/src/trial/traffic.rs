@@ -432,4 +432,32 @@ mod tests {
         assert_eq!(weight(false, false, error("MovedError: 3300 127.0.0.1:7001"), true), Some(true));
         assert_eq!(weight(false, true, error("MOVED 3300 127.0.0.1:7001"), false), None);
     }
+
+    /// The checks that fail if a write in a seamless step ends with this result after so many milliseconds.
+    fn failures_after(milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
+        let line = r#"{"client": "c", "version": "1", "workloads": ["commands"], "resends": true}"#;
+        let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(line).expect("a greeting"));
+        traffic.set_rules(Rules { is_seamless: true, is_pristine: true, open_slot: None });
+        let (request, sent, mut log) =
+            (Request::new(Workload::Commands, &["{b}"], 7, 1), Instant::now(), Log::new());
+        traffic.lanes[0].pending =
+            Some(Pending { id: 7, request, sent, count: 0, is_seamless: true, push_at: Duration::ZERO });
+        traffic.note_answer(7, result, sent + Duration::from_millis(milliseconds), &mut log);
+        log.finish().1.iter().filter(|it| it.is_failure).map(|it| it.check).collect()
+    }
+
+    #[test]
+    fn a_request_may_have_timed_out_20_ms_before_its_timeout_but_no_earlier() {
+        let (error, resent) = (Err("timed out".to_owned()), Ok(json!(2_000_000_014)));
+        for (result, check) in [(error, Check::Redirects), (resent, Check::RunsOnce)] {
+            assert!(failures_after(480, result.clone()).is_empty(), "{result:?}");
+            assert_eq!(failures_after(479, result), [check]);
+        }
+    }
+
+    #[test]
+    fn a_possible_timeout_excuses_neither_a_redirect_nor_a_wrong_reply() {
+        assert_eq!(failures_after(480, Err("MOVED 3300 127.0.0.1:7001".to_owned())), [Check::Redirects]);
+        assert_eq!(failures_after(480, Ok(json!(1_000_000_006))), [Check::RightReplies]);
+    }
 }
