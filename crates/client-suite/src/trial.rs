@@ -9,6 +9,7 @@ mod ending;
 mod leak;
 mod load;
 mod log;
+mod recovery;
 mod request;
 mod session;
 mod traffic;
@@ -26,6 +27,7 @@ use cluster::Cluster;
 use data::TAGS;
 use load::Load;
 use log::seconds;
+use recovery::Recovery;
 use session::{Session, Stop};
 use traffic::{Lane, Rules, Traffic};
 
@@ -270,11 +272,15 @@ impl Trial<'_> {
 
     fn await_recovery(&mut self, step: &Step) -> Result<(), Stop> {
         let (subscribes, limit) = (self.test.workload.subscribes(), self.conditions.limit);
-        // Nothing tells a subscriber that its node is out of date.
-        if self.is_deaf || (subscribes && matches!(step.symptom, Symptom::StaleNode | Symptom::EmptyNode)) {
+        let recovery = Recovery::after(step.symptom, self.test.workload);
+        if recovery == Recovery::NotJudged {
+            let text = "  the subscriber is not judged yet: nothing tells it that its node is out of date";
+            self.session.log.tell(text.to_owned());
+        }
+        if self.is_deaf || recovery == Recovery::NotJudged {
             return Ok(());
         }
-        let (start, is_optional) = (self.session.log.now(), self.is_recovery_optional(step));
+        let (start, is_optional) = (self.session.log.now(), recovery == Recovery::Optional);
         let patience = if is_optional { limit / 3 } else { limit };
         let trouble = match self.client.await_start(&mut self.session, patience)? {
             None => self.trouble_within(patience.saturating_sub(self.session.log.now() - start))?,
@@ -297,12 +303,6 @@ impl Trial<'_> {
             ));
         }
         Ok(())
-    }
-
-    /// The specification asks for neither pings nor distrust of a node that has a map, however old.
-    fn is_recovery_optional(&self, step: &Step) -> bool {
-        step.symptom == Symptom::StaleNode
-            || (self.test.workload.subscribes() && step.symptom == Symptom::Silence)
     }
 
     /// Keeps a fault for a while, and then looks whether the other shards can still be used.
