@@ -22,6 +22,12 @@ const CALM_OVERHEAD: u64 = 3;
 /// Enough to notice a client that chooses the node at random.
 const READS_PER_KEY: u64 = 8;
 
+/// What came of reading a key several times. The first redirect may teach the client where the slot is.
+enum Reads {
+    Answered { redirects: u64 },
+    Failed(String),
+}
+
 impl Trial<'_> {
     pub(super) fn end(&mut self) -> Result<(), Stop> {
         if let Some(finding) = self.lasting_flaw()? {
@@ -107,36 +113,29 @@ impl Trial<'_> {
     /// A client that computes a wrong slot gets its replies all the same, but only by way of a redirect each time.
     fn check_slots_of_keys(&mut self) -> Result<(), Stop> {
         self.rest()?;
-        // A client need not keep a map at all.
-        if self.routing_trouble(TAGS[0])?.is_some() {
+        if let Some(finding) = unfit_plain_key(&self.read_key(TAGS[0])?) {
+            self.session.log.find(finding);
             return Ok(());
         }
         for key in UNUSUAL_KEYS {
-            self.routing_trouble(key)?.into_iter().for_each(|finding| self.session.log.find(finding));
+            let reads = self.read_key(key)?;
+            judge_unusual_key(key, &reads).into_iter().for_each(|finding| self.session.log.find(finding));
         }
         Ok(())
     }
 
-    fn routing_trouble(&mut self, key: &str) -> Result<Option<Finding>, Stop> {
+    fn read_key(&mut self, key: &str) -> Result<Reads, Stop> {
         let (before, request) = (self.load(), json!({ "op": "command", "key": key, "args": ["GET", key] }));
         for _ in 0..READS_PER_KEY {
             if let Some(trouble) = self.session.call(request.clone(), self.conditions.limit)? {
-                // A library may refuse a key.
-                let (text, is_failure) =
-                    (format!("with the key \"{key}\", the {trouble}"), names_redirect(&trouble));
                 if self.session.adapter.is_idle() {
-                    return Ok(Some(Finding { check: Check::Redirects, is_failure, text }));
+                    return Ok(Reads::Failed(trouble));
                 }
-                self.session.log.find(Finding::failure(Check::Redirects, text));
+                self.session.log.find(Finding::failure(Check::Redirects, with_key(key, &trouble)));
                 return Err(Stop::GivenUp);
             }
         }
-        let redirects = self.load().since(&before).errors("MOVED");
-        let text = format!(
-            "{READS_PER_KEY} reads of the key \"{key}\" cause {redirects} MOVED, unlike those of a plain key"
-        );
-        // The first may teach the client where the slot is.
-        Ok((redirects > 1).then(|| Finding::failure(Check::Redirects, text)))
+        Ok(Reads::Answered { redirects: self.load().since(&before).errors("MOVED") })
     }
 
     /// Stops the lanes, and waits for their requests.
@@ -186,5 +185,57 @@ impl Trial<'_> {
         self.session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
         leak(&self.session).into_iter().for_each(|finding| self.session.log.find(finding));
         Ok(())
+    }
+}
+
+/// Unusual keys show nothing unless a plain key reaches its node directly. That is a remark and no obstacle, because a
+/// client need not keep a map at all, and the other checks of the workload still apply.
+fn unfit_plain_key(reads: &Reads) -> Option<Finding> {
+    let why = match reads {
+        Reads::Answered { redirects: 0 | 1 } => return None,
+        Reads::Answered { redirects } => format!("{READS_PER_KEY} reads cause {redirects} MOVED"),
+        Reads::Failed(trouble) => format!("the {trouble}"),
+    };
+    let text = format!("unusual keys were not judged, because even with a plain key, {why}");
+    Some(Finding::remark(Check::Redirects, text))
+}
+
+fn judge_unusual_key(key: &str, reads: &Reads) -> Option<Finding> {
+    let (text, is_failure) = match reads {
+        Reads::Answered { redirects: 0 | 1 } => return None,
+        Reads::Answered { redirects } => {
+            let cause = format!("{READS_PER_KEY} reads of the key \"{key}\" cause {redirects} MOVED");
+            (format!("{cause}, unlike those of a plain key"), true)
+        }
+        // A library may refuse a key.
+        Reads::Failed(trouble) => (with_key(key, trouble), names_redirect(trouble)),
+    };
+    Some(Finding { check: Check::Redirects, is_failure, text })
+}
+
+fn with_key(key: &str, trouble: &str) -> String {
+    format!("with the key \"{key}\", the {trouble}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_plain_key_that_is_redirected_or_fails_leaves_the_unusual_keys_not_judged_and_says_so() {
+        let failed = Reads::Failed("command fails: timed out".to_owned());
+        for (reads, why) in [(Reads::Answered { redirects: 2 }, "2 MOVED"), (failed, "timed out")] {
+            let Finding { is_failure, text, .. } = unfit_plain_key(&reads).expect("a remark");
+            assert!(!is_failure && text.contains("not judged") && text.ends_with(why), "{text}");
+        }
+        assert_eq!(unfit_plain_key(&Reads::Answered { redirects: 1 }), None);
+    }
+
+    #[test]
+    fn an_unusual_key_may_be_refused_but_not_keep_being_redirected() {
+        let weight = |reads| judge_unusual_key("{}{b}", &reads).map(|finding| finding.is_failure);
+        assert_eq!([1, 2].map(|redirects| weight(Reads::Answered { redirects })), [None, Some(true)]);
+        let errors = ["command fails: invalid key", "command fails: MOVED 0 127.0.0.1:7001"];
+        assert_eq!(errors.map(|it| weight(Reads::Failed(it.to_owned()))), [Some(false), Some(true)]);
     }
 }
