@@ -34,7 +34,8 @@ pub(crate) fn test_client(
     terminal: &Terminal,
 ) -> Result<Exit, CommandError> {
     if arguments.list {
-        return terminal.result(&situations(terminal.report_width())).map(|()| Exit::Done);
+        let chosen = selection(arguments).applicable_situations().map_err(CommandError::Message)?;
+        return terminal.result(&situations(&chosen, terminal.report_width())).map(|()| Exit::Done);
     }
     if let Some((_, source)) =
         ADAPTERS.iter().find(|(name, _)| arguments.print_adapter.as_deref() == Some(name))
@@ -126,11 +127,7 @@ fn run(
     raise_file_limit();
     let spinner = Spinner::new("the adapter starts", terminal);
     let progress = |done: usize, all: usize| spinner.update(format!("{done} of {all} tests"));
-    let selection = Selection {
-        situations: arguments.situations.iter().map(|combination| combination.0.clone()).collect(),
-        workloads: arguments.workloads.clone(),
-        seeds: arguments.seeds.map(|count| arguments.seed..arguments.seed.saturating_add(count.into())),
-    };
+    let selection = selection(arguments);
     let jobs =
         arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
     let (command, stop) = (&arguments.command, interrupt::flag());
@@ -144,6 +141,14 @@ fn run(
             )
         },
     )
+}
+
+fn selection(arguments: &TestClientArguments) -> Selection {
+    Selection {
+        situations: arguments.situations.iter().map(|combination| combination.0.clone()).collect(),
+        workloads: arguments.workloads.clone(),
+        seeds: arguments.seeds.map(|count| arguments.seed..arguments.seed.saturating_add(count.into())),
+    }
 }
 
 fn expected_failures(path: &Path) -> Result<ExpectedFailures, CommandError> {
@@ -186,10 +191,10 @@ fn command(arguments: &TestClientArguments, test: &Test) -> String {
     shell::command(&[words, vec!["--".to_owned()], arguments.command.clone()].concat())
 }
 
-fn situations(width: usize) -> String {
-    let longest = Situation::all().iter().map(|it| it.name.len()).max().unwrap_or(0);
+fn situations(chosen: &[&Situation], width: usize) -> String {
+    let longest = chosen.iter().map(|it| it.name.len()).max().unwrap_or(0);
     let lines = |it: &Situation| {
         wrap(&format!("{:longest$}  {}", it.name, it.description), width, &" ".repeat(longest + 2))
     };
-    Situation::all().iter().flat_map(lines).map(|line| line + "\n").collect()
+    chosen.iter().copied().flat_map(lines).map(|line| line + "\n").collect()
 }

@@ -19,6 +19,8 @@ const COMBINED: (u64, u64) = (2, 4);
 /// The second pass runs this many times fewer tests at once.
 const CALM_DIVISOR: usize = 5;
 
+const NO_TEST: &str = "no chosen situation applies to a chosen workload; leave out --situation or --workload";
+
 /// A run of the suite.
 pub struct Suite<'a> {
     /// The adapter's program and its arguments.
@@ -108,6 +110,19 @@ impl Suite<'_> {
 type Chosen = (Test, Option<u64>);
 
 impl Selection {
+    /// The situations that occur in its tests if the adapter has all workloads, in the order of the catalogue.
+    ///
+    /// # Errors
+    /// A line that says that there is no such test.
+    pub fn applicable_situations(&self) -> Result<Vec<&'static Situation>, String> {
+        let table = self.table(&Workload::all().collect::<Vec<_>>());
+        if table.is_empty() {
+            return Err(NO_TEST.to_owned());
+        }
+        let names: Vec<&str> = table.iter().flat_map(|test| &test.situations).map(|it| it.name).collect();
+        Ok(Situation::all().iter().filter(|it| names.contains(&it.name)).collect())
+    }
+
     fn tests(&self, greeting: &Greeting, expected: &ExpectedFailures) -> Result<Vec<Chosen>, String> {
         if let Some(lacking) = self.workloads.iter().find(|it| !greeting.workloads.contains(it)) {
             let names: Vec<&str> = greeting.workloads.iter().map(|it| it.name()).collect();
@@ -117,14 +132,7 @@ impl Selection {
                 names.join(", ")
             ));
         }
-        let is_chosen = |it: &&Workload| self.workloads.is_empty() || self.workloads.contains(it);
-        let workloads: Vec<Workload> = greeting.workloads.iter().filter(is_chosen).copied().collect();
-        let all: Vec<_> = Situation::all().iter().map(|situation| vec![situation]).collect();
-        let rows = if self.situations.is_empty() { &all } else { &self.situations };
-        let table = rows.iter().flat_map(|situations| {
-            workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
-        });
-        let table = table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it)));
+        let table = self.table(&greeting.workloads).into_iter();
         let tests: Vec<Chosen> = match self.seeds.clone() {
             None => table.map(|test| (test, None)).collect(),
             Some(seeds) => {
@@ -134,13 +142,19 @@ impl Selection {
                 seeds.filter_map(|seed| Some((combination(&parts, seed)?, Some(seed)))).collect()
             }
         };
-        match tests.is_empty() {
-            true => {
-                Err("no chosen situation applies to a chosen workload; leave out --situation or --workload"
-                    .into())
-            }
-            false => Ok(tests),
-        }
+        if tests.is_empty() { Err(NO_TEST.to_owned()) } else { Ok(tests) }
+    }
+
+    /// Each chosen situation with each chosen workload that is available and meets it.
+    fn table(&self, available: &[Workload]) -> Vec<Test> {
+        let is_chosen = |it: &&Workload| self.workloads.is_empty() || self.workloads.contains(it);
+        let workloads: Vec<Workload> = available.iter().filter(is_chosen).copied().collect();
+        let all: Vec<_> = Situation::all().iter().map(|situation| vec![situation]).collect();
+        let rows = if self.situations.is_empty() { &all } else { &self.situations };
+        let table = rows.iter().flat_map(|situations| {
+            workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
+        });
+        table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it))).collect()
     }
 }
 
@@ -329,5 +343,13 @@ mod tests {
         assert_eq!(names(&selection, "takeover scripts").as_ref(), Ok(&drawn));
         let has = |workload| drawn.iter().any(|name| name.contains("takeover") && name.ends_with(workload));
         assert!(drawn.iter().all(|name| name.contains('+')) && has("pub-sub") && !has("scripts"));
+    }
+
+    #[test]
+    fn without_a_choice_all_situations_apply() {
+        assert_eq!(
+            Selection::default().applicable_situations().map(|it| it.len()),
+            Ok(Situation::all().len())
+        );
     }
 }

@@ -70,6 +70,35 @@ fn reference_client_with_a_defect_has_its_combination_shrunk_to_the_cause() {
     assert!(!failed.is_empty() && failed.iter().all(|test| test["situation"] == "lost-reply"), "{report:#}");
 }
 
+/// Runs the command with options, which are separated by blanks.
+fn without_adapter(options: &str) -> CommandOutput {
+    rcsim(&["test-client"].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>())
+}
+
+#[test]
+fn the_list_has_the_chosen_situations_that_a_chosen_workload_meets() {
+    let output = without_adapter("--list --situation takeover+healthy,lost-reply --workload pub-sub");
+    let names: Vec<&str> = output.stdout.lines().filter_map(|line| line.split(' ').next()).collect();
+    assert!(output.code == 0 && names == ["healthy", "takeover"], "{output:?}");
+    let none = without_adapter("--list --situation lost-reply --workload pub-sub");
+    assert!(none.code == 2 && none.stderr.contains("no chosen situation"), "{none:?}");
+}
+
+#[test]
+fn options_that_the_list_or_a_printed_adapter_would_ignore_are_refused() {
+    assert_eq!(without_adapter("--print-adapter redis-py").code, 0);
+    for options in [
+        "--list --format json",
+        "--list --seeds 3",
+        "--list --seed 3",
+        "--print-adapter redis-py --jobs 2",
+        "--print-adapter redis-py --workload commands",
+    ] {
+        let output = without_adapter(options);
+        assert!(output.code == 2 && output.stderr.contains("cannot be used with"), "{output:?}");
+    }
+}
+
 #[test]
 fn an_adapter_that_cannot_start_or_talks_nonsense_is_an_error() {
     let missing = suite("", &["./no-such-adapter"]);
