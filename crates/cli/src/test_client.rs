@@ -37,9 +37,8 @@ pub(crate) fn test_client(
         let chosen = selection(arguments).applicable_situations().map_err(CommandError::Message)?;
         return terminal.result(&situations(&chosen, terminal.report_width())).map(|()| Exit::Done);
     }
-    if let Some((_, source)) =
-        ADAPTERS.iter().find(|(name, _)| arguments.print_adapter.as_deref() == Some(name))
-    {
+    let library = arguments.print_adapter.as_deref().unwrap_or_default();
+    if let Some((_, source)) = ADAPTERS.iter().find(|(name, _)| name.eq_ignore_ascii_case(library)) {
         return terminal.exact(source).map(|()| Exit::Done);
     }
     let (scenario, seed) = cluster(arguments, terminal)?;

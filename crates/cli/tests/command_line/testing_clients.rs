@@ -100,6 +100,12 @@ fn options_that_the_list_or_a_printed_adapter_would_ignore_are_refused() {
 }
 
 #[test]
+fn the_library_of_an_adapter_may_be_in_any_case() {
+    let output = without_adapter("--print-adapter Redis-Py");
+    assert!(output.code == 0 && output.stdout.contains("RedisCluster"), "{output:?}");
+}
+
+#[test]
 fn an_adapter_that_cannot_start_or_talks_nonsense_is_an_error() {
     let missing = suite("", &["./no-such-adapter"]);
     let broken = with_script("", "echo no module named redis >&2; exit 1");
