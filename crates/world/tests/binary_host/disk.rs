@@ -148,3 +148,20 @@ fn a_rewritten_redis_conf_survives_an_empty_disk_unless_it_is_read_only() {
         );
     }
 }
+
+#[test]
+fn the_writes_of_one_iteration_add_up_to_a_stall() {
+    let has_stalled = |is_busy: bool, request: fn() -> FileRequest| {
+        let requests = script(std::iter::once(create("/data/temp")).chain((0..10).map(|_| request())));
+        // One request every 25 ms, which is too short for a stall.
+        let outputs: Script = requests.into_iter().map(|(at_ms, output)| (at_ms / 4, output)).collect();
+        let binary = if is_busy { ScriptedBinary::busy(outputs) } else { ScriptedBinary::new([outputs]) };
+        let world = run(&[&binary], "");
+        let until_ns = world.at(10_000 * MS).stalled_until_ns(N1);
+        assert!(until_ns < 1_000 * MS, "the stall has ended");
+        until_ns > 0
+    };
+    assert!(has_stalled(true, || append(1, b"keys")));
+    assert!(!has_stalled(false, || append(1, b"keys")));
+    assert!(!has_stalled(true, || sync(1)));
+}

@@ -21,6 +21,7 @@ pub(crate) struct ScriptedBinary {
     identity: Identity,
     /// The scripts of the processes that have not started yet.
     scripts: Mutex<VecDeque<Script>>,
+    is_busy: bool,
     history: Arc<Mutex<History>>,
 }
 
@@ -36,6 +37,7 @@ pub(crate) struct History {
 #[derive(Clone, Debug)]
 struct ScriptedProcess {
     script: VecDeque<(u64, Output)>,
+    is_busy: bool,
     started_ns: Option<u64>,
     unseen_inputs: Vec<Input>,
     unread: Vec<(SocketId, u64)>,
@@ -44,11 +46,21 @@ struct ScriptedProcess {
 
 impl ScriptedBinary {
     pub(crate) fn new(scripts: impl IntoIterator<Item = Script>) -> Arc<ScriptedBinary> {
+        ScriptedBinary::build(scripts, false)
+    }
+
+    /// A binary whose process stays in one iteration of its event loop until its script has ended.
+    pub(crate) fn busy(script: Script) -> Arc<ScriptedBinary> {
+        ScriptedBinary::build([script], true)
+    }
+
+    fn build(scripts: impl IntoIterator<Item = Script>, is_busy: bool) -> Arc<ScriptedBinary> {
         let [path, product, release, sha256] = ["scripted", "Redis", "7.0.15", "00"].map(str::to_owned);
         let identity = Identity { path, product, release, sha256 };
         Arc::new(ScriptedBinary {
             identity,
             scripts: Mutex::new(scripts.into_iter().collect()),
+            is_busy,
             history: Arc::default(),
         })
     }
@@ -84,6 +96,7 @@ impl Binary for ScriptedBinary {
         let script = self.scripts.lock().expect("no test has panicked with the lock").pop_front();
         Ok(Box::new(ScriptedProcess {
             script: script.unwrap_or_default().into(),
+            is_busy: self.is_busy,
             started_ns: None,
             unseen_inputs: Vec::new(),
             unread: Vec::new(),
@@ -109,7 +122,7 @@ impl BinaryProcess for ScriptedProcess {
         let due = self.script.iter().take_while(|(at_ms, _)| at_ms * MS <= age_ns).count();
         outputs.extend(self.script.drain(..due).map(|(_, output)| output));
         let until_ns = self.script.front().map(|(at_ms, _)| started_ns + at_ms * MS);
-        Ok(Wait { until_ns, is_polling: true })
+        Ok(Wait { until_ns, is_polling: !self.is_busy || self.script.is_empty() })
     }
 
     fn query(&self, _: Query<'_>) -> Option<Vec<u8>> {

@@ -29,7 +29,9 @@ mod sessions;
 mod timer;
 mod translator;
 
-use rcsim_binary::{Binary, BinaryError, Input, Launch, Output, Query, SocketId, Tuning, Wait};
+use rcsim_binary::{
+    Binary, BinaryError, FileRequest, Input, Launch, Output, Query, SocketId, Task, Tuning, Wait,
+};
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
@@ -64,6 +66,8 @@ pub(crate) struct HostedBinary {
     iteration_duration: Span,
     /// The time since which the main thread has been blocked inside an event loop iteration.
     blocked_since: Option<Nanos>,
+    /// Whether the last file request of the main thread was a write.
+    is_writing: bool,
     /// An empty buffer for the server's outputs, kept for its capacity.
     steps: Vec<Step>,
 }
@@ -209,6 +213,7 @@ impl HostedBinary {
             timer: Timer::default(),
             iteration_duration: Span::ZERO,
             blocked_since: None,
+            is_writing: false,
             steps: Vec::new(),
         });
         hosted.run_until_blocked(cx);
@@ -313,6 +318,9 @@ impl HostedBinary {
                 self.connections.close(socket, cx);
             }
             Output::File(request, task, operation) => {
+                if task == Task::MainThread {
+                    self.is_writing = matches!(operation, FileRequest::Write { .. });
+                }
                 let progress = self.disk_requests.start(request, task, operation, &mut self.quirks, cx);
                 return Ok(self.answer_of_disk(progress, cx));
             }
@@ -335,7 +343,10 @@ impl HostedBinary {
 
     fn answer_of_disk(&mut self, progress: DiskProgress, cx: &mut HostContext<'_>) -> Option<Input> {
         let DiskProgress::Done { answer, unblocks_main_thread } = progress else { return None };
-        if unblocks_main_thread {
+        if unblocks_main_thread && self.is_writing && !cx.machine.is_paused() {
+            // The block goes on: a save in the foreground is one block, however many writes it needs.
+            cx.machine.last_stall_end = cx.machine.stalled_until(self.blocked_since, cx.now());
+        } else if unblocks_main_thread {
             self.end_blocking_call(cx);
         }
         Some(answer)
