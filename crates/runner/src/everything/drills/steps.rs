@@ -99,8 +99,10 @@ pub(super) fn demand_in_any_form(
     let in_script = format!("{eval} \"return redis.call(ARGV[1], KEYS[1])\" 1 {key} {name}");
     let (lines, reply) = match script.setup.has_binaries().then(|| script.dice.between(0, 2)) {
         Some(1) => (vec!["MULTI", &plain, "EXEC"], if is_error { "EXECABORT " } else { reply }),
-        // A replica cannot know that a script will write, and refuses it in other words.
-        Some(2) if first.is_empty() || name == "GET" => (vec![&*in_script], reply),
+        // A node that still serves reads starts the script, and refuses its write in other words.
+        Some(2) if name == "GET" || !(reply.starts_with("MOVED") || reply.starts_with("CLUSTERDOWN")) => {
+            (vec![&*in_script], reply)
+        }
         _ => (vec![&*plain], reply),
     };
     demand_in_session(script, node, &[first, &lines].concat(), reply);
