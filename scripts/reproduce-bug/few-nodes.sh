@@ -167,6 +167,18 @@ case $bug in
     sleep 1
     judge 1 'ASSERTION FAILED ===' 1
     ;;
+  randomkey-hang)
+    options=(--cluster-enabled no)
+    start 1
+    send 1 'SET a 1 PX 1000' 'CLIENT PAUSE 3000 WRITE'
+    sleep 1.5
+    send 1 RANDOMKEY &
+    sleep 3
+    status=0
+    timeout 3 redis-cli -p 7001 PING || status=$?
+    if [ "$status" = 124 ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   nested-sync)
     start_cluster 3
     cli 1 DEBUG POPULATE 4000 key 100 >/dev/null

@@ -54,6 +54,9 @@ pub(super) struct Menu<'a> {
     /// Whether FLUSHALL and FLUSHDB always get ASYNC. Without it, a replica of Redis 7.4 or later is empty before its
     /// offset counts the command (`uncounted-flush`), and no event tells that from a new bug.
     pub(super) flushes_async: bool,
+    /// Whether RANDOMKEY is replaced by PING. In some releases it never returns if writes are paused and all keys have
+    /// expired (`randomkey-hang`), and the watchdog has no stack that would tell that from another hang.
+    pub(super) avoids_randomkey: bool,
 }
 
 impl<'a> Menu<'a> {
@@ -71,6 +74,7 @@ impl<'a> Menu<'a> {
             kinds,
             shutdown,
             flushes_async,
+            avoids_randomkey: matches!(release, Release::Redis70 | Release::Valkey80),
             groups: Vec::new(),
             occupying: Vec::new(),
             drastic: Vec::new(),

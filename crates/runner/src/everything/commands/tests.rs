@@ -2,7 +2,7 @@
 
 use rcsim_engine::Streams;
 use rcsim_observe::summary::Verdict;
-use rcsim_protocol::Reply;
+use rcsim_protocol::{Reply, Version};
 use rcsim_scenario::{Action, Entry, Session, When};
 
 use super::*;
@@ -56,6 +56,15 @@ fn release() -> Release {
 fn drawn(seed: u64) -> Scenario {
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
     draw_with_commands(&template(), &mut choices, release(), &table(), &mut own)
+}
+
+/// The plan of a seed for a release, which may lie between two simulated versions.
+fn drawn_for(release: Release, seed: u64) -> Scenario {
+    let mut template = template();
+    let (major, minor) = release.series();
+    template.cluster.version = Version::of_server(release.vendor(), &format!("{major}.{minor}.0"));
+    let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+    draw_with_commands(&template, &mut choices, release, &table(), &mut own)
 }
 
 fn lines(scenario: &Scenario) -> Vec<String> {
@@ -121,7 +130,7 @@ fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
 #[test]
 fn randomkey_and_pauses_have_a_connection_without_transactions() {
     let (commands, mut seen) = (["RANDOMKEY", "CLIENT PAUSE"], [false; 2]);
-    for entry in (1..=40).flat_map(|seed| drawn(seed).timeline) {
+    for entry in (1..=40).flat_map(|seed| drawn_for(Release::Redis74, seed).timeline) {
         let Action::Command { argv, .. } = &entry.action else { continue };
         let argv = Vec::from_iter(argv.iter().map(ToString::to_string));
         for line in &argv[1..] {
@@ -133,6 +142,19 @@ fn randomkey_and_pauses_have_a_connection_without_transactions() {
         }
     }
     assert_eq!(seen, [true; 2]);
+}
+
+#[test]
+fn randomkey_is_left_out_only_in_the_releases_that_it_can_hang() {
+    for (release, expected) in [
+        (Release::Redis70, false),
+        (Release::Redis72, true),
+        (Release::Valkey80, false),
+        (Release::Valkey81, true),
+    ] {
+        let mut sent = (1..=20).flat_map(|seed| lines(&drawn_for(release, seed)));
+        assert_eq!(sent.any(|line| line.contains("RANDOMKEY")), expected, "{release}");
+    }
 }
 
 #[test]
