@@ -272,7 +272,7 @@ impl Shown {
         Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
-            setbacks: setbacks::count(run, &figures),
+            setbacks: setbacks::count(run, &figures, &report.exchanges),
             exchanges: report.exchanges.clone(),
             ..Shown::default()
         }

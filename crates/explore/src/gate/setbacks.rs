@@ -4,56 +4,84 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::Summary;
+use rcsim_observe::binaries::Exchange;
+use rcsim_protocol::Reply;
 
 use crate::compare::RunFigures;
 
-/// Something that costs a cluster time, service or data.
-struct Setback {
-    /// In reports and in the files of a gate.
-    name: &'static str,
-    count: fn(&Summary, &RunFigures) -> u64,
-    /// Whether one incident adds many, so that small differences mean nothing.
-    comes_in_bulk: bool,
-}
+const LOST_WRITES: &str = "lost writes";
+const UNSERVED: &str = "requests that were not served";
 
-const SETBACKS: [Setback; 7] = [
-    Setback { name: "full syncs", count: |run, _| events(run, "full-resync"), comes_in_bulk: false },
-    Setback {
-        name: "broken replication links",
-        count: |run, _| events(run, "replication-down"),
-        comes_in_bulk: false,
-    },
-    Setback { name: "failovers without a fault", count: |_, figures| figures.needless, comes_in_bulk: false },
-    Setback {
-        name: "manual failovers that timed out",
-        count: |run, _| events(run, "manual-failover-timed-out"),
-        comes_in_bulk: false,
-    },
-    Setback { name: "exits of a server", count: |run, _| events(run, "exited"), comes_in_bulk: false },
-    Setback { name: "lost writes", count: |_, figures| figures.lost, comes_in_bulk: true },
-    Setback {
-        name: "requests that were not served",
-        count: |run, _| run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum(),
-        comes_in_bulk: true,
-    },
-];
-
-/// A setback that comes in bulk counts as more if it exceeds one and a half times the other build's by this.
+/// One incident adds many lost writes or unserved requests. They count as more only if they exceed one and a half times the
+/// other build's by this.
 const BULK_MARGIN: u64 = 10;
 
-/// The setbacks that a run has had, by name.
-pub(super) fn count(run: &Summary, figures: &RunFigures) -> BTreeMap<String, u64> {
-    let counts = SETBACKS.iter().map(|setback| (setback.name.to_owned(), (setback.count)(run, figures)));
-    counts.filter(|(_, count)| *count > 0).collect()
+/// The setbacks that a run has had, by their names in reports and in the files of a gate.
+pub(super) fn count(run: &Summary, figures: &RunFigures, exchanges: &[Exchange]) -> BTreeMap<String, u64> {
+    let events = |name: &str| {
+        debug_assert!(rcsim_observe::event_names().contains(&name), "there is no event {name}");
+        run.coverage.get(name).copied().unwrap_or(0)
+    };
+    let commands = |fits: fn(&Exchange) -> bool| exchanges.iter().filter(|it| fits(it)).count() as u64;
+    let counts = [
+        ("full syncs", events("full-resync")),
+        ("broken replication links", events("replication-down")),
+        ("failovers without a fault", figures.needless),
+        ("manual failovers that timed out", events("manual-failover-timed-out")),
+        ("exits of a server", events("exited")),
+        ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
+        ("MISCONF errors", commands(has_met_disk_error)),
+        ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
+        (LOST_WRITES, figures.lost),
+        (UNSERVED, run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum()),
+    ];
+    counts.into_iter().filter(|(_, count)| *count > 0).map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
 /// Whether `own` setbacks of this name are clearly more than `other`.
 pub(super) fn are_more(name: &str, own: u64, other: u64) -> bool {
-    let comes_in_bulk = SETBACKS.iter().any(|setback| setback.name == name && setback.comes_in_bulk);
-    own > if comes_in_bulk { other + other / 2 + BULK_MARGIN } else { other }
+    own > if [LOST_WRITES, UNSERVED].contains(&name) { other + other / 2 + BULK_MARGIN } else { other }
 }
 
-fn events(run: &Summary, name: &str) -> u64 {
-    debug_assert!(rcsim_observe::event_names().contains(&name), "there is no event {name}");
-    run.coverage.get(name).copied().unwrap_or(0)
+fn has_met_disk_error(exchange: &Exchange) -> bool {
+    matches!(&exchange.reply, Some((_, Reply::Error(text))) if text.starts_with("MISCONF"))
+}
+
+/// Both commands return one count for each of their first arguments.
+fn has_waited_in_vain(Exchange { command, reply, .. }: &Exchange) -> bool {
+    let counts = match reply {
+        Some((_, count)) if command.is(0, "wait") => std::slice::from_ref(count),
+        Some((_, Reply::Array(counts))) if command.is(0, "waitaof") => counts,
+        _ => return false,
+    };
+    let is_short = |(count, wanted): (&Reply, &[u8])| {
+        let wanted = String::from_utf8_lossy(wanted).parse::<i64>();
+        matches!((count, wanted), (Reply::Integer(count), Ok(wanted)) if *count < wanted)
+    };
+    counts.iter().zip(command.words().skip(1)).any(is_short)
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_protocol::Command;
+
+    use super::*;
+
+    #[test]
+    fn a_wait_has_timed_out_if_any_of_its_counts_is_short() {
+        let counts = |local, replicas| Reply::Array(vec![Reply::Integer(local), Reply::Integer(replicas)]);
+        for (line, reply, expected) in [
+            ("WAIT 2 100", Reply::Integer(1), true),
+            ("WAIT 1 100", Reply::Integer(1), false),
+            ("WAIT 1 100", Reply::err("not on a replica"), false),
+            ("WAITAOF 1 0 100", counts(0, 1), true),
+            ("WAITAOF 1 2 100", counts(1, 1), true),
+            ("WAITAOF 0 1 100", counts(0, 1), false),
+            ("INCRBY 5 1", Reply::Integer(1), false),
+        ] {
+            let mut exchange = Exchange::new("n1".to_owned(), 1, 0, 0, Command::new(line.split(' ')));
+            exchange.reply = Some((0, reply));
+            assert_eq!(has_waited_in_vain(&exchange), expected, "{line}");
+        }
+    }
 }

@@ -26,7 +26,7 @@ pub(super) const THEMES: [(usize, (&Theme, Oracle)); 7] = [
     (3, (&FILES, Oracle::Reload)),
     (2, (&FAILOVERS, Oracle::Replicas)),
     (4, (&MOVES, Oracle::Replicas)),
-    (4, (&REFUSALS, Oracle::Replicas)),
+    (6, (&REFUSALS, Oracle::Replicas)),
     (3, (&SYNCS, Oracle::Replicas)),
     (1, (&DEPARTURE, Oracle::Departure)),
 ];
@@ -67,8 +67,8 @@ const FILES: Theme = Theme {
 
 const REFUSALS: Theme = Theme {
     name: "random commands on nodes that refuse them",
-    episodes: &[LIMIT, LIMIT, STALE_REPLICAS, FAILING_DISK, BUSY_SCRIPT],
-    most_episodes: 4,
+    episodes: &[LIMIT, LIMIT, STALE_REPLICAS, FAILING_DISK, BUSY_SCRIPT, PAUSED_WRITES, LOADING_REPLICAS],
+    most_episodes: 6,
     sequence: Sequence::Orderly,
     // Its episodes set limits back to their defaults.
     needs_standard_setup: true,

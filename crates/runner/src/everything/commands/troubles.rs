@@ -29,7 +29,8 @@ pub(in crate::everything) fn limit(script: &mut Script<'_, '_>) {
     if name == "proto-max-bulk-len" {
         write_large_values(script);
     }
-    hold(script);
+    let length_ms = script.dice.between(1000, 2500);
+    script.wait(length_ms);
     script.command("all", &format!("CONFIG SET {name} {default}"));
 }
 
@@ -82,27 +83,45 @@ pub(in crate::everything) fn busy_script(script: &mut Script<'_, '_>) {
     script.command(&master, "CONFIG SET busy-reply-threshold 5000");
 }
 
-/// The replicas miss more than the backlog holds. Their sync is often broken off, or meets an operator's command.
+/// The master pauses its writes, as it does in a manual failover.
+pub(in crate::everything) fn paused_writes(script: &mut Script<'_, '_>) {
+    let length_ms = script.dice.between(1000, 2000);
+    script.command(&script.setup.busy.master(), &format!("CLIENT PAUSE {length_ms} WRITE"));
+    script.wait(length_ms);
+}
+
+/// The replicas take more than a second to load a snapshot. No failover may come meanwhile (`nested-sync`).
+pub(in crate::everything) fn loading_replicas(script: &mut Script<'_, '_>) {
+    // A loading server answers only after it has read a number of bytes.
+    admin::write_ballast(script, 15);
+    let line = "CONFIG SET key-load-delay 60000 loading-process-events-interval-bytes 1024";
+    script.command(&replicas(script), line);
+    outrun_replicas(script);
+    script.wait(3000);
+    script.command("all", "CONFIG SET key-load-delay 0");
+}
+
+/// A full sync that is often broken off, or meets an operator's command.
 pub(in crate::everything) fn full_sync(script: &mut Script<'_, '_>) {
-    let (master, replicas) = (script.setup.busy.master(), replicas(script));
     if script.dice.one_in(2) {
         let snapshot_bytes = script.dice.on_log_scale(200, 3000);
         ambushes::await_sync(script, snapshot_bytes);
     }
-    script.add_for(LinkFault::reset_and_refuse().between(&master, &replicas), 30);
-    script.wait(20);
-    admin::write_and_delete(script, &master, admin::OVERFLOW_BYTES);
+    outrun_replicas(script);
     script.start_when(event("full-resync", None, None), 1500);
     meanwhile(script);
 }
 
-fn replicas(script: &Script<'_, '_>) -> String {
-    format!("replicas-of:{}", script.setup.busy.master())
+/// Lets the replicas miss more than the backlog holds.
+fn outrun_replicas(script: &mut Script<'_, '_>) {
+    let master = script.setup.busy.master();
+    script.add_for(LinkFault::reset_and_refuse().between(&master, &replicas(script)), 30);
+    script.wait(20);
+    admin::write_and_delete(script, &master, admin::OVERFLOW_BYTES);
 }
 
-fn hold(script: &mut Script<'_, '_>) {
-    let length_ms = script.dice.between(1000, 2500);
-    script.wait(length_ms);
+fn replicas(script: &Script<'_, '_>) -> String {
+    format!("replicas-of:{}", script.setup.busy.master())
 }
 
 fn meanwhile(script: &mut Script<'_, '_>) {

@@ -105,20 +105,26 @@ pub(super) fn interrupt_rewrite(script: &mut Script<'_, '_>, model: &mut Model) 
     }
 }
 
-/// The disk of a master is full for a while. The master must not go on as if its writes were saved (AO-5, AO-11, RB-3).
+/// The disk of a master is full for a while, or fails its fsyncs. The master must not go on as if its writes were saved
+/// (AO-5, AO-11, RB-3).
 pub(super) fn fill_disk(script: &mut Script<'_, '_>, model: &mut Model) {
     let master = model.owner(0).to_owned();
     let policy = script.dice.pick(&["everysec", "always"]);
     configure(script, &master, "appendfsync", policy);
     script.wait(2 * SNAPSHOT_MS);
-    script.add_for(DiskFault::Full.at(&master), SNAPSHOT_MS + 4 * REPLY_MS);
+    let fails_late =
+        script.setup.has_binaries() && script.setup.has_aof() && policy == "always" && script.dice.one_in(2);
+    let fault = if fails_late { DiskFault::Fsync(FsyncFault::Fail) } else { DiskFault::Full };
+    script.add_for(fault.at(&master), SNAPSHOT_MS + 4 * REPLY_MS);
     if !script.setup.has_aof() {
         script.command(&master, "BGSAVE");
     } else if policy == "everysec" {
         // The first write stays in the buffer until the disk has room again.
         model.increment(script, 0);
     } else {
-        script.redis_cli(&format!("-h {master} INCR '{}'", counter(script, 0)));
+        // After a failed fsync the write may be in the file, so it must change nothing.
+        let (name, amount) = if fails_late { ("INCRBY", " 0") } else { ("INCR", "") };
+        script.redis_cli(&format!("-h {master} {name} '{}'{amount}", counter(script, 0)));
         script.expect_result(Some(1), Vec::new());
         script.wait(SNAPSHOT_MS + 5 * REPLY_MS);
         script.add(restart(host(&master)));
