@@ -492,7 +492,7 @@ fn so_11_keys_stay_at_the_successor_of_their_former_owner() {
 #[test]
 fn so_14_a_replica_that_takes_over_the_rest_of_a_split_shard_keeps_all_keys() {
     // Node 1 replaces node 0 and deletes a slot. Node 3 has the stream up to `received`, and takes over slot 7.
-    fn splits(it: &mut Story, deleted: u16, received: u64, exit: Option<ExitCause>) {
+    fn splits(it: &mut Story, deleted: u16, received: i64, exit: Option<ExitCause>) {
         (it.view(0).offset, it.view(3).offset) = (Offset(9), Offset(received));
         it.moves(1, (0, 1), (1, 2), Promotion);
         it.at(1, slots_moved(moved_slots([deleted]), (1, 2), (NOBODY, 0), Command, false));
