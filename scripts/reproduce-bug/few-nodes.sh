@@ -254,6 +254,37 @@ case $bug in
     grep 'Provisional primary closed\|Unrecoverable error\|Guru Meditation\|crashed by signal' "$folder/2/log"
     finish seen 0
     ;;
+  lex-range)
+    start_pair
+    for trial in $(seq 50); do
+      cli 1 EVAL 'for i = 1, 140 do redis.call("ZADD", KEYS[1], i, "m" .. i) end' 1 "k$trial" >/dev/null
+      cli 1 ZREMRANGEBYLEX "k$trial" '(m3' + >/dev/null
+    done
+    cli 1 -n 1 SET later 1 >/dev/null
+    wait_until has_info 2 db1:keys= # The replica has caught up.
+    for trial in $(seq 50); do
+      on_master=$(cli 1 ZCARD "k$trial") on_replica=$(cli 2 ZCARD "k$trial")
+      if [ "$on_master" != "$on_replica" ]; then
+        echo "ZCARD k$trial on the master and the replica: $on_master $on_replica"
+        finish seen 0
+      fi
+    done
+    finish 'not seen' 1
+    ;;
+  negative-offset)
+    options=(--cluster-enabled no)
+    for node in 1 2; do start "$node"; done
+    long=$(printf '%070d' 0) # Too long for a listpack.
+    send 1 "ZADD k 1 a 2 b 3 c 4 x$long" "ZREM k x$long"
+    cli 2 REPLICAOF 127.0.0.1 7001 >/dev/null
+    wait_until is_synced 2
+    send 1 'ZRANGESTORE d k -inf +inf BYSCORE LIMIT -1 3' 'SELECT 1' 'SET later 1'
+    wait_until has_info 2 db1:keys= # The replica has caught up.
+    replies="$(cli 1 EXISTS d) $(cli 2 EXISTS d)"
+    echo "EXISTS d on the master and the replica: $replies"
+    if [ "$replies" = '1 0' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   silent-bitfield)
     start_pair
     cli 1 BITFIELD k OVERFLOW FAIL INCRBY u8 0 -1 >/dev/null

@@ -153,4 +153,21 @@ pub(super) fn is_known_to_damage(words: &[String]) -> bool {
     // Without a source key, any master executes it (`unrouted-pfmerge`).
     matches!(words, [name, _] if name == "PFMERGE")
         || DAMAGING.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
+        || writes_by_layout(words)
+}
+
+/// Whether these words are a write whose result depends on how a node has laid out a sorted set in memory.
+fn writes_by_layout(words: &[String]) -> bool {
+    // With unequal scores, the search for the first bound depends on random levels (`lex-range`). `-` and `+` need none.
+    let is_searched = |bound: &str| bound.starts_with(['(', '[']);
+    match words {
+        [name, _, first, ..] if name == "ZREMRANGEBYLEX" => is_searched(first.as_str()),
+        [name, _, _, first, rest @ ..] if name == "ZRANGESTORE" => {
+            // Only a skiplist counts such an offset from the end (`negative-offset`).
+            let has_negative_offset =
+                rest.windows(2).any(|pair| pair[0] == "LIMIT" && pair[1].starts_with('-'));
+            has_negative_offset || (is_searched(first.as_str()) && rest.iter().any(|word| word == "BYLEX"))
+        }
+        _ => false,
+    }
 }

@@ -196,6 +196,24 @@ fn pfmerge_is_drawn_only_with_a_source() {
 }
 
 #[test]
+fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
+    for (line, expected) in [
+        ("ZREMRANGEBYLEX a (m3 +", true),
+        ("ZREMRANGEBYLEX a [2 [m1", true),
+        ("ZREMRANGEBYLEX a - (m3", false),
+        ("ZRANGEBYLEX a (m3 + LIMIT -1 3", false),
+        ("ZRANGESTORE a b (1 + BYLEX REV", true),
+        ("ZRANGESTORE a b - (3 BYLEX", false),
+        ("ZRANGESTORE a b (1 2 BYSCORE", false),
+        ("ZRANGESTORE a b 0 2 BYSCORE LIMIT -1 3", true),
+        ("ZRANGESTORE a b 0 2 BYSCORE LIMIT 1 -3", false),
+    ] {
+        let words = Vec::from_iter(line.split(' ').map(str::to_owned));
+        assert_eq!(menu::is_known_to_damage(&words), expected, "{line}");
+    }
+}
+
+#[test]
 fn a_reply_without_commands_is_no_table() {
     assert!(CommandTable::read(&Reply::err("unknown subcommand"), &Reply::Null).is_none());
 }
