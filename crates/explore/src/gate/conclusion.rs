@@ -24,7 +24,7 @@ pub struct Conclusion {
     pub ended: RunConclusion,
     /// The number of pairs in which both runs have a result.
     pub compared: u64,
-    /// The number of those with equal fingerprints.
+    /// The number of those with equal fingerprints and no changed reply.
     pub identical: u64,
     /// The number of those that neither build passed.
     pub failing_on_both: u64,
@@ -169,8 +169,7 @@ impl Conclusion {
         let mut conclusion = Conclusion {
             ended: RunConclusion::Judged(Verdict::Unknown),
             compared: compared().count() as u64,
-            identical: compared().filter(|pair| pair.patched.fingerprint == pair.base.fingerprint).count()
-                as u64,
+            identical: compared().filter(|pair| pair.is_identical()).count() as u64,
             failing_on_both: compared().filter(|pair| fails(&pair.patched) && fails(&pair.base)).count()
                 as u64,
             is_mostly_blind: 2 * compared().filter(|pair| pair.has_verdict()).count() < evidence.pairs.len(),

@@ -81,7 +81,8 @@ impl GateReport<'_> {
         joined(sections)
     }
 
-    /// A check for each change and for what was not judged, and one for the whole gate unless a change has failed it.
+    /// A check for each change, each changed reply and what was not judged, and one for the whole gate unless a change has
+    /// failed it.
     pub fn checks(&self, file: Option<&str>) -> Vec<Check> {
         let conclusion = &self.gated.conclusion;
         let named = |side: Side, records: &[BinaryRecord]| {
@@ -120,6 +121,11 @@ impl GateReport<'_> {
                 _ => Check { failure: Some(FailedCheck { kind, message, details }), ..check(name) },
             });
         }
+        checks.extend(conclusion.changed_replies.iter().map(|(name, (runs, first))| {
+            let (patched, base, seeds) = (&first.patched, &first.base, in_seeds(*runs));
+            let warning = format!("{name} {seeds}: {patched} with the patch, {base} with the base");
+            Check { warning: Some(warning), ..check(format!("changed reply: {name}")) }
+        }));
         let unjudged = self.gated.swept.tally.judgements.unjudged().into_iter();
         checks.extend(
             unjudged.map(|(ids, runs)| Check { skipped: Some(format!("not judged {runs}")), ..check(ids) }),

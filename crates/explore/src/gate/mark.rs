@@ -147,7 +147,9 @@ impl Mark {
 
     /// Whether a user means this mark by `S11`, `L4 as EL-05` or the name of a loss's cause.
     pub(super) fn is_named(&self, name: &str) -> bool {
-        self.name == name || self.id().split('/').any(|part| part == without_numbers(name))
+        self.name == name
+            || self.to_string() == name
+            || self.id().split('/').any(|part| part == without_numbers(name))
     }
 
     /// The invariant or expectation of a finding.

@@ -34,6 +34,11 @@ impl Pair {
         self.patched.error.is_none() && self.base.error.is_none()
     }
 
+    /// A fingerprint leaves out the replies to `command` entries.
+    pub(super) fn is_identical(&self) -> bool {
+        self.patched.fingerprint == self.base.fingerprint && self.replies.changed.is_none()
+    }
+
     /// Whether at least one of the runs has a verdict.
     pub(super) fn has_verdict(&self) -> bool {
         [&self.patched, &self.base]
@@ -68,16 +73,24 @@ impl Pair {
         self.has_alone(side, mark) && !self.of(other).marks.keys().any(hides) && !self.is_trade(side, mark)
     }
 
-    /// Whether the mark is a setback that may be the price of a shorter outage or of fewer other setbacks, as the full sync
-    /// after a failover that the other build did not manage.
+    /// Whether the mark is a setback that may be the price of something that only the other build suffers, as the full sync
+    /// after a failover that the other build did not manage. A run that was cut short had no time for setbacks either.
     fn is_trade(&self, side: Side, mark: &Mark) -> bool {
-        let other = side.other();
-        mark.kind == Kind::Setback && self.of(other).relative_marks().any(|own| self.has_alone(other, &own))
+        let other = self.of(side.other());
+        let is_harm = |own: &&Mark| matches!(own.kind, Kind::Loss | Kind::Damage | Kind::Inconclusive);
+        let mut harms = other.marks.keys().filter(is_harm).cloned().chain(other.relative_marks());
+        mark.kind == Kind::Setback && harms.any(|own| self.has_alone(side.other(), &own))
     }
 
-    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
+    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence. A setback may be meant, so it
+    /// must not hide a loss or an outage.
     pub(super) fn may_follow(&self, side: Side, cause: &Mark, mark: &Mark) -> bool {
-        cause.tier() <= mark.tier() && self.of(side).has_same(cause) && self.has_alone(side, cause)
+        let is_in_reach = if cause.kind == Kind::Setback {
+            mark.kind == Kind::Setback
+        } else {
+            cause.tier() <= mark.tier()
+        };
+        is_in_reach && self.of(side).has_same(cause) && self.has_alone(side, cause)
     }
 
     /// The marks of which the pair accuses this side, the gravest first.

@@ -3,6 +3,8 @@
 //! Runs are deterministic, so up to the first effect of the patch both builds have the same history. Another reply to a
 //! command with that history is the patch's doing, without any trial. Whether the patch means it, only its author knows.
 
+use std::mem::discriminant;
+
 use rcsim_observe::binaries::Exchange;
 use rcsim_protocol::{Command, Reply};
 use rcsim_report::escape::in_line;
@@ -15,9 +17,18 @@ const PROMPT_NS: u64 = 10_000_000;
 /// The longest command or reply that is kept, in characters.
 const SHOWN: usize = 160;
 
-/// A command with one of these words describes the build, its memory or its secrets, also inside a script. Of its reply,
-/// only an error's code counts, and its arguments are not shown.
-const PRIVATE_WORDS: &str = "acl auth auth2 command commandlog config debug hello info latency links list lolwut memory slowlog stats";
+/// The characters of two long replies that are kept before their first difference.
+const LEAD: usize = 40;
+
+/// The commands that describe the build or its memory, or may hold a password. Of their replies only an error's code
+/// counts, and their arguments are not shown.
+const PRIVATE: &str =
+    "acl auth command commandlog config debug hello info latency lolwut memory migrate slowlog";
+/// The subcommands of CLIENT, CLUSTER and FUNCTION of that kind.
+const PRIVATE_SUBCOMMANDS: &str = "info links list slot-stats stats";
+
+/// The commands that may call a private one.
+const SCRIPTING: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
 
 /// The commands whose second word belongs to their name.
 const CONTAINERS: &str = "acl client cluster command config debug function latency memory object pubsub script slowlog xgroup xinfo";
@@ -138,7 +149,13 @@ fn is_among(word: &[u8], words: &str) -> bool {
 }
 
 fn is_private(command: &Command) -> bool {
-    command.words().any(|word| is_among(word, PRIVATE_WORDS))
+    if is_among(command.name(), SCRIPTING) {
+        let mut words = command.words().flat_map(|it| it.split(|byte| b" '\"(),".contains(byte)));
+        return words.any(|word| is_among(word, PRIVATE) || is_among(word, PRIVATE_SUBCOMMANDS));
+    }
+    let has_private_subcommand = command.word(1).is_some_and(|word| is_among(word, PRIVATE_SUBCOMMANDS));
+    is_among(command.name(), PRIVATE)
+        || (has_private_subcommand && is_among(command.name(), "client cluster function"))
 }
 
 /// Whether the last command is the EXEC of a transaction with a private command.
@@ -154,38 +171,70 @@ fn executes_private_command(exchanges: &[Exchange]) -> bool {
 
 /// The two replies, or their first items that differ, as texts; `None` if a client would treat them alike.
 fn difference(replies: [Option<&Reply>; 2], is_private: bool) -> Option<[String; 2]> {
-    let code = |reply: &Reply| reply.to_string().split(' ').next().map(str::to_owned);
-    match replies {
-        [Some(one @ Reply::Error(_)), Some(other @ Reply::Error(_))] if code(one) == code(other) => None,
-        [Some(one), Some(other)] if one == other || (is_private && !one.is_error() && !other.is_error()) => {
-            None
+    if let [Some(one), Some(other)] = replies {
+        let is_alike = match (gist_of_error(one), gist_of_error(other)) {
+            (None, None) => is_private || one == other,
+            (one, other) => one == other,
+        };
+        if is_alike {
+            return None;
         }
-        [Some(Reply::Array(one)), Some(Reply::Array(other))] if one.len() == other.len() => {
-            let of_item = |(one, other)| difference([Some(one), Some(other)], false);
-            let (number, texts) =
-                (1..).zip(one.iter().zip(other)).find_map(|(it, both)| Some((it, of_item(both)?)))?;
-            Some(texts.map(|text| format!("item {number}: {text}")))
+        let (items, others) = (items_of(one), items_of(other));
+        if !items.is_empty() && items.len() == others.len() && discriminant(one) == discriminant(other) {
+            return (1..).zip(items.into_iter().zip(others)).find_map(|(number, (one, other))| {
+                Some(
+                    difference([Some(one), Some(other)], false)?.map(|text| format!("item {number}: {text}")),
+                )
+            });
         }
-        _ => Some(replies.map(|reply| match reply {
-            None => "no reply".to_owned(),
-            Some(error @ Reply::Error(_)) if is_private => code(error).unwrap_or_default(),
-            Some(_) if is_private => "a result".to_owned(),
-            Some(reply) => shortened(&format!("{}{reply}", type_of(reply))),
-        })),
+    }
+    Some(excerpts(replies.map(|reply| match reply {
+        None => "no reply".to_owned(),
+        Some(reply) if is_private => {
+            gist_of_error(reply).map_or("a result".to_owned(), |gist| format!("-{gist}"))
+        }
+        Some(reply) => with_type(reply),
+    })))
+}
+
+/// The part of an error that clients act on: all of a redirection, and the code of any other.
+fn gist_of_error(reply: &Reply) -> Option<&str> {
+    let Reply::Error(text) = reply else { return None };
+    text.split(' ')
+        .next()
+        .map(|code| if ["MOVED", "ASK", "REDIRECT"].contains(&code) { &**text } else { code })
+}
+
+fn items_of(reply: &Reply) -> Vec<&Reply> {
+    match reply {
+        Reply::Array(items) | Reply::Set(items) => items.iter().collect(),
+        Reply::Map(pairs) => pairs.iter().flat_map(|(key, value)| [key, value]).collect(),
+        _ => Vec::new(),
     }
 }
 
 /// Replies of different types can have the same text.
-const fn type_of(reply: &Reply) -> &'static str {
-    match reply {
-        Reply::Integer(_) => "(integer) ",
-        Reply::Double(_) => "(double) ",
-        Reply::Map(_) => "(map) ",
-        Reply::Set(_) => "(set) ",
-        Reply::NullArray => "(array) ",
-        Reply::Bulk(_) => "(string) ",
-        _ => "",
-    }
+fn with_type(reply: &Reply) -> String {
+    let name = match reply {
+        Reply::Bulk(bytes) => return format!("\"{}\"", bytes.escape_ascii()),
+        Reply::Integer(_) => "integer",
+        Reply::Double(_) => "double",
+        Reply::Verbatim(_) => "text",
+        Reply::Map(_) => "map",
+        Reply::Set(_) => "set",
+        Reply::NullArray => "array",
+        _ => return reply.to_string(),
+    };
+    format!("({name}) {reply}")
+}
+
+/// Both texts, from shortly before their first difference.
+fn excerpts(texts: [String; 2]) -> [String; 2] {
+    let common = texts[0].chars().zip(texts[1].chars()).take_while(|(one, other)| one == other).count();
+    texts.map(|text| match common.checked_sub(LEAD) {
+        Some(skipped @ 1..) => format!("…{}", shortened(&String::from_iter(text.chars().skip(skipped)))),
+        _ => shortened(&text),
+    })
 }
 
 fn shortened(text: &str) -> String {
@@ -219,13 +268,21 @@ mod tests {
     #[test]
     fn another_value_or_error_code_is_a_change_but_another_wording_is_none() {
         let changed = told_of_one("GET k", Reply::error("MOVED 1 a:1"), Reply::bulk("v"));
-        assert_eq!(changed.as_deref(), Some("GET k / -MOVED 1 a:1 / (string) v"));
+        assert_eq!(changed.as_deref(), Some(r#"GET k / -MOVED 1 a:1 / "v""#));
         assert!(told_of_one("GET k", Reply::error("ASK 1 a:1"), Reply::error("MOVED 1 a:1")).is_some());
+        assert!(told_of_one("GET k", Reply::error("MOVED 1 a:1"), Reply::error("MOVED 1 a:2")).is_some());
         assert_eq!(told_of_one("GET", Reply::err("too few"), Reply::err("not enough")), None);
         let results = |error, count| Reply::Array(vec![Reply::err(error), Reply::Integer(count)]);
         assert_eq!(told_of_one("EXEC", results("a", 1), results("b", 1)), None);
         let changed = told_of_one("EXEC", results("a", 1), results("b", 2));
         assert_eq!(changed.as_deref(), Some("EXEC / item 2: (integer) 1 / item 2: (integer) 2"));
+    }
+
+    #[test]
+    fn long_replies_are_shown_where_they_differ() {
+        let [one, other] = ["1", "2"].map(|end| Reply::bulk("x".repeat(999) + end));
+        let lead = "x".repeat(LEAD);
+        assert_eq!(told_of_one("GET k", one, other), Some(format!(r#"GET k / …{lead}1" / …{lead}2""#)));
     }
 
     #[test]
@@ -253,6 +310,8 @@ mod tests {
     #[test]
     fn descriptions_of_the_build_are_not_compared_and_passwords_are_not_shown() {
         assert_eq!(told_of_one("info server", Reply::bulk("sha 1"), Reply::bulk("sha 2")), None);
+        assert_eq!(told_of_one("EVAL redis.call('INFO') 0", Reply::bulk("1"), Reply::bulk("2")), None);
+        assert!(told_of_one("LRANGE list 0 -1", Reply::bulk("1"), Reply::bulk("2")).is_some());
         let transaction = |line, text: &str| {
             let results = Reply::Array(vec![Reply::bulk(text)]);
             run(&[("MULTI", Reply::ok()), (line, Reply::simple("QUEUED")), ("EXEC", results)])

@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use rcsim_engine::Streams;
+use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{FindingKind, Verdict};
-use rcsim_protocol::{Rule, RuleSet};
+use rcsim_protocol::{Command, Reply, Rule, RuleSet};
 use rcsim_report::{Interest, Plain};
 use rcsim_runner::Servers;
 
@@ -292,12 +293,27 @@ fn one_more_full_sync_is_a_regression_but_lost_writes_need_a_margin() {
 }
 
 #[test]
-fn a_setback_that_may_be_the_price_of_a_shorter_outage_is_no_regression() {
-    let (conclusion, _) = run(1, &|side, _, _| match side {
-        Side::Patched => with_setbacks(&[("full syncs", 1)]),
-        Side::Base => Shown { outage_us: u64::MAX, ..Shown::default() },
+fn a_setback_that_may_be_the_price_of_a_shorter_outage_or_a_saved_write_is_no_regression() {
+    let cut_short = showing(&[((Kind::Inconclusive, "unknown"), true)]);
+    for base in [Shown { outage_us: u64::MAX, ..Shown::default() }, showing(&[(LOSS, true)]), cut_short] {
+        let shows = move |side, _, _| match side {
+            Side::Patched => with_setbacks(&[("full syncs", 1)]),
+            Side::Base => base.clone(),
+        };
+        assert_eq!(run(1, &shows).0.of_kind(ChangeKind::Regression).count(), 0);
+    }
+}
+
+#[test]
+fn a_confirmed_setback_does_not_hide_a_loss() {
+    let (conclusion, _) = run(2, &|side, plan, _| match side {
+        Side::Patched => {
+            Shown { marks: showing(&[(LOSS, plan == 2)]).marks, ..with_setbacks(&[("full syncs", 1)]) }
+        }
+        Side::Base => Shown::default(),
     });
-    assert_eq!(conclusion.ended, RunConclusion::Judged(Verdict::Passed));
+    let expected = "violated; regression more full syncs in 1; regression lost writes (forced-failover) in 2";
+    assert_eq!(told(&conclusion), expected);
 }
 
 #[test]
@@ -307,6 +323,30 @@ fn setbacks_that_vary_by_chance_pass_and_cost_few_trials() {
     });
     assert_eq!(told(&conclusion), "passed");
     assert!(runs < 700, "{runs} runs for 300 pairs");
+}
+
+#[test]
+fn a_changed_reply_passes_but_is_reported_and_makes_the_runs_differ() {
+    let shows = |side, _, _| {
+        let mut exchange = Exchange::new("n1".to_owned(), 1, 0, 0, Command::new(["GET", "k"]));
+        exchange.reply = Some((0, if side == Side::Patched { Reply::Null } else { Reply::bulk("v") }));
+        Shown { exchanges: vec![exchange], ..Shown::default() }
+    };
+    let definition = definition(2);
+    let (gated, _) = try_run(&gate_of(&definition), &ONE_JOB, None, &shows).expect("it runs");
+    let report = GateReport {
+        definition: &definition,
+        gated: &gated,
+        of_change: &|_, _| String::new(),
+        of_seed: &|_, _| String::new(),
+        has_files: false,
+        again: String::new(),
+    };
+    let verdict = "verdict: passed (exit code 0): no regression in 2 pairs of runs; the patch changes replies to 1 command";
+    assert!(report.verdict_line(&Plain).starts_with(verdict), "{}", report.verdict_line(&Plain));
+    assert!(report.human(None, &Plain).contains("GET in 2 runs"));
+    assert!(report.checks(None).iter().any(|check| check.name == "changed reply: GET"));
+    assert_eq!(report.to_json()["gate"]["changed_replies"][0]["first"]["patched"], "(nil)");
 }
 
 #[test]

@@ -9,10 +9,6 @@ use rcsim_protocol::{Command, Reply};
 use crate::host::HostContext;
 use crate::io::host_of;
 
-/// After these commands, a connection no longer gets exactly one reply for each command.
-const UNPAIRING: [&str; 7] =
-    ["monitor", "subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe"];
-
 /// The commands of one process that wait for their reply.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OpenExchanges(BTreeMap<SocketId, Waiting>);
@@ -35,12 +31,11 @@ impl OpenExchanges {
             return;
         };
         for command in commands {
-            waiting.is_unpaired |= command.is(0, "client") && command.is(1, "reply");
+            waiting.is_unpaired |= ends_pairing(command);
             if !waiting.is_unpaired {
                 waiting.indexes.push_back(exchanges.len());
                 exchanges.push(Exchange::new(node.clone(), connection, now_ns, history, command.clone()));
             }
-            waiting.is_unpaired |= UNPAIRING.iter().any(|name| command.is(0, name));
         }
     }
 
@@ -52,5 +47,26 @@ impl OpenExchanges {
         {
             exchanges[index].reply = Some((now_ns, reply.clone()));
         }
+    }
+}
+
+/// Whether the connection may not get exactly one reply for each command from this one on.
+fn ends_pairing(command: &Command) -> bool {
+    let name = command.name().to_ascii_lowercase();
+    name.ends_with(b"subscribe")
+        || [&b"monitor"[..], b"replconf", b"sync", b"psync"].contains(&&*name)
+        || (name == b"client" && command.is(1, "reply"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// In RESP3, a subscription is confirmed by a push, so it would take the reply to the next command.
+    #[test]
+    fn pairing_ends_at_a_command_that_may_have_no_reply_of_its_own() {
+        let ends = |line: &str| ends_pairing(&Command::new(line.split(' ')));
+        assert!(["SUNSUBSCRIBE", "subscribe c", "CLIENT REPLY skip", "REPLCONF ACK 1"].into_iter().all(ends));
+        assert!(!["CLIENT ID", "GET subscribe", "PUBLISH c m"].into_iter().any(ends));
     }
 }
