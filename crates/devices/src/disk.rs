@@ -187,6 +187,17 @@ impl Disk {
         self.drop_nameless();
     }
 
+    /// Makes the contents of a file and all changes of names durable, as the periodic write-back would, without taking
+    /// time or triggering faults. Does nothing if the file is missing.
+    pub fn write_back(&mut self, name: &str) {
+        let Ok(file) = self.inode(name) else { return };
+        let file = self.files.get_mut(&file).expect("a name leads to a file");
+        let sync = file.start_sync();
+        file.finish_sync(sync);
+        self.names.settle(self.names.count());
+        self.drop_nameless();
+    }
+
     /// Adapts the disk after virtual time has been set back by `by`. Earlier changes count as made at time zero.
     pub fn shift_time_back(&mut self, by: Span) {
         self.files.values_mut().for_each(|file| file.shift_time_back(by));

@@ -67,6 +67,16 @@ fn binary_cluster_is_stable_at_time_zero_with_the_ids_epochs_and_clocks_of_the_m
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_nodes_conf_is_durable_at_time_zero() {
+    // This seed chooses unsynced renames of nodes.conf, and Valkey 8.0 saves that file without an fsync when it starts.
+    for servers in all_nodes_of_each_binary() {
+        let cluster = quick_cluster().masters(1).replicas(0).seed(91_000_143).build_with(&servers).unwrap();
+        assert!(cluster.look().durable_last_vote_epoch(Place(0)).is_some());
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_replica_takes_over_from_a_master_that_runs_the_model() {
     for path in binaries() {
         let servers = Servers::default().node("n4", &path).unwrap().node("n2", &path).unwrap();

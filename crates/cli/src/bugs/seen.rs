@@ -16,7 +16,7 @@ const SEEN_WITHOUT_SCENARIO: [(&str, &str); 12] = [
     ("X-55", VALKEY_SINCE_8),
     ("X-56", "Redis 8.6.2"),
     ("X-57", "Valkey 8.0.1, Valkey 8.1.1"),
-    ("X-58", "Valkey 8.1.1"),
+    ("X-58", "Valkey 8.0.1, Valkey 8.1.1"),
     ("X-59", VALKEY_SINCE_8),
     ("X-60", "Valkey 9.0.3, Valkey 9.1.0"),
     ("X-62", "Valkey 8.0.1"),

@@ -48,6 +48,21 @@ fn dirty_pages_keep_their_age_when_virtual_time_is_set_back() {
 }
 
 #[test]
+fn a_write_back_makes_only_the_present_contents_of_that_file_durable() {
+    let mut disk = disk(1);
+    disk.install(FILE, b"old".to_vec());
+    disk.append(at(0), "temp", b"new").unwrap();
+    disk.rename_without_writing(at(0), "temp", FILE).unwrap();
+    disk.append(at(0), "other", b"one").unwrap();
+    disk.write_back("missing");
+    assert_eq!(disk.durable(FILE), Some(&b"old"[..]));
+    disk.write_back(FILE);
+    disk.append(at(1), FILE, b"er").unwrap();
+    assert_eq!(disk.durable(FILE), Some(&b"new"[..]));
+    assert!(disk.is_dirty(FILE) && disk.is_dirty("other"));
+}
+
+#[test]
 fn power_lost_before_the_answer_loses_the_fsync() {
     let lost = (0..50).filter(|seed| {
         let mut disk = disk(*seed);

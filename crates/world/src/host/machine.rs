@@ -270,6 +270,11 @@ impl Machine {
         self.disk.install(&self.settings.cluster_config_file, text.into_bytes());
     }
 
+    /// Makes the present nodes.conf durable.
+    pub(crate) fn write_back_nodes_conf(&mut self) {
+        self.disk.write_back(&self.settings.cluster_config_file);
+    }
+
     /// Puts an RDB file on the disk, already synced, or removes it.
     pub(crate) fn install_snapshot(&mut self, snapshot: Option<Vec<u8>>) {
         match snapshot {

@@ -164,6 +164,14 @@ impl WarmUp {
         }
     }
 
+    /// Makes each nodes.conf durable, as in a cluster that has run for long. The checkers see no save of the warm-up, so
+    /// they could not explain what a power loss does to one without an fsync.
+    pub(crate) fn write_back_nodes_confs(&self, hosts: &mut Hosts) {
+        for member in &self.members {
+            hosts[member.place].machine_mut().write_back_nodes_conf();
+        }
+    }
+
     pub(crate) fn check_readiness(&self, hosts: &Hosts, io: &Io) -> Readiness {
         let mut readiness = Readiness::Ready;
         for member in &self.members {

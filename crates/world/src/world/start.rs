@@ -140,6 +140,7 @@ fn run_before_time_zero(
     let world = engine.parts().0;
     world.triggers = triggers;
     plan.remove_snapshots(&mut world.hosts);
+    plan.write_back_nodes_confs(&mut world.hosts);
     world.hosts.shift_time_back(duration);
     world.io.forget_warm_up(duration);
     Ok(engine)
