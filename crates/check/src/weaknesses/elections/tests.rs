@@ -38,7 +38,7 @@ fn an_uncounted_master_explains_one_master_less() {
         unassign(bench, 4, 3);
         bench.restart(4);
     }
-    let causes: [(&str, Story); 8] = [
+    let causes: [(&str, Story); 9] = [
         ("SL-03", |bench| release(bench, 4, 3, BindCause::OwnerDemoted)),
         ("EL-15", |bench| release(bench, 4, 3, BindCause::OwnerForgotten)),
         ("changed-electorate", |bench| release(bench, 4, 3, BindCause::Command)),
@@ -61,10 +61,15 @@ fn an_uncounted_master_explains_one_master_less() {
             bench.event(4, SAVED);
             tear(bench);
         }),
+        ("X-58", |bench| {
+            bench.tear(4, "X-58");
+            unassign(bench, 4, 3);
+            bench.restart(4);
+        }),
     ];
     for (name, cause) in causes {
         for (voters, expected) in [(&[1, 2][..], name), (&[1], "?")] {
-            let version = if name == "SL-10" { Version::Valkey91 } else { Version::Redis70 };
+            let version = if matches!(name, "SL-10" | "X-58") { Version::Valkey91 } else { Version::Redis70 };
             let mut bench = CheckBench::of_version(4, 1, version);
             cause(&mut bench);
             bench.event(4, SAVED);
@@ -77,7 +82,7 @@ fn an_uncounted_master_explains_one_master_less() {
 #[test]
 fn two_winners_need_a_flaw_for_each_vote_that_either_lacks() {
     type Flaw = fn(&mut CheckBench, u32);
-    let flaws: [(&str, Flaw); 5] = [
+    let flaws: [(&str, Flaw); 6] = [
         ("X-13", |bench, winner| {
             bench.event(winner, SCHEDULED);
             bench.event(winner, Event::VoteReceived { from: node(3), votes: 1, epoch: Epoch(6) });
@@ -93,12 +98,17 @@ fn two_winners_need_a_flaw_for_each_vote_that_either_lacks() {
             unassign(bench, winner, 3);
             bench.restart(winner);
         }),
+        ("X-58", |bench, winner| {
+            bench.tear(winner, "X-58");
+            unassign(bench, winner, 3);
+            bench.restart(winner);
+        }),
     ];
     for (name, flaw) in flaws {
         for (flawed, voters, expected) in
             [(&[4, 5][..], &[2, 3][..], name), (&[4, 5], &[2], "?"), (&[4], &[2, 3], "?")]
         {
-            let version = if name == "SL-10" { Version::Valkey91 } else { Version::Redis70 };
+            let version = if matches!(name, "SL-10" | "X-58") { Version::Valkey91 } else { Version::Redis70 };
             let mut bench = CheckBench::of_version(4, 2, version);
             for winner in flawed {
                 flaw(&mut bench, *winner);

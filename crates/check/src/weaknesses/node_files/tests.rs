@@ -108,8 +108,9 @@ fn nc_7_a_power_loss_explains_an_unreadable_file_until_it_is_read_but_no_empty_o
 
 #[test]
 fn nc_9_a_power_loss_explains_nothing_that_the_disk_has_kept() {
-    for ((name, version), kept) in CheckBench::TEARS[..2].iter().flat_map(|it| [(it, 6), (it, 7)]) {
-        let mut bench = CheckBench::of_version(3, 1, *version);
+    let damages = CheckBench::TEARS.into_iter().filter(|it| it.0 != "X-38");
+    for ((name, version), kept) in damages.flat_map(|it| [(it, 6), (it, 7)]) {
+        let mut bench = CheckBench::of_version(3, 1, version);
         vote(&mut bench, 7, SYNCED);
         bench.world.places[0].durable_vote = Some(Epoch(kept));
         bench.tear(0, name);
@@ -118,7 +119,7 @@ fn nc_9_a_power_loss_explains_nothing_that_the_disk_has_kept() {
         bench.world.places[0].node.last_vote_epoch = Epoch(6);
         bench.restart(0);
         vote(&mut bench, 7, SYNCED);
-        assert_eq!([bench.known("S5"), bench.known("S1")], [[(kept < 7).then_some(*name)]; 2]);
+        assert_eq!([bench.known("S5"), bench.known("S1")], [[(kept < 7).then_some(name)]; 2]);
     }
 }
 
@@ -235,6 +236,25 @@ fn x_58_explains_a_lost_identity_only_if_the_last_save_had_no_fsync_and_the_file
             bench.event(0, next);
             assert_eq!(bench.known("S15"), [expected], "{fsync} {file}");
         }
+    }
+}
+
+#[test]
+fn x_58_explains_a_lost_vote_only_if_the_last_save_had_no_fsync_and_the_file_is_cut() {
+    for (fsync, file, expected) in [
+        (false, "a\n", Some("X-58")),
+        (false, "a\nvars currentEpoch 9 lastVoteEpoch 6\n", None),
+        (true, "a\n", None),
+    ] {
+        let mut bench = CheckBench::of_version(3, 1, Redis74);
+        vote(&mut bench, 7, SYNCED);
+        bench.event(0, Event::ConfigSaved { fsync });
+        bench.world.places[0].nodes_conf = Some(file.to_owned());
+        come_back(&mut bench, Event::PoweredOff, |view| view.last_vote_epoch = Epoch(6));
+        vote(&mut bench, 7, SYNCED);
+        assert_eq!([bench.known("S5"), bench.known("S1")], [[expected]; 2], "{fsync} {file}");
+        come_back(&mut bench, Event::Crashed, |view| view.last_vote_epoch = Epoch(1));
+        assert_eq!(bench.known("S15").pop(), Some(None), "the cut explains no later start");
     }
 }
 
