@@ -32,6 +32,19 @@ start_pair() {
 }
 
 case $bug in
+  left-shard)
+    start_cluster 3
+    attach 3 2
+    wait_until is_synced 3
+    sleep 3
+    attach 2 1
+    wait_until is_synced 2
+    sleep 10
+    shards=$(cli 1 CLUSTER SHARDS | grep --count --line-regexp slots)
+    echo "shards for one master: $shards"
+    if [ "$shards" -gt 1 ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   X-50)
     options=(--cluster-enabled no)
     start 1

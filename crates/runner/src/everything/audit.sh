@@ -18,12 +18,14 @@ inconsistent() {
   masters=$(echo "$table" | grep -c master)
   # After a failover, two masters without slots can share a shard.
   owners=$(echo "$table" | grep -c 'connected [0-9]')
+  # A replica of a replica can stay behind in its master's former shard: see left-shard in docs/bugs-found.md.
+  chained=$(for id in $(echo "$table" | grep slave | cut -d ' ' -f 3); do echo "$table" | grep "^$id slave"; done | grep -c slave)
   first=${nodes%% *}
   slots=$(redis-cli -h $first CLUSTER SLOTS | sort)
   for node in $nodes; do
     test "$(redis-cli -h $node CLUSTER SLOTS | sort)" = "$slots" || echo "CLUSTER SLOTS differs between $first and $node"
     shards=$(redis-cli -h $node CLUSTER SHARDS | grep -c '^slots$')
-    test $shards -ge $owners && test $shards -le $masters || echo "$node has $shards shards for $masters masters"
+    test $shards -ge $owners && test $shards -le $((masters + chained)) || echo "$node has $shards shards for $masters masters"
     master=$(redis-cli -h $node ROLE | head -n 2 | tr '\n' ' ' | grep ^slave | cut -d ' ' -f 2)
     test -z "$master" || test "$(data $node)" = "$(data $master)" || echo "$node has other keys or functions than its master"
     test -z "$master" || test "$(field $node master_replid)" = "$(field $master master_replid)" || echo "$node has another replication ID than its master"

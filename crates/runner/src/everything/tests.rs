@@ -193,6 +193,28 @@ fn the_audit_leaves_a_replica_of_a_replica_to_the_invariants_so_10() {
 }
 
 #[test]
+fn the_audit_allows_a_shard_for_a_replica_whose_master_has_left_it_so_10() {
+    let source = audit::source(&["n1", "e1", "e2"].map(str::to_owned), 3, Demand::Health, "");
+    let commands = [
+        command("1s", "n1", "CLUSTER MEET ip-of:e1 port-of:e1"),
+        command("1s", "n1", "CLUSTER MEET ip-of:e2 port-of:e2"),
+        command("5s", "e2", "CLUSTER REPLICATE id-of:e1"),
+        command("8s", "e1", "CLUSTER REPLICATE id-of:n1"),
+    ]
+    .join(", ");
+    let text = format!(
+        r#"{{ "name": "x", "until": "40s",
+             "cluster": {{ "masters": 1, "replicas": 0, "extra": 2, "version": "redis-8",
+                           "settings": {{ "enable-debug-command": "yes" }} }},
+             "timeline": [{commands}, {{ "at": "18s", "sh": {source:?} }}] }}"#
+    );
+    let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
+    let run = crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
+    let output = run.programs[0].standard_output();
+    assert!(output.contains(CLEAN), "{output}");
+}
+
+#[test]
 fn only_a_strict_audit_demands_that_the_cluster_settles() {
     let crash = r#"{ "at": "1s", "crash": "n2" }"#;
     assert!(audited(crash, Demand::Consistency, "").contains(CLEAN));
