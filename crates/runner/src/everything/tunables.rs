@@ -17,7 +17,7 @@ const EITHER: &[&str] = &["yes", "no"];
 const NEUTRAL: &[Tunable] = &[
     ("aof-timestamp-enabled", &["yes"]),
     // The manifest has to quote these names.
-    ("appendfilename", &["append only.aof", "\"append\\only'.aof"]),
+    ("appendfilename", &["append only.aof", "\"append\"only'.aof"]),
     ("cluster-slot-stats-enabled", &["yes"]),
     ("enable-debug-assert", &["yes"]),
     ("lazyfree-lazy-expire", EITHER),

@@ -1,6 +1,5 @@
 //! The commands that are never drawn, and those that one scenario draws from.
 
-use rcsim_protocol::ServerFamily;
 use rcsim_protocol::settings::Release;
 
 use super::keys::Kind;
@@ -69,7 +68,8 @@ impl<'a> Menu<'a> {
     ) -> Menu<'a> {
         let kinds = Vec::from_iter((0..dice.pick(&[1, 2, 3, 8])).map(|_| dice.pick(&Kind::DRAWN)));
         let shutdown = table.0.iter().find(|command| command.name == "shutdown");
-        let flushes_async = release.family() == ServerFamily::Redis && release.series() >= (7, 4);
+        let flushes_async =
+            matches!(release, Release::Redis74 | Release::Redis80 | Release::Redis86 | Release::Redis88);
         let mut menu = Menu {
             kinds,
             shutdown,
