@@ -27,7 +27,10 @@ const PRIVATE: &str =
 /// The subcommands of CLIENT, CLUSTER and FUNCTION of that kind.
 const PRIVATE_SUBCOMMANDS: &str = "info links list slot-stats stats";
 
-/// The commands that may call a private one.
+/// The commands whose result is random. A patch that only takes one more random number changes it.
+const RANDOM: &str = "hrandfield randomkey spop srandmember zrandmember";
+
+/// The commands that may call others.
 const SCRIPTING: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
 
 /// The commands whose second word belongs to their name.
@@ -72,9 +75,12 @@ impl ReplyComparison {
                 continue;
             }
             comparison.compared += 1;
-            let is_private = is_private(&one.command) || executes_private_command(&patched[..=index]);
+            let executed = executed_commands(&patched[..=index]);
+            let is_private = executed.iter().any(|command| is_private(command));
             if let Some(replies) = difference([one, other].map(reply_of), is_private) {
-                comparison.changed = Some(ChangedReply::new(one, replies));
+                let is_luck = executed.iter().any(|command| is_random(command))
+                    && [one, other].iter().all(|it| reply_of(it).is_some_and(|reply| !reply.is_error()));
+                comparison.changed = (!is_luck).then(|| ChangedReply::new(one, replies));
                 break;
             }
         }
@@ -148,25 +154,36 @@ fn is_among(word: &[u8], words: &str) -> bool {
     words.split(' ').any(|known| known.as_bytes().eq_ignore_ascii_case(word))
 }
 
-fn is_private(command: &Command) -> bool {
-    if is_among(command.name(), SCRIPTING) {
-        let mut words = command.words().flat_map(|it| it.split(|byte| b" '\"(),".contains(byte)));
-        return words.any(|word| is_among(word, PRIVATE) || is_among(word, PRIVATE_SUBCOMMANDS));
+/// Whether the command is one of these, or a script that names one.
+fn calls(command: &Command, names: &str) -> bool {
+    let mut words = command.words().flat_map(|it| it.split(|byte| b" '\"(),".contains(byte)));
+    match is_among(command.name(), SCRIPTING) {
+        true => words.any(|word| is_among(word, names)),
+        false => is_among(command.name(), names),
     }
-    let has_private_subcommand = command.word(1).is_some_and(|word| is_among(word, PRIVATE_SUBCOMMANDS));
-    is_among(command.name(), PRIVATE)
-        || (has_private_subcommand && is_among(command.name(), "client cluster function"))
 }
 
-/// Whether the last command is the EXEC of a transaction with a private command.
-fn executes_private_command(exchanges: &[Exchange]) -> bool {
-    let Some((last, earlier)) = exchanges.split_last().filter(|(last, _)| last.command.is(0, "exec")) else {
-        return false;
-    };
-    let is_begin = |it: &Exchange| it.command.is(0, "multi") && !reply_of(it).is_some_and(Reply::is_error);
-    let on_connection =
-        earlier.iter().rev().filter(|it| it.connection == last.connection && it.node == last.node);
-    on_connection.take_while(|it| !is_begin(it)).any(|it| is_private(&it.command))
+fn is_private(command: &Command) -> bool {
+    let has_private_subcommand = || command.words().any(|word| is_among(word, PRIVATE_SUBCOMMANDS));
+    calls(command, PRIVATE) || (calls(command, "client cluster function") && has_private_subcommand())
+}
+
+fn is_random(command: &Command) -> bool {
+    calls(command, RANDOM)
+}
+
+/// The last command, and if that is EXEC, those of its transaction.
+fn executed_commands(exchanges: &[Exchange]) -> Vec<&Command> {
+    let Some((last, earlier)) = exchanges.split_last() else { return Vec::new() };
+    let mut commands = vec![&last.command];
+    if last.command.is(0, "exec") {
+        let is_begin =
+            |it: &Exchange| it.command.is(0, "multi") && !reply_of(it).is_some_and(Reply::is_error);
+        let on_connection =
+            earlier.iter().rev().filter(|it| it.connection == last.connection && it.node == last.node);
+        commands.extend(on_connection.take_while(|it| !is_begin(it)).map(|it| &it.command));
+    }
+    commands
 }
 
 /// The two replies, or their first items that differ, as texts; `None` if a client would treat them alike.
@@ -276,6 +293,13 @@ mod tests {
         assert_eq!(told_of_one("EXEC", results("a", 1), results("b", 1)), None);
         let changed = told_of_one("EXEC", results("a", 1), results("b", 2));
         assert_eq!(changed.as_deref(), Some("EXEC / item 2: (integer) 1 / item 2: (integer) 2"));
+    }
+
+    #[test]
+    fn another_random_member_ends_the_comparison_but_an_error_in_its_place_is_a_change() {
+        let popped = |member| run(&[("SPOP k", Reply::bulk(member)), ("SISMEMBER k a", Reply::bulk(member))]);
+        assert_eq!(told(&popped("a"), &popped("b")), None);
+        assert!(told_of_one("SPOP k", Reply::error("READONLY"), Reply::bulk("a")).is_some());
     }
 
     #[test]
