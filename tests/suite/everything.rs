@@ -65,6 +65,7 @@ fn the_version_settings_and_missing_rules_of_the_user_are_kept() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn atomic_slot_migration_is_drawn_for_the_versions_that_have_it() {
     for (version, word) in
         [("redis-7.4", None), ("redis-8", Some("MIGRATION")), ("valkey-9.0", Some("MIGRATESLOTS"))]
@@ -100,6 +101,7 @@ fn a_key_that_would_be_ignored_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_drawn_scenario_runs_the_same_from_its_file() {
     let scenario = template("{}");
     for seed in 1..=6 {

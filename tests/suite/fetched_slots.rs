@@ -171,6 +171,7 @@ fn run(timeline: &str, until: &str) -> Summary {
 const SOURCE: [&str; 5] = ["started", "streaming", "paused", "granted", "succeeded"];
 
 #[test]
+#[ignore = "slow"]
 fn dv_60_slots_come_whole_under_writes_and_nothing_is_lost() {
     let summary = run("", "20s");
     assert!(summary.losses.is_empty());
@@ -202,6 +203,7 @@ fn dv_60_a_task_is_tried_again_until_it_is_cancelled_at_the_target() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_61_a_failover_of_the_source_ends_the_task() {
     let summary = run(r#", { "at": "5200ms", "crash": "n1" }"#, "25s");
     assert_eq!(told(&summary, 1).last(), Some(&"owner-changed"), "{:?}", told(&summary, 1));

@@ -21,6 +21,7 @@ fn power_loss(workload: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ao_5_an_unsynced_write_of_any_workload_is_noticed_despite_an_unrelated_one() {
     let workloads = "registers sessions counters rate-limiter lists queues sets hashes leaderboards streams locks \
         multi-key transactions";

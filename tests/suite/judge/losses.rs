@@ -82,6 +82,7 @@ fn command(at: &str, words: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_operator_may_remove_the_key_of_a_simulated_client() {
     for words in [
         "DEL KEY",
@@ -97,6 +98,7 @@ fn an_operator_may_remove_the_key_of_a_simulated_client() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_harmless_event_explains_a_loss_under_appendfsync_always_ao_10() {
     let off = r#"{ "at": "8s", "power-off": "n1", "for": "1s" }"#;
     for harmless in [

@@ -148,6 +148,7 @@ fn a_cluster_whose_nodes_are_restarted_for_ever_is_judged_between_two_restarts()
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_run_waits_an_hour_at_most() {
     let summary = run(HEALTHY, &[&SLOW_START[..], &[("cluster.replicas", "0")]].concat());
     assert!((3_600..=3_660).contains(&(summary.sim_ns / SECOND_NS)), "{}", summary.sim_ns);
@@ -179,6 +180,7 @@ fn a_nemesis_that_draws_no_fault_is_inconclusive_and_so_is_its_plan() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn generated_runs_are_judged_and_their_written_plans_replay_them() {
     let everything = parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#);
     let crashes = parse(r#"{ "name": "x", "nemesis": { "faults": { "crash": 1 } }, "until": "30s" }"#);

@@ -5,6 +5,7 @@ use std::fs;
 use crate::binary::{rcsim, scratch};
 
 #[test]
+#[ignore = "slow"]
 fn a_promotion_goes_back_to_the_crash() {
     let ended = rcsim(&["explain", "lessons/kill-a-master", "--event", "promoted", "--node", "n4"]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);

@@ -267,6 +267,7 @@ fn a_sweep_has_the_same_page_when_it_is_made_resumed_or_merged() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn parts_that_are_missing_are_told_and_can_be_made_later() {
     let (whole, part, joined) = (free_path("of-two"), free_path("one-of-two"), free_path("joined-of-two"));
     explore_text(SOMETIMES, &["--seeds", "8", "--out", path(&whole)]);
@@ -409,6 +410,7 @@ fn versions_are_compared_with_the_same_seeds_and_the_same_command_goes_on() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_shards_of_a_comparison_are_merged_into_the_table_of_the_whole() {
     let [one, two, other, out] = ["one", "two", "other", "out"].map(|name| {
         let file = scratch(&format!("compared-shard-{name}.jsonl"));

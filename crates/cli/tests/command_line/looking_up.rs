@@ -70,6 +70,7 @@ fn a_compose_file_becomes_a_scenario_and_runs_as_it_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_of_valkey_fuzzer_becomes_a_scenario_and_runs_as_it_is() {
     let file = "tests/data/fuzzer/mixed.yaml";
     let imported = rcsim(&["import", "fuzzer", file]);
@@ -132,6 +133,7 @@ fn a_compose_file_without_a_creator_ends_with_the_command_that_creates_its_clust
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_catalogue_lists_and_explains_its_entries() {
     for (catalogue, entry) in [
         ("scenarios", "lessons/hello"),

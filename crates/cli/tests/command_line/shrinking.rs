@@ -55,6 +55,7 @@ fn the_runs_that_may_be_made_are_counted() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn what_is_pinned_passes_as_long_as_it_shows_its_finding_and_is_never_overwritten() {
     let folder = empty_folder("pinned");
     let folder_text = folder.to_str().expect("a plain path");

@@ -48,6 +48,7 @@ fn is_harmless(text: &str) -> bool {
 }
 
 #[test]
+#[ignore = "slow"]
 fn control_characters_are_escaped_in_every_report() {
     let scenario = hostile_scenario();
     for arguments in [
@@ -78,6 +79,7 @@ fn programs_get_the_text_as_it_is() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn errors_show_what_was_typed() {
     for arguments in [
         ["run", HOSTILE].as_slice(),

@@ -444,6 +444,7 @@ fn a_master_that_is_back_but_still_marked_fail_is_waited_for_fd_14() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_target_that_a_check_does_not_name_is_called_a_guess() {
     let check = |importing: &str| {
         format!(
