@@ -23,21 +23,6 @@ pub(super) const EXIT_CODES: &str = "\
 Exit codes: 0 passed; 1 a test failed; 2 invalid arguments, or the adapter broke
 the protocol; 5 a test was not judged; 70 a bug in rcsim.";
 
-/// The arguments that mean nothing unless tests run.
-const RUN_OPTIONS: [&str; 11] = [
-    "seeds",
-    "seed",
-    "expect",
-    "write_expected",
-    "recover_within",
-    "set",
-    "server",
-    "jobs",
-    "format",
-    "html",
-    "command",
-];
-
 #[derive(Clone, Debug, Args)]
 pub(crate) struct TestClientArguments {
     /// Only this situation, or these one after the other (master-crashes+slot-moves); repeatable
@@ -77,14 +62,14 @@ pub(crate) struct TestClientArguments {
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
     /// List the situations, or those that --situation and --workload choose
-    #[arg(long, conflicts_with_all = RUN_OPTIONS, conflicts_with = "print_adapter")]
+    #[arg(long, conflicts_with_all = ["command", "print_adapter"])]
     pub(crate) list: bool,
     /// Print the source of the adapter for this library
     #[arg(
         long,
         value_name = "LIBRARY",
         value_parser = PossibleValuesParser::new(ADAPTERS.iter().map(|(name, _)| *name)),
-        conflicts_with_all = RUN_OPTIONS.into_iter().chain(["situations", "workloads"])
+        conflicts_with = "command"
     )]
     pub(crate) print_adapter: Option<String>,
     /// The command that starts the adapter

@@ -85,21 +85,6 @@ fn the_list_has_the_chosen_situations_that_a_chosen_workload_meets() {
 }
 
 #[test]
-fn options_that_the_list_or_a_printed_adapter_would_ignore_are_refused() {
-    assert_eq!(without_adapter("--print-adapter redis-py").code, 0);
-    for options in [
-        "--list --format json",
-        "--list --seeds 3",
-        "--list --seed 3",
-        "--print-adapter redis-py --jobs 2",
-        "--print-adapter redis-py --workload commands",
-    ] {
-        let output = without_adapter(options);
-        assert!(output.code == 2 && output.stderr.contains("cannot be used with"), "{output:?}");
-    }
-}
-
-#[test]
 fn the_library_of_an_adapter_may_be_in_any_case() {
     let output = without_adapter("--print-adapter Redis-Py");
     assert!(output.code == 0 && output.stdout.contains("RedisCluster"), "{output:?}");

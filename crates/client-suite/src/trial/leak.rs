@@ -1,6 +1,6 @@
 //! Connections that pile up or outlive their client.
 //!
-//! A `connect` that fails gives the application nothing to close. The connections that were opened during such an attempt
+//! A `connect` that fails gives the application nothing to close. The connections that such an attempt has added
 //! therefore get only a remark, for as long as their node has that many. All others are judged as usual.
 
 use std::collections::BTreeMap;
@@ -20,8 +20,8 @@ impl Leftovers {
     /// Adds those of an attempt that began at `before`, and has just failed.
     pub(super) fn add_attempt(&mut self, before: &[NodeActivity], nodes: &[NodeActivity]) {
         for node in nodes {
-            let earlier = before.iter().find(|it| it.node == node.node).map_or(0, |it| it.connections);
-            *self.0.entry(node.node.clone()).or_default() += node.connections - earlier;
+            let earlier = before.iter().find(|it| it.node == node.node).map_or(0, |it| it.open_connections);
+            *self.0.entry(node.node.clone()).or_default() += node.open_connections.saturating_sub(earlier);
         }
         self.forget_closed(nodes);
     }
@@ -115,7 +115,7 @@ mod tests {
     #[test]
     fn a_failed_connect_excuses_nothing_that_was_open_before_it_or_that_it_has_closed() {
         let mut leftovers = Leftovers::default();
-        leftovers.add_attempt(&nodes([5, 5], [1, 0]), &nodes([5, 8], [1, 0]));
+        leftovers.add_attempt(&nodes([5, 5], [1, 0]), &nodes([6, 8], [1, 0]));
         assert_eq!([[1, 0], [0, 1]].map(|open| fails_after_close(&leftovers, open)), [Some(true); 2]);
     }
 
