@@ -249,7 +249,8 @@ pub(super) const DETECTORS: &[Detector] = &[
         "split-shard",
         &["S12"],
         "a successor deleted another slot before it announced its promotion, a second replica took over that slot before \
-         the old master's deletion of the keys reached it, and its shard has not owned their slot since",
+         the old master's deletion of the keys reached it or after that master died of X-29, and its shard has not \
+         owned their slot since",
         |it, scene| trace(it, scene, stray_keys::split_shard),
     ),
     exemption(

@@ -52,7 +52,7 @@ fn a_scenario_cannot_name_a_binary() {
 
 #[test]
 #[ignore = "slow"]
-fn a_sweep_of_a_binary_is_not_resumed_or_merged_with_the_model() {
+fn a_sweep_of_binaries_is_not_resumed_or_merged_with_the_model() {
     let folder = empty_folder("sweep-of-a-binary");
     let run = |arguments: &[&str]| -> crate::binary::CommandOutput {
         command(arguments).current_dir(&folder).output().expect("the command starts").into()

@@ -1,8 +1,14 @@
 # Prints what is wrong with a cluster that has had time to settle, restarts it, and prints what the restart has changed.
 # The caller sets nodes, rounds, is_strict and shutdown. Without options for SHUTDOWN, the masters only reload their data.
 ask() { for node in $nodes; do redis-cli -h $node "$@" 2>&1 | tr -d '\r' | grep . | sed "s/^/$node /"; done; }
+replicas_of_replicas() { for id in $(echo "$1" | grep slave | cut -d ' ' -f 3); do echo "$1" | grep "^$id slave"; done | grep -c slave; }
 # A replica is listed with the config epoch of its master. The nodes disagree on it if that master is a replica too (X-5).
-tables() { ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sed -E 's/(slave[^ ]* [^ ]+) [0-9]+/\1/' | sort -u; }
+tables() {
+  rows=$(ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sort -u)
+  test $(replicas_of_replicas "$rows") = 0 || rows=$(echo "$rows" | sed -E 's/(slave[^ ]* [^ ]+) [0-9]+/\1/' | sort -u)
+  echo "$rows"
+}
+master_nodes() { ask INFO replication | grep role:master | cut -d ' ' -f 1; }
 data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort); }
 field() { redis-cli -h $1 INFO replication persistence | tr -d '\r' | grep ^$2: | cut -d : -f 2; }
 unsettled() {
@@ -19,7 +25,7 @@ inconsistent() {
   # After a failover, two masters without slots can share a shard.
   owners=$(echo "$table" | grep -c 'connected [0-9]')
   # A replica of a replica (X-5) can stay behind in its master's former shard: see left-shard in docs/bugs-found.md.
-  chained=$(for id in $(echo "$table" | grep slave | cut -d ' ' -f 3); do echo "$table" | grep "^$id slave"; done | grep -c slave)
+  chained=$(replicas_of_replicas "$table")
   first=${nodes%% *}
   slots=$(redis-cli -h $first CLUSTER SLOTS | sort)
   for node in $nodes; do
@@ -49,21 +55,12 @@ counts() {
 }
 state() {
   tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u
-  for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do
-    case " $mixed " in
-      *" $node "*) echo $node has the data $(counts $node | head -n 1) $(data $node | sed 's/^[0-9a-f]*//') ;;
-      *) echo $node has the data $(data $node) ;;
-    esac
-  done
+  for node in $(master_nodes); do echo $node has the data $(data $node); done
 }
 # A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
 ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
-# A replica that was promoted before it synced with its new shard has keys of its former one, which a restart may delete.
-mixed=
-test -n "$wrong" || test -z "$shutdown" || for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do
-  if counts $node | tail -n 1 | grep -q '^[1-9]'; then mixed="$mixed $node"; fi
-done
+counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(master_nodes); do echo $node $(counts $node); done)
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done
@@ -71,13 +68,18 @@ if test -n "$shutdown"; then
   sleep 4
 elif test -n "$before"; then
   # A replica would refuse the commands of its master while it reloads.
-  for node in $(ask INFO replication | grep role:master | cut -d ' ' -f 1); do redis-cli -h $node DEBUG RELOAD > /dev/null 2>&1; done
+  for node in $(master_nodes); do redis-cli -h $node DEBUG RELOAD > /dev/null 2>&1; done
 fi
 # A long append-only file can load for as long as a cluster has to settle.
 for round in $(seq $rounds); do ask INFO persistence | grep -q loading:1 || break; sleep 2; done
 settle "after the restart"
 if test -n "$before" && test -z "$wrong"; then
   changed=$( (echo "$before"; state) | sort | uniq -u)
+  # A restart may delete a master's keys in slots of others (DV-15). If it has done so, only the own keys are counted.
+  for node in $(echo "$counted" | grep -v ' 0$' | cut -d ' ' -f 1); do
+    own=$(echo "$counted" | grep "^$node " | cut -d ' ' -f 2)
+    test "$(echo $(counts $node))" != "$own 0" || changed=$(echo "$changed" | grep -v "^$node has the data")
+  done
   found=${found:-${changed:+the restart has changed: $changed}}
 fi
 echo "audit: ${found:-nothing found};"

@@ -112,7 +112,12 @@ pub(super) fn cut_import_request(violation: &Violation, scene: Scene<'_>) -> Opt
             !scene.records_since(replica, start.at_ns).any(|it| started_import(it) == Some(slots))
         })
     };
-    scene.records_since(master, snapshot_ns).find(is_missed).map(Mark::of)
+    // A master that has been promoted since did not pass the request on, but got it as a replica.
+    let promotion = scene.newest(master, |event| matches!(event, Event::Promoted { .. }));
+    scene
+        .records_since(master, snapshot_ns.max(promotion.map_or(0, |it| it.at_ns)))
+        .find(is_missed)
+        .map(Mark::of)
 }
 
 /// The slots of the import, if the record is the start of one.
@@ -270,6 +275,12 @@ mod tests {
             import(bench, 3);
         };
         assert_eq!(explain(valkey, inline, received), [None]);
+        let promoted = |bench: &mut CheckBench| {
+            import(bench, 0);
+            let (cause, old_master) = (PromotionCause::Election, Some(node(3)));
+            bench.event(0, Event::Promoted { cause, old_master, epoch: rcsim_protocol::Epoch(9), slots: 1 });
+        };
+        assert_eq!(explain(valkey, inline, promoted), [None]);
         let synced = |bench: &mut CheckBench| {
             import(bench, 0);
             sync(bench, 3);

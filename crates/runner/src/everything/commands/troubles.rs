@@ -9,8 +9,7 @@ use crate::everything::admin::{self, Order};
 use crate::everything::ambushes;
 use crate::everything::script::Script;
 
-/// Limits, each with a value that any write exceeds and with its default. A replica must ignore them for the writes of
-/// its master.
+/// Limits, each with its strictest value and its default. A replica must ignore them for the writes of its master.
 const LIMITS: &[(&str, &str, &str)] =
     &[("min-replicas-to-write", "9", "0"), ("maxmemory", "1", "0"), ("proto-max-bulk-len", "1mb", "512mb")];
 

@@ -97,13 +97,15 @@ pub(super) fn demand_in_any_form(
     let (plain, is_error) = (format!("{name} {key}"), reply.ends_with(' '));
     let eval = if name == "GET" { "EVAL_RO" } else { "EVAL" };
     let in_script = format!("{eval} \"return redis.call(ARGV[1], KEYS[1])\" 1 {key} {name}");
-    let (lines, reply) = match script.setup.has_binaries().then(|| script.dice.between(0, 2)) {
-        Some(1) => (vec!["MULTI", &plain, "EXEC"], if is_error { "EXECABORT " } else { reply }),
+    let lines = match script.setup.has_binaries().then(|| script.dice.between(0, 2)) {
+        // A transaction refuses a command at once, instead of queueing it.
+        Some(1) if is_error => vec!["MULTI", &plain],
+        Some(1) => vec!["MULTI", &plain, "EXEC"],
         // A node that still serves reads starts the script, and refuses its write in other words.
         Some(2) if name == "GET" || !(reply.starts_with("MOVED") || reply.starts_with("CLUSTERDOWN")) => {
-            (vec![&*in_script], reply)
+            vec![&*in_script]
         }
-        _ => (vec![&*plain], reply),
+        _ => vec![&*plain],
     };
     demand_in_session(script, node, &[first, &lines].concat(), reply);
 }
