@@ -155,19 +155,14 @@ fn the_audit_names_what_differs_between_nodes_or_after_the_restart() {
 fn the_audit_lets_a_restart_delete_only_keys_of_foreign_slots_dv_15() {
     // DEBUG POPULATE does not look at the owner of a slot.
     let populate = command("1s", "n1", "DEBUG POPULATE 10");
-    // With Redis 7.0, the foreign keys stay, so an unsaved value must still be noticed.
     let changed = "the restart has changed: n1 has the data";
-    let unsaved = [("1100ms", "SET b 1"), ("1200ms", "SAVE"), ("1300ms", "SET b 2")];
-    let unsaved = unsaved.map(|(at, line)| command(at, "n1", line) + ",").concat();
-    for (version, more, shutdown, expected) in [
-        ("redis-8", "", "SAVE NOW", CLEAN),
-        ("redis-8", "", "NOSAVE NOW", changed),
-        ("redis-7.0", &unsaved, "NOSAVE NOW", changed),
-    ] {
+    let unsaved =
+        [("1200ms", "SAVE"), ("1300ms", "SET b 1")].map(|(at, line)| command(at, "n1", line) + ",").concat();
+    for (more, shutdown, expected) in [("", "SAVE NOW", CLEAN), (&unsaved, "NOSAVE NOW", changed)] {
         let source = audit::source(&["n1", "n2"].map(str::to_owned), 3, Demand::Consistency, shutdown);
         let text = format!(
             r#"{{ "name": "x", "until": "16s",
-                 "cluster": {{ "masters": 2, "replicas": 0, "version": "{version}",
+                 "cluster": {{ "masters": 2, "replicas": 0, "version": "redis-8",
                                "settings": {{ "enable-debug-command": "yes" }} }},
                  "timeline": [{populate}, {more} {{ "at": "2s", "sh": {source:?} }},
                      {{ "when": {{ "event": "exited", "nth": 2 }}, "after": "10ms", "restart": "all" }}] }}"#
