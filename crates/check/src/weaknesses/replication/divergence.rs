@@ -12,8 +12,24 @@ use crate::safety::equal_data::Difference;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 const UNREADABLE_PAYLOAD: &str = "DUMP payload version";
-/// Parts of the errors that a missing or a surplus key causes.
-const ERRORS_OF_KEYS: [&str; 5] = ["BUSYKEY", "WRONGTYPE", "NOGROUP", "no such key", "key to exist"];
+/// Parts of the errors that a missing or a surplus key causes, or a key with another value.
+const ERRORS_OF_KEYS: &[&str] = &[
+    "BUSYKEY",
+    "WRONGTYPE",
+    "NOGROUP",
+    "no such key",
+    "key to exist",
+    "BUSYGROUP",
+    "smaller than the target stream",
+    "exhausted the last possible ID",
+    "increment or decrement would overflow",
+    "hash value is not",
+    "resulting score is not a number",
+    "scores can't be converted",
+];
+/// Other commands give this error for a bad argument.
+const NO_INTEGER: &str = "value is not an integer";
+const COUNTING_COMMANDS: [&str; 4] = ["incr", "decr", "incrby", "decrby"];
 /// Parts of the two errors that a replica reports for an inline command in its stream.
 const INLINE_ERRORS: [&str; 2] = ["invalid RESP", "inline protocol"];
 
@@ -130,6 +146,12 @@ fn started_import(record: &Record) -> Option<&SlotSet> {
     }
 }
 
+/// Whether a command has failed because of the replica's data, and not because it is malformed.
+fn is_caused_by_data(command: &str, error: &str) -> bool {
+    ERRORS_OF_KEYS.iter().any(|part| error.contains(part))
+        || (COUNTING_COMMANDS.contains(&command) && error.contains(NO_INTEGER))
+}
+
 /// The newest event that `harm` recognises, that concerns the violation's slot, and that only some of its nodes have in
 /// their history.
 fn find_cause(
@@ -139,8 +161,8 @@ fn find_cause(
 ) -> Option<Mark> {
     let first_ns = match (violation.detail(), violation.detail::<Record>().map(|record| &record.event)) {
         (Some(Difference::Somewhere(at_ns)), _) => *at_ns,
-        (_, Some(Event::ReplicationError { error, .. })) => {
-            ERRORS_OF_KEYS.iter().any(|part| error.contains(part)).then_some(scene.now_ns)?
+        (_, Some(Event::ReplicationError { command, error, .. })) => {
+            is_caused_by_data(command, error).then_some(scene.now_ns)?
         }
         (None, _) if violation.slot.is_none() => return None,
         _ => scene.now_ns,
@@ -297,6 +319,39 @@ mod tests {
         bench.event(3, error("BUSYKEY"));
         bench.event(3, error("ERR syntax error"));
         assert_eq!(bench.known("S28"), [Some("X-12"), None]);
+    }
+
+    #[test]
+    fn so_11_a_drop_explains_the_errors_that_old_values_cause_until_a_full_sync() {
+        fn explain(command: &str, text: &str, history: fn(&mut CheckBench)) -> Vec<Option<&'static str>> {
+            let mut bench = CheckBench::new(3, 3);
+            history(&mut bench);
+            let (master, command) = (Some(node(0)), command.into());
+            bench.event(3, Event::ReplicationError { master, command, slot: None, error: text.into() });
+            bench.known("S28")
+        }
+        let synced = |bench: &mut CheckBench| {
+            drop_first_slot(bench);
+            sync(bench, 3);
+        };
+        let no_integer = "value is not an integer or out of range";
+        for (command, text) in [
+            ("exec", "The ID specified in XADD is equal or smaller than the target stream top item"),
+            ("xgroup|create", "BUSYGROUP Consumer Group name already exists"),
+            ("hincrby", "hash value is not an integer"),
+            ("incr", no_integer),
+        ] {
+            assert_eq!(explain(command, text, drop_first_slot), [Some("X-12")], "{text}");
+            assert_eq!(explain(command, text, |_| ()), [None], "{text}");
+            assert_eq!(explain(command, text, synced), [None], "{text}");
+        }
+        for (command, text) in [
+            ("xadd", "The ID specified in XADD must be greater than 0-0"),
+            ("pexpireat", no_integer),
+            ("exec", no_integer),
+        ] {
+            assert_eq!(explain(command, text, drop_first_slot), [None], "{command}");
+        }
     }
 
     #[test]
