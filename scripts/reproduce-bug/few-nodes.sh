@@ -284,6 +284,19 @@ case $bug in
     done
     finish 'not seen' 1
     ;;
+  dropped-pending)
+    options=(--cluster-enabled no --appendonly yes --aof-use-rdb-preamble no)
+    start 1
+    send 1 'XADD s 1 f v' 'XADD s 2 f v' 'XGROUP CREATE s g 0' 'XREADGROUP GROUP g c STREAMS s >' 'XTRIM s MAXLEN 1'
+    before=$(cli 1 XPENDING s g | sed -n 1p)
+    cli 1 BGREWRITEAOF >/dev/null
+    wait_until grep 'AOF rewrite finished successfully' "$folder/1/log"
+    cli 1 DEBUG LOADAOF >/dev/null
+    after=$(cli 1 XPENDING s g | sed -n 1p)
+    echo "pending entries before and after the reload: $before $after"
+    if [ "$before $after" = '2 1' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   negative-offset)
     options=(--cluster-enabled no)
     for node in 1 2; do start "$node"; done

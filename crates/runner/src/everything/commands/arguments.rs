@@ -4,7 +4,7 @@
 use rcsim_world::WallClock;
 
 use super::keys::{Key, Kind};
-use super::menu::{Menu, is_known_to_damage};
+use super::menu::{Menu, is_among, is_known_to_damage};
 use super::table::{Parameter, Syntax};
 use crate::everything::busy_slots::BusySlots;
 use crate::everything::dice::Dice;
@@ -94,7 +94,10 @@ impl<'a, 'd> Writer<'a, 'd> {
             draft.words.truncate(1);
             draft.words.push("ASYNC".to_owned());
         }
-        if is_known_to_damage(&draft.words) || (self.menu.avoids_randomkey && command.is_in("randomkey")) {
+        if is_known_to_damage(&draft.words)
+            || is_among(&draft.words, self.menu.avoided)
+            || (self.menu.avoids_randomkey && command.is_in("randomkey"))
+        {
             draft.words = vec!["PING".to_owned()];
         }
         draft

@@ -23,6 +23,11 @@ const LEFT_OUT: [&str; 4] = [
 /// such damage from a new bug, so it could not be named as a known weakness.
 const DAMAGING: [&str; 2] = ["BITFIELD FAIL", "MSETEX"];
 
+/// The commands that delete stream entries, and those that make them pending. An AOF without an RDB preamble loses a
+/// pending entry that was deleted (`dropped-pending`), so a scenario that reloads such a file leaves out one of the lists.
+pub(super) const STREAM_CONFLICT: [&[&str]; 2] =
+    [&["XDEL", "XDELEX", "XACKDEL", "XTRIM", "XADD MAXLEN", "XADD MINID"], &["XREADGROUP", "XCLAIM FORCE"]];
+
 /// The groups of commands whose data rcsim cannot read from a snapshot.
 const UNREADABLE_GROUPS: [&str; 2] = ["module", "array"];
 
@@ -56,6 +61,8 @@ pub(super) struct Menu<'a> {
     /// Whether RANDOMKEY is replaced by PING. In some releases it never returns if writes are paused and all keys have
     /// expired (`randomkey-hang`), and the watchdog has no stack that would tell that from another hang.
     pub(super) avoids_randomkey: bool,
+    /// Further commands, some with an option, that are replaced by PING in this scenario.
+    pub(super) avoided: &'static [&'static str],
 }
 
 impl<'a> Menu<'a> {
@@ -75,6 +82,7 @@ impl<'a> Menu<'a> {
             shutdown,
             flushes_async,
             avoids_randomkey: matches!(release, Release::Redis70 | Release::Valkey80),
+            avoided: &[],
             groups: Vec::new(),
             occupying: Vec::new(),
             drastic: Vec::new(),
@@ -151,9 +159,12 @@ pub(super) fn is_unsafe_in_transaction(line: &str) -> bool {
 /// Whether these words are a command that is known to damage data.
 pub(super) fn is_known_to_damage(words: &[String]) -> bool {
     // Without a source key, any master executes it (`unrouted-pfmerge`).
-    matches!(words, [name, _] if name == "PFMERGE")
-        || DAMAGING.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
-        || writes_by_layout(words)
+    matches!(words, [name, _] if name == "PFMERGE") || is_among(words, &DAMAGING) || writes_by_layout(words)
+}
+
+/// Whether these words have one of the commands, with its option if it names one.
+pub(super) fn is_among(words: &[String], commands: &[&str]) -> bool {
+    commands.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
 }
 
 /// Whether these words are a write whose result depends on how a node has laid out a sorted set in memory.

@@ -32,14 +32,18 @@ fn table() -> CommandTable {
         parameter("name key type key", "multiple"),
         parameter("name twice type pure-token token TWICE", "optional"),
     ];
-    let rows = [
+    table_of(vec![
         ("lrotate", "list", "write", rotate),
         ("wipe", "server", "admin", Vec::new()),
         ("flushall", "server", "write", Vec::new()),
         ("client|pause", "connection", "admin", Vec::new()),
         ("ping", "connection", "", Vec::new()),
         ("randomkey", "generic", "readonly", Vec::new()),
-    ];
+    ])
+}
+
+/// Each row has a command's name, group, flags and parameters.
+fn table_of(rows: Vec<(&str, &str, &str, Vec<Reply>)>) -> CommandTable {
     let (mut docs, mut info) = (Vec::new(), Vec::new());
     for (name, group, flags, parameters) in rows {
         let fields = [words(&format!("group {group} arguments")), vec![Reply::Array(parameters)]].concat();
@@ -211,6 +215,36 @@ fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
         let words = Vec::from_iter(line.split(' ').map(str::to_owned));
         assert_eq!(menu::is_known_to_damage(&words), expected, "{line}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_plan_that_reloads_an_aof_of_commands_never_deletes_pending_entries() {
+    let table = table_of(vec![
+        ("xtrim", "stream", "write", Vec::new()),
+        ("xreadgroup", "stream", "write", Vec::new()),
+        ("ping", "connection", "", Vec::new()),
+    ]);
+    let setting = ("aof-use-rdb-preamble".to_owned(), "no".to_owned());
+    let (mut some_have_one, mut others_have_both) = (false, false);
+    for seed in 1..=500 {
+        let [mut choices, mut own] =
+            ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+        let scenario = draw_with_commands(&template(), &mut choices, release(), &table, &mut own);
+        let sent = lines(&scenario);
+        let has = |command: &str| sent.iter().any(|line| line.contains(command));
+        let (trims, reads) = (has("XTRIM"), has("XREADGROUP"));
+        if has("DEBUG LOADAOF") && scenario.cluster.settings.contains(&setting) {
+            assert!(!(trims && reads), "seed {seed}");
+            some_have_one |= trims || reads;
+        } else {
+            others_have_both |= trims && reads;
+        }
+        if seed >= 100 && some_have_one && others_have_both {
+            return;
+        }
+    }
+    panic!("too few plans have streams: {some_have_one} {others_have_both}");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use rcsim_scenario::{Action, Awaited, Entry, ReplyPattern, Scenario, Session, Sp
 
 use super::arguments::Writer;
 use super::keys::{Key, Kind};
-use super::menu::is_unsafe_in_transaction;
+use super::menu::{STREAM_CONFLICT, is_unsafe_in_transaction};
 use super::themes::Oracle;
 use crate::everything::actions::{command, contains, equals, host, restart};
 use crate::everything::dice::ms;
@@ -77,6 +77,12 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.misleading.extend(self.writer.menu.kinds.contains(&Kind::HyperLogLog).then_some("READONLY"));
         // A save that spans DEBUG LOADAOF leaves a negative count of changes, and the next reload is propagated.
         self.misleading.extend((oracle == Oracle::Reload).then_some("BGSAVE"));
+        let settings = &self.scenario.cluster.settings;
+        let lacks_preamble =
+            settings.iter().any(|(name, value)| name == "aof-use-rdb-preamble" && value == "no");
+        if oracle == Oracle::Reload && lacks_preamble && self.writer.menu.kinds.contains(&Kind::Stream) {
+            self.writer.menu.avoided = self.writer.dice.pick(&STREAM_CONFLICT);
+        }
         self.prepare();
         let bursts = self.writer.dice.between(100, 300);
         for number in 1..=bursts {
