@@ -54,9 +54,13 @@ impl Votes {
                 sink.emit(Event::VoteDenied { candidate, why });
             }
             Observation::Logged(Statement::VoteGranted(candidate, logged_epoch)) => {
-                let answered = links.has_outbound_link(candidate);
+                // `links` shows the end of the run, when the link that carried a vote may be closed already.
+                let is_reached = |node: NodeIx| {
+                    links.has_outbound_link(node) || sends_vote_after(observation, node, evidence)
+                };
+                let answered = is_reached(candidate);
                 let epoch = self.emit_grant(candidate, logged_epoch, answered, evidence, sink);
-                self.unsent.retain(|(earlier, _)| links.has_outbound_link(*earlier));
+                self.unsent.retain(|(earlier, _)| is_reached(*earlier));
                 self.unsent.extend(answered.then_some((candidate, epoch)));
             }
             _ => (),
@@ -149,4 +153,11 @@ impl Votes {
         sink.emit_or_guess(event, request.is_some() && !is_uncertain && !self.has_unlogged_vote);
         epoch
     }
+}
+
+/// Whether the server sends a vote to the candidate in this run, after that observation.
+fn sends_vote_after(observation: &Observation, candidate: NodeIx, evidence: &Evidence<'_>) -> bool {
+    evidence.observations.iter().skip_while(|it| !std::ptr::eq(*it, observation)).any(|it| {
+        matches!(it, Observation::Sent(packet) if packet.message.body == Body::AuthAck && packet.peer == Some(candidate))
+    })
 }

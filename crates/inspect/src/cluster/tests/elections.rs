@@ -106,6 +106,25 @@ fn every_vote_on_the_bus_counts_even_without_a_log_line() {
 }
 
 #[test]
+fn a_logged_vote_counts_once_if_its_link_is_closed_in_the_same_run() {
+    for is_sent in [true, false] {
+        let mut bench = voter();
+        let vote = bench.message(B, 4, Body::AuthAck);
+        bench.log("Failover auth granted to <D> for epoch 4");
+        if is_sent {
+            bench.send(D, &vote);
+        }
+        let events = bench.output(Output::Close(link(D))).run();
+        let answers = Vec::from_iter(events.iter().filter_map(|event| match event {
+            Event::VoteGranted { answered, .. } => Some(*answered),
+            _ => None,
+        }));
+        assert_eq!(answers, [is_sent]);
+        assert!(!bench.is_blind_to(Observable::Event(EventKind::VoteDenied)));
+    }
+}
+
+#[test]
 fn a_vote_is_uncertain_if_a_later_packet_of_the_run_changes_a_role() {
     let is_guessed = |table: &[&str]| {
         let mut bench = Bench::member(B);
