@@ -39,6 +39,7 @@ use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, 
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
+use crate::nemesis::ID_PREFIX;
 use events::Sightings;
 use miss::Miss;
 pub(crate) use miss::MissedExpectation;
@@ -259,7 +260,7 @@ impl Expectations {
         // Without that entry the run was not the one that the scenario describes, so no miss counts.
         let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
             let derailed = format!("{id} never started, because {reason}");
-            all.add_unjudged(&id, format!("the trigger of {id} fires"), reason);
+            all.add_stalled(&id, reason);
             derailed
         });
         let excuse = |is_open: bool| derailed.clone().or(self.abort.filter(|_| is_open).map(str::to_owned));
@@ -331,6 +332,13 @@ impl ExpectationResults {
     fn add_unjudged(&mut self, id: &str, text: String, reason: String) {
         self.is_inconclusive = true;
         self.add_spoilt(id, text, reason);
+    }
+
+    /// Reports an entry whose trigger may have come unseen. A drawn plan is complete without it, because many of its
+    /// triggers never fire.
+    fn add_stalled(&mut self, id: &str, reason: String) {
+        self.is_inconclusive |= !id.starts_with(ID_PREFIX);
+        self.add_spoilt(id, format!("the trigger of {id} fires"), reason);
     }
 
     /// Like an invariant that was not judged, it is reported and does not change the verdict.

@@ -7,6 +7,7 @@ use rcsim_protocol::Gather;
 use rcsim_scenario::{Awaited, Count, EventFilter, Expectation, State, Target, When};
 
 use super::RunEnd;
+use crate::nemesis::ID_PREFIX;
 
 /// The reason why an expectation cannot be judged; `None` if it can. `seen` is the number of its events so far.
 pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEnd<'_>) -> Option<String> {
@@ -33,12 +34,15 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
     }
 }
 
-/// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason.
+/// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason. The
+/// user's entries come before drawn ones.
 pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
     let started = end.faults.iter().filter(|ledger| !ledger.started_ns.is_empty());
     let acted: BTreeSet<&str> = started.map(|ledger| ledger.id.as_str()).gather();
-    let mut waiting = end.world.scenario().timeline.iter().filter(|entry| !acted.contains(entry.id.as_str()));
-    waiting.find_map(|entry| Some((entry.id.clone(), obstacle_to_trigger(&entry.when, end)?)))
+    let waiting = end.world.scenario().timeline.iter().filter(|entry| !acted.contains(entry.id.as_str()));
+    let stalled =
+        waiting.filter_map(|entry| Some((entry.id.clone(), obstacle_to_trigger(&entry.when, end)?)));
+    stalled.min_by_key(|(id, _)| id.starts_with(ID_PREFIX))
 }
 
 fn obstacle_to_trigger(when: &When, end: &RunEnd<'_>) -> Option<String> {
@@ -98,6 +102,15 @@ impl RunEnd<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_unobservable_trigger_is_reported_but_only_a_users_makes_the_run_inconclusive() {
+        for (id, expected) in [("mine", true), ("nemesis-7-random-commands", false)] {
+            let mut all = crate::expectations::ExpectationResults::default();
+            all.add_stalled(id, "it cannot be observed".to_owned());
+            assert_eq!((all.is_inconclusive, all.unjudged.len()), (expected, 1), "{id}");
+        }
+    }
 
     #[test]
     fn missing_events_matter_until_those_that_were_seen_decide() {
