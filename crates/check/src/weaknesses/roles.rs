@@ -52,6 +52,16 @@ pub(super) const DETECTORS: &[Detector] = &[
         foreign_successor,
     ),
     weakness(
+        "X-61",
+        &["L6"],
+        "a server binary lost its last slot to a claim, and in the same iteration a demoted master named it as its \
+         successor; until it changes its role or gets a slot",
+        |violation, scene| {
+            let is_emptied = *violation.detail::<WrongRole>()? == WrongRole::Emptied;
+            undone_demotion(violation.places[0], scene).filter(|_| is_emptied).map(|(loss, _)| Mark::of(loss))
+        },
+    ),
+    weakness(
         "HS-04",
         &["L6"],
         "CLUSTER FORGET removed the successor of the dead master from the replica's table; until it is added again",
@@ -255,6 +265,28 @@ fn has_other_shard_id((home, heir): (Place, NodeIx), owner: NodeIx, loss: &Recor
     };
     joined.is_some_and(|it| !has_seen(it))
         || [place, home].into_iter().chain(scene.world.place_of(owner)).any(lacked_ids)
+}
+
+/// The loss of a master's last slot and the new owner, if an old message has undone the demotion at once (DV-8). A binary
+/// shows only the net change of an iteration, so there is no event for either change of role.
+pub(super) fn undone_demotion(place: Place, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
+    let view = scene.running(place).filter(|view| view.is_binary())?;
+    let me = view.me();
+    let loss = scene.newest(place, |event| match *event {
+        Event::SlotsMoved { from, to, .. } => from == Some(me) || to == Some(me),
+        Event::Promoted { .. } | Event::Reconfigured { .. } => true,
+        _ => false,
+    })?;
+    let Event::SlotsMoved { to: Some(heir), cause, .. } = loss.event else { return None };
+    let is_emptied = heir != me && is_claim(cause) && view.peer(me)?.slots.is_empty();
+    (is_emptied && was_named_successor(place, me, loss.at_ns, scene)).then_some((loss, heir))
+}
+
+/// Whether a node learned at this time that a master had become its replica.
+pub(super) fn was_named_successor(place: Place, me: NodeIx, at_ns: u64, scene: Scene<'_>) -> bool {
+    scene.records(place).filter(|it| it.at_ns == at_ns).any(
+        |it| matches!(it.event, Event::RoleSeen { master: Some(named), was_master: true, .. } if named == me),
+    )
 }
 
 fn forgotten_successor(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

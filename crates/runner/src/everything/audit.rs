@@ -2,7 +2,8 @@
 //!
 //! The script is `audit.sh`. In a settled cluster, all nodes must give the same CLUSTER SLOTS and one shard for each
 //! master with slots, replicas must have the history, keys and functions of their masters, and no save may be stuck. A
-//! restart of all nodes must then change neither the node table nor the data. The script names its two exceptions, X-5 and DV-15.
+//! restart of all nodes must then change neither the node table nor the data. The script names its exceptions: X-5,
+//! X-61 and DV-15.
 
 use rcsim_scenario::{Action, Awaited, State};
 

@@ -9,6 +9,8 @@ tables() {
   echo "$rows"
 }
 master_nodes() { ask INFO replication | grep role:master | cut -d ' ' -f 1; }
+# A master without slots can still replicate, and INFO then calls it a replica until it restarts.
+cluster_masters() { (master_nodes; ask CLUSTER NODES | grep 'myself,master.*connected$' | cut -d ' ' -f 1) | sort -u; }
 data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort); }
 field() { redis-cli -h $1 INFO replication persistence | tr -d '\r' | grep ^$2: | cut -d : -f 2; }
 unsettled() {
@@ -55,12 +57,12 @@ counts() {
 }
 state() {
   tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u
-  for node in $(master_nodes); do echo $node has the data $(data $node); done
+  for node in $(cluster_masters); do echo $node has the data $(data $node); done
 }
 # A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
 ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
-counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(master_nodes); do echo $node $(counts $node); done)
+counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(cluster_masters); do echo $node $(counts $node); done)
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done

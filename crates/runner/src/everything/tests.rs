@@ -217,6 +217,36 @@ fn the_audit_allows_a_shard_for_a_replica_whose_master_has_left_it_so_10() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_audit_lets_a_restart_empty_a_master_without_slots_that_still_replicates_dv_8() {
+    // The demotion of n1 reaches n2 after n3 has replaced it (X-61).
+    let source = audit::source(&["n1", "n2", "n3"].map(str::to_owned), 3, Demand::Health, "SAVE NOW");
+    let commands = [
+        command("1s", "n1", "SET k 1"),
+        command("20s", "n2", "CLUSTER FAILOVER TAKEOVER"),
+        command("22s", "n3", "CLUSTER FAILOVER TAKEOVER"),
+        // The message has also lowered the epoch of n2, so the node tables would differ (EP-09).
+        command("26s", "n2", "CLUSTER BUMPEPOCH"),
+    ]
+    .join(", ");
+    let text = format!(
+        r#"{{ "name": "x", "until": "70s",
+             "cluster": {{ "masters": 1, "replicas": 2, "version": "redis-8",
+                           "settings": {{ "enable-debug-command": "yes", "cluster-node-timeout": "15s" }} }},
+             "timeline": [{commands},
+                 {{ "at": "19900ms", "for": "3s",
+                    "network": {{ "between": ["n1", "n2"], "one-way": true, "latency": "4s" }} }},
+                 {{ "at": "45s", "sh": {source:?} }},
+                 {{ "when": {{ "event": "exited", "nth": 3 }}, "after": "10ms", "restart": "all" }}] }}"#
+    );
+    let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
+    let run = crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
+    assert_eq!(seconds_of(&run, "promoted"), [20, 22, 24], "the old message promotes n2 again");
+    let output = run.programs[0].standard_output();
+    assert!(output.contains(CLEAN), "{output}");
+}
+
+#[test]
 fn only_a_strict_audit_demands_that_the_cluster_settles() {
     let crash = r#"{ "at": "1s", "crash": "n2" }"#;
     assert!(audited(crash, Demand::Consistency, "").contains(CLEAN));

@@ -158,6 +158,27 @@ fn so_9_without_migration_a_master_still_follows_its_own_successor() {
 }
 
 #[test]
+fn dv_8_an_old_message_explains_an_emptied_master_only_in_the_iteration_of_its_loss() {
+    for (version, is_binary, named, gap_ns, expected) in [
+        (Version::Redis8, true, 0, 0, "X-61"),
+        (Version::Redis8, true, 0, MS, "unexplained"),
+        (Version::Redis8, true, 2, 0, "unexplained"),
+        (Version::Redis8, false, 0, 0, "unexplained"),
+        (Version::Valkey91, true, 0, 0, "unexplained"),
+    ] {
+        let mut bench = CheckBench::of_version(3, 1, version);
+        bench.world.places[0].node.is_binary = is_binary;
+        bench.promote(PromotionCause::Election, 3, 0, 9);
+        bench.event(0, role_seen(1, Some(named)));
+        if gap_ns > 0 {
+            bench.advance(gap_ns);
+        }
+        lose_slots(&mut bench, 0, 3, BindCause::Claim);
+        assert_eq!(explanations(bench, "L6"), [expected], "{version} {is_binary} {named} {gap_ns}");
+    }
+}
+
+#[test]
 fn rm_5_a_dead_replica_explains_only_if_it_is_the_candidate_and_a_clock_only_its_jump() {
     for (rank, by_ms, expected) in [(0, -1, "X-17"), (1, -1, "unexplained"), (1, -3_600_000, "FD-07")] {
         let mut bench = CheckBench::new(3, 9);

@@ -7,13 +7,14 @@ use std::ops::Range;
 
 use rcsim_observe::reason::{BindCause, CloseCause, ExitCause, PromotionCause, ReconfigureCause, SlotMark};
 use rcsim_observe::{Event, Place, Record};
-use rcsim_protocol::Change;
+use rcsim_protocol::{Change, NodeIx};
 
 use super::case::{is_linked, shares_marks};
 use super::lost_claims::is_by_flag;
 use crate::facts::slot_history::Move;
 use crate::safety::key_placement::{Handover, StrayKeys};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
+use crate::weaknesses::roles::{undone_demotion, was_named_successor};
 
 pub(super) const FROM_ANOTHER_SHARD: &str = "a replica moved to another shard, and was promoted with these keys before it \
     had synchronised there; the shard has not owned the slot since";
@@ -257,7 +258,19 @@ pub(super) fn split_shard(it: &Inheritance<'_>) -> Option<Mark> {
 pub(super) fn promoted_by_old_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let keys: &StrayKeys = violation.detail()?;
     let me = scene.running(keys.holder)?.me();
-    let mut roles = scene.records(keys.holder).filter(|it| {
+    let (promotion, master) =
+        promotion_by_message(keys.holder, me, scene).or_else(|| undone_demotion(keys.holder, scene))?;
+    let last = keys.history.moves_at(keys.holder).find(|it| it.at_ns <= promotion.at_ns)?;
+    let has_owned_since = keys.history.own_moves(me).any(|it| it.at_ns > promotion.at_ns);
+    let has_restarted =
+        scene.records_since(keys.holder, promotion.at_ns).any(|it| matches!(it.event, Event::Started { .. }));
+    (last.to == Some(master) && !has_owned_since && !has_restarted)
+        .then(|| Mark::of(promotion).for_slots(keys.history.slots.clone()))
+}
+
+/// A node's last change of role and its master until then, if a demoted master's message has promoted it without slots.
+fn promotion_by_message(place: Place, me: NodeIx, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
+    let mut roles = scene.records(place).filter(|it| {
         matches!(it.event, Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. })
     });
     let promotion = roles.next()?;
@@ -265,13 +278,7 @@ pub(super) fn promoted_by_old_message(violation: &Violation, scene: Scene<'_>) -
         return None;
     };
     let Event::Reconfigured { master, .. } = roles.next()?.event else { return None };
-    let was_named = scene.records(keys.holder).filter(|it| it.at_ns == promotion.at_ns).any(
-        |it| matches!(it.event, Event::RoleSeen { master: Some(named), was_master: true, .. } if named == me),
-    );
-    let last = keys.history.moves_at(keys.holder).find(|it| it.at_ns <= promotion.at_ns)?;
-    let has_owned_since = keys.history.own_moves(me).any(|it| it.at_ns > promotion.at_ns);
-    (was_named && last.to == Some(master) && !has_owned_since)
-        .then(|| Mark::of(promotion).for_slots(keys.history.slots.clone()))
+    was_named_successor(place, me, promotion.at_ns, scene).then_some((promotion, master))
 }
 
 /// DELSLOTS leaves the keys, and a later claim deletes only those of a slot that the node still owns (SO-11).

@@ -456,6 +456,22 @@ fn dv_8_a_replica_that_an_old_message_has_promoted_keeps_the_keys_of_its_master(
 }
 
 #[test]
+fn dv_8_a_binary_whose_demotion_was_undone_at_once_keeps_the_keys_of_the_new_owner() {
+    // Node 1 loses all its slots to node 0. In the same turn, node 2 announces that it replicates `named`.
+    fn loses(it: &mut Story, named: u32) -> &mut Story {
+        it.view(1).is_binary = true;
+        it.view(1).move_slots(1, 0, Epoch(9));
+        let events = vec![role_seen(2, Some(named)), it.moved((1, 2), (0, 9), Claim)];
+        it.bench.turn(Some(Place(1)), events);
+        it.has_key(1)
+    }
+    explains_in(Version::Redis8, "X-61", &["S12"], &|it| _ = loses(it, 1));
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
+    assert_eq!(told(&|it| _ = loses(it, 0)), "?", "the message names another node");
+    assert_eq!(told(&|it| _ = loses(it, 1).restarts(1)), "?");
+}
+
+#[test]
 fn mig_4_keys_stay_at_the_target() {
     explains("MI-06", &["S12"], &|it| {
         _ = it.has_key(1).opens(1, Importing).closes(1, Importing, CloseCause::Stable)
