@@ -8,7 +8,6 @@ use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
 use super::tears::{self, Tear};
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, has_flag};
 use crate::facts::own_role::master_of;
-use crate::facts::quorum::is_connected_to_majority;
 use crate::facts::slot_history::is_claim;
 use crate::liveness::adoption::Misadoption;
 use crate::liveness::roles::WrongRole;
@@ -334,8 +333,23 @@ fn can_be_elected(place: Place, scene: Scene<'_>) -> bool {
     });
     view.series().has(Change::SlotlessMasterReplaced)
         && !refuses_election
-        && master_of(view).is_some_and(|master| has_flag(place, master, NodeFlags::FAIL, scene))
-        && is_connected_to_majority(place, scene)
+        && master_of(view).is_some_and(|master| {
+            has_flag(place, master, NodeFlags::FAIL, scene) && can_get_majority(place, master, scene)
+        })
+}
+
+/// Whether a replica exchanges packets with a majority of the true owners. Those that CLUSTER FORGET has left without its
+/// master do not count until they learn of it again, because they refuse their votes (EL-14, DV-3).
+fn can_get_majority(place: Place, master: NodeIx, scene: Scene<'_>) -> bool {
+    let is_removal =
+        |it: &Event| matches!(*it, Event::NodeRemoved { node, why: Departure::Forget } if node == master);
+    let can_vote = |voter: Place| {
+        let Some(view) = scene.running(voter) else { return false };
+        let has_forgotten = view.peer(master).is_none() && scene.newest(voter, is_removal).is_some();
+        scene.connected(place, voter) && !has_forgotten
+    };
+    let owners = scene.facts.claims.true_owners();
+    owners.iter().filter(|it| can_vote(**it)).count() > owners.len() / 2
 }
 
 fn pending_election(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

@@ -136,6 +136,27 @@ fn dv_20_a_replica_that_can_be_elected_gets_the_time_of_a_failover() {
 }
 
 #[test]
+fn dv_3_a_replica_is_stranded_while_most_voters_have_forgotten_its_master() {
+    // The numbers of voters that got CLUSTER FORGET, and of those that lack the master now.
+    for (told, lacking, expected) in
+        [(2, 2, "RM-06"), (1, 1, "unexplained"), (0, 2, "unexplained"), (2, 0, "unexplained")]
+    {
+        let mut bench = replaced(Version::Valkey91);
+        lose_slots(&mut bench, 6, 3, BindCause::OwnerDemoted);
+        bench.world.places[6].node.flag(node(0), NodeFlags::FAIL);
+        for voter in [1_usize, 2].into_iter().take(lacking) {
+            let view = &mut bench.world.places[voter].node;
+            view.move_slots(0, 3, Epoch(9));
+            view.peers.remove(&node(0));
+        }
+        for voter in [1, 2].into_iter().take(told) {
+            bench.event(voter, Event::NodeRemoved { node: node(0), why: Departure::Forget });
+        }
+        assert_eq!(explanations(bench, "L6"), [expected], "{told} {lacking}");
+    }
+}
+
+#[test]
 fn so_9_without_migration_a_master_still_follows_its_own_successor() {
     let joined: History = |bench| follow(bench, 3, 0, ReconfigureCause::Command);
     let seen: History = |bench| {
