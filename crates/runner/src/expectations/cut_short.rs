@@ -4,8 +4,9 @@ use rcsim_scenario::Expectation;
 
 use super::miss::Miss;
 
-/// Whether more time could undo this miss of an expectation about the whole run.
-pub(super) fn may_still_hold(spec: &Expectation, miss: Miss) -> bool {
+/// Whether more time could undo this miss of an expectation about the whole run. `number` is what it has counted so
+/// far, if it is about the operations of clients.
+pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: Option<u64>) -> bool {
     match spec {
         Expectation::Eventually { .. }
         | Expectation::Event { .. }
@@ -13,12 +14,32 @@ pub(super) fn may_still_hold(spec: &Expectation, miss: Miss) -> bool {
         | Expectation::Never { .. } => miss == Miss::Unseen,
         Expectation::LostAcknowledgedWrites { count, .. }
         | Expectation::Answered { count, .. }
-        | Expectation::StaleReads { count, .. } => count.at_least > 0,
+        | Expectation::StaleReads { count, .. } => number.is_some_and(|it| it < count.at_least),
         Expectation::Linearizable(wanted) => !wanted,
         Expectation::Finding(_)
         | Expectation::Availability { .. }
         | Expectation::Now { .. }
         | Expectation::Owner { .. }
         | Expectation::Role { .. } => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_scenario::Count;
+
+    use super::{Expectation, Miss, may_still_hold};
+
+    #[test]
+    fn more_time_can_raise_a_count_but_not_lower_it() {
+        let count = Count { at_least: 2, at_most: Some(5) };
+        for spec in [
+            Expectation::LostAcknowledgedWrites { count, because: None },
+            Expectation::Answered { count, client: None },
+            Expectation::StaleReads { count, client: None },
+        ] {
+            assert!(may_still_hold(&spec, Miss::Broken, Some(1)), "{spec:?}");
+            assert!(!may_still_hold(&spec, Miss::Broken, Some(6)), "{spec:?}");
+        }
     }
 }

@@ -224,7 +224,7 @@ impl Expectations {
                 }
                 Expectation::LostAcknowledgedWrites { count, because } => {
                     clients.ledger.count(operations, &world.at(now_ns));
-                    item.judged = Some(lost(*count, *because, clients.ledger));
+                    item.judged = Some(counted(*count, lost(*because, clients.ledger)));
                 }
                 other => item.judged = instant::judge(other, world, now_ns),
             }
@@ -268,7 +268,9 @@ impl Expectations {
             let (at_ns, miss, verdict) = item.closed.clone().unwrap_or_else(|| item.verdict(end));
             let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
             let text = item.sentence();
-            let is_open = item.checked_ns.is_none() && cut_short::may_still_hold(&item.spec, miss);
+            let is_open = self.abort.is_some()
+                && item.checked_ns.is_none()
+                && cut_short::may_still_hold(&item.spec, miss, end.number_for(&item.spec));
             match (verdict, obstacle, excuse(is_open), known_crash::before(&item.label, at_ns, end)) {
                 (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
                 (Ok(seen), None, ..) => all.add_held(text, seen),
@@ -462,7 +464,7 @@ impl TrackedExpectation {
             Expectation::Never { .. } => (now, Miss::Broken, seen_often(Count::NONE, self.seen)),
             Expectation::Finding(id) => (now, Miss::Broken, shown(id, end.findings)),
             Expectation::LostAcknowledgedWrites { count, because } => {
-                (now, Miss::Broken, lost(*count, *because, end.ledger))
+                (now, Miss::Broken, counted(*count, lost(*because, end.ledger)))
             }
             Expectation::Answered { client, count } => {
                 (now, Miss::Broken, counted(*count, end.answered(client.as_deref()).0))
@@ -488,6 +490,18 @@ impl TrackedExpectation {
 }
 
 impl RunEnd<'_> {
+    /// The number of operations that an expectation counts, if it counts any.
+    fn number_for(&self, spec: &Expectation) -> Option<u64> {
+        match spec {
+            Expectation::LostAcknowledgedWrites { because, .. } => Some(lost(*because, self.ledger)),
+            Expectation::Answered { client, .. } => Some(self.answered(client.as_deref()).0),
+            Expectation::StaleReads { client, .. } => {
+                Some(stale(client.as_deref(), self.clients, self.operations, self.ledger))
+            }
+            _ => None,
+        }
+    }
+
     fn answered(&self, client: Option<&str>) -> (u64, u64) {
         let client = number_of(client, self.clients);
         answered(client, self.operations, &self.world.client_failures(self.now_ns))
@@ -513,12 +527,9 @@ fn stale(
 }
 
 /// The number of lost writes, in total or for one cause.
-fn lost(count: Count, because: Option<LossCause>, ledger: &WriteLedger) -> Result<String, String> {
+fn lost(because: Option<LossCause>, ledger: &WriteLedger) -> u64 {
     let losses = ledger.losses();
-    counted(
-        count,
-        losses.iter().filter(|loss| because.is_none_or(|cause| loss.cause == cause)).count() as u64,
-    )
+    losses.iter().filter(|loss| because.is_none_or(|cause| loss.cause == cause)).count() as u64
 }
 
 fn share((good, all): (u64, u64), at_least: Ratio) -> Result<String, String> {
