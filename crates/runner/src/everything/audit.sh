@@ -1,17 +1,19 @@
 # Prints what is wrong with a cluster that has had time to settle, restarts it, and prints what the restart has changed.
 # The caller sets nodes, rounds, is_strict and shutdown. Without options for SHUTDOWN, the masters only reload their data.
 ask() { for node in $nodes; do redis-cli -h $node "$@" 2>&1 | tr -d '\r' | grep . | sed "s/^/$node /"; done; }
-replicas_of_replicas() { for id in $(echo "$1" | grep slave | cut -d ' ' -f 3); do echo "$1" | grep "^$id slave"; done | grep -c slave; }
+# For each replica of a replica in these rows, the ID of its master.
+chained_masters() { for id in $(echo "$1" | grep slave | cut -d ' ' -f 3); do echo "$1" | grep "^$id slave"; done | cut -d ' ' -f 1; }
 # A replica is listed with the config epoch of its master. The nodes disagree on it if that master is a replica too (X-5).
 tables() {
   rows=$(ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sort -u)
-  test $(replicas_of_replicas "$rows") = 0 || rows=$(echo "$rows" | sed -E 's/(slave[^ ]* [^ ]+) [0-9]+/\1/' | sort -u)
+  for id in $(chained_masters "$rows" | sort -u); do rows=$(echo "$rows" | sed -E "s/(slave[^ ]* $id) [0-9]+/\1/" | sort -u); done
   echo "$rows"
 }
 master_nodes() { ask INFO replication | grep role:master | cut -d ' ' -f 1; }
 # A master without slots can still replicate, and INFO then calls it a replica until it restarts (X-61).
 cluster_masters() { (master_nodes; ask CLUSTER NODES | grep 'myself,master.*connected$' | cut -d ' ' -f 1) | sort -u; }
-data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort); }
+functions() { redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort; }
+data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(functions $1); }
 field() { redis-cli -h $1 INFO replication persistence | tr -d '\r' | grep ^$2: | cut -d : -f 2; }
 unsettled() {
   table=$(tables)
@@ -27,7 +29,7 @@ inconsistent() {
   # After a failover, two masters without slots can share a shard.
   owners=$(echo "$table" | grep -c 'connected [0-9]')
   # A replica of a replica (X-5) can stay behind in its master's former shard: see left-shard in docs/bugs-found.md.
-  chained=$(replicas_of_replicas "$table")
+  chained=$(chained_masters "$table" | wc -l)
   first=${nodes%% *}
   slots=$(redis-cli -h $first CLUSTER SLOTS | sort)
   for node in $nodes; do
@@ -50,19 +52,26 @@ settle() {
   done
   test -z "$is_settled$is_strict" || found=${found:-${wrong:+$1: $wrong}}
 }
+ranges() { redis-cli -h $1 CLUSTER NODES | grep myself | cut -d ' ' -f 9- | tr ' ' '\n' | grep '^[0-9]' | sed -E 's/^([0-9]+)$/\1-\1/' | tr - ' '; }
 # The number of keys that a master has in its own slots, and then in other slots. KEYS and COUNTKEYSINSLOT can hide the latter.
 counts() {
-  ranges=$(redis-cli -h $1 CLUSTER NODES | grep myself | cut -d ' ' -f 9- | tr ' ' '\n' | grep '^[0-9]' | sed -E 's/^([0-9]+)$/\1-\1/' | tr - ' ')
-  redis-cli -h $1 EVAL "local own = 0 for i = 1, #ARGV, 2 do for slot = tonumber(ARGV[i]), tonumber(ARGV[i + 1]) do own = own + redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) end end return {own, redis.call('DBSIZE') - own}" 0 $ranges
+  redis-cli -h $1 EVAL "local own = 0 for i = 1, #ARGV, 2 do for slot = tonumber(ARGV[i]), tonumber(ARGV[i + 1]) do own = own + redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) end end return {own, redis.call('DBSIZE') - own}" 0 $(ranges $1)
+}
+# A digest of the values in a master's own slots. It covers the first 1,000 keys whose names the shell can pass on.
+own_values() {
+  keys=$(redis-cli -h $1 EVAL "local keys = {} for i = 1, #ARGV, 2 do for slot = tonumber(ARGV[i]), tonumber(ARGV[i + 1]) do local all = redis.call('CLUSTER', 'GETKEYSINSLOT', slot, 1000000) table.sort(all) for _, key in ipairs(all) do if #keys < 1000 and #key < 100 and not key:find('[^0-9A-Za-z_:{}.-]') then keys[#keys + 1] = key end end end end return keys" 0 $(ranges $1))
+  redis-cli -h $1 EVAL 'return redis.sha1hex(ARGV[1])' 0 "$keys $(redis-cli -h $1 DEBUG DIGEST-VALUE $keys)"
 }
 state() {
   tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u
   for node in $(cluster_masters); do echo $node has the data $(data $node); done
+  for node in $mixed; do echo $node has the own data $(own_values $node) $(functions $node); done
 }
 # A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
 ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
 counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(cluster_masters); do echo $node $(counts $node); done)
+mixed=$(echo "$counted" | grep -v ' 0$' | cut -d ' ' -f 1)
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done
@@ -77,8 +86,8 @@ for round in $(seq $rounds); do ask INFO persistence | grep -q loading:1 || brea
 settle "after the restart"
 if test -n "$before" && test -z "$wrong"; then
   changed=$( (echo "$before"; state) | sort | uniq -u)
-  # A restart may delete a master's keys in slots of others (DV-15). If it has done so, only the own keys are counted.
-  for node in $(echo "$counted" | grep -v ' 0$' | cut -d ' ' -f 1); do
+  # A restart may delete a master's keys in slots of others (DV-15). If it has done so, only its own data are compared.
+  for node in $mixed; do
     own=$(echo "$counted" | grep "^$node " | cut -d ' ' -f 2)
     test "$(echo $(counts $node))" != "$own 0" || changed=$(echo "$changed" | grep -v "^$node has the data")
   done

@@ -155,16 +155,25 @@ fn the_audit_names_what_differs_between_nodes_or_after_the_restart() {
 fn the_audit_lets_a_restart_delete_only_keys_of_foreign_slots_dv_15() {
     // DEBUG POPULATE does not look at the owner of a slot.
     let populate = command("1s", "n1", "DEBUG POPULATE 10");
-    let changed = "the restart has changed: n1 has the data";
-    let unsaved =
-        [("1200ms", "SAVE"), ("1300ms", "SET b 1")].map(|(at, line)| command(at, "n1", line) + ",").concat();
-    for (more, shutdown, expected) in [("", "SAVE NOW", CLEAN), (&unsaved, "NOSAVE NOW", changed)] {
+    let changed = "the restart has changed: n1 has the own data";
+    let saved = [command("1100ms", "n1", "SET b 1"), command("1200ms", "n1", "SAVE")].join(", ");
+    let library =
+        r##"["FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 1 end)"]"##;
+    let load = format!(r#"{{ "at": "1300ms", "command": {{ "node": "n1", "argv": {library} }} }}"#);
+    for (last, shutdown, expected) in [
+        (command("1300ms", "n1", "SET b 2"), "SAVE NOW", CLEAN),
+        (command("1300ms", "n1", "SET b 2"), "NOSAVE NOW", changed),
+        (load, "NOSAVE NOW", changed),
+        // No digest covers a key with this name, so only the count shows its loss.
+        (command("1300ms", "n1", "SET {b}* 1"), "NOSAVE NOW", "the restart has changed: n1 has the data"),
+    ] {
         let source = audit::source(&["n1", "n2"].map(str::to_owned), 3, Demand::Consistency, shutdown);
         let text = format!(
             r#"{{ "name": "x", "until": "16s",
                  "cluster": {{ "masters": 2, "replicas": 0, "version": "redis-8",
+                               "nodes": [{{ "name": "n1", "slots": "0-3999" }}, {{ "name": "n2", "slots": "4000-16383" }}],
                                "settings": {{ "enable-debug-command": "yes" }} }},
-                 "timeline": [{populate}, {more} {{ "at": "2s", "sh": {source:?} }},
+                 "timeline": [{populate}, {saved}, {last}, {{ "at": "2s", "sh": {source:?} }},
                      {{ "when": {{ "event": "exited", "nth": 2 }}, "after": "10ms", "restart": "all" }}] }}"#
         );
         let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
@@ -174,10 +183,33 @@ fn the_audit_lets_a_restart_delete_only_keys_of_foreign_slots_dv_15() {
     }
 }
 
+/// A line of shell that plants a bug: it edits the replies to the `redis-cli` calls with these arguments.
+fn with_wrong_reply(arguments: &str, sed_script: &str) -> String {
+    let call = r#"command redis-cli "$@""#;
+    let edited = format!("{call} | sed -E '{sed_script}'");
+    format!("redis-cli() {{ if test \"$*\" = '{arguments}'; then {edited}; else {call}; fi; }}\n")
+}
+
 #[test]
-fn the_audit_leaves_a_replica_of_a_replica_to_the_invariants_so_10() {
+fn the_audit_notices_a_wrong_ping_reply_replication_id_or_aof_state() {
+    let info = "-h n2 INFO replication persistence";
+    for (arguments, edit, expected) in [
+        ("-h n2 PING", "s/PONG/BUSY/", "n2 BUSY"),
+        (info, "s/master_replid:/&0/", "n2 has another replication ID than its master"),
+        (info, "s/aof_enabled:0/aof_enabled:1/", "the AOF of n2 does not follow appendonly"),
+    ] {
+        let script = audit::source(&["n1", "n2"].map(str::to_owned), 1, Demand::Health, "");
+        let source = format!("{}{script}", with_wrong_reply(arguments, edit));
+        let output = run(&format!(r#"{{ "at": "2s", "sh": {source:?} }}"#)).programs[0].standard_output();
+        assert!(output.contains(expected), "{output}");
+    }
+}
+
+/// The output of an audit that follows these lines of shell, while n3 replicates n1, and n1 replicates n2.
+fn audited_chain(prelude: &str) -> String {
     // n3 hears of the demotion of n1 before the claim of n2, and stays with n1 (X-5).
-    let source = audit::source(&["n1", "n2", "n3"].map(str::to_owned), 3, Demand::Health, "");
+    let script = audit::source(&["n1", "n2", "n3"].map(str::to_owned), 1, Demand::Health, "");
+    let source = format!("{prelude}{script}");
     let takeover = command("1s", "n2", "CLUSTER FAILOVER TAKEOVER");
     let text = format!(
         r#"{{ "name": "x", "until": "30s",
@@ -190,8 +222,22 @@ fn the_audit_leaves_a_replica_of_a_replica_to_the_invariants_so_10() {
     let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
     let run = crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
     assert_eq!(seconds_of(&run, "reconfigured"), [1], "only n1 follows n2");
-    let output = run.programs[0].standard_output();
-    assert!(output.contains(CLEAN), "{output}");
+    run.programs[0].standard_output()
+}
+
+#[test]
+fn the_audit_ignores_only_the_epoch_of_a_replica_of_a_replica_so_10() {
+    for (rows, expected) in [("/myself/", CLEAN), ("/myself/!", "the node tables differ")] {
+        let edit = format!("{rows}s/ [0-9]+ connected$/ 99 connected/");
+        let output = audited_chain(&with_wrong_reply("-h n3 CLUSTER NODES", &edit));
+        assert!(output.contains(expected), "{output}");
+    }
+}
+
+#[test]
+fn the_audit_allows_only_one_more_shard_for_a_replica_of_a_replica_so_10() {
+    let output = audited_chain(&with_wrong_reply("-h n3 CLUSTER SHARDS", "/^slots$/{p;p;}"));
+    assert!(output.contains("n3 has 3 shards for 1 masters"), "{output}");
 }
 
 #[test]
