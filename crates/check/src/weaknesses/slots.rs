@@ -229,8 +229,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-61",
         &["S12"],
-        "an old message made a replica of the slot's owner a master without slots, and it has neither changed its role nor \
-         restarted since",
+        "an old message made a replica of the slot's owner a master without slots, and it has not changed its role, \
+         restarted or owned the slot since",
         stray_keys::promoted_by_old_message,
     ),
     exemption(

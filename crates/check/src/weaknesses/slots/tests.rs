@@ -129,6 +129,12 @@ impl Story {
         self.at(master, Event::Crashed).at(master + 3, promoted(PromotionCause::Election, master, 9))
     }
 
+    /// A node takes a slot from its owner and loses it again, without deleting the keys.
+    fn borrows(&mut self, slot: u16, place: u32, owner: u32) {
+        self.at(place, slots_moved(moved_slots([slot]), (owner, 9), (place, 10), Command, false));
+        self.at(place, slots_moved(moved_slots([slot]), (place, 10), (owner, 11), Claim, false));
+    }
+
     fn has_key(&mut self, place: u32) -> &mut Story {
         self.view(place).keys.insert(Slot::FIRST, 1);
         self
@@ -452,6 +458,12 @@ fn dv_8_a_replica_that_an_old_message_has_promoted_keeps_the_keys_of_its_master(
     assert_eq!(told(&|it| _ = promotes(it, 2, 1)), "?", "the slot is not its master's");
     assert_eq!(told(&|it| _ = promotes(it, 0, 0)), "?", "the message names another node");
     assert_eq!(told(&|it| _ = promotes(it, 0, 1).restarts(1)), "?");
+    let changes_role = |it: &mut Story| {
+        promotes(it, 0, 1).at(1, repointed(0, ReconfigureCause::SlotsTaken));
+        it.at(1, promoted(PromotionCause::Election, 0, 10));
+    };
+    assert_eq!(told(&changes_role), "?");
+    assert_eq!([0, 1].map(|slot| told(&|it| promotes(it, 0, 1).borrows(slot, 1, 0))), ["?", "X-61"]);
     assert_eq!(tell(Version::Valkey91, 0, "S12", &|it| _ = promotes(it, 0, 1)), "?");
 }
 
@@ -525,6 +537,11 @@ fn so_14_a_replica_that_takes_over_the_rest_of_a_split_shard_keeps_all_keys() {
     let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
     assert_eq!(told(&|it| splits(it, 7, 9, None)), "?", "the replica had all deletions");
     assert_eq!(told(&|it| splits(it, 8, 8, None)), "?", "the replica took over another slot");
+    let owns = |it: &mut Story, slot: u16| {
+        splits(it, 7, 8, None);
+        it.borrows(slot, 3, 1);
+    };
+    assert_eq!([0, 1].map(|slot| told(&|it| owns(it, slot))), ["?", "split-shard"]);
     let later = tell(Version::Valkey91, 0, "S12", &|it| splits(it, 7, 8, None));
     assert_eq!(later, "?", "a promotion deletes such keys (DV-15)");
 }
