@@ -262,6 +262,18 @@ mod tests {
     }
 
     #[test]
+    fn mf_13_a_stall_restarts_only_the_time_limit_of_its_own_process() {
+        for (stalled, broken_early) in [(3, 0), (0, 1)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.event(3, REQUESTED);
+            bench.advance(4 * SECOND);
+            bench.world.places[stalled].stalled_until_ns = bench.world.now_ns;
+            assert_eq!(bench.broken_after(5 * SECOND, "L7"), broken_early, "{stalled}");
+            assert_eq!(bench.known_after(SECOND, "L7"), [None], "{stalled}");
+        }
+    }
+
+    #[test]
     fn mf_3_after_a_command_the_pause_of_the_failover_is_recognised_by_its_length() {
         for (has_command, paused_s, broken, unjudged) in
             [(false, 7, 1, 0), (true, 7, 0, 0), (true, 10, 1, 0), (true, 30, 0, 1)]

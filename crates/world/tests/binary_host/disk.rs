@@ -165,3 +165,24 @@ fn the_writes_of_one_iteration_add_up_to_a_stall() {
     assert!(!has_stalled(false, || append(1, b"keys")));
     assert!(!has_stalled(true, || sync(1)));
 }
+
+#[test]
+fn a_stall_needs_100_ms_of_writes_in_a_row_and_ends_with_them() {
+    // The process writes at these times, and may sync at 90 ms, after the first write.
+    let stalled_until_ms = |writes_ms: &[u64], syncs: bool| {
+        let mut requests = vec![(10, create("/data/temp"))];
+        requests.extend(writes_ms.iter().map(|at_ms| (*at_ms, append(1, b"keys"))));
+        if syncs {
+            requests.insert(2, (90, sync(1)));
+        }
+        let outputs = (1..)
+            .zip(requests)
+            .map(|(id, (at_ms, request))| (at_ms, Output::File(RequestId(id), Task::MainThread, request)));
+        let world = run(&[&ScriptedBinary::busy(outputs.collect())], "");
+        world.at(10_000 * MS).stalled_until_ns(N1) / MS
+    };
+    assert_eq!(stalled_until_ms(&[50, 90], false), 0);
+    assert_eq!(stalled_until_ms(&[50, 130, 160], true), 0);
+    let [early_ms, late_ms] = [160, 200].map(|last_ms| stalled_until_ms(&[50, 130, last_ms], false));
+    assert!(early_ms >= 160 && (early_ms + 35..early_ms + 45).contains(&late_ms), "{early_ms} {late_ms}");
+}
