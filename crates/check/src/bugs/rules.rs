@@ -523,7 +523,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Later,
         cured: "none is known",
         upstream: "",
-        breaks: &["S28"],
+        breaks: &["S28", "S10"],
         finds: &[],
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },

@@ -258,8 +258,13 @@ impl<'a> Copies<'a> {
             Some((_, copy)) => return self.inherit(replica, copy.fate.clone()),
             None => return,
         };
+        let garbled_ns =
+            link.garbled_ns.filter(|at_ns| before.as_ref().is_some_and(|it| *at_ns <= it.since_ns));
         if cause == promise {
             self.receive(replica, promise, position, event);
+        } else if cause == LossCause::ReplicationWindow && garbled_ns.is_some() {
+            // The replica would not have applied the write, however long its master had lived.
+            self.lack(replica, Fate { garbled_ns, ..Fate::by(LossCause::Unknown, event) });
         } else {
             self.lack(replica, Fate::by(cause, event));
         }

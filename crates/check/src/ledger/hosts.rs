@@ -28,6 +28,8 @@ pub(super) struct Link {
     pub(super) up_ns: u64,
     /// When the link broke, if it has not come up since.
     pub(super) down_ns: Option<u64>,
+    /// When it first failed to parse the stream, if the link has not come up since.
+    pub(super) garbled_ns: Option<u64>,
     /// When it got a master with which it has not synced yet, and whether that one may be of another shard.
     pub(super) adopted: Option<(u64, bool)>,
     /// Its last CLUSTER FAILOVER, with the time.
@@ -148,6 +150,9 @@ impl Host {
     fn note(&mut self, record: &Record) {
         let (at_ns, link) = (record.at_ns, &mut self.link);
         match record.event {
+            Event::ReplicationError { ref command, .. } if command.is_empty() => {
+                link.garbled_ns = link.garbled_ns.or(Some(at_ns));
+            }
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => self.unpaused_ns.push(at_ns),
             Event::ManualFailoverTimedOut => self.unpaused_ns.push(at_ns),
             Event::Paused => self.paused_ns = at_ns,

@@ -42,6 +42,8 @@ pub(crate) struct Fate {
     pub(crate) event: Option<Arc<Record>>,
     /// When a process died that had not synced the write yet, in ns, if no later write has called for an fsync.
     pub(crate) left_unsynced_ns: Option<u64>,
+    /// When the promoted replica had failed to parse its master's stream, in ns, if the write came after that.
+    pub(crate) garbled_ns: Option<u64>,
 }
 
 impl Trail {
@@ -83,7 +85,8 @@ impl Sighting {
 }
 
 impl Fate {
-    pub(super) const UNKNOWN: Fate = Fate { cause: LossCause::Unknown, event: None, left_unsynced_ns: None };
+    pub(super) const UNKNOWN: Fate =
+        Fate { cause: LossCause::Unknown, event: None, left_unsynced_ns: None, garbled_ns: None };
 
     pub(super) fn by(cause: LossCause, event: &Arc<Record>) -> Fate {
         Fate { cause, event: Some(Arc::clone(event)), ..Fate::UNKNOWN }

@@ -259,6 +259,40 @@ mod tests {
     }
 
     #[test]
+    fn w_x_60_explains_only_the_writes_between_a_cut_import_request_and_the_next_sync() {
+        // The error is that of second 3. A loss in the replication window is no finding.
+        for (import_s, written_s, sync_s, expected) in [
+            (2, 5, 0, vec![Some("X-60")]),
+            (0, 5, 0, vec![None]),
+            (4, 5, 0, vec![None]),
+            (2, 1, 0, vec![]),
+            (2, 5, 4, vec![]),
+        ] {
+            let mut desk = LedgerBench::with(|it| it.version = Version::Valkey91);
+            for at_s in 1..=5_u64 {
+                let at_ns = at_s * SECOND;
+                if at_s == import_s {
+                    let (mark, stage) = (SlotMark::Importing, SlotMigrationStage::Started);
+                    let (other, first) = (node(2), Slot::LAST.number());
+                    let slots = moved_slots([first]);
+                    desk.event(at_ns, 0, Event::SlotMigration { mark, other, slots, count: 1, first, stage });
+                } else if at_s == written_s {
+                    desk.set(at_ns, 1);
+                    desk.holds(0, "1");
+                } else if at_s == sync_s {
+                    desk.event(at_ns, 3, full_sync(0, 0));
+                } else if at_s == 3 {
+                    let (master, command, error) = (Some(node(0)), "".into(), "invalid RESP".into());
+                    desk.event(at_ns, 3, Event::ReplicationError { master, command, slot: None, error });
+                }
+            }
+            desk.event(6 * SECOND, 0, Event::Crashed);
+            desk.promoted(8 * SECOND, PromotionCause::Election);
+            assert_eq!(known_as(desk), expected, "{import_s} {written_s} {sync_s}");
+        }
+    }
+
+    #[test]
     fn w_sl_01_explains_only_the_writes_that_the_theft_deleted() {
         let run = |(written_s, is_abandoned): (u64, bool)| {
             let mut desk = LedgerBench::new();

@@ -73,6 +73,13 @@ pub(super) const DETECTORS: &[Detector] = &[
          has begun; until a full sync from a later snapshot",
         divergence::cut_import_request,
     ),
+    weakness(
+        "X-60",
+        &["S10"],
+        "the write reached the master after the replica that took over had missed the start of an atomic slot import, \
+         and found an inline command in its stream; until the replica syncs again",
+        divergence::lost_after_cut_request,
+    ),
     exemption(
         "replica-obeys-maxmemory",
         &["S28", "S29"],

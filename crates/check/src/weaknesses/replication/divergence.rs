@@ -8,6 +8,7 @@ use rcsim_observe::{Event, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, SlotSet};
 
 use crate::facts::past_events::has_flushed_data;
+use crate::ledger::LostWrite;
 use crate::safety::equal_data::Difference;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
@@ -110,7 +111,19 @@ pub(super) fn unknown_migration_partner(violation: &Violation, scene: Scene<'_>)
 /// The target of an atomic slot migration passes on only the last piece of the request that starts it (DV-58). A replica
 /// takes that piece for an inline command, and never logs the import.
 pub(super) fn cut_import_request(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let record = violation.detail::<Record>()?;
+    missed_import(violation.detail()?, scene)
+}
+
+/// Such a replica applies nothing more, but can still be promoted.
+pub(super) fn lost_after_cut_request(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let fate = &violation.detail::<LostWrite>()?.fate;
+    let mut records = scene.records_until(fate.event.as_ref()?.place?, fate.garbled_ns?);
+    let error = records.find(|it| matches!(it.event, Event::ReplicationError { .. }))?;
+    Some(missed_import(error, scene)?.for_slot(violation.slot?))
+}
+
+/// The start of the import whose request has caused this error of a replica.
+fn missed_import(record: &Record, scene: Scene<'_>) -> Option<Mark> {
     let Event::ReplicationError { master, error, .. } = &record.event else { return None };
     let (replica, master) = (record.place?, scene.world.place_of((*master)?)?);
     if !INLINE_ERRORS.iter().any(|part| error.contains(part)) {
@@ -118,20 +131,27 @@ pub(super) fn cut_import_request(violation: &Violation, scene: Scene<'_>) -> Opt
     }
     // The replica's stream begins at its last snapshot.
     let snapshot_ns = scene
-        .newest(replica, |event| matches!(event, Event::ReplicationUp { full: true, .. }))
+        .records_until(replica, record.at_ns)
+        .find(|it| matches!(it.event, Event::ReplicationUp { full: true, .. }))
         .and_then(|sync| {
             scene.records_until(master, sync.at_ns).find(|it| matches!(it.event, Event::FullResync { .. }))
         })
         .map_or(0, |snapshot| snapshot.at_ns);
+    let is_earlier = |it: &&Record| it.at_ns <= record.at_ns;
     let is_missed = |start: &&Record| {
         started_import(start).is_some_and(|slots| {
-            !scene.records_since(replica, start.at_ns).any(|it| started_import(it) == Some(slots))
+            !scene
+                .records_since(replica, start.at_ns)
+                .filter(is_earlier)
+                .any(|it| started_import(it) == Some(slots))
         })
     };
     // A master that has been promoted since did not pass the request on, but got it as a replica.
-    let promotion = scene.newest(master, |event| matches!(event, Event::Promoted { .. }));
+    let promotion =
+        scene.records_until(master, record.at_ns).find(|it| matches!(it.event, Event::Promoted { .. }));
     scene
         .records_since(master, snapshot_ns.max(promotion.map_or(0, |it| it.at_ns)))
+        .filter(is_earlier)
         .find(is_missed)
         .map(Mark::of)
 }
