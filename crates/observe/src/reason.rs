@@ -204,7 +204,7 @@ pub enum PromotionCause {
     Takeover,
     /// CLUSTER RESET (CM-22).
     Reset,
-    /// After an UPDATE message (PK-24).
+    /// After an UPDATE message (PK-24), or a message in which a demoted master names it as its successor (DV-8).
     Update,
     /// CLUSTER REPLICATE NO ONE (DV-45).
     LeftMaster,

@@ -352,7 +352,7 @@ pub struct Availability {
 pub struct Failover {
     /// The master that was lost or replaced, by name.
     pub master: String,
-    /// What took it away: the fault's word, or `manual`.
+    /// What took it away: the fault's word, `manual`, `election`, or `message` if a message alone promoted the winner.
     pub cause: String,
     /// When it was taken away.
     pub down_at_ms: Option<Millis>,

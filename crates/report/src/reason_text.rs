@@ -154,7 +154,7 @@ pub fn promotion(cause: PromotionCause) -> &'static str {
         PromotionCause::ManualFailover => "it won the election of a manual failover",
         PromotionCause::Takeover => "CLUSTER FAILOVER TAKEOVER promoted it without an election",
         PromotionCause::Reset => "CLUSTER RESET",
-        PromotionCause::Update => "an UPDATE message named it as a master",
+        PromotionCause::Update => "a message from another node named it as a master",
         PromotionCause::LeftMaster => "CLUSTER REPLICATE NO ONE",
     }
 }

@@ -77,6 +77,12 @@ impl Failovers {
                 (candidate.started_ns, candidate.epoch) = (at, *epoch);
             }
             Event::ElectionWon { votes, .. } => self.candidate(place).votes = *votes,
+            // Such a node has left its master, not replaced it.
+            Event::Promoted {
+                cause: PromotionCause::Reset | PromotionCause::LeftMaster | PromotionCause::Update,
+                slots: 0,
+                ..
+            } => {}
             Event::Promoted { cause, old_master: Some(master), epoch, .. } => {
                 self.note_promotion(place, *cause, *master, *epoch, at, view);
             }
@@ -167,14 +173,19 @@ impl Failovers {
     ) {
         let candidate = self.candidates.get(&winner).copied().unwrap_or_default();
         let asked = matches!(cause, PromotionCause::ManualFailover | PromotionCause::Takeover);
+        let is_elected = matches!(cause, PromotionCause::Election | PromotionCause::ManualFailover);
         let old_place = view.place_of(master);
         // An election can still be won after the master is back, but an operator's request starts a new failover.
         let under_way = |stages: &Stages| {
             stages.master == master && stages.winner.is_none() && !(asked && stages.told.back_ms.is_some())
         };
         if !self.stages.iter().rev().any(under_way) {
-            let began = if asked { candidate.requested_ns } else { candidate.scheduled_ns };
-            self.begin(master, old_place, if asked { "manual" } else { "election" }, began.min(at));
+            let (word, began) = match (asked, is_elected) {
+                (true, _) => ("manual", candidate.requested_ns),
+                (false, true) => ("election", candidate.scheduled_ns),
+                (false, false) => ("message", at),
+            };
+            self.begin(master, old_place, word, began.min(at));
         }
         let Some(index) = self.stages.iter().rposition(under_way) else { return };
         self.undecided.retain(|other| *other != index);
@@ -189,7 +200,7 @@ impl Failovers {
         stages.told.election_started_ms = since(candidate.started_ns);
         stages.told.promoted_ms = since(at);
         stages.told.epoch = Some(epoch);
-        stages.told.votes = (cause != PromotionCause::Takeover).then_some(candidate.votes);
+        stages.told.votes = is_elected.then_some(candidate.votes);
     }
 
     /// Notes when all running nodes agree on the winner's slots and report state ok.
@@ -335,6 +346,12 @@ mod tests {
         let timeline = r#"{ "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } },
                           { "when": { "event": "promoted" }, "crash": "n1" }"#;
         assert_eq!(failovers(timeline), [("manual".to_owned(), 2, true)]);
+    }
+
+    #[test]
+    fn a_replica_that_becomes_a_master_without_slots_has_replaced_nobody() {
+        let timeline = r#"{ "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "RESET"] } }"#;
+        assert_eq!(failovers(timeline), []);
     }
 
     /// Follows a run, and counts the failovers that its records have to look at.
