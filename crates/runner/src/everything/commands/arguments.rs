@@ -94,7 +94,7 @@ impl<'a, 'd> Writer<'a, 'd> {
             draft.words.truncate(1);
             draft.words.push("ASYNC".to_owned());
         }
-        if is_known_to_damage(&draft.words)
+        if is_known_to_damage(&draft.words, self.menu.release)
             || is_among(&draft.words, self.menu.avoided)
             || (self.menu.avoids_randomkey && command.is_in("randomkey"))
         {

@@ -1,6 +1,6 @@
 //! The commands that are never drawn, and those that one scenario draws from.
 
-use rcsim_protocol::settings::Release;
+use rcsim_protocol::settings::{Release, Releases};
 
 use super::keys::Kind;
 use super::table::{CommandTable, Syntax};
@@ -27,6 +27,11 @@ const DAMAGING: [&str; 2] = ["BITFIELD FAIL", "MSETEX"];
 /// pending entry that was deleted (`dropped-pending`), so a scenario that reloads such a file leaves out one of the lists.
 pub(super) const STREAM_CONFLICT: [&[&str]; 2] =
     [&["XDEL", "XDELEX", "XACKDEL", "XTRIM", "XADD MAXLEN", "XADD MINID"], &["XREADGROUP", "XCLAIM FORCE"]];
+
+/// The releases in which a skiplist may count a negative offset from the end, whereas a listpack selects nothing
+/// (`negative-offset`). Redis fixed it in May 2025, after the first releases of 7.4 and 8.0.
+const WITH_NEGATIVE_OFFSETS: Releases =
+    Releases::VALKEY.and(Releases::between(Release::Redis74, Release::Redis80));
 
 /// The groups of commands whose data rcsim cannot read from a snapshot.
 const UNREADABLE_GROUPS: [&str; 2] = ["module", "array"];
@@ -63,6 +68,8 @@ pub(super) struct Menu<'a> {
     pub(super) avoids_randomkey: bool,
     /// Further commands, some with an option, that are replaced by PING in this scenario.
     pub(super) avoided: &'static [&'static str],
+    /// The release of the servers.
+    pub(super) release: Release,
 }
 
 impl<'a> Menu<'a> {
@@ -81,6 +88,7 @@ impl<'a> Menu<'a> {
             kinds,
             shutdown,
             flushes_async,
+            release,
             avoids_randomkey: matches!(release, Release::Redis70 | Release::Valkey80),
             avoided: &[],
             groups: Vec::new(),
@@ -156,10 +164,12 @@ pub(super) fn is_unsafe_in_transaction(line: &str) -> bool {
     line.starts_with("CLIENT PAUSE") || line.split(' ').any(|word| matches!(word, "SCAN" | "RANDOMKEY"))
 }
 
-/// Whether these words are a command that is known to damage data.
-pub(super) fn is_known_to_damage(words: &[String]) -> bool {
+/// Whether these words are a command that is known to damage data in this release.
+pub(super) fn is_known_to_damage(words: &[String], release: Release) -> bool {
     // Without a source key, any master executes it (`unrouted-pfmerge`).
-    matches!(words, [name, _] if name == "PFMERGE") || is_among(words, &DAMAGING) || writes_by_layout(words)
+    matches!(words, [name, _] if name == "PFMERGE")
+        || is_among(words, &DAMAGING)
+        || writes_by_layout(words, release)
 }
 
 /// Whether these words have one of the commands, with its option if it names one.
@@ -168,16 +178,16 @@ pub(super) fn is_among(words: &[String], commands: &[&str]) -> bool {
 }
 
 /// Whether these words are a write whose result depends on how a node has laid out a sorted set in memory.
-fn writes_by_layout(words: &[String]) -> bool {
+fn writes_by_layout(words: &[String], release: Release) -> bool {
     // With unequal scores, the search for the first bound depends on random levels (`lex-range`). `-` and `+` need none.
     let is_searched = |bound: &str| bound.starts_with(['(', '[']);
     match words {
         [name, _, first, ..] if name == "ZREMRANGEBYLEX" => is_searched(first.as_str()),
         [name, _, _, first, rest @ ..] if name == "ZRANGESTORE" => {
-            // Only a skiplist counts such an offset from the end (`negative-offset`).
             let has_negative_offset =
                 rest.windows(2).any(|pair| pair[0] == "LIMIT" && pair[1].starts_with('-'));
-            has_negative_offset || (is_searched(first.as_str()) && rest.iter().any(|word| word == "BYLEX"))
+            (has_negative_offset && WITH_NEGATIVE_OFFSETS.contains(release))
+                || (is_searched(first.as_str()) && rest.iter().any(|word| word == "BYLEX"))
         }
         _ => false,
     }

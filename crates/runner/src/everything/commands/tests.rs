@@ -195,7 +195,8 @@ fn a_flush_is_always_asynchronous_only_since_redis_7_4() {
 
 #[test]
 fn pfmerge_is_drawn_only_with_a_source() {
-    let damages = |line: &str| menu::is_known_to_damage(&Vec::from_iter(line.split(' ').map(str::to_owned)));
+    let damages =
+        |line: &str| menu::is_known_to_damage(&Vec::from_iter(line.split(' ').map(str::to_owned)), release());
     assert_eq!(["PFMERGE a", "PFMERGE a b", "PFCOUNT a"].map(damages), [true, false, false]);
 }
 
@@ -213,7 +214,7 @@ fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
         ("ZRANGESTORE a b 0 2 BYSCORE LIMIT 1 -3", false),
     ] {
         let words = Vec::from_iter(line.split(' ').map(str::to_owned));
-        assert_eq!(menu::is_known_to_damage(&words), expected, "{line}");
+        assert_eq!(menu::is_known_to_damage(&words, Release::Valkey91), expected, "{line}");
     }
 }
 
@@ -245,6 +246,14 @@ fn a_plan_that_reloads_an_aof_of_commands_never_deletes_pending_entries() {
         }
     }
     panic!("too few plans have streams: {some_have_one} {others_have_both}");
+}
+
+#[test]
+fn a_negative_offset_is_left_out_only_in_the_releases_that_may_count_it_from_the_end() {
+    let words = Vec::from_iter("ZRANGESTORE a b 0 2 BYSCORE LIMIT -1 3".split(' ').map(str::to_owned));
+    let releases = rcsim_protocol::settings::Releases::ALL.iter();
+    let drawn = Vec::from_iter(releases.filter(|release| !menu::is_known_to_damage(&words, *release)));
+    assert_eq!(drawn, [Release::Redis70, Release::Redis72, Release::Redis86, Release::Redis88]);
 }
 
 #[test]
