@@ -273,8 +273,7 @@ impl Setup {
         if self.has_binaries() {
             let varies_methods = self.theme.is_shift || self.theme.sequence != Sequence::Orderly;
             for (name, value) in tunables::draw_initial(self, dice, varies_methods) {
-                settings.retain(|(other, _)| other != name);
-                settings.push((name.to_owned(), value.to_owned()));
+                overwrite(&mut settings, name, value);
             }
         }
         settings
@@ -350,4 +349,10 @@ impl Setup {
             scenario.disk.fsync = Distribution::Uniform(ms(1), ms(dice.on_log_scale(4, 64)));
         }
     }
+}
+
+/// Gives a setting this value, and moves it to the end of the list.
+pub(super) fn overwrite(settings: &mut Vec<(String, String)>, name: &str, value: &str) {
+    settings.retain(|(other, _)| other != name);
+    settings.push((name.to_owned(), value.to_owned()));
 }

@@ -10,6 +10,7 @@ use super::admin::{self, BALLAST_BYTES, Order, TIDY};
 use super::audit::{self, Demand};
 use super::dice::{Dice, ms};
 use super::script::Script;
+use super::setup::overwrite;
 use super::{ambushes, faults, operations, slips, slot_moves};
 
 /// The settings that every shift needs.
@@ -79,8 +80,7 @@ pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     // Where a master can be replaced, it should at times die before its new replica has synced.
     let delays = if scenario.cluster.masters > 2 { ["0", "1", "3"] } else { ["0", "0", "1"] };
     for (name, value) in SETTINGS.iter().chain(&[("repl-diskless-sync-delay", dice.pick(&delays))]) {
-        settings.retain(|(other, _)| other != name);
-        settings.push(((*name).to_owned(), (*value).to_owned()));
+        overwrite(settings, name, value);
     }
     let longest = Span::from_micros(dice.on_log_scale(400, 8000));
     scenario.network.latency = Distribution::Uniform(Span::from_micros(200), longest);

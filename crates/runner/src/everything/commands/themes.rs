@@ -7,6 +7,7 @@ use crate::everything::atomic_moves;
 use crate::everything::dice::{Dice, ms};
 use crate::everything::episodes::*;
 use crate::everything::script::Script;
+use crate::everything::setup::overwrite;
 use crate::everything::themes::{REPLICATION, Sequence, Theme};
 
 /// How a scenario tests the effects of its commands, besides the invariants.
@@ -135,18 +136,13 @@ fn vary_syncs(scenario: &mut Scenario, dice: &mut Dice<'_>) {
         ("repl-diskless-load", dice.pick(&["swapdb", "on-empty-db", "disabled"])),
         ("repl-diskless-sync-delay", "0"),
     ] {
-        set(scenario, name, value);
+        overwrite(&mut scenario.cluster.settings, name, value);
     }
 }
 
 /// An append-only file of commands has code of its own for each type of key.
 fn prefer_commands(scenario: &mut Scenario, dice: &mut Dice<'_>) {
-    set(scenario, "aof-use-rdb-preamble", dice.pick(&["no", "no", "yes"]));
-}
-
-fn set(scenario: &mut Scenario, name: &str, value: &str) {
-    scenario.cluster.settings.retain(|(other, _)| other != name);
-    scenario.cluster.settings.push((name.to_owned(), value.to_owned()));
+    overwrite(&mut scenario.cluster.settings, "aof-use-rdb-preamble", dice.pick(&["no", "no", "yes"]));
 }
 
 /// A slow slot move that takes the keys of the pool and of the clients along, a few at a time.
