@@ -314,13 +314,13 @@ pub(crate) fn outcome_and_summary(
     options: &Options,
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
-    look: &mut dyn FnMut(&Summary, &BinaryReport),
+    look: &mut dyn FnMut(&Summary, &mut BinaryReport),
 ) -> RunResult {
     let run = threads::guarded(|| {
         let mut coverage = Coverage::default();
-        let (summary, report) =
+        let (summary, mut report) =
             rcsim_runner::run_with_servers(scenario, options, servers, go_on, &mut coverage)?;
-        look(&summary, &report);
+        look(&summary, &mut report);
         Ok(SeedResult::of(scenario, options, &summary, coverage).with_limits(report))
     });
     let outcome = run.unwrap_or_else(|message| Ok(SeedResult::of_bug(options.seed, &message)));

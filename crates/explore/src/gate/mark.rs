@@ -263,8 +263,8 @@ pub(super) struct Shown {
 }
 
 impl Shown {
-    /// The marks that only the summary has.
-    pub(super) fn of_summary(run: &Summary, report: &BinaryReport, plan: &Scenario) -> Shown {
+    /// The marks that only the summary has. The report's exchanges move to the result.
+    pub(super) fn of_summary(run: &Summary, report: &mut BinaryReport, plan: &Scenario) -> Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, without_numbers(id)));
@@ -275,7 +275,7 @@ impl Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             setbacks: setbacks::count(run, &figures, &report.exchanges),
-            exchanges: report.exchanges.clone(),
+            exchanges: std::mem::take(&mut report.exchanges),
             ..Shown::default()
         }
     }

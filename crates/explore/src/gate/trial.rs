@@ -194,7 +194,9 @@ impl Runs<'_> {
         }
         let known = &mut self.known[index][side as usize];
         if known.is_none() {
-            *known = self.bench.shown(side, self.plan, self.seed.wrapping_add(index as u64), self.go_on);
+            let shown = self.bench.shown(side, self.plan, self.seed.wrapping_add(index as u64), self.go_on);
+            // A trial compares marks, not replies.
+            *known = shown.map(|shown| Shown { exchanges: Vec::new(), ..shown });
         }
         known.as_ref()
     }
