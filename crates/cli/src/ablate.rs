@@ -7,6 +7,7 @@ use std::sync::atomic::Ordering;
 use rcsim_explore::ablation::mutations::MUTATIONS;
 use rcsim_explore::ablation::{self, Ablated, Trial, proofs, story};
 use rcsim_explore::{Control, Seeds, ShrinkStop};
+use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_protocol::{Rule, RuleSet, SharedSort};
 use serde_json::json;
 
@@ -183,7 +184,7 @@ fn explain(
     let Some(broken) = ablated.broken.first() else {
         let why: Vec<&str> = rules.iter().filter_map(proofs::why_harmless).collect();
         let why = if why.is_empty() { String::new() } else { format!("\n{}\n", why.join("\n")) };
-        terminal.result(&format!("nothing broke in {} runs\n{why}", ablated.runs))?;
+        terminal.result(&format!("nothing broke in {}\n{why}", counted_with_commas(ablated.runs, "run")))?;
         return Ok(Exit::Done);
     };
     let trial = &trials[broken.trial];

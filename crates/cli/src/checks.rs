@@ -1,6 +1,7 @@
 //! `--format junit` and `--format github`: results where people review a change.
 
 use rcsim_explore::{SweepDefinition, Swept, json};
+use rcsim_protocol::phrases::counted;
 use rcsim_report::checks::{Check, FailedCheck, annotations, junit};
 use rcsim_report::verdict::NOT_ALL_JUDGED;
 use rcsim_scenario::{Diagnostics, Severity};
@@ -65,10 +66,11 @@ pub(crate) fn of_sweep(
     let sweep = json::to_json(description, swept, command);
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let servers: Vec<String> = description.binaries.iter().map(ToString::to_string).collect();
+    let done = counted(sweep["done"].as_u64().unwrap_or(0) as usize, "seed");
     let of_finding = |finding: &Value| {
         let [id, kind, example, seeds, first, again] =
             ["signature", "kind", "example", "seeds", "first_seed", "command"].map(|key| text(&finding[key]));
-        let details = format!("{seeds} of {} seeds, the first is {first}\n{again}", sweep["done"]);
+        let details = format!("{seeds} of {done}, the first is {first}\n{again}");
         let failure = FailedCheck { kind, message: example, details };
         Check {
             name: id,
@@ -84,7 +86,7 @@ pub(crate) fn of_sweep(
     }
     let verdict = text(&sweep["verdict"]);
     let failed = (sweep["exit"] != 0).then_some(&*verdict);
-    let name = format!("{} seeds from {} on", sweep["done"], text(&sweep["first_seed"]));
+    let name = format!("{done} from {} on", text(&sweep["first_seed"]));
     vec![Check { servers, ..of_run(name, file, failed, &swept.tally.concerns(), report) }]
 }
 

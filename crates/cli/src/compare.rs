@@ -4,6 +4,7 @@ use rcsim_explore::compare::{Compared, Comparison, PageCommands, ResultsFile, Va
 use rcsim_explore::{EarlierResults, RunConclusion, Seeds, VERSION};
 use rcsim_observe::Verdict;
 use rcsim_protocol::Version;
+use rcsim_protocol::phrases::agreeing;
 use rcsim_runner::Servers;
 
 use crate::arguments::{
@@ -39,7 +40,8 @@ pub(crate) fn compare(arguments: &CompareArguments, terminal: &Terminal) -> Resu
             }
             done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
             if !done.is_empty() {
-                terminal.note(&format!("resuming: {} runs are already in {}", done.len(), path.display()));
+                let runs_are = agreeing(done.len(), "run is", "runs are");
+                terminal.note(&format!("resuming: {} {runs_are} already in {}", done.len(), path.display()));
             }
             (Some(file), done)
         }

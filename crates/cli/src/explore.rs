@@ -10,6 +10,7 @@ use rcsim_explore::{
     Control, EarlierResults, Folder, FolderError, Method, NoNemesis, Seeds, SweepDefinition, SweepError,
     SweepStop, Swept, VERSION, human, json,
 };
+use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_report::{Plain, shell};
 use rcsim_runner::Servers;
 use rcsim_scenario::Scenario;
@@ -239,10 +240,10 @@ fn check_same_sweep(
         return Ok(());
     }
     Err(CommandError::Message(format!(
-        "the sweep in {} (scenario \"{}\", {} seeds) differs from this command in {}; choose another folder, or remove this one",
+        "the sweep in {} (scenario \"{}\", {}) differs from this command in {}; choose another folder, or remove this one",
         folder.display(),
         stored.scenario.name,
-        stored.seeds.count(),
+        counted_with_commas(stored.seeds.count(), "seed"),
         different.join(" and ")
     )))
 }

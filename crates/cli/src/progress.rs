@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rcsim_explore::{Progress, Swept};
+use rcsim_protocol::phrases::{counted, counted_with_commas};
 
 use crate::terminal::Terminal;
 
@@ -37,10 +38,10 @@ impl<'a> ProgressDisplay<'a> {
     /// Updates the display.
     pub(crate) fn show(&mut self, progress: &Progress) {
         let text = format!(
-            "{} failed, {} findings, {} situations, {}",
+            "{} failed, {}, {}, {}",
             progress.failed,
-            progress.findings,
-            progress.situations,
+            counted(progress.findings, "finding"),
+            counted(progress.situations, "situation"),
             rate(progress.fresh, progress.wall)
         );
         self.show_text((progress.done, progress.all), progress.wall, text);
@@ -53,7 +54,7 @@ impl<'a> ProgressDisplay<'a> {
             bar.set_message(text);
         } else if wall >= self.told + PLAIN_EVERY {
             self.told = wall;
-            self.terminal.note(&format!("{done} of {all} seeds, {text}"));
+            self.terminal.note(&format!("{done} of {}, {text}", counted_with_commas(all, "seed")));
         }
     }
 
@@ -68,13 +69,7 @@ impl<'a> ProgressDisplay<'a> {
             bar.finish_and_clear();
         }
         let cores = jobs.min(rcsim_explore::cores()).max(1);
-        let each = per_second(swept.fresh, swept.wall) / cores as f64;
-        self.terminal.note(&format!(
-            "{} seeds in {:.1} s on {cores} cores: {}, {each:.1} per core",
-            swept.fresh,
-            swept.wall.as_secs_f64(),
-            rate(swept.fresh, swept.wall)
-        ));
+        self.terminal.note(&speed(swept.fresh, swept.wall, cores));
     }
 }
 
@@ -138,4 +133,27 @@ fn per_second(seeds: u64, wall: Duration) -> f64 {
 
 fn rate(seeds: u64, wall: Duration) -> String {
     format!("{:.1} seeds/s", per_second(seeds, wall))
+}
+
+fn speed(seeds: u64, wall: Duration, cores: usize) -> String {
+    format!(
+        "{} in {:.1} s on {}: {}, {:.1} per core",
+        counted_with_commas(seeds, "seed"),
+        wall.as_secs_f64(),
+        counted(cores, "core"),
+        rate(seeds, wall),
+        per_second(seeds, wall) / cores as f64
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_seed_and_one_core_are_singular() {
+        let wall = Duration::from_secs(2);
+        assert_eq!(speed(1, wall, 1), "1 seed in 2.0 s on 1 core: 0.5 seeds/s, 0.5 per core");
+        assert_eq!(speed(8, wall, 2), "8 seeds in 2.0 s on 2 cores: 4.0 seeds/s, 2.0 per core");
+    }
 }

@@ -50,7 +50,8 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         }
     }
     if stop == ShrinkStop::Interrupted {
-        terminal.interrupted(&format!("after {runs} runs; this is the smallest scenario so far"));
+        let runs = counted(runs as usize, "run");
+        terminal.interrupted(&format!("after {runs}; this is the smallest scenario so far"));
         return Ok(Exit::Interrupted);
     }
     Ok(Exit::Done)
@@ -197,9 +198,10 @@ fn tell_sizes(before: ScenarioSize, after: ScenarioSize, terminal: &Terminal) {
 }
 
 fn why_it_ended(stop: ShrinkStop, runs: u64) -> String {
+    let runs = counted(runs as usize, "run");
     match stop {
-        ShrinkStop::Minimal => format!("after {runs} runs, nothing more can be removed from the scenario"),
-        ShrinkStop::Budget => format!("stopped at the limit of {runs} runs; raise --runs to shrink further"),
-        ShrinkStop::Interrupted => format!("stopped early; the scenario may shrink further ({runs} runs)"),
+        ShrinkStop::Minimal => format!("after {runs}, nothing more can be removed from the scenario"),
+        ShrinkStop::Budget => format!("stopped at the limit of {runs}; raise --runs to shrink further"),
+        ShrinkStop::Interrupted => format!("stopped early; the scenario may shrink further ({runs})"),
     }
 }

@@ -6,6 +6,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rcsim_observe::{Summary, Verdict};
+use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_runner::{Bug, Keep, Observed, Options, Servers};
 use rcsim_scenario::Scenario;
 
@@ -80,7 +81,8 @@ impl BugTrial {
             if shown_by_model == 0 && tried >= needed {
                 let version = self.with_bug.cluster.version;
                 return TrialAnswer::CannotTell(format!(
-                    "not seen in {tried} seeds, but the scenario does not trigger it in the model of {version} either"
+                    "not seen in {}, but the scenario does not trigger it in the model of {version} either",
+                    counted_with_commas(tried, "seed")
                 ));
             }
             if conclusive >= needed {

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::counted;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
 use rcsim_report::verdict::NOT_ALL_JUDGED;
@@ -164,8 +165,8 @@ impl SweepReport<'_> {
         let (events, situations) = (coverage.events().len(), coverage.situations().count());
         let all = rcsim_observe::event_names().len();
         let mut lines = vec![format!(
-            "{events} of {all} event types happened, in {situations} distinct situations (combinations of an event and \
-             a node state)"
+            "{events} of {all} event types happened, in {} (combinations of an event and a node state)",
+            counted(situations, "distinct situation")
         )];
         if let Some(last) = coverage.last_new() {
             let quiet = self.swept.tally.nothing_new_for();

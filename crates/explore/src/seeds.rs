@@ -27,7 +27,9 @@ pub enum SeedsError {
         count: u64,
     },
     /// There are more shards than seeds.
-    #[error("{count} seeds are not enough for {shards} shards: each needs at least one")]
+    #[error(
+        "the seeds are not enough for {shards} shards: each needs at least one, and the sweep has {count}"
+    )]
     TooManyShards {
         /// The number of shards.
         shards: u64,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use rcsim_explore::Control;
 use rcsim_explore::ablation::blind::{BlindResult, BlindSearch};
 use rcsim_explore::ablation::proofs;
+use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_protocol::{Rule, RuleSet, SharedSort};
 use serde_json::json;
 
@@ -76,7 +77,7 @@ fn print(result: &BlindResult, format: AblateFormat, terminal: &Terminal) -> Res
         AblateFormat::Human => {
             let text = match found {
                 Some((seed, id)) => format!("found after {seconds:.2} s: seed {seed} violates {id}"),
-                None => format!("not found in {runs} runs"),
+                None => format!("not found in {}", counted_with_commas(runs, "run")),
             };
             terminal.result(&format!("{:32} {text}\n", rules.join(",")))
         }

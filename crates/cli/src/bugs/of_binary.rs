@@ -5,6 +5,7 @@ use std::fmt::Write;
 use rcsim_explore::BinaryRecord;
 use rcsim_explore::bug_trial::{BugTrial, MODEL_SEEDS, TrialAnswer, run_trials};
 use rcsim_protocol::Version;
+use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_report::escape::in_line;
 use rcsim_runner::{Bug, Demonstration, Presence, Servers};
 use rcsim_scenario::{Action, Scenario};
@@ -157,8 +158,9 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
             TrialAnswer::Seen { .. } => row.command().unwrap_or_default(),
             TrialAnswer::NotSeen { seeds, shown_by_model } => {
                 format!(
-                    "in {seeds} seeds; a simulated server that has the bug shows it in {shown_by_model} \
-                     of {MODEL_SEEDS}"
+                    "in {}; a simulated server that has the bug shows it in {shown_by_model} \
+                     of {MODEL_SEEDS}",
+                    counted_with_commas(*seeds, "seed")
                 )
             }
             TrialAnswer::CannotTell(reason) => in_line(reason).into_owned(),

@@ -42,7 +42,7 @@ fn a_rule_that_nothing_misses_says_why() {
     let words = ["ablate", "import-is-told", "--scenario", "lessons/hello", "--seeds", "1"];
     let ended = rcsim(&words);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    assert!(ended.stdout.contains("nothing broke in 1 runs"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("nothing broke in 1 run\n"), "{}", ended.stdout);
     assert!(ended.stdout.contains("It only saves time"), "{}", ended.stdout);
 }
 

@@ -51,7 +51,7 @@ fn a_run_without_a_finding_has_nothing_to_hold_on_to() {
 fn the_runs_that_may_be_made_are_counted() {
     let ended = rcsim_reading(WEAKNESS, &["shrink", "-", "--runs", "1"]);
     assert_eq!(ended.code, 0);
-    assert!(ended.stderr.contains("stopped at the limit of 1 runs"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("stopped at the limit of 1 run;"), "{}", ended.stderr);
 }
 
 #[test]

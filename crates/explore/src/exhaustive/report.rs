@@ -1,6 +1,7 @@
 //! The result of an exhaustive search as text and as JSON.
 
 use rcsim_observe::Verdict;
+use rcsim_protocol::phrases::counted;
 use rcsim_report::human::joined;
 use rcsim_report::{Paint, Style};
 use serde_json::{Value, json};
@@ -49,17 +50,23 @@ impl Searched {
                 None => "the search is complete: it tried every order of the election's messages".to_owned(),
             },
             SweepStop::Interrupted => {
-                format!("the search was interrupted, with at least {} runs still to do", self.left)
+                format!(
+                    "the search was interrupted, with at least {} still to do",
+                    counted(self.left as usize, "run")
+                )
             }
             _ => format!(
-                "the search stopped at its limit (--runs or --budget), with at least {} runs still to do",
-                self.left
+                "the search stopped at its limit (--runs or --budget), with at least {} still to do",
+                counted(self.left as usize, "run")
             ),
         };
         vec![
             format!("scenario   {scenario}"),
             format!("runs       {}; {how_far}", self.runs),
-            format!("elections  the runs produced {} distinct sequences of election events", self.elections),
+            format!(
+                "elections  the runs produced {} of election events",
+                counted(self.elections as usize, "distinct sequence")
+            ),
         ]
     }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::counted;
 use serde_json::{Value, json};
 
 use super::mark::{Kind, Mark, Shown, Side};
@@ -176,6 +177,7 @@ impl Counts {
 
 impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {} runs with the patch, {} with the base", self.patched, self.pairs, self.base)
+        let runs = counted(self.pairs as usize, "run");
+        write!(f, "{} of {runs} with the patch, {} with the base", self.patched, self.base)
     }
 }
