@@ -27,6 +27,12 @@ const PRIVATE: &str =
 /// The subcommands of CLIENT, CLUSTER and FUNCTION of that kind.
 const PRIVATE_SUBCOMMANDS: &str = "info links list slot-stats stats";
 
+/// The fields of INFO that are compared all the same, because they depend only on what the server has done. They show
+/// a change that no save point would notice, and clients, subscriptions or children that are left behind.
+const COUNTERS: &str = "rdb_changes_since_last_save rdb_bgsave_in_progress aof_rewrite_in_progress \
+    aof_rewrite_scheduled connected_clients blocked_clients tracking_clients pubsub_clients watching_clients \
+    clients_in_timeout_table total_watched_keys total_blocking_keys";
+
 /// The commands whose result is random. A patch that only takes one more random number changes it.
 const RANDOM: &str = "hrandfield randomkey spop srandmember zrandmember";
 
@@ -77,7 +83,9 @@ impl ReplyComparison {
             comparison.compared += 1;
             let executed = executed_commands(&patched[..=index]);
             let is_private = executed.iter().any(|command| is_private(command));
-            if let Some(replies) = difference([one, other].map(reply_of), is_private) {
+            if let Some(replies) =
+                difference([one, other].map(reply_of), is_private).or_else(|| changed_counter(one, other))
+            {
                 let is_luck = executed.iter().any(|command| is_random(command))
                     && [one, other].iter().all(|it| reply_of(it).is_some_and(|reply| !reply.is_error()));
                 comparison.changed = (!is_luck).then(|| ChangedReply::new(one, replies));
@@ -214,6 +222,19 @@ fn difference(replies: [Option<&Reply>; 2], is_private: bool) -> Option<[String;
     })))
 }
 
+/// The first of the [`COUNTERS`] that both replies to INFO have with different values, as its two lines.
+fn changed_counter(one: &Exchange, other: &Exchange) -> Option<[String; 2]> {
+    if !one.command.is(0, "info") {
+        return None;
+    }
+    let texts = [reply_of(one)?.to_string(), reply_of(other)?.to_string()];
+    COUNTERS.split(' ').find_map(|name| {
+        let is_field = |line: &&str| line.split(':').next() == Some(name);
+        let lines = [texts[0].lines().find(is_field)?, texts[1].lines().find(is_field)?];
+        (lines[0] != lines[1]).then(|| lines.map(shortened))
+    })
+}
+
 /// The part of an error that clients act on: all of a redirection, and the code of any other.
 fn gist_of_error(reply: &Reply) -> Option<&str> {
     let Reply::Error(text) = reply else { return None };
@@ -344,6 +365,20 @@ mod tests {
         assert!(told(&transaction("GET k", "1"), &transaction("GET k", "2")).is_some());
         let changed = told_of_one("config set masterauth secret", Reply::err("bad: secret"), Reply::ok());
         assert_eq!(changed.as_deref(), Some("CONFIG SET / -ERR / a result"));
+    }
+
+    #[test]
+    fn of_info_only_the_counters_that_both_builds_have_are_compared() {
+        let info = |lines: &str| Reply::bulk(lines.replace(' ', "\r\n"));
+        let base = info("used_memory:1 rdb_changes_since_last_save:7 loading:0");
+        let uncounted = info("used_memory:2 rdb_changes_since_last_save:6 loading:0");
+        assert_eq!(
+            told_of_one("INFO all", uncounted.clone(), base.clone()).as_deref(),
+            Some("INFO / rdb_changes_since_last_save:6 / rdb_changes_since_last_save:7")
+        );
+        assert_eq!(told_of_one("CONFIG GET x", uncounted, base.clone()), None);
+        let newer = info("used_memory:2 rdb_changes_since_last_save:7 pubsub_clients:1");
+        assert_eq!(told_of_one("INFO all", newer, base), None);
     }
 
     #[test]

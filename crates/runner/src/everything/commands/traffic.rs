@@ -191,11 +191,13 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     /// Makes every node record the digest of its data, so that S14 sees a difference before a later write hides it.
+    /// A gate also compares the counters in INFO between its builds.
     fn compare_data(&mut self, oracle: Oracle) {
         let (now_ms, digest) = (self.writer.now_ms, "DEBUG DIGEST".to_owned());
         let shard = self.owner(0);
         for node in [shard.clone(), format!("replicas-of:{shard}")] {
-            self.send(&When::At(ms(now_ms)), &node, "check", vec![digest.clone()]);
+            let lines = vec![digest.clone(), "INFO clients persistence".to_owned()];
+            self.send(&When::At(ms(now_ms)), &node, "check", lines);
         }
         if oracle == Oracle::Reload {
             if self.writer.dice.one_in(2) {
