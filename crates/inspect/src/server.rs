@@ -124,6 +124,11 @@ impl InspectedServer {
         self.inspectors.cluster.table().map(|_| self as &dyn NodeView)
     }
 
+    /// The settings of the server, with the changes of CONFIG SET.
+    pub fn current_settings(&self) -> &Settings {
+        &self.inspectors.start.settings
+    }
+
     /// The value of a key in the server's memory.
     pub fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
         self.inspectors.data.stored_value(self.process(), key)

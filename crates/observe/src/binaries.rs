@@ -22,6 +22,9 @@ pub struct BinaryReport {
     pub files: Vec<NodeFiles>,
     /// The commands of `command` entries with their replies, in the order of sending. Only a gate keeps them.
     pub exchanges: Vec<Exchange>,
+    /// How often a binary left writes to its AOF without an fsync: for longer than `appendfsync` allows, when it closed
+    /// the file, or when it shut down.
+    pub missed_fsyncs: u64,
 }
 
 impl BinaryReport {

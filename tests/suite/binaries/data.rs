@@ -166,3 +166,24 @@ fn binary_waits_for_a_stalled_disk_to_truncate_its_append_only_file() {
         assert_passed(&run(&path, keys));
     }
 }
+
+/// An unchanged server times its fsyncs by the wall clock, so it misses one after that clock has been set back.
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_misses_an_fsync_only_after_its_clock_is_set_back() {
+    let text = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0, "settings": { "appendonly": "yes" } },
+        "until": "5s", "timeline": [
+            { "at": "100ms", "command": { "node": "n1", "argv": ["INCR", "k"] } },
+            { "at": "200ms", "command": { "node": "n1", "argv": ["INCR", "k"] } },
+            { "at": "300ms", "command": { "node": "n1", "argv": ["BGREWRITEAOF"] } },
+            { "at": "1s", "clock": { "node": "n1", "jump": "JUMP" } },
+            { "at": "2s", "command": { "node": "n1", "argv": ["INCR", "k"] } } ] }"#;
+    for path in binaries() {
+        let missed = ["+30s", "-30s"].map(|jump| {
+            let scenario = rcsim::parse(&text.replace("JUMP", jump)).unwrap();
+            let run = binaries::run(&scenario, &Options::seeded(1), &Servers::all(&path).unwrap());
+            run.unwrap().binaries.missed_fsyncs
+        });
+        assert_eq!(missed, [0, 1], "{}", path.display());
+    }
+}

@@ -274,7 +274,7 @@ impl Shown {
         Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
-            setbacks: setbacks::count(run, &figures, &report.exchanges),
+            setbacks: setbacks::count(run, &figures, report),
             exchanges: std::mem::take(&mut report.exchanges),
             ..Shown::default()
         }

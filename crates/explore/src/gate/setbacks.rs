@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::Summary;
 use rcsim_observe::binaries::Exchange;
+use rcsim_observe::{BinaryReport, Summary};
 use rcsim_protocol::Reply;
 
 use crate::compare::RunFigures;
@@ -17,12 +17,12 @@ const UNSERVED: &str = "requests that were not served";
 const BULK_MARGIN: u64 = 10;
 
 /// The setbacks that a run has had, by their names in reports and in the files of a gate.
-pub(super) fn count(run: &Summary, figures: &RunFigures, exchanges: &[Exchange]) -> BTreeMap<String, u64> {
+pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) -> BTreeMap<String, u64> {
     let events = |name: &str| {
         debug_assert!(rcsim_observe::event_names().contains(&name), "there is no event {name}");
         run.coverage.get(name).copied().unwrap_or(0)
     };
-    let commands = |fits: fn(&Exchange) -> bool| exchanges.iter().filter(|it| fits(it)).count() as u64;
+    let commands = |fits: fn(&Exchange) -> bool| report.exchanges.iter().filter(|it| fits(it)).count() as u64;
     let counts = [
         ("full syncs", events("full-resync")),
         ("broken replication links", events("replication-down")),
@@ -30,6 +30,7 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, exchanges: &[Exchange])
         ("manual failovers that timed out", events("manual-failover-timed-out")),
         ("exits of a server", events("exited")),
         ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
+        ("late or missing fsyncs of the AOF", report.missed_fsyncs),
         ("MISCONF errors", commands(has_met_disk_error)),
         ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
         (LOST_WRITES, figures.lost),

@@ -33,6 +33,7 @@ pub(crate) struct Binaries {
     used_binaries: Vec<UsedBinary>,
     notes: Vec<String>,
     exchanges: Vec<Exchange>,
+    missed_fsyncs: u64,
     /// The first fatal error.
     error: Option<ServerError>,
 }
@@ -179,6 +180,11 @@ impl Binaries {
         self.servers.keeps_exchanges.then_some(&mut self.exchanges)
     }
 
+    /// Adds to [`BinaryReport::missed_fsyncs`].
+    pub(crate) fn count_missed_fsyncs(&mut self, count: u64) {
+        self.missed_fsyncs += count;
+    }
+
     /// Notes that a node has started a process of its binary.
     pub(crate) fn note_start(&mut self, place: Place) {
         let node = &mut self.nodes[place.index()];
@@ -271,6 +277,7 @@ impl Binaries {
         let mut report = BinaryReport::default();
         (report.binaries, report.notes) = (self.used_binaries.clone(), self.notes.clone());
         report.exchanges.clone_from(&self.exchanges);
+        report.missed_fsyncs = self.missed_fsyncs;
         for (place, node) in (0..).map(Place).zip(&self.nodes) {
             if self.servers.keeps_files && self.used_binaries.iter().any(|used| used.places.contains(&place))
             {

@@ -8,7 +8,9 @@ use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, Input, RequestId,
 use rcsim_devices::{Disk, FsyncAnswer, FsyncOp, FsyncOutcome};
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Fsync, FsyncCaller};
+use rcsim_protocol::Settings;
 
+use super::aof_syncs::{self, AofSyncs};
 use super::data_costs;
 use super::files::{self, Files};
 use super::quirks::Quirks;
@@ -25,6 +27,7 @@ pub(super) struct DiskRequests {
     closing: Vec<FileId>,
     /// Whether the next write to the disk waits for the timeline entries that are due now.
     is_next_write_postponed: bool,
+    aof_syncs: AofSyncs,
 }
 
 /// The state of a request after it has run as far as it can.
@@ -55,6 +58,44 @@ impl DiskRequests {
     /// Lets the timeline entries that are due now run before the next write to the disk. No virtual time passes.
     pub(super) fn postpone_next_write(&mut self) {
         self.is_next_write_postponed = true;
+    }
+
+    /// Follows the AOF through a request that has yet to start. Counts it if the file is closed without its fsync.
+    pub(super) fn follow_aof(
+        &mut self,
+        request: &FileRequest,
+        settings: &Settings,
+        cx: &mut HostContext<'_>,
+    ) {
+        match *request {
+            FileRequest::Write { file, .. } => {
+                self.aof_syncs.note_write(file, self.files.path(file).unwrap_or_default());
+            }
+            FileRequest::Sync { file } => _ = self.aof_syncs.remove(file),
+            FileRequest::Close { file } => {
+                let is_unsynced = self.aof_syncs.remove(file) && self.files.is_dirty(file, &cx.machine.disk);
+                let is_missed = is_unsynced && aof_syncs::limit_of(settings).is_some();
+                cx.io.binaries.count_missed_fsyncs(is_missed.into());
+            }
+            _ => {}
+        }
+    }
+
+    /// Counts the overdue fsyncs of the AOF between two iterations of the event loop. The time in which a background
+    /// thread waits for the disk is not the server's fault.
+    pub(super) fn check_aof(&mut self, settings: &Settings, cx: &mut HostContext<'_>) {
+        // A write may have failed, and the file may have been removed.
+        self.aof_syncs.retain(&|file| self.files.is_dirty(file, &cx.machine.disk));
+        let is_held_up = self.pending.values().any(|(task, _)| *task == Task::BackgroundThread);
+        let limit = aof_syncs::limit_of(settings).filter(|_| !is_held_up);
+        let overdue = self.aof_syncs.take_overdue(cx.now(), limit);
+        cx.io.binaries.count_missed_fsyncs(overdue);
+    }
+
+    /// Counts it if an orderly shutdown leaves writes to the AOF unsynced, under any `appendfsync`.
+    pub(super) fn check_aof_at_shutdown(&mut self, cx: &mut HostContext<'_>) {
+        self.aof_syncs.retain(&|file| self.files.is_dirty(file, &cx.machine.disk));
+        cx.io.binaries.count_missed_fsyncs(u64::from(!self.aof_syncs.is_empty()));
     }
 
     pub(super) fn start(

@@ -112,6 +112,19 @@ impl Files {
         }
     }
 
+    /// The path of an open file; `None` for a directory or a removed file.
+    pub(super) fn path(&self, file: FileId) -> Option<&str> {
+        match self.open.get(&file)? {
+            OpenFile::Linked(path) => Some(path.as_str()),
+            OpenFile::Unlinked(_) | OpenFile::Directory(_) => None,
+        }
+    }
+
+    /// Whether an open file has a name on the data disk, and contents that no fsync has covered.
+    pub(super) fn is_dirty(&self, file: FileId, disk: &Disk) -> bool {
+        self.path(file).is_some_and(|path| disk.is_dirty(name_on_disk(path)))
+    }
+
     /// The whole content of an open file.
     pub(super) fn content<'a>(&'a self, file: FileId, machine: &'a Machine) -> Result<&'a [u8], FileError> {
         match self.open.get(&file).ok_or(FileError::Io)? {

@@ -14,9 +14,11 @@
 //! | `replies` | decodes the replies to a client, and recognises invalid RESP |
 //! | `files` | paths, directories and open files on the host's disk |
 //! | `disk_requests` | the time that file requests take, disk faults, fsync |
+//! | `aof_syncs` | the fsyncs of the AOF that come late or never, for a gate |
 //! | `data_costs` | the time that saving and loading keys takes |
 //! | `timer` | the clocks, and the wakeups at which the binary's timeouts expire |
 
+mod aof_syncs;
 mod connections;
 mod data_costs;
 mod disk_requests;
@@ -30,7 +32,7 @@ mod timer;
 mod translator;
 
 use rcsim_binary::{
-    Binary, BinaryError, FileRequest, Input, Launch, Output, Query, SocketId, Task, Tuning, Wait,
+    Binary, BinaryError, Exit, FileRequest, Input, Launch, Output, Query, SocketId, Task, Tuning, Wait,
 };
 use rcsim_devices::{ConnId, Delivery, FsyncOp, What};
 use rcsim_engine::{Nanos, Span};
@@ -321,6 +323,7 @@ impl HostedBinary {
                 if task == Task::MainThread {
                     self.is_writing = matches!(operation, FileRequest::Write { .. });
                 }
+                self.disk_requests.follow_aof(&operation, self.server.current_settings(), cx);
                 let progress = self.disk_requests.start(request, task, operation, &mut self.quirks, cx);
                 return Ok(self.answer_of_disk(progress, cx));
             }
@@ -333,6 +336,9 @@ impl HostedBinary {
             }
             Output::Log(bytes) => cx.io.binaries.append_log(cx.place(), &bytes),
             Output::Exit(exit) => {
+                if matches!(exit, Exit::Status(0)) {
+                    self.disk_requests.check_aof_at_shutdown(cx);
+                }
                 cx.machine.crash_report = self.server.crash_report().cloned().map(Box::new);
                 cx.io.binaries.note_exit(cx.place(), cx.now(), exit);
                 cx.kill_process();
@@ -355,6 +361,7 @@ impl HostedBinary {
     fn begin_waiting(&mut self, wait: Wait, cx: &mut HostContext<'_>) {
         if wait.is_polling {
             self.end_blocking_call(cx);
+            self.disk_requests.check_aof(self.server.current_settings(), cx);
         } else {
             self.blocked_since.get_or_insert(cx.now());
         }
