@@ -326,16 +326,17 @@ impl Trial<'_> {
         self.session.traffic.start_count();
         let is_stuck = |lane: &&Lane| is_spared(lane) && !lane.works();
         let limit = HEALTHY_LIMIT.min(self.conditions.limit);
-        self.session.wait(limit, &|session| !session.traffic.lanes.iter().any(|lane| is_stuck(&lane)))?;
-        // To be slow is allowed. Without concurrency, a request for the faulty shard even holds up all others.
+        let all_work = |session: &Session<'_>| !session.traffic.lanes.iter().any(|lane| is_stuck(&lane));
+        self.session.wait(limit / 2, &all_work)?;
+        self.session.traffic.lanes.iter_mut().for_each(|lane| lane.progress.start_second_half());
+        self.session.wait(limit / 2, &all_work)?;
         let is_concurrent = self.conditions.greeting.is_concurrent;
-        let is_to_blame = |lane: &&Lane| {
-            lane.progress.last_error.is_some() || (is_concurrent && lane.progress.successes == 0)
-        };
-        let stuck = self.session.traffic.lanes.iter().filter(is_stuck).find(is_to_blame);
-        let lasting = stuck.map(|lane| self.trouble(lane, limit));
+        let stuck: Vec<&Lane> = self.session.traffic.lanes.iter().filter(is_stuck).collect();
+        let blamed = stuck.iter().find(|lane| lane.progress.still_fails(is_concurrent));
+        let lasting = blamed.map(|lane| self.trouble(lane, limit));
+        let later_error = stuck.iter().find_map(|lane| lane.progress.last_error.clone());
         let is_failure = lasting.is_some();
-        if let Some(trouble) = lasting.or(early_error) {
+        if let Some(trouble) = lasting.or(early_error).or(later_error) {
             let text = format!("after {}, another shard is healthy, but {trouble}", step.says);
             self.session.log.find(Finding { check: Check::HealthyShards, is_failure, text });
         }

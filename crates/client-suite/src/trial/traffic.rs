@@ -71,6 +71,9 @@ pub(super) struct Progress {
     pub(super) has_gap: bool,
     streak: u32,
     has_relapsed: bool,
+    /// The successes and the errors since [`Progress::start_second_half`].
+    late_successes: u32,
+    late_errors: u32,
 }
 
 #[derive(Debug)]
@@ -378,12 +381,29 @@ impl Lane {
 }
 
 impl Progress {
+    /// Half of the time that the lane gets has passed.
+    pub(super) fn start_second_half(&mut self) {
+        (self.late_successes, self.late_errors) = (0, 0);
+    }
+
+    /// Whether requests kept failing or hung in the second half. To be slow is allowed, and so is one error among
+    /// successes, because a busy machine causes both. Without concurrency, a request of another lane even holds up this one.
+    pub(super) fn still_fails(&self, is_concurrent: bool) -> bool {
+        match (self.late_errors, self.late_successes) {
+            (0, 0) => is_concurrent && (self.successes == 0 || self.last_error.is_some()),
+            (1, 0) | (2.., _) => true,
+            _ => false,
+        }
+    }
+
     fn note(&mut self, error: Option<String>) {
         if error.is_some() {
             (self.streak, self.last_error) = (0, error);
             self.has_relapsed |= self.successes > 0;
+            self.late_errors += 1;
         } else {
             (self.streak, self.successes) = (self.streak + 1, self.successes + 1);
+            self.late_successes += 1;
         }
     }
 }
@@ -431,6 +451,37 @@ mod tests {
         assert_eq!(weight(false, false, error("connection to a removed node; task ended"), true), None);
         assert_eq!(weight(false, false, error("MovedError: 3300 127.0.0.1:7001"), true), Some(true));
         assert_eq!(weight(false, true, error("MOVED 3300 127.0.0.1:7001"), false), None);
+    }
+
+    /// Judges a lane by its answers: `+` is a success, `-` an error, and `|` the middle of its time.
+    fn still_fails_after(answers: &str, is_concurrent: bool) -> bool {
+        let mut progress = Progress::default();
+        for answer in answers.chars() {
+            match answer {
+                '|' => progress.start_second_half(),
+                _ => progress.note((answer == '-').then(|| "timed out".to_owned())),
+            }
+        }
+        progress.still_fails(is_concurrent)
+    }
+
+    #[test]
+    fn one_error_among_slow_successes_is_excused_but_not_errors_that_continue() {
+        for is_concurrent in [true, false] {
+            for answers in ["+-++|++++", "--|+", "++|+-", "+|"] {
+                assert!(!still_fails_after(answers, is_concurrent), "{answers}");
+            }
+            for answers in ["-|-", "+|-", "+-|+-+-+"] {
+                assert!(still_fails_after(answers, is_concurrent), "{answers}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_lane_without_answers_hangs_unless_others_can_hold_it_up() {
+        for answers in ["|", "-|", "-+|"] {
+            assert!(still_fails_after(answers, true) && !still_fails_after(answers, false), "{answers}");
+        }
     }
 
     /// The checks that fail if a write in a seamless step ends with this result after so many milliseconds.
