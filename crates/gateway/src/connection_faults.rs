@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::Place;
+use rcsim_observe::{EventKind, Place};
 use rcsim_report::Symbol;
 
 use crate::Gateway;
@@ -27,13 +27,17 @@ pub(crate) struct ConnectionFaults {
     splitting: BTreeSet<Place>,
     /// The number of commands that a new connection to the node gets answered.
     dropping: BTreeMap<Place, u64>,
-    /// The ids of the `heal` entries that wait for their `when`.
-    awaited_heals: Vec<String>,
+    /// The ids of the `heal` entries that act in their own time: those of the scenario, and orders with a `when`.
+    awaited_heals: BTreeSet<String>,
+    /// How often these have acted.
+    heals: usize,
+    /// How often any entry had started when `heals` was counted.
+    entry_starts: u64,
 }
 
 impl ConnectionFaults {
     pub(crate) fn await_heal(&mut self, id: String) {
-        self.awaited_heals.push(id);
+        self.awaited_heals.insert(id);
     }
 }
 
@@ -150,12 +154,19 @@ impl Gateway {
         self.announce_ipv4();
     }
 
-    /// Ends the lasting faults if a `heal` with a `when` has acted.
+    /// Ends the lasting faults if an awaited `heal` has acted since the last call. One with `every` does so repeatedly.
     pub(crate) fn follow_awaited_heals(&mut self) {
-        let awaited = &mut self.connection_faults.awaited_heals;
-        let before = awaited.len();
-        awaited.retain(|id| self.simulation.has_entry_ended(id) != Some(true));
-        if awaited.len() < before {
+        let faults = &mut self.connection_faults;
+        if faults.awaited_heals.is_empty() {
+            return;
+        }
+        let starts = self.simulation.event_counts().get(EventKind::FaultStarted.name()).copied().unwrap_or(0);
+        if std::mem::replace(&mut faults.entry_starts, starts) == starts {
+            return;
+        }
+        let awaited = self.simulation.faults().into_iter().filter(|it| faults.awaited_heals.contains(&it.id));
+        let heals: usize = awaited.map(|it| it.started_ns.len()).sum();
+        if std::mem::replace(&mut faults.heals, heals) < heals {
             self.heal_connections();
         }
     }

@@ -118,6 +118,8 @@ impl Gateway {
 
     fn start_order(&mut self, line: &str) -> Result<Started, String> {
         let words: Vec<&str> = line.split_ascii_whitespace().collect();
+        // A heal that has already acted must not end the fault of this order.
+        self.follow_awaited_heals();
         let accepting_before = self.ports.accepting_instead();
         let mut started = match self.start_operation(&words) {
             Some(started) => started?,

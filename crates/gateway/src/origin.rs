@@ -193,8 +193,11 @@ impl Gateway {
         self.origin.starter.is_some()
     }
 
-    /// Adapts the ports to a cluster that has just started.
+    /// Adapts the ports to a cluster that has just started, and awaits the heals of its timeline.
     pub(crate) fn follow_new_cluster(&mut self) {
+        for entry in self.scenario.timeline.iter().filter(|entry| matches!(entry.action, Action::Heal)) {
+            self.connection_faults.await_heal(entry.id.clone());
+        }
         self.moves_nodes = moves_nodes(&self.scenario.timeline, &self.scenario.cluster.restart_changes);
         self.keep_offering_ports();
         self.update_ports();

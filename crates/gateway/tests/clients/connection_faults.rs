@@ -127,3 +127,16 @@ fn new_connections_are_dropped_after_their_commands() {
     stage.play(&["drop-connections n1 0", "heal"]);
     stage.assert_sound();
 }
+
+#[test]
+fn each_heal_of_the_scenario_ends_the_faults_that_came_before_it() {
+    let text = r#"{ "name": "x", "timeline": [{ "every": "3s", "heal": true }] }"#;
+    let scenario = rcsim_scenario::parse(text, "x.json", &rcsim_runner::vocabulary());
+    let stage = Stage::of(&scenario.unwrap_or_else(|it| panic!("{it}")));
+    for end in ["advance 3s", "advance 3s", "reset", "advance 3s"] {
+        stage.play(&["drop-connections n1 0", "pause n5 for 1ms"]);
+        assert_eq!(stage.client("n1").read_reply(), None);
+        stage.play(&[end]);
+        assert_eq!(stage.client("n1").ask("PING"), "PONG", "{end}");
+    }
+}
