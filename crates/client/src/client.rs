@@ -174,7 +174,11 @@ impl Client {
         turn: &mut ClientContext<'_, impl ClientEffects>,
     ) {
         let Some(map) = map else {
-            let why = if let Reply::Error(text) = reply { text } else { "no node serves a slot" };
+            let why: &str = match reply {
+                Reply::Error(text) => text,
+                _ if SlotMap::has_host_names(reply) => "simulated clients cannot resolve host names",
+                _ => "no node serves a slot",
+            };
             return self.map_failed(why, turn.now_ns);
         };
         self.map = map;

@@ -49,6 +49,16 @@ impl SlotMap {
         (!map.nodes.is_empty()).then_some(map)
     }
 
+    /// Whether a reply to CLUSTER SLOTS gives a master's endpoint as a host name, or as `?` for lack of one.
+    pub(crate) fn has_host_names(reply: &Reply) -> bool {
+        let Reply::Array(ranges) = reply else { return false };
+        ranges.iter().any(|range| {
+            let Reply::Array(parts) = range else { return false };
+            let [Reply::Integer(_), _, Reply::Array(master), ..] = parts.as_slice() else { return false };
+            text(master.first()).is_some_and(|host| !host.is_empty() && host.parse::<IpAddr>().is_err())
+        })
+    }
+
     /// The owner of a slot, if known.
     pub fn owner(&self, slot: Slot) -> Option<SocketAddr> {
         self.nodes.get(self.owner_index(slot.number())).copied()

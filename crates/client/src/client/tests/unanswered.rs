@@ -97,6 +97,23 @@ fn a_client_without_a_slot_map_owes_everything_and_says_why() {
 }
 
 #[test]
+fn a_slot_map_with_host_names_is_told_from_an_empty_one() {
+    let why = |ranges: Vec<Reply>| {
+        let mut driver = ClientDriver::new(|_| ());
+        driver.input(ClientEvent::Start);
+        driver.input(ClientEvent::Connected(0));
+        driver.input(ClientEvent::Reply(0, Reply::Array(ranges)));
+        driver.client.unanswered(11 * SECOND)[0].failure.why.to_string()
+    };
+    for host in ["cache-0", "?"] {
+        let master = Reply::Array(vec![Reply::bulk(host.to_owned()), Reply::Integer(6379)]);
+        let range = Reply::Array(vec![Reply::Integer(0), Reply::Integer(16383), master]);
+        assert_eq!(why(vec![range]), "no slot map: simulated clients cannot resolve host names");
+    }
+    assert_eq!(why(Vec::new()), "no slot map: no node serves a slot");
+}
+
+#[test]
 fn a_client_whose_process_stood_still_says_so() {
     let (mut driver, _) = ClientDriver::ready(patient, 1);
     driver.now_ns = 11 * SECOND;
