@@ -71,6 +71,7 @@ echo json_encode([
     'version' => Client::VERSION,
     'workloads' => ['commands', 'pipelines', 'scripts', 'blocking-reads', 'scans'],
     'concurrent' => false,
+    'resends' => true, // see the comments on setRetryLimit and retryCommandOnFailure in its RedisCluster
 ]), "\n";
 while ($line = fgets(STDIN)) {
     $request = json_decode($line, true);

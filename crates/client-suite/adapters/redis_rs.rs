@@ -37,9 +37,10 @@ async fn main() -> Outcome<()> {
     let locked = include_str!("../Cargo.lock").split("name = \"redis\"").nth(1);
     let version = locked.and_then(|entry| entry.split('"').nth(1));
     let options = cfg!(feature = "pub-sub").then_some("RESP3, which pub/sub needs");
+    // It resends: see `retries` and `overall_response_timeout` in the documentation of ClusterClientBuilder.
     println!(
         "{}",
-        json!({"client": "redis-rs", "version": version, "workloads": workloads, "options": options})
+        json!({"client": "redis-rs", "version": version, "workloads": workloads, "options": options, "resends": true})
     );
     let mut lines = BufReader::new(tokio::io::stdin()).lines();
     while let Some(line) = lines.next_line().await? {
