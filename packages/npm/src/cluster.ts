@@ -18,20 +18,7 @@ import {
   type Step,
 } from "./node.js";
 import { Server } from "./server.js";
-
-/** A length of virtual time: `"20s"` as in a scenario, or a number of milliseconds. */
-export type Span = string | number;
-
-/**
- * Whom a fault hits: a name (`"n1"`), a role (`"masters"`, `"replicas"`) or another word that scenarios know, a node
- * from `nodes()`, or the master or a replica that has a key.
- */
-export type Target = string | ClusterNode | { masterOf: Key } | { replicaOf: Key };
-
-/** Ends a fault after this virtual time. */
-export interface Lasting {
-  for: Span;
-}
+import { type Lasting, nameOf, readTargets, type Span, spanText, type Target } from "./target.js";
 
 /** The cluster that is started: by default three masters with a replica each. */
 export interface ClusterOptions {
@@ -254,7 +241,7 @@ export class Cluster implements AsyncDisposable {
     await this.#act({ cut: { from: names[0], to: names[1] }, ...lasting });
   }
 
-  /** Ends all partitions, cuts and network faults. */
+  /** Ends all partitions, cuts and network faults, and the faults that last until `heal`. */
   async heal(): Promise<void> {
     await this.#act({ heal: true });
   }
@@ -276,6 +263,31 @@ export class Cluster implements AsyncDisposable {
   /** Closes the connections of real clients to these nodes, or to `"all"`. */
   async killConnections(...targets: Target[]): Promise<void> {
     await this.#act(["kill-connections", ...readTargets(targets).names].join(" "));
+  }
+
+  /** The same by a TCP reset. */
+  async resetConnections(...targets: Target[]): Promise<void> {
+    await this.#act(["kill-connections", ...readTargets(targets).names, "rst"].join(" "));
+  }
+
+  /** Breaks each open connection to these nodes in the middle of its next reply. */
+  async truncateReplies(...targets: Target[]): Promise<void> {
+    await this.#act(["truncate-replies", ...readTargets(targets).names].join(" "));
+  }
+
+  /** Delivers the replies of these nodes in pieces, until `heal`. */
+  async splitReplies(...targets: Target[]): Promise<void> {
+    await this.#act(["split-replies", ...readTargets(targets).names].join(" "));
+  }
+
+  /** Makes these nodes close each new connection `after` so many commands, until `heal`. */
+  async dropConnections(target: Target, { after = 0 }: { after?: number } = {}): Promise<void> {
+    await this.#act(`drop-connections ${nameOf(target)} ${String(after)}`);
+  }
+
+  /** Shows real clients the nodes at `::ffff:127.0.0.1`, until `heal`. */
+  async announceIpv6(): Promise<void> {
+    await this.#act("announce-ipv6");
   }
 
   /**
@@ -546,42 +558,9 @@ function addressesOf(description: Description): Address[] {
   return description.nodes.map(({ host, port }) => ({ host, port }));
 }
 
-function nameOf(target: Target): string {
-  return readTargets([target]).names.join(" ");
-}
-
-function readTargets(targets: (Target | Lasting)[]): { names: string[]; lasting: { for?: string } } {
-  const names: string[] = [];
-  const lasting: { for?: string } = {};
-  for (const target of targets) {
-    if (typeof target === "string") {
-      names.push(target);
-    } else if ("name" in target) {
-      names.push(target.name);
-    } else if ("masterOf" in target) {
-      // By slot, because a key may have any bytes.
-      names.push(`master-of:${String(keySlot(target.masterOf))}`);
-    } else if ("replicaOf" in target) {
-      names.push(`replica-of:master-of:${String(keySlot(target.replicaOf))}`);
-    } else if ("for" in target) {
-      lasting.for = spanText(target.for);
-    } else {
-      throw new TypeError(`${JSON.stringify(target)} is no target; { masterOf: "key" } is one`);
-    }
-  }
-  if (names.length === 0) {
-    throw new TypeError('name a node, such as "n1" or { masterOf: "key" }');
-  }
-  return { names, lasting };
-}
-
 function falseIfNotReached(error: unknown): false {
   if (error instanceof NotReachedError) {
     return false;
   }
   throw error;
-}
-
-function spanText(span: Span): string {
-  return typeof span === "string" ? span : `${String(Math.round(span * 1000))}us`;
 }

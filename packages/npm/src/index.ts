@@ -16,12 +16,9 @@ export {
   type Cluster,
   type ClusterOptions,
   type InjectOptions,
-  type Lasting,
   type NewAddress,
   type Rollout,
   type RolloutOptions,
-  type Span,
-  type Target,
   startCluster,
 } from "./cluster.js";
 export { NotReachedError, OrderError, RcsimError, ServerError } from "./errors.js";
@@ -35,3 +32,4 @@ export {
   type Step,
   keySlot,
 } from "./node.js";
+export type { Lasting, Span, Target } from "./target.js";

@@ -312,6 +312,21 @@ def test_a_client_meets_faults_and_its_activity_is_counted(redis_cluster: rcsim.
     assert (n1.errors["TRYAGAIN"], n1.errors["ASK"]) == (1, 1)
 
 
+def test_connections_break_in_several_ways(redis_cluster: rcsim.Cluster) -> None:
+    with socket.create_connection((redis_cluster.host, redis_cluster.port)) as connection:
+        connection.sendall(b"PING\r\n")
+        connection.recv(99)
+        redis_cluster.truncate_replies(master_of="b")
+        redis_cluster.kill_connections("n1", rst=True)
+        with pytest.raises(ConnectionResetError):
+            connection.recv(99)
+    redis_cluster.split_replies("n2")
+    redis_cluster.drop_connections("n3", after=2)
+    story = redis_cluster.story()
+    for words in ["next reply on each connection to n1", "replies of n2 in pieces", "to n3 after 2 commands"]:
+        assert words in story
+
+
 def test_the_master_of_a_key_is_the_one_that_a_fault_hits(redis_cluster: rcsim.Cluster) -> None:
     redis_cluster.pause("n1")
     redis_cluster.until("promoted")

@@ -282,3 +282,17 @@ test("a client meets faults, and its activity is counted", async (t) => {
   const { n1 } = await own.activity();
   assert.deepEqual([n1.connections, n1.openConnections, n1.lostReplies, n1.errors.ASK], [3, 1, 1, 1]);
 });
+
+test("connections break in several ways", async (t) => {
+  const own = await startCluster({ speed: 0 });
+  t.after(() => own.close());
+  const socket = connect(own.port, own.host);
+  socket.write("PING\r\n");
+  await once(socket, "data");
+  await own.truncateReplies({ masterOf: "b" });
+  const [[error]] = await Promise.all([once(socket, "error"), own.resetConnections("n1")]);
+  assert.equal(error.code, "ECONNRESET");
+  await own.splitReplies("n2");
+  await own.dropConnections("n3", { after: 2 });
+  assert.match(await own.story(), /next reply on each connection to n1.*n2 in pieces.*to n3 after 2 commands/s);
+});

@@ -250,7 +250,7 @@ class Cluster:
         self._act({"cut": {"from": _name(source), "to": _name(target)}}, for_)
 
     def heal(self) -> None:
-        """Ends all partitions, cuts and network faults."""
+        """Ends all partitions, cuts and network faults, and the faults that last until `heal`."""
         self._act({"heal": True})
 
     def lose_reply(self, command: str, key: str | None = None, nth: int = 1) -> None:
@@ -284,9 +284,29 @@ class Cluster:
         when = {"command": command, "nth": nth, **({} if key is None else {"key": key})}
         self._act({"when": when, "reply": reply, "count": count, **({} if node is None else {"node": _name(node)})})
 
-    def kill_connections(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
-        """Closes the connections of real clients to these nodes, or to `"all"`."""
-        self._act(" ".join(["kill-connections", *_targets(nodes, master_of, replica_of)]))
+    def kill_connections(
+        self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None, rst: bool = False
+    ) -> None:
+        """Closes the connections of real clients to these nodes, or to `"all"`; with `rst`, by a TCP reset."""
+        self._act(" ".join(["kill-connections", *_targets(nodes, master_of, replica_of), *(["rst"] if rst else [])]))
+
+    def truncate_replies(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
+        """Breaks each open connection to these nodes in the middle of its next reply."""
+        self._act(" ".join(["truncate-replies", *_targets(nodes, master_of, replica_of)]))
+
+    def split_replies(self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None) -> None:
+        """Delivers the replies of these nodes in pieces, until `heal`."""
+        self._act(" ".join(["split-replies", *_targets(nodes, master_of, replica_of)]))
+
+    def drop_connections(
+        self, *nodes: Target, master_of: Key | None = None, replica_of: Key | None = None, after: int = 0
+    ) -> None:
+        """Makes these nodes close each new connection `after` so many commands, until `heal`."""
+        self._act(" ".join(["drop-connections", *_targets(nodes, master_of, replica_of), str(after)]))
+
+    def announce_ipv6(self) -> None:
+        """Shows real clients the nodes at `::ffff:127.0.0.1`, until `heal`."""
+        self._act("announce-ipv6")
 
     def situation(self, name: str, key: str = "b") -> Iterator[Step]:
         """Plays a situation on the shard of a key, and yields after each step so that the test can use its client.
