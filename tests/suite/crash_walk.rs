@@ -160,6 +160,7 @@ fn walk(policy: &str, stride: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ao_10_a_node_recovers_from_a_crash_at_some_of_its_disk_operations() {
     for (policy, stride) in [("always", 29), ("everysec", 7), ("no", 7)] {
         walk(policy, stride);

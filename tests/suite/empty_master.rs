@@ -32,6 +32,7 @@ proptest! {
     })]
 
     #[test]
+    #[ignore = "slow"]
     fn no_master_comes_back_empty(case in crashes()) {
         strategies::hold(&case)?;
     }

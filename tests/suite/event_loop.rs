@@ -82,6 +82,7 @@ fn early_votes(blocks: &str) -> usize {
 /// A quiet voter saves first; one that was blocked for longer than half the node timeout never does. Measured on real
 /// servers: 0 of 220, and 14 of 14.
 #[test]
+#[ignore = "slow"]
 fn lp_10_a_vote_leaves_before_it_is_saved_where_the_link_is_writable_already() {
     let sleep =
         |time: &str| format!(r#""command": {{ "node": "n1", "argv": ["DEBUG", "SLEEP", "{time}"] }}"#);

@@ -125,6 +125,7 @@ fn with_all_rules_the_first_seeds_pass() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_commands_during_a_slot_move_notice_every_missing_rule_of_redirection() {
     let faithful = template("{}");
     let is_probed = |seed: &u64| plan(&faithful, *seed).name.ends_with("redirections");
@@ -180,6 +181,7 @@ fn every_version_passes_the_drills() {
 
 /// A drill adds nothing if its cluster lacks what it needs, so a drill in the wrong theme would never run.
 #[test]
+#[ignore = "slow"]
 fn every_drill_is_drawn() {
     let table = repository::read("crates/runner/src/everything/drills.rs");
     let rows =

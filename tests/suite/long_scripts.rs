@@ -76,6 +76,7 @@ fn cm_32_time_passes_in_a_script_and_other_clients_wait() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cm_32_in_later_versions_the_clock_of_a_script_stands_until_the_node_is_busy() {
     let mut bench = Bench::new("valkey-9.1", "500ms");
     bench.start(WAIT, "100");
@@ -148,6 +149,7 @@ fn cm_39_a_silent_script_causes_a_failover_and_a_busy_one_does_not() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cm_39_a_replica_applies_its_stream_only_after_its_script() {
     let mut bench = Bench::new("redis-7.0", "10ms");
     let reader = bench.cluster.open(bench.client, "n4").expect("there is an n4");

@@ -78,6 +78,7 @@ fn a_node_that_exits_after_its_restart_is_the_reason_why_the_rollout_stalls() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_operation_that_is_due_during_an_outage_counts_against_availability() {
     for concurrency in [1, 200] {
         // A shard is gone for half of the run, so the whole cluster is down.

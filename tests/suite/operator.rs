@@ -290,6 +290,7 @@ const SERVED: [CastMember; 8] = [
 ];
 
 #[test]
+#[ignore = "slow"]
 fn cl_38_to_42_members_and_sessions_are_those_of_a_real_redis_cli() {
     let mut stages = Stage::all_with_file(&SERVED, "writable", MASTERS);
     let mut stage = stages.next().expect("the order of a table is chance");

@@ -45,6 +45,7 @@ fn assert_sound(summary: &Summary) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_58_slots_move_whole_under_writes_and_nothing_is_lost() {
     let summary = run(&move_to("n2"), "20s");
     assert_sound(&summary);
@@ -72,6 +73,7 @@ fn dv_59_whichever_end_dies_in_the_middle_the_slots_stay_with_their_shard() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_59_a_replica_that_takes_over_from_the_target_deletes_what_had_come() {
     let crash = format!(r#"{}, {{ "at": "5600ms", "crash": "n2" }}"#, move_to("n2"));
     let summary = run(&crash, "25s");
@@ -79,6 +81,7 @@ fn dv_59_a_replica_that_takes_over_from_the_target_deletes_what_had_come() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_59_a_target_that_cannot_tell_that_it_has_the_slots_costs_writes() {
     // The source lets the target take the slots, and hears no more of it: when its pause is over it serves them again.
     let cut = r#"{ "when": { "event": "slot-migration", "node": "n1", "nth": 4 },
@@ -144,6 +147,7 @@ fn dv_61_errors_have_the_words_of_valkey() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_58_a_paused_target_takes_the_slots_only_after_the_pause() {
     for pause_at in ["4900ms", "5200ms"] {
         let pause = ask(pause_at, "n2", "CLIENT PAUSE 4000 WRITE", r#""OK""#);

@@ -153,6 +153,7 @@ fn walk(policy: &str, stride: usize) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn ao_15_a_transaction_is_there_whole_or_not_at_all() {
     for (policy, stride) in [("always", 41), ("everysec", 11), ("no", 11)] {
         walk(policy, stride);

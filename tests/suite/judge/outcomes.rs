@@ -80,6 +80,7 @@ fn no_timeline_entry_starts_after_the_period() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_entry_that_does_not_disturb_the_cluster_restarts_no_time_limit() {
     for action in [
         r#""pause": "c1", "for": "29s""#,

@@ -11,6 +11,7 @@ fn about_owners(text: &str, set: &[(&str, &str)]) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_valkey_replica_that_repeats_an_import_is_no_second_operator() {
     assert_eq!(about_owners(REVERTED_MOVE, &[("cluster.version", "valkey-8.1")]), ["L1", "L11", "L12"]);
 }

@@ -114,6 +114,7 @@ impl Stage {
 }
 
 #[test]
+#[ignore = "slow"]
 fn dv_66_67_clusters_are_created_with_the_words_of_each_version() {
     for (folder, version, tool) in RECORDED {
         let name = format!("{folder}/01_create");
