@@ -300,6 +300,11 @@ mod tests {
     }
 
     #[test]
+    fn at_real_speed_the_gateway_does_not_sleep_for_a_reply_that_is_almost_due() {
+        assert_eq!(Pace::times(1).wait(SECOND_NS / 1_000, true), Duration::ZERO);
+    }
+
+    #[test]
     fn time_on_demand_does_not_stand_still_after_a_fast_forward() {
         let mut pace = Pace::on_demand();
         let reached_ns = pace.due_ns(0, true);

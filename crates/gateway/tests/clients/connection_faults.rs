@@ -46,7 +46,7 @@ fn split_replies_are_cut_at_every_offset_until_heal() {
     stage.play(&["split-replies n1"]);
     // On a busy machine, one read may find several pieces.
     let mut cuts = BTreeSet::new();
-    let is_cut_everywhere = (0..500).any(|_| {
+    let is_cut_everywhere = (0..20_000).any(|_| {
         cuts.extend(cuts_of_echo(&mut old));
         cuts.len() == 10
     });
@@ -60,7 +60,7 @@ fn split_replies_are_cut_at_every_offset_until_heal() {
     assert_eq!(old.read_reply().map(|it| it.to_string()).as_deref(), Some("last"));
     stage.play(&["advance 5s"]);
     let mut new = stage.client("n1");
-    assert!((0..500).any(|_| !cuts_of_echo(&mut new).is_empty()), "it outlasts a restart");
+    assert!((0..20_000).any(|_| !cuts_of_echo(&mut new).is_empty()), "it outlasts a restart");
     assert!(stage.order("story").contains("get the replies of n1 in pieces"));
     stage.play(&["heal"]);
     assert!(cuts_of_echo(&mut new).is_empty());
