@@ -291,6 +291,41 @@ fn a_trace_that_cannot_be_written_is_told_before_the_run() {
     assert!(ended.stderr.contains("cannot write Cargo.toml/trace.ndjson"), "{}", ended.stderr);
 }
 
+/// Waits until a command catches SIGINT, and has then computed for a while. It installs the handler before it reads the
+/// scenario, and a Ctrl-C in between ends it without results.
+#[cfg(unix)]
+fn wait_until_simulating(id: u32) {
+    use std::thread::sleep;
+    use std::time::Duration;
+
+    if !cfg!(target_os = "linux") {
+        sleep(Duration::from_millis(500));
+        return;
+    }
+    let read = |name: &str| fs::read_to_string(format!("/proc/{id}/{name}")).expect("the process exists");
+    let catches_sigint = || {
+        let status = read("status");
+        let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).expect("a mask");
+        (u64::from_str_radix(mask.trim(), 16).expect("a number") & 0b10) != 0
+    };
+    // User and system time are the fields 14 and 15, in steps of 10 ms.
+    let processor_ms = || {
+        let stat = read("stat");
+        let fields = stat.rsplit_once(") ").expect("a name").1.split(' ');
+        fields.skip(11).take(2).map(|ticks| 10 * ticks.parse::<u64>().expect("a number")).sum::<u64>()
+    };
+    let wait_for = |what: &str, holds: &dyn Fn() -> bool| {
+        let has_happened = (0..6_000).any(|_| {
+            sleep(Duration::from_millis(10));
+            holds()
+        });
+        assert!(has_happened, "{what}");
+    };
+    wait_for("it catches SIGINT", &catches_sigint);
+    let before_ms = processor_ms();
+    wait_for("it computes", &|| processor_ms() >= before_ms + 200);
+}
+
 #[cfg(unix)]
 #[test]
 fn ctrl_c_is_reported_with_the_partial_results() {
@@ -303,7 +338,7 @@ fn ctrl_c_is_reported_with_the_partial_results() {
     {
         let child = command(&arguments).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
         let child = child.expect("the binary starts");
-        std::thread::sleep(std::time::Duration::from_millis(500));
+        wait_until_simulating(child.id());
         let kill = std::process::Command::new("kill").args(["-INT", &child.id().to_string()]).status();
         assert!(kill.is_ok_and(|status| status.success()));
         let ended: CommandOutput = child.wait_with_output().expect("the command ends").into();

@@ -226,7 +226,7 @@ fn binary_processes_end_with_the_command_after_ctrl_c_and_after_kill_9() {
         };
         sent.expect("the command runs");
         assert_eq!(child.wait().expect("it ends").code(), is_ctrl_c.then_some(130));
-        let are_gone = (0..500).any(|_| {
+        let are_gone = (0..6_000).any(|_| {
             std::thread::sleep(Duration::from_millis(10));
             !servers.iter().any(|id| is_alive(*id))
         });

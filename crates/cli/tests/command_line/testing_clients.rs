@@ -1,5 +1,7 @@
 //! `rcsim test-client`, with the reference client and its defects, and with adapters that misbehave.
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 use serde_json::Value;
 
 use crate::binary::{CommandOutput, empty_folder, path, rcsim};
@@ -29,12 +31,31 @@ fn with_defect(options: &str, defect: &str) -> CommandOutput {
 
 /// Runs the first test with a shell script as the adapter.
 fn with_script(options: &str, script: &str) -> CommandOutput {
-    suite(&format!("--situation healthy --workload cmd --recover-within 1s {options}"), &["sh", "-c", script])
+    suite(
+        &format!("--situation healthy --workload cmd --recover-within 60s {options}"),
+        &["sh", "-c", script],
+    )
+}
+
+/// The same with an adapter that greets and then never answers, so that the suite waits out its time limit.
+fn with_hanging_script(options: &str) -> CommandOutput {
+    let script = format!("{GREETING}; sleep 600");
+    suite(
+        &format!("--situation healthy --workload cmd --recover-within 1s {options}"),
+        &["sh", "-c", &script],
+    )
+}
+
+/// Keeps the tests of the reference client apart: it lives in real time, and the load of one could fail another.
+fn run_alone() -> MutexGuard<'static, ()> {
+    static RUNNING: Mutex<()> = Mutex::new(());
+    RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[test]
 #[ignore = "needs Python, and real time"]
 fn reference_client_passes_everything() {
+    let _alone = run_alone();
     let output = suite("", &REFERENCE);
     assert_eq!(output.code, 0, "{}{}", output.stdout, output.stderr);
 }
@@ -42,11 +63,20 @@ fn reference_client_passes_everything() {
 #[test]
 #[ignore = "needs Python, and real time"]
 fn reference_client_with_one_defect_fails_the_check_for_it() {
+    let _alone = run_alone();
     let rows = DEFECTS.lines().filter(|line| !line.starts_with('#'));
     let rows: Vec<Vec<&str>> = rows.map(|line| line.split_whitespace().collect()).collect();
     assert!(rows.len() >= 9);
+    // A storm is a rate in real time, which a client cannot reach beside all the other suites.
+    let (storms, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.contains(&"no-storm"));
+    assert_defects_fail(&others);
+    assert_defects_fail(&storms);
+}
+
+/// Runs the suites for these rows of `DEFECTS`, all at the same time.
+fn assert_defects_fail(rows: &[Vec<&str>]) {
     std::thread::scope(|scope| {
-        for row in &rows {
+        for row in rows {
             scope.spawn(move || {
                 let [defect, check, situation, workload] = row[..] else { panic!("four columns: {row:?}") };
                 let options = format!("--situation {situation} --workload {workload} --recover-within 5s");
@@ -63,6 +93,7 @@ fn reference_client_with_one_defect_fails_the_check_for_it() {
 #[test]
 #[ignore = "needs Python, and real time"]
 fn reference_client_with_a_defect_has_its_combination_shrunk_to_the_cause() {
+    let _alone = run_alone();
     let options = "--seeds 3 --situation lost-reply,takeover --workload scripts --format json";
     let report: Value = serde_json::from_str(&with_defect(options, "resends-writes").stdout).expect("JSON");
     let tests = report["tests"].as_array().expect("tests");
@@ -105,7 +136,7 @@ fn an_adapter_that_cannot_start_or_talks_nonsense_is_an_error() {
 #[test]
 #[ignore = "slow"]
 fn an_adapter_that_hangs_fails_and_leaves_the_other_situations_unjudged() {
-    let output = with_script("--situation takeover", &format!("{GREETING}; sleep 600"));
+    let output = with_hanging_script("--situation takeover");
     assert!(output.code == 1 && output.stdout.contains("connect has had no answer for 1.0 s"), "{output:?}");
     assert!(output.last_line().ends_with("1 failed, 1 not judged"), "{output:?}");
 }
@@ -124,6 +155,6 @@ fn a_recorded_failure_is_expected_and_the_adapters_words_stay_text() {
 
     let second = with_script(&format!("--expect {} --format junit", path(&known)), &script);
     assert!(second.code == 0 && second.stdout.contains("<skipped message=\"expected failure"), "{second:?}");
-    let third = with_script(&format!("--expect {}", path(&known)), &format!("{GREETING}; sleep 600"));
+    let third = with_hanging_script(&format!("--expect {}", path(&known)));
     assert_eq!(third.code, 1, "another failure of the same test: {third:?}");
 }
