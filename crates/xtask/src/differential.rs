@@ -290,7 +290,9 @@ impl CommandSides {
             // The node may drop the replica, which sends no ACKs, while `repl-timeout` is being compared.
             let Some(real) = self.real.get_mut(connection as usize) else { continue };
             // One that does not want the reply to QUIT stays open in 7.0.15, and is not listened to any more.
-            if !real.is_closed() && !command.is(0, "quit") {
+            if command.is(0, "quit") {
+                real.wait_after_quit().map_err(|text| ReplyDifference::new(command, text))?;
+            } else if !real.is_closed() {
                 let text = self.with_trail(&format!("only the node has closed connection {connection}"));
                 return Err(ReplyDifference::new(command, text));
             }

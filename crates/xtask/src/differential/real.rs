@@ -25,7 +25,9 @@ const PROFILES: &[(&str, Version)] = &[
 /// The error of a closed connection.
 const END: &str = "came the end";
 /// How long a reply may take.
-const PATIENCE: Duration = Duration::from_secs(3);
+const PATIENCE: Duration = Duration::from_secs(60);
+/// How long to wait for the end of a connection that may stay open.
+const QUIT_PATIENCE: Duration = Duration::from_secs(3);
 
 /// The program of a real server.
 #[derive(Clone, Debug)]
@@ -138,6 +140,13 @@ impl RedisClient {
     /// Whether the server has closed it, and no whole reply came before that.
     pub(super) fn is_closed(&mut self) -> bool {
         self.read().is_err_and(|trouble| trouble == END)
+    }
+
+    /// Gives the server a short time to close it after QUIT. Later reads have the same short timeout.
+    pub(super) fn wait_after_quit(&mut self) -> Result<(), String> {
+        self.stream.set_read_timeout(Some(QUIT_PATIENCE)).map_err(|error| format!("cannot wait: {error}"))?;
+        drop(self.read());
+        Ok(())
     }
 
     pub(super) fn ask(&mut self, command: &Command) -> Result<Reply, String> {

@@ -67,8 +67,17 @@ pub(super) fn compile(definitions: &str, body: &str, flags: &[&str]) -> Temporar
 }
 
 pub(super) fn start_with(program: &Path, launch: Launch) -> Hosts {
+    start_executable(Executable::open(program).unwrap().0, launch)
+}
+
+/// Starts a program that hangs on purpose, with a watchdog that gives up early.
+pub(super) fn start_hanging(program: &Path) -> Hosts {
     let (mut executable, _) = Executable::open(program).unwrap();
     executable.spin_limit = Duration::from_millis(200);
+    start_executable(executable, launch(0, ""))
+}
+
+fn start_executable(executable: Executable, launch: Launch) -> Hosts {
     let executable = Arc::new(executable);
     let mut hosts = Hosts::default();
     hosts.add(Box::new(Server::start(&executable, "program", launch).unwrap()));
@@ -145,7 +154,8 @@ fn starting_programs_and_loading_modules_are_refused() {
 
 #[test]
 fn the_watchdog_ends_a_spinning_program_and_keeps_its_last_words() {
-    let hosts = start("", r#"write(1, "spinning", 8); for (;;);"#);
+    let mut hosts = start_hanging(&compile("", r#"write(1, "spinning", 8); for (;;);"#, &[]).0);
+    hosts.run_for(0).unwrap();
     assert_eq!(finish(hosts), ("spinning".to_owned(), Some(Exit::Spinning)));
 }
 

@@ -8,7 +8,7 @@ use rcsim_binary::{Exit, Query};
 use rcsim_preload::channel::{Channel, request};
 
 use super::host::{Hosts, MS, launch};
-use super::programs::{Temporary, compile, group_of, start_with};
+use super::programs::{Temporary, compile, group_of, start_hanging, start_with};
 
 /// `variable()` finds the library's pointer to the channel, and `AT` is a field of the channel.
 const FINDER: &str = r#"
@@ -29,7 +29,7 @@ char **variable(void) { char **found; dl_iterate_phdr(visit, &found); return fou
 #define AT(type, offset) (*(volatile type *)(*variable() + (offset)))
 "#;
 
-fn start(definitions: &str, body: &str) -> Hosts {
+fn compile_with_finder(definitions: &str, body: &str) -> Temporary {
     let constants = [
         ("SIZE", size_of::<Channel>()),
         ("DRIVER", std::process::id() as usize),
@@ -40,12 +40,19 @@ fn start(definitions: &str, body: &str) -> Hosts {
         ("CALLS", offset_of!(Channel, mailbox.calls.length)),
     ];
     let constants = constants.map(|(name, value)| format!("#define {name} {value}L\n")).concat();
-    start_with(&compile(&format!("{constants}{FINDER}{definitions}"), body, &["-rdynamic"]).0, launch(0, ""))
+    compile(&format!("{constants}{FINDER}{definitions}"), body, &["-rdynamic"])
+}
+
+fn start(body: &str) -> Hosts {
+    start_with(&compile_with_finder("", body).0, launch(0, ""))
 }
 
 /// Runs a program that must end the run with an error, and leave no process behind.
 fn assert_error(body: &str, expected: &str) {
-    let mut hosts = start("", body);
+    assert_ends_with_error(start(body), body, expected);
+}
+
+fn assert_ends_with_error(mut hosts: Hosts, body: &str, expected: &str) {
     let id = hosts.all[0].process.real_process_id();
     let error = hosts.run_for(1000 * MS).expect_err(body).to_string();
     assert!(error.contains(expected), "{body}: {error}");
@@ -75,7 +82,8 @@ fn a_library_that_has_lost_its_channel_cannot_reach_the_machine() {
         "bypassed the simulation",
     );
     assert!(!real.0.exists());
-    assert_error("int word = 0; *variable() = 0; syscall(SYS_futex, &word, 0, 0, 0);", "wait for each other");
+    let body = "int word = 0; *variable() = 0; syscall(SYS_futex, &word, 0, 0, 0);";
+    assert_ends_with_error(start_hanging(&compile_with_finder("", body).0), body, "wait for each other");
 }
 
 #[test]
@@ -105,7 +113,7 @@ fn garbage_arguments_fail_as_on_linux() {
            nanosleep(&forever, 0);"#,
         request::FAULT
     );
-    let mut hosts = start("", &body);
+    let mut hosts = start(&body);
     hosts.run_for(1000 * MS).unwrap();
     assert_eq!((hosts.all[0].log.as_str(), hosts.all[0].exit), ("1 1 1\n", None::<Exit>));
 }
@@ -113,8 +121,8 @@ fn garbage_arguments_fail_as_on_linux() {
 #[test]
 fn a_query_that_makes_calls_forever_is_an_error() {
     let definitions = "int isPausedActions(void) { for (;;) getuid(); }";
-    let mut hosts =
-        start(definitions, "struct epoll_event event; epoll_wait(epoll_create1(0), &event, 1, 9);");
+    let body = "struct epoll_event event; epoll_wait(epoll_create1(0), &event, 1, 9);";
+    let mut hosts = start_hanging(&compile_with_finder(definitions, body).0);
     hosts.run_for(0).unwrap();
     assert_eq!(hosts.all[0].process.query(Query::WritesPaused), None);
     assert!(hosts.run_for(1000 * MS).unwrap_err().to_string().contains("hung in a query"));
