@@ -18,7 +18,9 @@ python3 -m venv "$place/tools"
 python3 -m venv "$place/user"
 export PATH="$place/tools/bin:$PATH" PIP_DISABLE_PIP_VERSION_CHECK=1
 export CARGO_TARGET_DIR="$root/target"
-pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' wheel pytest hypothesis redis valkey valkey-glide
+# The tests depend on how these shrink and retry.
+libraries=(hypothesis==6.179.0 redis==8.2.1 valkey==6.2.0)
+pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' wheel pytest "${libraries[@]}" valkey-glide
 
 # maturin has no option for this, so it writes only the metadata.
 pack_with_binary() {
@@ -69,5 +71,5 @@ tar -xzf "$root"/target/wheels/rcsim-*.tar.gz
 # The tests must find the binary in the package.
 unset RCSIM_BINARY
 
-user/bin/pip install --quiet "$(echo "$root"/target/wheels/rcsim-*.whl)[pytest,hypothesis]" pytest-xdist redis valkey
+user/bin/pip install --quiet "$(echo "$root"/target/wheels/rcsim-*.whl)[pytest,hypothesis]" pytest-xdist "${libraries[@]}"
 user/bin/pytest tests "$@"
