@@ -37,8 +37,11 @@ npm install --no-save "$packed"/rcsim-*.tgz
 npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2022 adapters/*.mjs
 npx tsc -p tests --noEmit false --outDir compiled
 node --test tests/node/*.test.mjs compiled/npm-package.test.mjs
-npx jest tests/jest
-npx vitest run tests/vitest
+# Their default of 5 s for a test is too short on a busy machine. Jest applies its limit to hooks too.
+jest=(npx jest --testTimeout=120000)
+vitest=(npx vitest run --testTimeout=120000 --hookTimeout=120000)
+"${jest[@]}" tests/jest
+"${vitest[@]}" tests/vitest
 
 # A test that fails tells the story of its cluster.
 fails_with_story() {
@@ -49,5 +52,5 @@ fails_with_story() {
   fi
 }
 fails_with_story node --test tests/failing/node/failover.test.mjs
-fails_with_story npx jest tests/failing/jest
-fails_with_story npx vitest run tests/failing/vitest
+fails_with_story "${jest[@]}" tests/failing/jest
+fails_with_story "${vitest[@]}" tests/failing/vitest

@@ -75,6 +75,7 @@ def test_keys_and_blocking_reads_follow_the_clock_of_this_machine(redis_cluster:
 # ---- lost writes and replies -----------------------------------------------------------------------------------------
 
 
+@pytest.mark.redis_cluster(speed=0)
 def test_a_write_on_the_minority_side_is_lost_and_named(redis_cluster: rcsim.Cluster) -> None:
     client = connect(redis_cluster)
     client.set("order", "new")

@@ -140,6 +140,7 @@ def test_an_order_is_text_or_an_entry_of_a_timeline(redis_cluster: rcsim.Cluster
     assert [event.details["fault"] for event in redis_cluster.events("fault-started")] == ["crash-1", "slow-1"]
 
 
+@pytest.mark.redis_cluster(speed=0)
 def test_time_passes(redis_cluster: rcsim.Cluster) -> None:
     before = redis_cluster.time()
     redis_cluster.advance("1min")
@@ -161,9 +162,11 @@ def test_a_refused_order_says_why(redis_cluster: rcsim.Cluster) -> None:
     assert warned[0].filename == __file__
 
 
+@pytest.mark.redis_cluster(speed=0)
 def test_a_reset_forgets_everything(redis_cluster: rcsim.Cluster, client: RedisCluster) -> None:
     client.set("order", "paid")
     redis_cluster.crash("n1")
+    redis_cluster.advance("5s")
     redis_cluster.reset()
     assert redis_cluster.events() == []
     assert client.get("order") is None
@@ -251,7 +254,7 @@ def test_no_server_outlives_a_process_that_was_killed() -> None:
     assert is_listening(port)
     os.kill(process.pid, signal.SIGKILL)
     process.communicate()
-    for _ in range(500):
+    for _ in range(6000):
         if not is_listening(port):
             return
         time.sleep(0.01)

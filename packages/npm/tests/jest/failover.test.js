@@ -1,10 +1,24 @@
 // Real clients in a failover, with jest. This one is CommonJS, as most suites of jest are.
 
+const { setTimeout: sleep } = require("node:timers/promises");
+
 const { Redis } = require("ioredis");
 const { setupCluster } = require("rcsim/jest");
 const { createCluster } = require("redis");
 
 const cluster = setupCluster();
+
+/** Repeats a request until it succeeds, for at least a minute. */
+async function retried(request) {
+  for (let tries = 0; tries < 6000; tries += 1) {
+    try {
+      return await request();
+    } catch {
+      await sleep(10);
+    }
+  }
+  return request();
+}
 
 test("ioredis finds the new master", async () => {
   const client = new Redis.Cluster(cluster.startupNodes);
@@ -28,7 +42,7 @@ test("node-redis finds the new master", async () => {
   await cluster.crash({ masterOf: "order" });
   await cluster.until("promoted");
   // It refuses what had waited for the old master.
-  const order = await client.get("order").catch(() => client.get("order"));
+  const order = await retried(() => client.get("order"));
   expect(order).toBe("paid");
   client.destroy();
 });

@@ -10,7 +10,7 @@ import { applyFault, faults } from "rcsim/fast-check";
 
 let cluster;
 before(async () => {
-  cluster = await startCluster({ date: "machine" });
+  cluster = await startCluster({ speed: 0, date: "machine" });
 });
 beforeEach(() => cluster.reset());
 after(() => cluster.close());

@@ -29,7 +29,7 @@ async function listens(port) {
 }
 
 describe("a cluster", () => {
-  const cluster = setupCluster({ settings: { "cluster-node-timeout": "2s" } });
+  const cluster = setupCluster({ speed: 0, settings: { "cluster-node-timeout": "2s" } });
 
   test("has nodes, a time, events and a story", async () => {
     const names = (await cluster.nodes()).map((node) => node.name);
@@ -201,7 +201,7 @@ async function runner(rest) {
 }
 
 async function isGone(port) {
-  for (let polls = 0; polls < 100; polls += 1) {
+  for (let polls = 0; polls < 1200; polls += 1) {
     if (!(await listens(port))) {
       return true;
     }

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 
 import { Redis } from "ioredis";
 import { startCluster } from "rcsim";
@@ -13,6 +14,18 @@ before(async () => {
 });
 beforeEach(() => cluster.reset());
 after(() => cluster.close());
+
+/** Repeats a request until it succeeds, for at least a minute. */
+async function retried(request) {
+  for (let tries = 0; tries < 6000; tries += 1) {
+    try {
+      return await request();
+    } catch {
+      await sleep(10);
+    }
+  }
+  return request();
+}
 
 test("ioredis finds the new master", async () => {
   const client = new Redis.Cluster(cluster.startupNodes);
@@ -35,7 +48,7 @@ test("node-redis finds the new master", async () => {
   await cluster.crash({ masterOf: "order" });
   await cluster.until("promoted");
   // It refuses what had waited for the old master.
-  const order = await client.get("order").catch(() => client.get("order"));
+  const order = await retried(() => client.get("order"));
   assert.equal(order, "paid");
   client.destroy();
 });

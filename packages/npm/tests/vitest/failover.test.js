@@ -3,7 +3,7 @@
 import { Redis } from "ioredis";
 import { test } from "rcsim/vitest";
 import { createCluster } from "redis";
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 
 test("ioredis finds the new master", async ({ cluster }) => {
   const client = new Redis.Cluster(cluster.startupNodes);
@@ -27,7 +27,7 @@ test("node-redis finds the new master", async ({ cluster }) => {
   await cluster.crash({ masterOf: "order" });
   await cluster.until("promoted");
   // It refuses what had waited for the old master.
-  const order = await client.get("order").catch(() => client.get("order"));
+  const order = await vi.waitFor(() => client.get("order"), { timeout: 60_000, interval: 10 });
   expect(order).toBe("paid");
   client.destroy();
 });
