@@ -33,14 +33,16 @@ test("a scenario has the fingerprint that it has in a terminal", async () => {
 
 test("a new run breaks off an older one whose answer is not needed any more", { skip: !ONE_FILE }, async () => {
   const { page } = await openPage(lab.browser, lab.url);
-  const took = await page.evaluate(async () => {
+  const ended = await page.evaluate(async () => {
     const { ask } = await import("lab/engine.js");
     const long = { name: "long", cluster: { masters: 50, replicas: 1 }, until: "1h" };
-    void ask({ ask: "run", scenario: long, seed: "1" });
-    const start = performance.now();
+    /** @type {string[]} */
+    const ended = [];
+    // A run that is not broken off ends first, with a result or at the engine's time limit.
+    void ask({ ask: "run", scenario: long, seed: "1" }).then(() => ended.push("long"), () => ended.push("long, with an error"));
     await ask({ ask: "run", scenario: { name: "short", until: "5s" }, seed: "1" });
-    return performance.now() - start;
+    return [...ended, "short"];
   });
-  assert.ok(took < 5_000, `${took} ms`);
+  assert.deepEqual(ended, ["short"]);
   await page.close();
 });

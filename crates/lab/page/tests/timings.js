@@ -1,11 +1,18 @@
 // Measures how long a reader waits from a click until the new run is on the screen, with `npm run timings`. The server and the page
 // of one file take turns, so that other work on the machine slows down both. The processor time is that of browser and server.
+// The last lines have the processor time of a step to the next event, on the page of one run.
 
-import { readFileSync, readdirSync } from "node:fs";
-import { openPage, startBrowser, startLab } from "./browser.js";
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { RCSIM, openPage, startBrowser, startLab } from "./browser.js";
 
 const ROUNDS = 15;
+const STEPS = 10;
 const CLUSTERS = { "6 nodes": { masters: 3, replicas: 1 }, "50 nodes": { masters: 25, replicas: 1 } };
+const FIFTY = { name: "fifty nodes", cluster: CLUSTERS["50 nodes"], timeline: [{ at: "5s", crash: "n1" }], until: "40s" };
 
 /** @typedef {import("./browser.js").Page} Page */
 /** @typedef {{ waited: number, used: number }} Sample in ms */
@@ -82,6 +89,20 @@ async function kill(page, ms) {
   return { waited, used };
 }
 
+/**
+ * The processor time of a step to the next event, in ms.
+ * @param {Page} page
+ */
+async function stepTime(page) {
+  const session = await page.context().newCDPSession(page);
+  await session.send("Performance.enable", { timeDomain: "threadTicks" });
+  const spent = async () => (await session.send("Performance.getMetrics")).metrics.find(({ name }) => name === "TaskDuration")?.value ?? 0;
+  const before = await spent();
+  for (let step = 0; step < STEPS; step++) await page.keyboard.press("ArrowRight");
+  await page.evaluate(() => new Promise((done) => requestAnimationFrame(done)));
+  return (((await spent()) - before) * 1000) / STEPS;
+}
+
 /** @param {number[]} values */
 function median(values) {
   return Math.round(values.toSorted((a, b) => a - b)[values.length >> 1]);
@@ -112,5 +133,16 @@ for (const [name, cluster] of Object.entries(CLUSTERS)) {
     await page.close();
   }
 }
+const folder = mkdtempSync(join(tmpdir(), "rcsim-timings-"));
+const [fifty, written] = [join(folder, "fifty.json"), join(folder, "run.html")];
+writeFileSync(fifty, JSON.stringify(FIFTY));
+for (const [name, scenario] of [["a long run", "library/reshard-under-load"], ["50 nodes", fifty]]) {
+  spawnSync(RCSIM, ["run", scenario, "--quiet", "--html", written]);
+  const { page } = await openPage(browser, pathToFileURL(written).href, { reducedMotion: "reduce" });
+  console.log(`| ${name}, a step on the page of one run | | | ${Math.round(await stepTime(page))} ms |`);
+  await page.close();
+  rmSync(written);
+}
+rmSync(folder, { recursive: true });
 await browser.close();
 await server.end();
