@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::mark::{Kind, Mark, Shown, Side};
 use super::replies::ReplyComparison;
+use super::setbacks::MISSED_FSYNCS;
 
 /// The runs of both builds with one plan and one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -76,10 +77,12 @@ impl Pair {
 
     /// Whether the mark is a setback that may be the price of something that only the other build suffers, as the full sync
     /// after a failover that the other build did not manage. A run that was cut short had no time for setbacks either.
+    /// Missed fsyncs pay for nothing: unchanged servers have them too, and no other setback is the price of an fsync.
     fn is_trade(&self, side: Side, mark: &Mark) -> bool {
         let other = self.of(side.other());
         let is_harm = |own: &&Mark| matches!(own.kind, Kind::Loss | Kind::Damage | Kind::Inconclusive);
-        let mut harms = other.marks.keys().filter(is_harm).cloned().chain(other.relative_marks());
+        let relative = other.relative_marks().filter(|own| own.name != MISSED_FSYNCS);
+        let mut harms = other.marks.keys().filter(is_harm).cloned().chain(relative);
         mark.kind == Kind::Setback && harms.any(|own| self.has_alone(side.other(), &own))
     }
 
@@ -179,5 +182,20 @@ impl fmt::Display for Counts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let runs = counted(self.pairs as usize, "run");
         write!(f, "{} of {runs} with the patch, {} with the base", self.patched, self.base)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missed_fsyncs_of_the_base_pay_for_no_setback_of_the_patch() {
+        let with = |name: &str| Shown { setbacks: [(name.to_owned(), 1)].into(), ..Shown::default() };
+        let full_syncs = Mark::new(Kind::Setback, "full syncs");
+        for (of_base, expected) in [(MISSED_FSYNCS, true), ("exits of a server", false)] {
+            let pair = Pair::new(with("full syncs"), with(of_base));
+            assert_eq!(pair.accuses(Side::Patched, &full_syncs), expected, "{of_base}");
+        }
     }
 }

@@ -9,6 +9,7 @@ use rcsim_protocol::Reply;
 
 use crate::compare::RunFigures;
 
+pub(super) const MISSED_FSYNCS: &str = "late or missing fsyncs of the AOF";
 const LOST_WRITES: &str = "lost writes";
 const UNSERVED: &str = "requests that were not served";
 
@@ -30,7 +31,7 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) 
         ("manual failovers that timed out", events("manual-failover-timed-out")),
         ("exits of a server", events("exited")),
         ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
-        ("late or missing fsyncs of the AOF", report.missed_fsyncs),
+        (MISSED_FSYNCS, report.missed_fsyncs),
         ("MISCONF errors", commands(has_met_disk_error)),
         ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
         (LOST_WRITES, figures.lost),
