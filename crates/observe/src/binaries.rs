@@ -23,7 +23,7 @@ pub struct BinaryReport {
     /// The commands of `command` entries with their replies, in the order of sending. Only a gate keeps them.
     pub exchanges: Vec<Exchange>,
     /// How often a binary left writes to its AOF without an fsync: for longer than `appendfsync` allows, when it closed
-    /// the file, or when it shut down.
+    /// the file, or when it shut down. A file counts once until its next fsync.
     pub missed_fsyncs: u64,
 }
 

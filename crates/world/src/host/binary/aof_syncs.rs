@@ -19,6 +19,9 @@ const EVERYSEC_LIMIT: Span = Span::from_millis(1500);
 pub(super) struct AofSyncs {
     /// Each file with such writes, and how long the oldest has waited while the server could have synced it.
     waiting: Vec<(FileId, Span)>,
+    /// The files that have been overdue since their last fsync. If further writes counted again, the number would
+    /// measure how long the node takes writes.
+    overdue: Vec<FileId>,
     last_step: Nanos,
 }
 
@@ -27,7 +30,7 @@ impl AofSyncs {
     pub(super) fn note_write(&mut self, file: FileId, path: &str) {
         // While the AOF is being switched on, the writes go to a temporary file that is renamed later.
         let is_aof = path.ends_with(".incr.aof") || path.ends_with(".incr");
-        if is_aof && self.waiting.iter().all(|(other, _)| *other != file) {
+        if is_aof && !self.overdue.contains(&file) && self.waiting.iter().all(|(other, _)| *other != file) {
             self.waiting.push((file, Span::ZERO));
         }
     }
@@ -41,19 +44,23 @@ impl AofSyncs {
         self.waiting.retain(|(file, _)| is_dirty(*file));
     }
 
-    /// Forgets a file, and returns whether it had writes that waited.
+    /// Forgets a file that is synced or closed. Returns whether it had writes that waited and were not yet overdue.
     pub(super) fn remove(&mut self, file: FileId) -> bool {
+        self.overdue.retain(|other| *other != file);
         let index = self.waiting.iter().position(|(other, _)| *other == file);
         index.map(|index| self.waiting.remove(index)).is_some()
     }
 
-    /// Lets the writes wait until now, unless there is no limit. Forgets the files that exceed it, and returns their number.
+    /// Lets the writes wait until now, unless there is no limit. Returns the number of files that newly exceed it.
     pub(super) fn take_overdue(&mut self, now: Nanos, limit: Option<Span>) -> u64 {
         let step = Span(now.0.saturating_sub(self.last_step.0)).min(LONGEST_STEP);
         self.last_step = now;
         let (Some(limit), before) = (limit, self.waiting.len()) else { return 0 };
-        self.waiting.retain_mut(|(_, waited)| {
+        self.waiting.retain_mut(|(file, waited)| {
             *waited += step;
+            if *waited > limit {
+                self.overdue.push(*file);
+            }
             *waited <= limit
         });
         (before - self.waiting.len()) as u64
@@ -105,6 +112,22 @@ mod tests {
         syncs.note_write(AOF, "/data/appendonlydir/appendonly.aof.2.incr.aof");
         assert_eq!(syncs.take_overdue(Nanos::from_secs(61), limit), 1);
         assert!(syncs.is_empty());
+    }
+
+    #[test]
+    fn a_file_counts_once_until_its_next_fsync_however_long_the_writes_continue() {
+        let mut syncs = AofSyncs::default();
+        for first in [1, 101] {
+            let mut missed = 0;
+            for step in first..first + 100 {
+                syncs.note_write(AOF, "/data/appendonlydir/appendonly.aof.2.incr.aof");
+                missed += syncs.take_overdue(Nanos::from_millis(100 * step), Some(EVERYSEC_LIMIT));
+                // The kernel writes the pages back by itself, which is no fsync.
+                syncs.retain(&|_| step != first + 50);
+            }
+            assert_eq!(missed, 1);
+            assert!(!syncs.remove(AOF));
+        }
     }
 
     #[test]
