@@ -49,7 +49,8 @@ pub(super) struct ReplyComparison {
     pub(super) sent: u64,
     /// The number of those whose replies were compared.
     pub(super) compared: u64,
-    /// The first difference. Later ones may only be its consequences.
+    /// The first difference, because later ones may only be its consequences. A changed counter of INFO is kept only if
+    /// no other reply differs.
     pub(super) changed: Option<ChangedReply>,
 }
 
@@ -83,13 +84,16 @@ impl ReplyComparison {
             comparison.compared += 1;
             let executed = executed_commands(&patched[..=index]);
             let is_private = executed.iter().any(|command| is_private(command));
-            if let Some(replies) =
-                difference([one, other].map(reply_of), is_private).or_else(|| changed_counter(one, other))
-            {
+            if let Some(replies) = difference([one, other].map(reply_of), is_private) {
                 let is_luck = executed.iter().any(|command| is_random(command))
                     && [one, other].iter().all(|it| reply_of(it).is_some_and(|reply| !reply.is_error()));
-                comparison.changed = (!is_luck).then(|| ChangedReply::new(one, replies));
+                if !is_luck {
+                    comparison.changed = Some(ChangedReply::new(one, replies));
+                }
                 break;
+            }
+            if comparison.changed.is_none() {
+                comparison.changed = changed_counter(one, other).map(|lines| ChangedReply::new(one, lines));
             }
         }
         comparison
@@ -379,6 +383,21 @@ mod tests {
         assert_eq!(told_of_one("CONFIG GET x", uncounted, base.clone()), None);
         let newer = info("used_memory:2 rdb_changes_since_last_save:7 pubsub_clients:1");
         assert_eq!(told_of_one("INFO all", newer, base), None);
+    }
+
+    #[test]
+    fn the_first_changed_counter_is_reported_only_if_no_later_reply_changes() {
+        let told_with = |last: &str| {
+            let [patched, base] = [1, 2].map(|number| {
+                let info = |clients: i64| Reply::bulk(format!("blocked_clients:{clients}"));
+                run(&[("INFO", info(number)), ("INFO", info(number + 2)), (last, Reply::Integer(number))])
+            });
+            told(&patched, &base)
+        };
+        assert_eq!(told_with("LLEN k").as_deref(), Some("LLEN k / (integer) 1 / (integer) 2"));
+        for last in ["MEMORY USAGE k", "SPOP k"] {
+            assert_eq!(told_with(last).as_deref(), Some("INFO / blocked_clients:1 / blocked_clients:2"));
+        }
     }
 
     #[test]
