@@ -388,9 +388,12 @@ impl Progress {
 
     /// Whether requests kept failing or hung in the second half. To be slow is allowed, and so is one error among
     /// successes, because a busy machine causes both. Without concurrency, a request of another lane even holds up this one.
+    /// But nothing excuses errors without any success.
     pub(super) fn still_fails(&self, is_concurrent: bool) -> bool {
+        let (has_failed, has_succeeded) = (self.last_error.is_some(), self.successes > 0);
         match (self.late_errors, self.late_successes) {
-            (0, 0) => is_concurrent && (self.successes == 0 || self.last_error.is_some()),
+            (0, 0) if is_concurrent => has_failed || !has_succeeded,
+            (0, 0) => has_failed && !has_succeeded,
             (1, 0) | (2.., _) => true,
             _ => false,
         }
@@ -479,8 +482,15 @@ mod tests {
 
     #[test]
     fn a_lane_without_answers_hangs_unless_others_can_hold_it_up() {
-        for answers in ["|", "-|", "-+|"] {
+        for answers in ["|", "-+|"] {
             assert!(still_fails_after(answers, true) && !still_fails_after(answers, false), "{answers}");
+        }
+    }
+
+    #[test]
+    fn a_lane_with_errors_and_no_success_fails_even_if_others_can_hold_it_up() {
+        for answers in ["-|", "--|"] {
+            assert!(still_fails_after(answers, true) && still_fails_after(answers, false), "{answers}");
         }
     }
 
