@@ -150,7 +150,9 @@ impl Host {
     fn note(&mut self, record: &Record) {
         let (at_ns, link) = (record.at_ns, &mut self.link);
         match record.event {
-            Event::ReplicationError { ref command, .. } if command.is_empty() => {
+            Event::ReplicationError { ref command, ref error, .. }
+                if command.is_empty() && is_protocol_error(error) =>
+            {
                 link.garbled_ns = link.garbled_ns.or(Some(at_ns));
             }
             Event::Crashed | Event::PoweredOff | Event::Exited { .. } => self.unpaused_ns.push(at_ns),
@@ -205,6 +207,12 @@ impl IndexMut<Place> for Hosts {
     fn index_mut(&mut self, place: Place) -> &mut Host {
         &mut self.hosts[place.index()]
     }
+}
+
+/// Whether a replica could not parse its stream. An unknown command has no name either, but the replica continues after
+/// it (RP-34).
+fn is_protocol_error(error: &str) -> bool {
+    error == "invalid RESP" || error.starts_with("Protocol error")
 }
 
 /// Starts, continues or ends a period.

@@ -293,6 +293,22 @@ mod tests {
     }
 
     #[test]
+    fn rp_34_a_protocol_error_ends_the_replication_window_but_an_unknown_command_does_not() {
+        for (text, expected) in
+            [("Protocol error (invalid bulk length)", vec![None]), ("unknown command 'x'", vec![])]
+        {
+            let mut desk = LedgerBench::with(|it| it.version = Version::Valkey91);
+            let (master, command, error) = (Some(node(0)), "".into(), text.into());
+            desk.event(3 * SECOND, 3, Event::ReplicationError { master, command, slot: None, error });
+            desk.set(5 * SECOND, 1);
+            desk.holds(0, "1");
+            desk.event(6 * SECOND, 0, Event::Crashed);
+            desk.promoted(8 * SECOND, PromotionCause::Election);
+            assert_eq!(known_as(desk), expected, "{text}");
+        }
+    }
+
+    #[test]
     fn w_sl_01_explains_only_the_writes_that_the_theft_deleted() {
         let run = |(written_s, is_abandoned): (u64, bool)| {
             let mut desk = LedgerBench::new();
