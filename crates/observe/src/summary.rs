@@ -352,7 +352,8 @@ pub struct Availability {
 pub struct Failover {
     /// The master that was lost or replaced, by name.
     pub master: String,
-    /// What took it away: the fault's word, `manual`, `election`, or `message` if a message alone promoted the winner.
+    /// What took it away: the fault's word, `manual`, or else `election`. If a message alone promoted the winner,
+    /// `votes` is `None`.
     pub cause: String,
     /// When it was taken away.
     pub down_at_ms: Option<Millis>,

@@ -183,7 +183,8 @@ impl Failovers {
             let (word, began) = match (asked, is_elected) {
                 (true, _) => ("manual", candidate.requested_ns),
                 (false, true) => ("election", candidate.scheduled_ns),
-                (false, false) => ("message", at),
+                // A message alone has promoted it. The JSON is released, so only the missing votes show that.
+                (false, false) => ("election", at),
             };
             self.begin(master, old_place, word, began.min(at));
         }
@@ -352,6 +353,33 @@ mod tests {
     fn a_replica_that_becomes_a_master_without_slots_has_replaced_nobody() {
         let timeline = r#"{ "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "RESET"] } }"#;
         assert_eq!(failovers(timeline), []);
+    }
+
+    /// Invents a promotion of n4 by a message, at the first record of a run.
+    #[derive(Default)]
+    struct Promoting(super::Failovers);
+
+    impl rcsim_observe::Observer for Promoting {
+        fn record(&mut self, record: &super::Record, world: &dyn super::WorldView) {
+            if self.0.stages.is_empty() {
+                let (cause, old_master) = (super::PromotionCause::Update, Some(super::NodeIx(0)));
+                let event = super::Event::Promoted { cause, old_master, epoch: super::Epoch(9), slots: 1 };
+                self.0.observe(
+                    &super::Record { at_ns: record.at_ns, place: Some(super::Place(3)), event },
+                    world,
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn a_promotion_by_a_message_is_listed_as_an_election_without_votes() {
+        let text = r#"{ "name": "x", "until": "20ms", "timeline": [{ "at": "10ms", "pause": "n2", "for": "1ms" }] }"#;
+        let scenario = rcsim_scenario::parse(text, "x.json", &crate::vocabulary()).expect("it is valid");
+        let mut promoting = Promoting::default();
+        crate::run_observed(&scenario, &Options::seeded(1), &|| true, &mut promoting);
+        let stages = &promoting.0.stages[0];
+        assert_eq!((stages.cause, stages.told.votes), ("election", None));
     }
 
     /// Follows a run, and counts the failovers that its records have to look at.
