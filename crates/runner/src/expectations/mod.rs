@@ -260,7 +260,7 @@ impl Expectations {
         // Without that entry the run was not the one that the scenario describes, so no miss counts.
         let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
             let derailed = format!("{id} never started, because {reason}");
-            all.add_stalled(&id, reason);
+            all.add_stalled(&id, reason, end.faults);
             derailed
         });
         let excuse = |is_open: bool| derailed.clone().or(self.abort.filter(|_| is_open).map(str::to_owned));
@@ -337,9 +337,10 @@ impl ExpectationResults {
     }
 
     /// Reports an entry whose trigger may have come unseen. A drawn plan is complete without it, because many of its
-    /// triggers never fire.
-    fn add_stalled(&mut self, id: &str, reason: String) {
-        self.is_inconclusive |= !id.starts_with(ID_PREFIX);
+    /// triggers never fire. But if no drawn entry has started, as may happen after shrinking, the plan was not tried.
+    fn add_stalled(&mut self, id: &str, reason: String, faults: &[FaultLedger]) {
+        let is_tried = faults.iter().any(|it| it.id.starts_with(ID_PREFIX) && !it.started_ns.is_empty());
+        self.is_inconclusive |= !(id.starts_with(ID_PREFIX) && is_tried);
         self.add_spoilt(id, format!("the trigger of {id} fires"), reason);
     }
 

@@ -104,11 +104,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unobservable_trigger_is_reported_but_only_a_users_makes_the_run_inconclusive() {
-        for (id, expected) in [("mine", true), ("nemesis-7-random-commands", false)] {
+    fn an_unobservable_trigger_is_inconclusive_unless_it_is_drawn_and_another_drawn_entry_has_started() {
+        for (id, other, started_ns, expected) in [
+            ("nemesis-7-random-commands", "nemesis-1-crash", vec![1], false),
+            ("nemesis-7-random-commands", "nemesis-1-crash", vec![], true),
+            ("nemesis-7-random-commands", "mine", vec![1], true),
+            ("mine", "nemesis-1-crash", vec![1], true),
+        ] {
+            let ledger = crate::expectations::FaultLedger {
+                id: other.to_owned(),
+                kind: "crash".to_owned(),
+                targets: Vec::new(),
+                says: None,
+                started_ns,
+                must_fire: false,
+                effect: std::collections::BTreeMap::new(),
+            };
             let mut all = crate::expectations::ExpectationResults::default();
-            all.add_stalled(id, "it cannot be observed".to_owned());
-            assert_eq!((all.is_inconclusive, all.unjudged.len()), (expected, 1), "{id}");
+            all.add_stalled(id, "it cannot be observed".to_owned(), &[ledger]);
+            assert_eq!((all.is_inconclusive, all.unjudged.len()), (expected, 1), "{id}, {other}");
         }
     }
 
