@@ -57,7 +57,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-12",
         DIVERGENCE,
-        "one of the nodes, or the source of its data, deleted this slot's keys without propagating that; until a full sync",
+        "one of the nodes, or the source of its data, deleted this slot's keys without propagating that; for an \
+         error that names no key, the master has owned or imported such a slot since; until a full sync",
         divergence::dropped_keys,
     ),
     weakness(

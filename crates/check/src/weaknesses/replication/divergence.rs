@@ -13,13 +13,10 @@ use crate::safety::equal_data::Difference;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 
 const UNREADABLE_PAYLOAD: &str = "DUMP payload version";
-/// Parts of the errors that a missing or a surplus key causes, or a key with another value.
-const ERRORS_OF_KEYS: &[&str] = &[
-    "BUSYKEY",
-    "WRONGTYPE",
-    "NOGROUP",
-    "no such key",
-    "key to exist",
+/// Parts of the errors that a missing or a surplus key causes.
+const ERRORS_OF_KEYS: [&str; 5] = ["BUSYKEY", "WRONGTYPE", "NOGROUP", "no such key", "key to exist"];
+/// Parts of the errors that a value causes which the replica has kept and its master has lost.
+const ERRORS_OF_OLD_VALUES: [&str; 7] = [
     "BUSYGROUP",
     "smaller than the target stream",
     "exhausted the last possible ID",
@@ -63,10 +60,29 @@ pub(super) fn dropped_keys(violation: &Violation, scene: Scene<'_>) -> Option<Ma
         Event::KeysDropped { .. } => {
             let version = scene.version_at(record.place?, record.at_ns)?;
             let lost = scene.slots_taken(record.place?, record.at_ns, |from| from.is_some());
-            (!version.has(Change::LostKeysArePropagated)).then(|| Mark::of(record).for_slots(lost))
+            let is_cause = !version.has(Change::LostKeysArePropagated)
+                && unnamed_key_may_be_in(&lost, record.at_ns, violation, scene);
+            is_cause.then(|| Mark::of(record).for_slots(lost))
         }
         _ => None,
     })
+}
+
+/// The log of a binary does not name the key of a failed command. That key can be in these slots only if the replica's
+/// master has owned or imported one of them since it was dropped. True for all other violations.
+fn unnamed_key_may_be_in(slots: &SlotSet, dropped_ns: u64, violation: &Violation, scene: Scene<'_>) -> bool {
+    let error = violation.detail::<Record>().map(|record| &record.event);
+    let Some(Event::ReplicationError { master, slot: None, .. }) = error else { return true };
+    let Some(master) = *master else { return false };
+    let Some(place) = scene.world.place_of(master) else { return false };
+    let overlaps = |other: &SlotSet| !slots.intersection(other).is_empty();
+    let is_return = |record: &Record| match &record.event {
+        Event::SlotsMoved { to, slots: moved, .. } => *to == Some(master) && overlaps(&moved.0),
+        Event::SlotOpened { slot, mark: SlotMark::Importing, .. } => slots.contains(*slot),
+        _ => started_import(record).is_some_and(overlaps),
+    };
+    let own_entry = scene.world.node(place).and_then(|node| node.peer(master));
+    own_entry.is_some_and(|it| overlaps(&it.slots)) || scene.records_since(place, dropped_ns).any(is_return)
 }
 
 /// A replica keeps its offset when it deletes its data for a sync (RP-21).
@@ -166,23 +182,26 @@ fn started_import(record: &Record) -> Option<&SlotSet> {
     }
 }
 
-/// Whether a command has failed because of the replica's data, and not because it is malformed.
-fn is_caused_by_data(command: &str, error: &str) -> bool {
-    ERRORS_OF_KEYS.iter().any(|part| error.contains(part))
+/// Whether a command has failed because of a value that the replica has, and not because it is malformed.
+fn is_caused_by_old_value(command: &str, error: &str) -> bool {
+    ERRORS_OF_OLD_VALUES.iter().any(|part| error.contains(part))
         || (COUNTING_COMMANDS.contains(&command) && error.contains(NO_INTEGER))
 }
 
 /// The newest event that `harm` recognises, that concerns the violation's slot, and that only some of its nodes have in
-/// their history.
+/// their history. Only a loss on the master's side leaves a replica with old values.
 fn find_cause(
     violation: &Violation,
     scene: Scene<'_>,
     harm: &dyn Fn(&Record) -> Option<Mark>,
 ) -> Option<Mark> {
+    let mut needs_loss_of_master = false;
     let first_ns = match (violation.detail(), violation.detail::<Record>().map(|record| &record.event)) {
         (Some(Difference::Somewhere(at_ns)), _) => *at_ns,
         (_, Some(Event::ReplicationError { command, error, .. })) => {
-            is_caused_by_data(command, error).then_some(scene.now_ns)?
+            needs_loss_of_master = is_caused_by_old_value(command, error);
+            let is_caused_by_key = ERRORS_OF_KEYS.iter().any(|part| error.contains(part));
+            (needs_loss_of_master || is_caused_by_key).then_some(scene.now_ns)?
         }
         (None, _) if violation.slot.is_none() => return None,
         _ => scene.now_ns,
@@ -193,13 +212,17 @@ fn find_cause(
     let is_outside_slots = matches!(violation.detail(), Some(Difference::OutsideSlots));
     let reaches =
         |slots: &SlotSet| !is_outside_slots && violation.slot.is_none_or(|slot| slots.contains(slot));
-    violation.places.iter().zip(&histories).find_map(|(place, records)| {
-        records.iter().find_map(|record| {
-            let mark = harm(record).filter(|mark| mark.slots.as_ref().is_none_or(reaches))?;
-            let is_shared = histories.iter().all(|other| other.iter().any(|it| std::ptr::eq(*it, *record)));
-            (!is_shared).then(|| mark.touching(*place))
-        })
-    })
+    // The replica is the first place of its error.
+    violation.places.iter().zip(&histories).skip(usize::from(needs_loss_of_master)).find_map(
+        |(place, records)| {
+            records.iter().find_map(|record| {
+                let mark = harm(record).filter(|mark| mark.slots.as_ref().is_none_or(reaches))?;
+                let is_shared =
+                    histories.iter().all(|other| other.iter().any(|it| std::ptr::eq(*it, *record)));
+                (!is_shared).then(|| mark.touching(*place))
+            })
+        },
+    )
 }
 
 /// The records of the nodes that have held the data which a place had at a time, newest first.
@@ -371,6 +394,60 @@ mod tests {
             ("exec", no_integer),
         ] {
             assert_eq!(explain(command, text, drop_first_slot), [None], "{command}");
+        }
+    }
+
+    /// The error of a binary, which has no slot.
+    fn doubled_xadd() -> Event {
+        let error = "The ID specified in XADD is equal or smaller than the target stream top item".into();
+        Event::ReplicationError { master: Some(node(0)), command: "xadd".into(), slot: None, error }
+    }
+
+    #[test]
+    fn so_11_a_drop_explains_an_error_without_a_slot_only_if_the_master_has_had_that_slot_again() {
+        let opened = |slot, mark| Event::SlotOpened { slot, mark, other: node(1), cause: OpenCause::Command };
+        let other_slot = slots_moved(moved_slots([9000]), (1, 9), (0, 10), BindCause::Claim, false);
+        for (later, expected) in [
+            (None, None),
+            (Some((0, opened(Slot::FIRST, SlotMark::Importing))), Some("X-12")),
+            (Some((0, opened(Slot::LAST, SlotMark::Importing))), None),
+            (Some((2, opened(Slot::FIRST, SlotMark::Importing))), None),
+            (Some((0, moved(1, 0, 10, false))), Some("X-12")),
+            (Some((0, moved(1, 2, 10, false))), None),
+            (Some((0, other_slot)), None),
+        ] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.event(0, opened(Slot::FIRST, SlotMark::Importing));
+            bench.advance(MS);
+            bench.world.places[0].node.peer_mut(node(0)).slots.remove(Slot::FIRST);
+            drop_first_slot(&mut bench);
+            bench.advance(MS);
+            if let Some((place, event)) = &later {
+                bench.event(*place, event.clone());
+            }
+            bench.event(3, doubled_xadd());
+            assert_eq!(bench.known("S28"), [expected], "{later:?}");
+        }
+    }
+
+    #[test]
+    fn keys_that_only_the_replica_lacks_explain_no_error_of_an_old_value() {
+        let flush = Event::SyncAborted { why: ReplicationDown::Lost, received: 10 };
+        for (place, cause, expected) in [
+            (3, error(UNREADABLE_PAYLOAD), None),
+            (3, Event::KeyEvicted { key: b"k".as_slice().into() }, None),
+            (3, flush.clone(), None),
+            (0, flush, Some("EL-04")),
+        ] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[0].node.version = Version::Redis8;
+            bench.restart(0);
+            let settings = &mut bench.world.places[place as usize].node.settings;
+            (settings.maxmemory, settings.replica_ignore_maxmemory) = (1, false);
+            settings.repl_diskless_load = DisklessLoad::FlushDb;
+            bench.event(place, cause.clone());
+            bench.event(3, doubled_xadd());
+            assert_eq!(bench.known("S28").last(), Some(&expected), "{cause:?}");
         }
     }
 
