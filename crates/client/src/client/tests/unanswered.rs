@@ -106,7 +106,7 @@ fn a_slot_map_with_host_names_is_told_from_an_empty_one() {
         driver.client.unanswered(11 * SECOND)[0].failure.why.to_string()
     };
     for host in ["cache-0", "?"] {
-        let master = Reply::Array(vec![Reply::bulk(host.to_owned()), Reply::Integer(6379)]);
+        let master = Reply::Array(vec![Reply::bulk(host), Reply::Integer(6379)]);
         let range = Reply::Array(vec![Reply::Integer(0), Reply::Integer(16383), master]);
         assert_eq!(why(vec![range]), "no slot map: simulated clients cannot resolve host names");
     }
