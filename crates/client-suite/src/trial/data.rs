@@ -26,6 +26,10 @@ pub(super) fn value_of(key: &str) -> String {
 pub(super) const UNUSUAL_KEYS: [&str; 11] =
     ["{06S}", "{6ZJ}", "", "{}{b}", "{}{c}", "{{b}}", "{b}{c}", "}{a}", "{b", "ключ", "{鍵}:é"];
 
+/// Odd integers just below 2^53, which a parser gets wrong if it overshoots in floating point. They are not the very last,
+/// because cJSON in an adapter would round a number that ends in 1 or 9.
+pub(super) const LARGE_INTEGERS: [u64; 2] = [(1 << 53) - 5, (1 << 53) - 7];
+
 /// The number of keys that [`unusual_entry`] has for each tag, and of those among them that come before the large one.
 pub(super) const UNUSUAL_ENTRIES: u64 = 5;
 pub(super) const SMALL_ENTRIES: u64 = 4;

@@ -5,10 +5,10 @@ use std::time::Duration;
 use rcsim_gateway::NodeActivity;
 use serde_json::json;
 
-use super::data::{TAGS, UNUSUAL_KEYS};
+use super::data::{LARGE_INTEGERS, TAGS, UNUSUAL_KEYS};
 use super::leak::Leftovers;
 use super::log::seconds;
-use super::request::names_redirect;
+use super::request::{Answer, Request, names_redirect};
 use super::session::{Session, Stop};
 use super::traffic::Lane;
 use super::{STORM_TIME, Trial, load};
@@ -41,6 +41,7 @@ impl Trial<'_> {
         }
         if self.test.workload == Workload::Varied && self.test.is_baseline() {
             self.check_slots_of_keys()?;
+            self.check_large_integers()?;
         }
         self.close_client()
     }
@@ -138,15 +139,32 @@ impl Trial<'_> {
         Ok(Reads::Answered { redirects: self.load().since(&before).errors("MOVED") })
     }
 
+    /// The lanes do not use such integers, because twice as much is more than many languages can count.
+    fn check_large_integers(&mut self) -> Result<(), Stop> {
+        for integer in LARGE_INTEGERS {
+            let key = format!("{}:large:{integer}", TAGS[0]);
+            let request = Request::increment(&key, integer);
+            self.session.begin_call(request.fields.clone());
+            let Some(result) = self.session.end_call(self.conditions.limit)? else {
+                return Err(self.give_up_waiting());
+            };
+            let stored = self.session.cluster.values(TAGS[0], vec![key]).concat();
+            let finding = judge_large_integer(integer, &stored, request.judge(result));
+            finding.into_iter().for_each(|finding| self.session.log.find(finding));
+        }
+        Ok(())
+    }
+
     /// Stops the lanes, and waits for their requests.
     fn rest(&mut self) -> Result<(), Stop> {
-        let limit = self.conditions.limit;
-        if self.session.rest(limit)? {
-            return Ok(());
-        }
-        let text = format!("on a healthy cluster, a request has had no answer for {}", seconds(limit));
+        if self.session.rest(self.conditions.limit)? { Ok(()) } else { Err(self.give_up_waiting()) }
+    }
+
+    fn give_up_waiting(&mut self) -> Stop {
+        let limit = seconds(self.conditions.limit);
+        let text = format!("on a healthy cluster, a request has had no answer for {limit}");
         self.session.log.find(Finding::failure(Check::Recovers, text));
-        Err(Stop::GivenUp)
+        Stop::GivenUp
     }
 
     /// Looks whether the nodes got what the workload stands for.
@@ -213,6 +231,24 @@ fn judge_unusual_key(key: &str, reads: &Reads) -> Option<Finding> {
     Some(Finding { check: Check::Redirects, is_failure, text })
 }
 
+/// `stored` is what the key holds afterwards.
+fn judge_large_integer(integer: u64, stored: &str, answer: Answer) -> Option<Finding> {
+    // On a busy machine, a client may have sent the command again after a timeout.
+    let is_repeated = stored.parse::<u64>().is_ok_and(|sum| sum > integer && sum.is_multiple_of(integer));
+    let (text, is_failure) = match answer {
+        Answer::Right => return None,
+        Answer::Wrong(what) if !is_repeated => (format!("returned {what}"), true),
+        // A library may refuse a number that its language cannot hold.
+        Answer::Error(error) => (format!("fails: {error}"), false),
+        _ => (format!("was not judged, because its key holds \"{stored}\""), false),
+    };
+    Some(Finding {
+        check: Check::RightReplies,
+        is_failure,
+        text: format!("INCRBY by a large integer {text}"),
+    })
+}
+
 fn with_key(key: &str, trouble: &str) -> String {
     format!("with the key \"{key}\", the {trouble}")
 }
@@ -229,6 +265,20 @@ mod tests {
             assert!(!is_failure && text.contains("not judged") && text.ends_with(why), "{text}");
         }
         assert_eq!(unfit_plain_key(&Reads::Answered { redirects: 1 }), None);
+    }
+
+    #[test]
+    fn a_large_integer_must_be_exact_unless_it_is_refused_or_was_added_twice() {
+        let integer = LARGE_INTEGERS[0];
+        let weight = |stored: u64, result| {
+            let answer = Request::increment("{b}:large", integer).judge(result);
+            judge_large_integer(integer, &stored.to_string(), answer).map(|finding| finding.is_failure)
+        };
+        assert_eq!(weight(integer, Ok(json!(integer))), None);
+        assert_eq!(weight(integer, Ok(json!(integer + 1))), Some(true));
+        assert_eq!(weight(integer + 1, Ok(json!(integer + 1))), Some(true));
+        assert_eq!(weight(2 * integer, Ok(json!(2 * integer + 2))), Some(false));
+        assert_eq!(weight(integer, Err("out of range".to_owned())), Some(false));
     }
 
     #[test]

@@ -116,6 +116,11 @@ impl Request {
         }
     }
 
+    /// INCRBY on a key that does not exist yet.
+    pub(super) fn increment(key: &str, by: u64) -> Request {
+        command((vec!["INCRBY".to_owned(), key.to_owned(), by.to_string()], Expected::Increment(by)))
+    }
+
     /// The list on which it blocks.
     pub(super) fn awaited_key(&self) -> Option<&str> {
         if let Expected::Element(key) = &self.expected { Some(key) } else { None }

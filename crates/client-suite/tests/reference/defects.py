@@ -232,6 +232,15 @@ class PoolThatDecodesEachRead(Pool):
         return DecodesEachRead(address, self._dial(address))
 
 
+class RoundsIntegers(Client):
+    """Parses integers in floating point, and adds a digit's character before it subtracts that of 0."""
+
+    def command(self, key: str, command: Command) -> Reply:
+        """Loses the last bit of an integer just below 2^53."""
+        reply = super().command(key, command)
+        return int(float(reply + ord("0"))) - ord("0") if isinstance(reply, int) else reply
+
+
 class KeepsHalfReply(Pool):
     """Does not reset the parser when it connects to a node again."""
 
@@ -319,6 +328,7 @@ DEFECTS = {
     "fails-while-fetching": FailsWhileFetching,
     "slot-zero-is-no-slot": client_with(topology_type=SlotZeroIsNoSlot),
     "decodes-each-read": client_with(pool_type=PoolThatDecodesEachRead),
+    "rounds-integers": RoundsIntegers,
     "keeps-half-reply": client_with(pool_type=KeepsHalfReply),
     "splits-at-first-colon": client_with(topology_type=SplitsAtFirstColon),
     "only-first-seed": client_with(topology_type=OnlyFirstSeed),
