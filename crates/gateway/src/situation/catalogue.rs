@@ -58,9 +58,8 @@ pub(super) static ALL: &[Situation] = &[
         .before_client(),
     situation("silent-seed", "the first startup node does not answer", |script| addresses::lost_seed(script, "power-off"))
         .before_client(),
-    situation("host-names", "the nodes announce host names", |script| addresses::endpoints(script, "hostname")).before_client(),
-    situation("unknown-endpoint", "the nodes announce only ports", |script| addresses::endpoints(script, "unknown-endpoint"))
-        .before_client(),
+    situation("host-names", "the nodes announce host names and refuse CLIENT, like a managed service", addresses::host_names).before_client(),
+    situation("unknown-endpoint", "the nodes announce only ports", addresses::unknown_endpoint).before_client(),
     situation("ipv6", "the nodes announce IPv6 addresses", addresses::ipv6).before_client(),
 
     situation("total-outage", "all nodes are killed, and return", outages::total_outage),

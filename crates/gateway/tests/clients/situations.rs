@@ -3,6 +3,8 @@
 use rcsim_gateway::{Gateway, Pace, Service, Situation, default_cluster};
 use rcsim_scenario::{Scenario, State};
 
+use super::stage::Stage;
+
 const KEY: &str = "order";
 
 fn gateway(scenario: &Scenario) -> Gateway {
@@ -55,6 +57,19 @@ fn a_test_gets_its_turn_after_each_step() {
     cluster.situation("master-crashes", KEY, |_, service| services.push(service)).expect("it applies");
     assert_eq!(services, [Service::Partial, Service::Full, Service::Full]);
     assert!(cluster.order("story").expect("a story").contains("becomes master"));
+}
+
+/// What `look` finds after each step of a situation on the shard of n1.
+fn after_each_step<T>(name: &str, look: impl Fn(&Stage) -> T) -> Vec<T> {
+    let (stage, mut found) = (Stage::new(), Vec::new());
+    stage.0.situation(name, "b", |_, _| found.push(look(&stage))).expect("it applies");
+    found
+}
+
+#[test]
+fn nodes_with_host_names_refuse_client_until_the_last_step() {
+    let is_refused = |stage: &Stage| stage.client("n2").ask("CLIENT SETNAME a").starts_with("-ERR unknown");
+    assert_eq!(after_each_step("host-names", is_refused), [true, true, true, false]);
 }
 
 fn default_cluster_with_aof() -> Scenario {

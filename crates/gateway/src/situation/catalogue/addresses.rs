@@ -76,19 +76,37 @@ pub(super) fn lost_seed(script: &mut Script, fault: &str) -> Written {
     Ok(())
 }
 
-/// Both the map and the redirects name nodes in this way. At the end they use IP addresses, because a node that restarts
-/// would forget its name.
-pub(super) fn endpoints(script: &mut Script, kind: &str) -> Written {
-    let target = script.move_target()?;
+/// The refusal is an injected reply. `rename-command` would need restarts, and would hit rcsim's own commands too.
+pub(super) fn host_names(script: &mut Script) -> Written {
+    let refuse = |count: u32| {
+        let reply = "-ERR unknown command 'CLIENT', with args beginning with: ";
+        json!({ "when": { "command": "CLIENT" }, "node": "all", "count": count, "reply": reply })
+    };
+    let (fault, repair) = endpoint_orders(script, "hostname");
+    let (target, says) = (script.move_target()?, "the nodes announce host names, and refuse CLIENT");
+    script.step(Full, says.to_owned(), format!("{fault}\n{}", refuse(u32::MAX)));
+    move_in_halves(script, &target);
+    let says = "the nodes announce IP addresses again, and accept CLIENT";
+    script.step(Full, says.to_owned(), format!("{repair}\n{}", refuse(0)));
+    Ok(())
+}
+
+pub(super) fn unknown_endpoint(script: &mut Script) -> Written {
+    let (target, (fault, repair)) = (script.move_target()?, endpoint_orders(script, "unknown-endpoint"));
+    script.step(Full, "the nodes prefer the endpoint type unknown-endpoint".to_owned(), fault);
+    move_in_halves(script, &target);
+    script.step(Full, "the nodes announce IP addresses again".to_owned(), repair);
+    Ok(())
+}
+
+/// The orders after which the map and the redirects name nodes in this way, and those that bring IP addresses back,
+/// because a node that restarts would forget its name.
+fn endpoint_orders(script: &Script, kind: &str) -> (String, String) {
     let name = |name| script.configure("all", "cluster-announce-hostname", name);
     let prefer = |kind| script.configure("all", "cluster-preferred-endpoint-type", kind);
     // Gossip has to spread the names before they are used.
     let orders = format!("{}\n{}\n{}", name("localhost"), script.until_failed(), prefer(kind));
-    let repair = format!("{}\n{}", prefer("ip"), name(""));
-    script.step(Full, format!("the nodes prefer the endpoint type {kind}"), orders);
-    move_in_halves(script, &target);
-    script.step(Full, "the nodes announce IP addresses again".to_owned(), repair);
-    Ok(())
+    (orders, format!("{}\n{}", prefer("ip"), name("")))
 }
 
 /// The addresses are the IPv4-mapped form of the usual ones, so the nodes need not listen elsewhere.
