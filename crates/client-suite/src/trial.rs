@@ -311,9 +311,12 @@ impl Trial<'_> {
         self.session.pass(match step.symptom {
             Symptom::Silence => self.session.traffic.timeout() + SILENCE,
             Symptom::LongOutage => LONG_OUTAGE,
+            Symptom::OutageStage => LONG_OUTAGE / 2,
             _ => OUTAGE,
         })?;
-        if self.load().since(&load).is_rising(self.session.traffic.requests - requests) {
+        // A stage of an outage already lasts longer than `STORM_TIME`.
+        let is_rising = self.load().since(&load).is_rising(self.session.traffic.requests - requests);
+        if is_rising && step.symptom != Symptom::OutageStage {
             self.session.pass(STORM_TIME)?;
         }
         // All classic subscriptions may share the connection that was hit.

@@ -106,6 +106,8 @@ pub enum Symptom {
     LostReply,
     /// A node has left the cluster, but still answers.
     EmptyNode,
+    /// One of the two stages of a long outage, which the other shards leave before that of the key.
+    OutageStage,
 }
 
 impl Situation {

@@ -72,6 +72,24 @@ fn nodes_with_host_names_refuse_client_until_the_last_step() {
     assert_eq!(after_each_step("host-names", is_refused), [true, true, true, false]);
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn a_silent_outage_ends_in_stages() {
+    let mut step = 0;
+    let stage = Stage::new();
+    let look = |_: &str, _| {
+        step += 1;
+        let silence = (step < 3).then_some(std::io::ErrorKind::TimedOut);
+        super::stage::assert_connect(stage.address("n4"), silence);
+        if step > 1 {
+            let is_down = stage.client("n2").ask("CLUSTER INFO").contains("cluster_state:fail");
+            assert_eq!(is_down, step == 2);
+        }
+    };
+    stage.0.situation("silent-outage", "b", look).expect("it applies");
+    assert_eq!(step, 3);
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));
