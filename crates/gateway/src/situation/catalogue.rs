@@ -33,7 +33,7 @@ pub(super) static ALL: &[Situation] = &[
     situation("takeover", "CLUSTER FAILOVER TAKEOVER", |script| failovers::unplanned_failover(script, "takeover")),
 
     situation("replica-crashes", "a replica is killed, and returns later", failovers::replica_crashes),
-    situation("replica-hangs", "a replica accepts connections but never answers, and goes on later", failovers::replica_hangs),
+    situation("replica-hangs", "a replica accepts connections but never answers, just as a slot moves", failovers::replica_hangs),
     situation("replica-replaced", "a new replica replaces the old one, and then takes over", failovers::replica_replaced),
 
     situation("slot-moves", "a slot moves to another shard and back, twelve times in all", slots::slot_moves),

@@ -90,6 +90,12 @@ fn a_silent_outage_ends_in_stages() {
     assert_eq!(step, 3);
 }
 
+#[test]
+fn a_slot_returns_to_its_shard_as_the_replica_hangs() {
+    let is_moved = |stage: &Stage| stage.client("n1").ask("GET b").starts_with("-MOVED");
+    assert_eq!(after_each_step("replica-hangs", is_moved), [true, false, false, false]);
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));

@@ -100,11 +100,18 @@ pub(super) fn unplanned_failover(script: &mut Script, mode: &str) -> Written {
     Ok(())
 }
 
+/// The key's slot leaves first, so that its return makes the client fetch the map while a node is silent. The replica hangs
+/// right after that move and not before it, because Valkey's CLUSTER SETSLOT waits for replicas.
 pub(super) fn replica_hangs(script: &mut Script) -> Written {
     let (replica, whole) = (script.replica()?, script.until_whole());
-    script
-        .step(Partial, format!("the replica {replica} hangs"), format!("pause {replica}"))
-        .with(Symptom::Silence);
+    let (mut says, mut fault) = (format!("the replica {replica} hangs"), format!("pause {replica}"));
+    if let Ok(target) = script.move_target() {
+        let (slot, master) = (script.slot, script.master.clone());
+        script.step(Full, format!("slot {slot} moves to {target}"), script.move_slot(&target));
+        says = format!("slot {slot} moves back, and {says}");
+        fault = format!("move-slot {slot} {master}\n{fault}\nadvance 1s");
+    }
+    script.step(Partial, says, fault).with(Symptom::Silence);
     script
         .step(Full, format!("the cluster marks {replica} as failed"), script.until_failed())
         .with(Symptom::Silence);
