@@ -46,6 +46,8 @@ pub(crate) struct ClientConnection {
     is_input_over: bool,
     /// The node has been told that the client closed its side.
     is_end_passed_on: bool,
+    /// The client closed its side while it waited for nothing, so the gateway ends the connection without the node.
+    has_left_idle: bool,
     /// The limits of its node, and whether that has blocked it, as of this turn.
     status: ConnectionStatus,
     /// The bytes that were read since it is blocked; they count towards `client-query-buffer-limit`.
@@ -140,6 +142,7 @@ impl ClientConnection {
             is_half_closed: false,
             is_input_over: false,
             is_end_passed_on: false,
+            has_left_idle: false,
             status: ConnectionStatus::default(),
             read_while_blocked: 0,
             is_syncing: false,
@@ -345,7 +348,7 @@ impl ClientConnection {
                     self.closes_when_sent = true;
                 }
                 QueuedInput::End => {
-                    self.is_end_passed_on = true;
+                    (self.is_end_passed_on, self.has_left_idle) = (true, true);
                     self.close();
                 }
                 QueuedInput::Excess(command) => return Some(ClientRequest::Drop(command)),
@@ -447,6 +450,11 @@ impl ClientConnection {
         });
         let commands = commands.flatten().collect();
         ReplicaClient { socket: self.socket, commands, unread: self.decoder, unsent: self.unsent }
+    }
+
+    /// The socket of a connection that is over, if its client may wait for the node to close the other side.
+    pub(crate) fn into_half_closed(self) -> Option<TcpStream> {
+        self.has_left_idle.then_some(self.socket)
     }
 
     /// The connection is over. A server that closes a client frees its output buffer, unless the close is the orderly end

@@ -9,6 +9,9 @@ use mio::{Registry, Token};
 use crate::client_connection::ClientConnection;
 use crate::pieces::{Cutter, PAUSE};
 
+/// The most half-closed sockets that stay open. Most of their clients have gone, but nothing shows which.
+const MAX_HALF_CLOSED: usize = 64;
+
 /// All client connections.
 #[derive(Debug)]
 pub(crate) struct GatewayClients {
@@ -26,6 +29,8 @@ pub(crate) struct GatewayClients {
     cutter: Cutter,
     /// Whether the last flush has left a client between two pieces of its output.
     any_is_pausing: bool,
+    /// The sockets whose clients have closed their side, each after its former simulated connection; the oldest first.
+    half_closed: Vec<(u32, TcpStream)>,
 }
 
 impl GatewayClients {
@@ -41,6 +46,7 @@ impl GatewayClients {
             waiting: 0,
             cutter: Cutter::default(),
             any_is_pausing: false,
+            half_closed: Vec::new(),
         }
     }
 
@@ -159,13 +165,22 @@ impl GatewayClients {
                 continue;
             }
             self.waiting -= usize::from(client.is_waiting());
-            if let Some(connection) = client.connection {
+            let connection = client.connection;
+            let socket = self.all.remove(&token).and_then(ClientConnection::into_half_closed);
+            if let Some(connection) = connection {
                 self.tokens.remove(&connection);
                 closed.push(connection);
+                self.half_closed.extend(socket.map(|socket| (connection, socket)));
             }
-            self.all.remove(&token);
         }
         closed
+    }
+
+    /// Closes the sockets whose clients have closed their side, unless the node of the simulated connection `is_silent`.
+    pub(crate) fn finish_half_closed(&mut self, is_silent: &dyn Fn(u32) -> bool) {
+        self.half_closed.retain(|(connection, _)| is_silent(*connection));
+        let excess = self.half_closed.len().saturating_sub(MAX_HALF_CLOSED);
+        self.half_closed.drain(..excess);
     }
 
     /// Closes the client's socket of a simulated connection, once the replies so far are sent.
@@ -177,6 +192,7 @@ impl GatewayClients {
 
     /// The nodes are gone: closes all connections to them once their replies are sent. Those to the order port stay.
     pub(crate) fn disconnect_from_nodes(&mut self) {
+        self.half_closed.clear();
         for token in std::mem::take(&mut self.tokens).into_values() {
             self.change(token, ClientConnection::disconnect_from_node);
         }

@@ -4,8 +4,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use mio::{Events, Poll, Token};
-use rcsim::{ExternalClient, Received, Simulation};
-use rcsim_observe::Record;
+use rcsim::{ConnectOutcome, ExternalClient, Received, Simulation};
+use rcsim_observe::{Process, Record, WorldView};
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Scenario, Span};
 
@@ -201,6 +201,7 @@ impl Gateway {
         for connection in self.clients.flush(overflows) {
             self.close_simulated_connection(connection);
         }
+        self.finish_half_closed();
         self.obey_queued_orders();
         Ok(())
     }
@@ -240,6 +241,16 @@ impl Gateway {
             }
         }
         Ok(())
+    }
+
+    /// A node that is paused, has no power or is cut off cannot answer a client's FIN with its own.
+    fn finish_half_closed(&mut self) {
+        let (simulation, log, client) = (&self.simulation, &self.client_log, self.external_client);
+        self.clients.finish_half_closed(&|connection| {
+            let place = log.place_of(connection);
+            simulation.look().process(place) == Process::Paused
+                || simulation.connect_outcome(client, place) == ConnectOutcome::Unanswered
+        });
     }
 
     /// Reads from a client, within the limits of its node.

@@ -1,10 +1,11 @@
 //! A client that leaves is gone at once, whatever it waits for. Each result is that of real servers.
 
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::net::Shutdown;
 
 use rcsim_protocol::Reply;
 
+use super::stage::Stage;
 use super::{TestClient, eventually, with_client};
 
 #[test]
@@ -64,4 +65,44 @@ fn a_write_that_waits_for_the_end_of_a_pause_is_dropped_with_its_client() {
         assert_eq!(writer.read_reply(), None);
         assert_eq!([n1.ask("CLIENT UNPAUSE"), n1.ask("EXISTS {b}key")], ["OK", "0"]);
     });
+}
+
+/// An idle client of n1 that has closed its side after a fault.
+fn half_closed_after(stage: &Stage, fault: &str) -> TestClient {
+    let mut client = stage.client("n1");
+    assert_eq!(client.ask("PING"), "PONG");
+    stage.play(&[fault]);
+    client.socket.shutdown(Shutdown::Write).expect("it is open");
+    eventually(fault, || stage.activity("n1").open_connections == 0);
+    client
+}
+
+#[test]
+fn a_silent_node_closes_its_side_only_when_it_is_back() {
+    let stage = Stage::new();
+    for (fault, repair) in [
+        ("pause n1", "resume n1"),
+        ("partition n1", "heal"),
+        ("power-off n1", "restart n1"),
+        ("pause n1", "reset"),
+    ] {
+        let mut client = half_closed_after(&stage, fault);
+        client.socket.set_nonblocking(true).expect("it is open");
+        assert_eq!(
+            client.socket.peek(&mut [0]).map_err(|it| it.kind()),
+            Err(ErrorKind::WouldBlock),
+            "{fault}"
+        );
+        client.socket.set_nonblocking(false).expect("it is open");
+        stage.play(&[repair]);
+        assert_eq!(client.read_reply(), None, "{repair}");
+    }
+}
+
+#[test]
+fn half_closed_sockets_do_not_pile_up_at_a_silent_node() {
+    let stage = Stage::new();
+    let mut oldest = half_closed_after(&stage, "pause n1");
+    (0..64).for_each(|_| drop(stage.client("n1")));
+    assert_eq!(oldest.read_reply(), None);
 }
