@@ -17,6 +17,7 @@ pub(crate) mod servers;
 pub(crate) mod setups;
 pub(crate) mod slot_history;
 pub(crate) mod slot_maps;
+pub(crate) mod sync_file;
 pub(crate) mod time_limits;
 
 use std::collections::BTreeSet;

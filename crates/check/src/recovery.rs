@@ -39,6 +39,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::DataDamaged,
         EventKind::AofRewritten,
         EventKind::RdbSaved,
+        EventKind::FullResync,
         EventKind::Promoted,
         EventKind::Reconfigured,
         EventKind::IdentityChanged,
@@ -132,6 +133,7 @@ impl Invariant for Recovery {
                 let is_load =
                     |event: &Event| matches!(event, Event::LoadingStarted { .. } | Event::DataLoaded { .. });
                 if !node.is_loading() && !scene.turn.later().any(is_load) {
+                    self.lives.entry(place).and_modify(Life::note_missing_file);
                     self.judge_load(place, 0, scene, findings);
                 }
             }

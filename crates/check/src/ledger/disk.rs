@@ -7,6 +7,7 @@ use rcsim_protocol::settings::AppendFsync;
 use super::trail::Trail;
 use crate::facts::disk_faults::DiskFaults;
 use crate::facts::past_events::jump_ns;
+use crate::facts::sync_file::SyncFile;
 use crate::facts::time_limits::{EVERYSEC_NS, SECOND_NS};
 
 /// No event says when a background save took its copy of the data. On a sound disk it takes less than this.
@@ -25,6 +26,7 @@ pub(super) struct Disk {
     between_policies_ns: Option<(u64, u64)>,
     /// When the last snapshot was complete, in ns.
     saved_ns: u64,
+    sync_file: SyncFile,
     /// The periods in which it began no fsync, in ns: pauses, stalls, and the time that a clock needs to catch up (CK-1).
     holds_ns: Vec<(u64, u64)>,
     /// When the process started or its last write was sent, and when its first write was acknowledged, in ns.
@@ -136,9 +138,8 @@ impl Disk {
 
     /// Reads the settings again. After a change of `appendonly`, the file is complete only after its next rewrite.
     pub(super) fn read_settings(&mut self, place: Place, world: &dyn WorldView) {
-        if world.node(place).is_none() {
-            return;
-        }
+        let Some(node) = world.node(place) else { return };
+        self.sync_file.read_settings(node);
         let new = policy(place, world);
         if new.is_some() != self.policy.is_some() {
             (self.logs_since_ns, self.between_policies_ns) = (None, None);
@@ -152,6 +153,7 @@ impl Disk {
 
     pub(super) fn note(&mut self, record: &Record) {
         let at_ns = record.at_ns;
+        self.sync_file.note(&record.event);
         match record.event {
             Event::ReplicationUp { full: true, .. } | Event::SyncAborted { .. } => self.logs_since_ns = None,
             Event::AofRewritten { .. } => {
@@ -185,6 +187,7 @@ impl Disk {
         let is_idle = self.first_write_ns.is_none_or(|it| delayed_ns(place, it, faults) >= synced_until_ns);
         let unsynced_ns = self.inherited_ns.filter(|_| is_idle);
         let has_cache = ![Event::PoweredOff, Event::Exited { why: ExitCause::Shutdown }].contains(&end.event);
+        let saved_ns = if self.sync_file.may_be_deleted() { 0 } else { self.saved_ns };
         Remains {
             has_log: self.policy.is_some(),
             logged_until_ns: self.logged_until_ns(end.at_ns, end.event == Event::PoweredOff),
@@ -193,7 +196,7 @@ impl Disk {
             unsynced_ns,
             between_policies_ns: self.between_policies_ns,
             is_synced_before_reply: self.policy == Some(AppendFsync::Always),
-            saved_until_ns: self.saved_ns.saturating_sub(SAVE_NS),
+            saved_until_ns: saved_ns.saturating_sub(SAVE_NS),
             faulty_until_ns: failed_until_ns.max(world.disk_lied_until_ns(place)),
             emptied: world.disk_emptied(place),
         }

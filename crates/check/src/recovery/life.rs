@@ -7,6 +7,7 @@ use rcsim_protocol::settings::AppendFsync;
 
 use crate::facts::own_role::is_master;
 use crate::facts::past_events::jump_ns;
+use crate::facts::sync_file::SyncFile;
 use crate::facts::time_limits::EVERYSEC_NS;
 use crate::scene::Scene;
 
@@ -59,6 +60,7 @@ pub(super) struct Life {
     /// The end of its last stall, in ns.
     stalled_ns: u64,
     snapshot: Option<Snapshot>,
+    sync_file: SyncFile,
 }
 
 #[derive(Clone)]
@@ -86,6 +88,7 @@ impl Life {
             sleeps: Vec::new(),
             stalled_ns: 0,
             snapshot: None,
+            sync_file: SyncFile::default(),
         };
         life.read_settings(scene);
         life
@@ -99,6 +102,7 @@ impl Life {
         }
         let now_ns = scene.now_ns;
         self.read_settings(scene);
+        self.sync_file.note(event);
         match event {
             Event::Promoted { .. } => self.master_ns = self.master_ns.min(now_ns),
             Event::IdentityChanged { node } => self.node = *node,
@@ -120,6 +124,7 @@ impl Life {
 
     pub(super) fn read_settings(&mut self, scene: Scene<'_>) {
         let Some(node) = scene.world.node(self.place).filter(|_| self.ended_ns == u64::MAX) else { return };
+        self.sync_file.read_settings(node);
         let settings = node.settings();
         self.has_base &= settings.appendonly;
         let logging = match settings.appendfsync {
@@ -149,6 +154,13 @@ impl Life {
             began_ns: if is_final { scene.now_ns } else { told_ns.unwrap_or(0).max(previous_ns) },
             saved_ns: scene.now_ns,
         });
+    }
+
+    /// The next process has found no file to load, which is right if this one had to delete it (CF-40).
+    pub(super) fn note_missing_file(&mut self) {
+        if self.sync_file.may_be_deleted() {
+            self.snapshot = None;
+        }
     }
 
     /// Adds the last stall. Only its end is known, so it counts from the last reply before that.

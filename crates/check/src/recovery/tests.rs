@@ -177,3 +177,36 @@ fn rb_2_a_snapshot_has_the_writes_from_before_its_start() {
         assert_eq!(bench.fails_with(Event::PoweredOff, value), fails, "{is_final} {value}");
     }
 }
+
+#[test]
+fn cf_40_only_the_snapshot_of_a_full_sync_may_be_deleted() {
+    // `sync_s` is the second of the full sync: before the last snapshot, or before the one before that.
+    for (deletes, has_save_points, sync_s, is_loaded, fails) in [
+        (true, false, 4, false, false),
+        (false, false, 4, false, true),
+        (true, true, 4, false, true),
+        (true, false, 2, false, true),
+        (true, false, 4, true, true),
+    ] {
+        let mut bench = CheckBench::new(3, 3);
+        let settings = &mut bench.world.places[0].node.settings;
+        settings.rdb_del_sync_files = deletes;
+        settings.save = if has_save_points { vec![(60, 1)] } else { Vec::new() };
+        bench.append([1]);
+        for second in [2, 4] {
+            if second == sync_s {
+                bench.at_second(second).event(0, Event::FullResync { offset: rcsim_protocol::Offset(0) });
+            }
+            bench.at_second(second + 1).event(0, Event::RdbSaved { size: 1 });
+        }
+        bench.at_second(10).crash(0);
+        bench.advance(1);
+        if is_loaded {
+            bench.load("", 0);
+        } else {
+            bench.restart(0);
+        }
+        let is_broken = bench.known("S17").contains(&None);
+        assert_eq!(is_broken, fails, "{deletes} {has_save_points} {sync_s} {is_loaded}");
+    }
+}

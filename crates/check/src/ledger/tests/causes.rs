@@ -239,6 +239,22 @@ fn rb_2_a_restart_may_lose_only_what_came_after_the_snapshot() {
 }
 
 #[test]
+fn cf_40_a_restart_may_lose_a_snapshot_only_if_it_was_saved_for_a_full_sync() {
+    both_sides(["empty-successor", "unknown"], |is_bug| {
+        let deleting = LedgerBench::with(|node| {
+            (node.settings.rdb_del_sync_files, node.settings.save) = (true, Vec::new());
+        });
+        let mut desk = written(deleting, false);
+        if !is_bug {
+            desk.event(8 * SECOND, 0, Event::FullResync { offset: rcsim_protocol::Offset(0) });
+        }
+        desk.event(9 * SECOND, 0, Event::RdbSaved { size: 9 });
+        desk.restart(10 * SECOND, Event::Crashed);
+        desk
+    });
+}
+
+#[test]
 fn a_dead_owner_may_leave_no_copy_unless_its_disk_had_to_keep_one() {
     for (cause, is_refused) in [("no-copy-left", false), ("unreadable-snapshot", true)] {
         both_sides([cause, "unknown"], |is_bug| {

@@ -1,0 +1,40 @@
+//! Whether `rdb-del-sync-files` lets a master delete its snapshot (CF-40). No event shows the deletion itself.
+
+use rcsim_observe::{Event, NodeView};
+
+/// The RDB file of one process, as far as full syncs concern it.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SyncFile {
+    /// The setting is on, and persistence is off.
+    is_unwanted: bool,
+    /// A full sync has begun since the last snapshot.
+    is_awaited: bool,
+    /// The last snapshot was saved for a full sync, or one has begun since.
+    is_for_sync: bool,
+    may_be_deleted: bool,
+}
+
+impl SyncFile {
+    /// Whether the last snapshot may be gone. A later snapshot that no full sync has asked for ends this.
+    pub(crate) fn may_be_deleted(self) -> bool {
+        self.may_be_deleted
+    }
+
+    pub(crate) fn read_settings(&mut self, node: &dyn NodeView) {
+        let settings = node.settings();
+        self.is_unwanted = settings.rdb_del_sync_files && settings.save.is_empty() && !settings.appendonly;
+        self.may_be_deleted |= self.is_unwanted && self.is_for_sync;
+    }
+
+    pub(crate) fn note(&mut self, event: &Event) {
+        match event {
+            Event::FullResync { .. } => (self.is_awaited, self.is_for_sync) = (true, true),
+            Event::RdbSaved { .. } => {
+                self.is_for_sync = std::mem::take(&mut self.is_awaited);
+                self.may_be_deleted = false;
+            }
+            _ => (),
+        }
+        self.may_be_deleted |= self.is_unwanted && self.is_for_sync;
+    }
+}
