@@ -18,6 +18,8 @@ use super::table::Entry;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Links {
     peers: LiteMap<SocketId, NodeIx>,
+    /// The address of each connection that the server opened to a node.
+    remotes: LiteMap<SocketId, SocketAddr>,
     /// For each node, the connection that the server opened to it, and whether the server has written to it.
     outbound: LiteMap<NodeIx, (SocketId, bool)>,
     /// For each node that owes a PONG, the Unix ms of the oldest unanswered PING or connection attempt.
@@ -88,15 +90,12 @@ impl Links {
         remote: SocketAddr,
         evidence: &Evidence<'_>,
     ) -> Option<NodeIx> {
-        let is_target = |entry: &&Entry| {
-            let address = evidence.registry.address_of(entry.address);
-            address.cport == remote.port()
-                && address.ip.and_then(|host| evidence.registry.resolve(host)) == Some(remote.ip())
-        };
+        let is_target = |entry: &&Entry| has_bus_address(entry, remote, evidence);
         // A link that the server has closed seems open for as long as a forked child has its socket.
         let targets = evidence.after.peers().chain(evidence.before.peers()).filter(is_target);
         let node = targets.min_by_key(|entry| self.has_outbound_link(entry.node))?.node;
         self.peers.insert(socket, node);
+        self.remotes.insert(socket, remote);
         self.outbound.insert(node, (socket, false));
         self.unanswered_since.entry(node).or_insert(evidence.now_ms);
         Some(node)
@@ -109,10 +108,45 @@ impl Links {
             self.peers.insert(packet.socket, sender);
             return Some(sender);
         };
-        if packet.is_answer() {
-            self.unanswered_since.remove(&peer);
+        if !packet.is_answer() {
+            return Some(peer);
         }
-        Some(peer)
+        let is_misassigned = self.is_misassigned(packet, peer, evidence);
+        let owner = if is_misassigned { packet.sender() } else { peer };
+        if is_misassigned {
+            self.reassign(packet.socket, peer, owner);
+            if !evidence.knows(peer) {
+                self.forget(peer);
+            }
+        }
+        self.unanswered_since.remove(&owner);
+        Some(owner)
+    }
+
+    /// Whether an answer shows that its link belongs to its sender, and not to `peer`. If two entries have one address,
+    /// the owner of a new link is a guess. But the server closes a link on which another node than the owner answers.
+    fn is_misassigned(&self, answer: &Packet, peer: NodeIx, evidence: &Evidence<'_>) -> bool {
+        if answer.sender() == peer || evidence.before.is_flagged(peer, NodeFlags::HANDSHAKE) {
+            return false;
+        }
+        let Some(remote) = self.remotes.get(&answer.socket).copied() else { return false };
+        let is_sender =
+            |entry: &Entry| entry.node == answer.sender() && has_bus_address(entry, remote, evidence);
+        let is_closing =
+            |it: &Observation| matches!(it, Observation::Closed(socket, _) if *socket == answer.socket);
+        evidence.before.peers().any(is_sender) && !evidence.observations.iter().any(is_closing)
+    }
+
+    /// Gives an outbound link to its owner, and the link that was taken for the owner's to the other node.
+    fn reassign(&mut self, socket: SocketId, other: NodeIx, owner: NodeIx) {
+        self.peers.insert(socket, owner);
+        self.outbound.retain(|_, (outbound, _)| *outbound != socket);
+        if let Some(link) = self.outbound.insert(owner, (socket, true))
+            && !self.has_outbound_link(other)
+        {
+            self.peers.insert(link.0, other);
+            self.outbound.insert(other, link);
+        }
     }
 
     fn on_sent(&mut self, packet: &Packet, now_ms: i64, sink: &mut EventSink) -> Option<NodeIx> {
@@ -137,6 +171,7 @@ impl Links {
         sink: &mut EventSink,
     ) -> Option<NodeIx> {
         let peer = self.peers.remove(&socket)?;
+        self.remotes.remove(&socket);
         self.outbound.retain(|_, (outbound, _)| *outbound != socket);
         let why = match ending {
             // A refused connection is retried every 100 ms (CR-4), so an event for each would flood the run.
@@ -148,6 +183,12 @@ impl Links {
         sink.emit(Event::LinkDown { peer, why });
         Some(peer)
     }
+}
+
+fn has_bus_address(entry: &Entry, remote: SocketAddr, evidence: &Evidence<'_>) -> bool {
+    let address = evidence.registry.address_of(entry.address);
+    address.cport == remote.port()
+        && address.ip.and_then(|host| evidence.registry.resolve(host)) == Some(remote.ip())
 }
 
 /// The reason why the server closed a connection that was intact.

@@ -47,6 +47,30 @@ fn another_id_at_an_address_is_a_mismatch() {
 }
 
 #[test]
+fn of_two_links_to_one_address_the_one_that_stays_belongs_to_the_node_that_answers() {
+    // E answers on both connections, and the server closes the one that it opened for F.
+    for (kept, closed) in [(E, F), (F, E)] {
+        for order in [[kept, closed], [closed, kept]] {
+            let mut bench = Bench::member(B);
+            bench.set(&["E slave A 1", "F slave A 1"]).wait(5000).run();
+            bench.connect(E).connect(F).run();
+            let pong = bench.heartbeat(E, &[]);
+            for connection in order {
+                bench.read(connection, &pong);
+                if connection == closed {
+                    bench.output(Output::Close(link(closed))).set(&["F slave,noaddr A 1"]).wait(5000);
+                }
+                bench.run();
+            }
+            let links = [E, F].map(|peer| bench.view().peer(peer).unwrap().link);
+            assert_eq!(links, [true, false], "{kept:?} stays, in the order {order:?}");
+            let events = bench.output(Output::Close(link(kept))).run();
+            assert_eq!(events, [Event::LinkDown { peer: E, why: LinkDown::Stale }]);
+        }
+    }
+}
+
+#[test]
 fn a_link_is_broken_only_if_the_other_end_ended_it() {
     let mut bench = Bench::member(B);
     bench.server.push(Input::EndOfStream(link(A)));
