@@ -378,6 +378,23 @@ case $bug in
     if [ "$keys" = '0 1000000' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  flushed-snapshot)
+    options=(--repl-ping-replica-period 3600 --repl-timeout 7200) # No PING moves the offset.
+    start_pair
+    cli 1 SET a 1 >/dev/null
+    wait_until has_info 2 db0:keys=1
+    send 2 'CONFIG SET masterauth wrong' 'CLIENT KILL TYPE master'
+    send 1 FLUSHALL 'SHUTDOWN NOSAVE'
+    wait_until is_gone 1
+    start 1
+    send 2 'CONFIG SET masterauth ""'
+    wait_until is_synced 2
+    sleep 2
+    keys="$(cli 1 DBSIZE) $(cli 2 DBSIZE)"
+    echo "DBSIZE on the master and its replica: $keys"
+    if [ "$keys" = '0 1' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   imported-database)
     options=(--cluster-databases 2)
     start_cluster 3

@@ -94,6 +94,9 @@ impl<'a, 'd> Writer<'a, 'd> {
             draft.words.truncate(1);
             draft.words.push("ASYNC".to_owned());
         }
+        if self.menu.avoids_flushall && command.is_in("flushall") {
+            "FLUSHDB".clone_into(&mut draft.words[0]);
+        }
         if is_known_to_damage(&draft.words, self.menu.release)
             || is_among(&draft.words, self.menu.avoided)
             || (self.menu.avoids_randomkey && command.is_in("randomkey"))

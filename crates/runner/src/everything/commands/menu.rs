@@ -63,6 +63,9 @@ pub(super) struct Menu<'a> {
     /// Whether FLUSHALL and FLUSHDB always get ASYNC. Without it, a replica of Redis 7.4 or later is empty before its
     /// offset counts the command (`uncounted-flush`), and no event tells that from a new bug.
     pub(super) flushes_async: bool,
+    /// Whether FLUSHALL is replaced by FLUSHDB, which saves no snapshot. That of FLUSHALL has the offset from before the
+    /// command (`flushed-snapshot`), and no event tells it from a snapshot that has lost its keys.
+    pub(super) avoids_flushall: bool,
     /// Whether RANDOMKEY is replaced by PING. In some releases it never returns if writes are paused and all keys have
     /// expired (`randomkey-hang`), and the watchdog has no stack that would tell that from another hang.
     pub(super) avoids_randomkey: bool,
@@ -90,6 +93,7 @@ impl<'a> Menu<'a> {
             flushes_async,
             release,
             avoids_randomkey: matches!(release, Release::Redis70 | Release::Valkey80),
+            avoids_flushall: false,
             avoided: &[],
             groups: Vec::new(),
             occupying: Vec::new(),

@@ -88,7 +88,7 @@ fn an_unknown_command_is_drawn_from_its_grammar_and_dangerous_ones_are_not() {
         for line in lines(&scenario) {
             let words = Vec::from_iter(line.split(' '));
             assert_ne!(words[0], "WIPE");
-            if words[0] == "FLUSHALL" {
+            if words[0].starts_with("FLUSH") {
                 assert_eq!(scenario.clients, [], "it would delete their keys");
                 flushes += 1;
             } else if words[0] == "LROTATE" {
@@ -187,10 +187,29 @@ fn a_flush_is_always_asynchronous_only_since_redis_7_4() {
             let [mut choices, mut own] =
                 ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
             let scenario = draw_with_commands(&template, &mut choices, release, &table(), &mut own);
-            lines(&scenario).into_iter().find(|line| line.starts_with("FLUSHALL"))
+            lines(&scenario).into_iter().find(|line| line.starts_with("FLUSH"))
         });
-        assert_eq!(flush.as_deref(), Some(expected), "{version}");
+        assert_eq!(
+            flush.map(|line| line.replace("FLUSHDB", "FLUSHALL")).as_deref(),
+            Some(expected),
+            "{version}"
+        );
     }
+}
+
+#[test]
+fn flushall_is_drawn_only_if_no_node_can_load_its_snapshot() {
+    let (mut kept, mut replaced) = (0, 0);
+    for scenario in (1..=200).map(drawn) {
+        let lines = lines(&scenario);
+        if lines.iter().any(|line| line == "FLUSHALL") {
+            assert!(!traffic::may_have_save_points(&scenario) || !traffic::has_restart(&scenario));
+            kept += 1;
+        }
+        // The table has no FLUSHDB.
+        replaced += usize::from(lines.iter().any(|line| line == "FLUSHDB"));
+    }
+    assert!(kept > 0 && replaced > 0, "{kept} kept, {replaced} replaced");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Adds the bursts of commands to a timeline: throughout the run, right after its other entries, and at events.
 
-use rcsim_scenario::{Action, Awaited, Entry, ReplyPattern, Scenario, Session, Span, When};
+use rcsim_scenario::{Action, Argument, Awaited, Entry, ReplyPattern, Scenario, Session, Span, When};
 
 use super::arguments::Writer;
 use super::keys::{Key, Kind};
@@ -83,6 +83,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
         if oracle == Oracle::Reload && lacks_preamble && self.writer.menu.kinds.contains(&Kind::Stream) {
             self.writer.menu.avoided = self.writer.dice.pick(&STREAM_CONFLICT);
         }
+        self.writer.menu.avoids_flushall =
+            may_have_save_points(self.scenario) && (self.may_shut_down || has_restart(self.scenario));
         self.prepare();
         let bursts = self.writer.dice.between(100, 300);
         for number in 1..=bursts {
@@ -306,4 +308,20 @@ fn delay_of(when: &mut When) -> &mut Span {
         | When::OnEvent { after: delay, .. }
         | When::Following { after: delay, .. } => delay,
     }
+}
+
+/// Whether a node may have save points, by default or after CONFIG SET. Only then does FLUSHALL save a snapshot.
+pub(super) fn may_have_save_points(scenario: &Scenario) -> bool {
+    let word = Argument::from_text("save");
+    let sets_them =
+        |entry: &Entry| matches!(&entry.action, Action::Command { argv, .. } if argv.contains(&word));
+    !scenario.cluster.settings.iter().any(|(name, value)| name == "save" && value.is_empty())
+        || scenario.timeline.iter().any(sets_them)
+}
+
+pub(super) fn has_restart(scenario: &Scenario) -> bool {
+    scenario
+        .timeline
+        .iter()
+        .any(|entry| matches!(entry.action, Action::Restart { .. } | Action::Upgrade { .. }))
 }
