@@ -236,7 +236,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     exemption(
         "reassigned-slot",
         &["S12"],
-        "a command gave the slot to another shard, and a replica was promoted before its master's deletion reached it",
+        "a command gave the slot to another shard, and a replica was promoted before its master's deletion reached it \
+         or after that master died of X-29",
         |it, scene| trace(it, scene, stray_keys::reassigned),
     ),
     exemption(

@@ -6,11 +6,12 @@
 use std::ops::Range;
 
 use rcsim_observe::reason::{BindCause, CloseCause, ExitCause, PromotionCause, ReconfigureCause, SlotMark};
-use rcsim_observe::{Event, Place, Record};
+use rcsim_observe::{Event, EventKind, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
 
 use super::case::{is_linked, shares_marks};
 use super::lost_claims::is_by_flag;
+use crate::facts::past_events::is_end;
 use crate::facts::slot_history::Move;
 use crate::safety::key_placement::{Handover, StrayKeys};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
@@ -116,9 +117,20 @@ impl<'a> Inheritance<'a> {
             .any(|it| matches!(it.event, Event::ReplicationUp { .. }));
         !was_linked && !has_synced
             || loss.at_ns >= self.promotion.at_ns
+            || has_died_of(loss, self.scene)
             || handover_at(self.keys, &loss.record)
                 .is_none_or(|gave_up| self.handover.offset < gave_up.offset)
     }
+}
+
+/// Whether a master died while it deleted the keys of this loss. It then adds nothing to its stream, so the offset
+/// of its replica does not look behind.
+fn has_died_of(loss: &Move, scene: Scene<'_>) -> bool {
+    // A binary exits a little later than it moves the slots.
+    let next = scene.records_since(loss.place, loss.at_ns).rfind(|record| {
+        is_end(&record.event) || record.at_ns > loss.at_ns && record.event.kind() == EventKind::SlotsMoved
+    });
+    next.is_some_and(|record| matches!(record.event, Event::Exited { why: ExitCause::DeletionWhilePaused }))
 }
 
 fn handover_at<'a>(keys: &'a StrayKeys, record: &Record) -> Option<&'a Handover> {
@@ -243,13 +255,8 @@ pub(super) fn split_shard(it: &Inheritance<'_>) -> Option<Mark> {
         }
         _ => false,
     })?;
-    // A master that dies of the deletion adds nothing to its stream, so its replica does not look behind.
-    let has_died = scene.records_since(it.master.place, gain.at_ns).any(|record| {
-        record.at_ns <= promoted_ns
-            && matches!(record.event, Event::Exited { why: ExitCause::DeletionWhilePaused })
-    });
     let checks_keys = scene.version_at(it.heir.place, promoted_ns)?.has(Change::PromotionChecksKeys);
-    (gain.cause == BindCause::Promotion && !checks_keys && (has_died || it.was_behind()))
+    (gain.cause == BindCause::Promotion && !checks_keys && it.was_behind())
         .then(|| Mark::of(deletion).touching(it.keys.holder))
 }
 
