@@ -232,6 +232,36 @@ case $bug in
     done
     finish 'not seen' 1
     ;;
+  X-63)
+    start_cluster 4
+    ids=()
+    for node in 1 2 3 4; do ids[node]=$(cli "$node" CLUSTER MYID); done
+    is_listed() { [[ $(cli 1 CLUSTER NODES | grep "^${ids[$1]}") == *" ${ids[$2]} "* ]]; }
+    follow() {
+      cli "$1" CLUSTER REPLICATE "${ids[$2]}" >/dev/null
+      wait_until is_listed "$1" "$2"
+    }
+    stop() {
+      cli "$1" SHUTDOWN NOSAVE
+      wait_until is_gone "$1"
+    }
+    # Node 2 is down while the others change their roles, so it keeps taking node 3 for a master.
+    stop 2
+    for node in 3 4; do
+      follow "$node" 2
+      stop "$node"
+    done
+    start 2
+    follow 2 1 # If node 2 were still a master, node 1 would take the next step for a failover.
+    follow 2 3
+    timeout 3 redis-cli -p 7001 PING >/dev/null # The cycle alone does not hang it.
+    start 4
+    sleep 2
+    if timeout 3 redis-cli -p 7001 PING >/dev/null; then finish 'not seen' 1; fi
+    kill -0 "${pids[1]}" # A crash is no hang.
+    echo "node 1 does not answer, and has used $(ps -o times= -p "${pids[1]}" | tr -d ' ') s of processor time"
+    finish seen 0
+    ;;
   unknown-master)
     start_cluster 2
     for node in 1 2; do cli "$node" CLUSTER DELSLOTS 0 >/dev/null; done

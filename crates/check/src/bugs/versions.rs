@@ -73,6 +73,7 @@ impl Bug {
             // The model never has these, so the changes only name the releases that do.
             "X-51" => fixed_by(Change::FailedMastersRank),
             "X-52" | "X-55" | "X-59" => only_if(version.has(Change::SetslotReplicatesFirst)),
+            "X-63" => only_if(version.has(Change::ShardIds)),
             "X-60" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-58" => only_if(version.has(Change::ConfigIsReplaced)),
             "X-33" => fixed_by(Change::RolesAreAnnounced),

@@ -1,9 +1,11 @@
-//! Assertions that real servers are known to fail (S21).
+//! Crashes and hangs that real servers are known to have (S21).
 
 use rcsim_observe::reason::ExitCause;
-use rcsim_observe::{Event, EventKind};
+use rcsim_observe::{Event, EventKind, Place, Record};
+use rcsim_protocol::NodeIx;
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
+use crate::facts::own_role::master_of;
 
 pub(super) const DETECTORS: &[Detector] = &[
     weakness(
@@ -86,6 +88,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the server failed the assertion on a key's slot while KEYS checked whether a key had expired",
         listed_key_in_other_slot,
     ),
+    weakness(
+        "X-63",
+        &["S21"],
+        "the server hung while its node table had a cycle of replicas, and another replica whose masters lead into that \
+         cycle had just started; for one node timeout after that start",
+        restart_below_cycle,
+    ),
 ];
 
 /// A master keeps the snapshot channel of a replica for 60 s after it has closed, and a sync may take as long again.
@@ -153,6 +162,43 @@ fn awaited_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<
 
 fn listed_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     assertion("== server.current_client->slot", "keysCommand", violation, scene)
+}
+
+/// The watchdog has no stack, so the evidence is the state in which the first PING of a replica must hang the server.
+fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    exit(ExitCause::Watchdog, violation, scene)?;
+    let place = violation.places[0];
+    scene.all_running().filter(|(other, _)| *other != place).find_map(|(other, replica)| {
+        let start = scene.last_of(other, &[EventKind::Started])?;
+        if scene.now_ns > start.at_ns + scene.facts.timing.node_timeout_ns {
+            return None;
+        }
+        let mut chain = vec![master_of(replica)?];
+        loop {
+            let (change, master) = seen_master(place, *chain.last()?, scene)?;
+            if master == replica.me() {
+                return None;
+            }
+            if chain.contains(&master) {
+                return Some(Mark::of(change));
+            }
+            chain.push(master);
+        }
+    })
+}
+
+/// The master of a node in the table of the last process at a place, with the record of that change. The table ends with
+/// its process, so a role that has not changed since the start is unknown.
+fn seen_master<'a>(place: Place, node: NodeIx, scene: Scene<'a>) -> Option<(&'a Record, NodeIx)> {
+    let is_myself = scene.world.place_of(node) == Some(place);
+    let mut life = scene.records(place).take_while(|it| it.event.kind() != EventKind::Started);
+    let (change, master) = life.find_map(|record| match record.event {
+        Event::RoleSeen { node: subject, master, .. } if subject == node => Some((record, master)),
+        Event::Reconfigured { master, .. } if is_myself => Some((record, Some(master))),
+        Event::Promoted { .. } if is_myself => Some((record, None)),
+        _ => None,
+    })?;
+    Some((change, master?))
 }
 
 /// The present event, if the server has failed an assertion with this text below this function.
@@ -318,6 +364,32 @@ mod tests {
             report.lines.extend(is_logged.then(|| "Main channel psync result -1".to_owned()));
             assert_eq!(crash(bench, report), expected, "{is_logged} {wait_ns} {stack}");
         }
+    }
+
+    #[test]
+    fn x_63_explains_a_hang_only_while_a_new_replica_leads_into_a_cycle() {
+        // Node 0 follows node 1, and sees it take these masters in turn. Then node 2 starts as a replica of node 0.
+        let known = |release: &str, masters: &[Option<u32>], wait_s: u64, why: ExitCause| {
+            let mut bench = server(release);
+            bench.event(0, demoted(1));
+            for master in masters {
+                bench.event(0, role_seen(1, *master));
+            }
+            bench.world.places[2].node.follow(node(2), node(0));
+            bench.restart(2);
+            bench.advance(wait_s * SECOND);
+            bench.world.places[0].crash_report = Some(CrashReport::new("it has ended"));
+            bench.event(0, Event::Exited { why });
+            bench.known("S21")
+        };
+        let (release, hang) = ("Valkey 8.0.1", ExitCause::Watchdog);
+        assert_eq!(known(release, &[Some(0)], 1, hang), [Some("X-63")]);
+        assert_eq!(known(release, &[], 1, hang), [None], "there is no cycle");
+        assert_eq!(known(release, &[Some(0), None], 1, hang), [None], "the cycle has ended");
+        assert_eq!(known(release, &[Some(2)], 1, hang), [None], "the replica is in the cycle");
+        assert_eq!(known(release, &[Some(0)], 6, hang), [None], "the replica is not new");
+        assert_eq!(known(release, &[Some(0)], 1, ExitCause::Signal), [None]);
+        assert_eq!(known("Redis 7.0.15", &[Some(0)], 1, hang), [None]);
     }
 
     #[test]
