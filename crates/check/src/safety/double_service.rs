@@ -208,8 +208,10 @@ impl DoubleService {
                 .all_running()
                 .any(|(it, _)| [lower, higher, owner].into_iter().all(|end| scene.connected(it, end)))
         });
+        // A master with a majority in its own table has no reason to stop before the rival's claim arrives.
+        let awaits_claim = isolation.outnumbered_ns.is_none() && !conflict.is_apart;
         // A master that has got its own majority back may serve until one of those masters tells it of its successor.
-        let told_ns = is_relayed
+        let told_ns = (is_relayed || awaits_claim)
             .then_some(conflict.since_ns)
             .max(isolation.reinforced_ns)
             .map_or(0, |it| it + round_ns);

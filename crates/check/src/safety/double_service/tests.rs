@@ -67,6 +67,20 @@ fn a_conflict_that_begins_too_late_is_found_at_once() {
 }
 
 #[test]
+fn a_master_with_a_majority_of_its_own_has_one_round_to_hear_a_new_claim() {
+    let mut bench = CheckBench::new(3, 1);
+    bench.crash(2);
+    // The successor dies before anyone hears of it.
+    bench.promote(PromotionCause::Election, 3, 0, 9);
+    bench.crash(3);
+    bench.advance(20 * SECOND);
+    bench.promote(PromotionCause::Takeover, 1, 0, 10);
+    assert_eq!(bench.broken_after(8 * SECOND, "S9"), 0);
+    bench.world.everywhere(|view| view.data_received_ms = Some(28_000));
+    assert_eq!(bench.known_after(SECOND, "S9"), [None]);
+}
+
+#[test]
 fn el_18_a_new_master_may_bring_the_majority_back() {
     for (with_successor, expected) in [(true, 0), (false, 1)] {
         let mut bench = CheckBench::new(3, 3);
