@@ -32,7 +32,6 @@ proptest! {
     })]
 
     #[test]
-    #[ignore = "slow"]
     fn no_master_comes_back_empty(case in crashes()) {
         strategies::hold(&case)?;
     }
