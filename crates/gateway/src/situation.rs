@@ -106,7 +106,7 @@ pub enum Symptom {
     LostReply,
     /// A node has left the cluster, but still answers.
     EmptyNode,
-    /// One of the two stages of a long outage, which the other shards leave before that of the key.
+    /// The last stage of a long outage: the other shards are back, but not that of the key.
     OutageStage,
 }
 

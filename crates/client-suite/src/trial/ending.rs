@@ -238,6 +238,7 @@ fn judge_large_integer(integer: u64, stored: &str, answer: Answer) -> Option<Fin
     let (text, is_failure) = match answer {
         Answer::Right => return None,
         Answer::Wrong(what) if !is_repeated => (format!("returned {what}"), true),
+        Answer::Repeated(times) if !is_repeated => (format!("returned {times} times as much"), true),
         // A library may refuse a number that its language cannot hold.
         Answer::Error(error) => (format!("fails: {error}"), false),
         _ => (format!("was not judged, because its key holds \"{stored}\""), false),
@@ -277,6 +278,7 @@ mod tests {
         assert_eq!(weight(integer, Ok(json!(integer))), None);
         assert_eq!(weight(integer, Ok(json!(integer + 1))), Some(true));
         assert_eq!(weight(integer + 1, Ok(json!(integer + 1))), Some(true));
+        assert_eq!(weight(integer, Ok(json!(2 * integer))), Some(true));
         assert_eq!(weight(2 * integer, Ok(json!(2 * integer + 2))), Some(false));
         assert_eq!(weight(integer, Err("out of range".to_owned())), Some(false));
     }

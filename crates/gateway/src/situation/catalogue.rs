@@ -58,13 +58,13 @@ pub(super) static ALL: &[Situation] = &[
         .before_client(),
     situation("silent-seed", "the first startup node does not answer", |script| addresses::lost_seed(script, "power-off"))
         .before_client(),
-    situation("host-names", "the nodes announce host names and refuse CLIENT, like a managed service", addresses::host_names).before_client(),
+    situation("host-names", "the nodes announce host names and refuse CLIENT SETINFO", addresses::host_names).before_client(),
     situation("unknown-endpoint", "the nodes announce only ports", addresses::unknown_endpoint).before_client(),
     situation("ipv6", "the nodes announce IPv6 addresses", addresses::ipv6).before_client(),
 
     situation("total-outage", "all nodes are killed, and return", outages::total_outage),
     situation("long-outage", "all nodes are killed for a long time, and a master does not return with them", outages::long_outage),
-    situation("silent-outage", "all nodes are killed, not even a connect is answered, and one shard returns last", outages::silent_outage),
+    situation("silent-outage", "all nodes are killed, no connect is answered, and one shard returns last", outages::silent_outage),
     situation("starts-in-outage", "the client starts while all nodes are down", outages::total_outage)
         .before_client().needing(Needs::Requests),
     situation("cluster-down", "a whole shard dies, and the others reply CLUSTERDOWN", outages::cluster_down),

@@ -76,17 +76,18 @@ pub(super) fn lost_seed(script: &mut Script, fault: &str) -> Written {
     Ok(())
 }
 
-/// The refusal is an injected reply. `rename-command` would need restarts, and would hit rcsim's own commands too.
+/// A client must cope with a refused CLIENT SETINFO, whereas an application may need other subcommands. The refusal is an
+/// injected reply, because Redis 7.0 does not know that subcommand.
 pub(super) fn host_names(script: &mut Script) -> Written {
     let refuse = |count: u32| {
-        let reply = "-ERR unknown command 'CLIENT', with args beginning with: ";
-        json!({ "when": { "command": "CLIENT" }, "node": "all", "count": count, "reply": reply })
+        let reply = "-NOPERM User default has no permissions to run the 'client|setinfo' command";
+        json!({ "when": { "command": "CLIENT", "key": "SETINFO" }, "node": "all", "count": count, "reply": reply })
     };
     let (fault, repair) = endpoint_orders(script, "hostname");
-    let (target, says) = (script.move_target()?, "the nodes announce host names, and refuse CLIENT");
+    let (target, says) = (script.move_target()?, "the nodes announce host names, and refuse CLIENT SETINFO");
     script.step(Full, says.to_owned(), format!("{fault}\n{}", refuse(u32::MAX)));
     move_in_halves(script, &target);
-    let says = "the nodes announce IP addresses again, and accept CLIENT";
+    let says = "the nodes announce IP addresses again, and accept CLIENT SETINFO";
     script.step(Full, says.to_owned(), format!("{repair}\n{}", refuse(0)));
     Ok(())
 }

@@ -33,14 +33,15 @@ pub(super) fn silent_outage(script: &mut Script) -> Written {
     let fault = format!("crash {all}\nadvance 100ms\npartition {CLIENTS_NAME}");
     let (shard, mut others) = (script.shard(), script.all());
     others.retain(|node| !shard.split(' ').any(|member| member == node.as_str()));
-    let symptom = if others.is_empty() { Symptom::LongOutage } else { Symptom::OutageStage };
-    script.step(NoService, "all nodes are killed, and cannot be reached".to_owned(), fault).with(symptom);
+    script
+        .step(NoService, "all nodes are killed, and cannot be reached".to_owned(), fault)
+        .with(Symptom::LongOutage);
     if !others.is_empty() {
         let mut orders =
             vec![format!("restart {}", others.join(" ")), script.until_failed(), "heal".to_owned()];
         orders.extend(shard.split(' ').map(|node| format!("cut from {CLIENTS_NAME} to {node}")));
         let says = format!("the other shards are back, but that of {} cannot be reached", script.master);
-        script.step(NoService, says, orders.join("\n")).with(symptom);
+        script.step(NoService, says, orders.join("\n")).with(Symptom::OutageStage);
     }
     script.step(Full, "all nodes are back".to_owned(), format!("restart {shard}\n{whole}\nheal"));
     Ok(())
