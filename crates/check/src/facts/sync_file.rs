@@ -7,7 +7,9 @@ use rcsim_observe::{Event, NodeView};
 pub(crate) struct SyncFile {
     /// The setting is on, and persistence is off.
     is_unwanted: bool,
-    /// A full sync has begun since the last snapshot.
+    /// `repl-diskless-sync` is on, so a full sync neither saves nor deletes a file.
+    is_diskless: bool,
+    /// A full sync from the disk has begun since the last snapshot.
     is_awaited: bool,
     /// The last snapshot was saved for a full sync, or one has begun since.
     is_for_sync: bool,
@@ -23,12 +25,15 @@ impl SyncFile {
     pub(crate) fn read_settings(&mut self, node: &dyn NodeView) {
         let settings = node.settings();
         self.is_unwanted = settings.rdb_del_sync_files && settings.save.is_empty() && !settings.appendonly;
+        self.is_diskless = settings.repl_diskless_sync;
         self.may_be_deleted |= self.is_unwanted && self.is_for_sync;
     }
 
     pub(crate) fn note(&mut self, event: &Event) {
         match event {
-            Event::FullResync { .. } => (self.is_awaited, self.is_for_sync) = (true, true),
+            Event::FullResync { .. } if !self.is_diskless => {
+                (self.is_awaited, self.is_for_sync) = (true, true)
+            }
             Event::RdbSaved { .. } => {
                 self.is_for_sync = std::mem::take(&mut self.is_awaited);
                 self.may_be_deleted = false;

@@ -181,16 +181,18 @@ fn rb_2_a_snapshot_has_the_writes_from_before_its_start() {
 #[test]
 fn cf_40_only_the_snapshot_of_a_full_sync_may_be_deleted() {
     // `sync_s` is the second of the full sync: before the last snapshot, or before the one before that.
-    for (deletes, has_save_points, sync_s, is_loaded, fails) in [
-        (true, false, 4, false, false),
-        (false, false, 4, false, true),
-        (true, true, 4, false, true),
-        (true, false, 2, false, true),
-        (true, false, 4, true, true),
+    for (deletes, is_diskless, has_save_points, sync_s, is_loaded, fails) in [
+        (true, false, false, 4, false, false),
+        (false, false, false, 4, false, true),
+        (true, true, false, 4, false, true),
+        (true, false, true, 4, false, true),
+        (true, false, false, 2, false, true),
+        (true, false, false, 4, true, true),
     ] {
         let mut bench = CheckBench::new(3, 3);
         let settings = &mut bench.world.places[0].node.settings;
         settings.rdb_del_sync_files = deletes;
+        settings.repl_diskless_sync = is_diskless;
         settings.save = if has_save_points { vec![(60, 1)] } else { Vec::new() };
         bench.append([1]);
         for second in [2, 4] {
@@ -207,6 +209,6 @@ fn cf_40_only_the_snapshot_of_a_full_sync_may_be_deleted() {
             bench.restart(0);
         }
         let is_broken = bench.known("S17").contains(&None);
-        assert_eq!(is_broken, fails, "{deletes} {has_save_points} {sync_s} {is_loaded}");
+        assert_eq!(is_broken, fails, "{deletes} {is_diskless} {has_save_points} {sync_s} {is_loaded}");
     }
 }

@@ -238,17 +238,33 @@ fn rb_2_a_restart_may_lose_only_what_came_after_the_snapshot() {
     }
 }
 
+/// The first master has saved its write with `rdb-del-sync-files` on, with or without a full sync before that.
+fn saved_while_deleting(has_synced: bool, is_diskless: bool) -> LedgerBench {
+    let deleting = LedgerBench::with(|node| {
+        (node.settings.rdb_del_sync_files, node.settings.save) = (true, Vec::new());
+        node.settings.repl_diskless_sync = is_diskless;
+    });
+    let mut desk = written(deleting, false);
+    if has_synced {
+        desk.event(8 * SECOND, 0, Event::FullResync { offset: Offset(0) });
+    }
+    desk.event(9 * SECOND, 0, Event::RdbSaved { size: 9 });
+    desk
+}
+
 #[test]
 fn cf_40_a_restart_may_lose_a_snapshot_only_if_it_was_saved_for_a_full_sync() {
     both_sides(["empty-successor", "unknown"], |is_bug| {
-        let deleting = LedgerBench::with(|node| {
-            (node.settings.rdb_del_sync_files, node.settings.save) = (true, Vec::new());
-        });
-        let mut desk = written(deleting, false);
-        if !is_bug {
-            desk.event(8 * SECOND, 0, Event::FullResync { offset: rcsim_protocol::Offset(0) });
-        }
-        desk.event(9 * SECOND, 0, Event::RdbSaved { size: 9 });
+        let mut desk = saved_while_deleting(!is_bug, false);
+        desk.restart(10 * SECOND, Event::Crashed);
+        desk
+    });
+}
+
+#[test]
+fn cf_40_a_diskless_sync_deletes_no_snapshot() {
+    both_sides(["empty-successor", "unknown"], |is_bug| {
+        let mut desk = saved_while_deleting(true, is_bug);
         desk.restart(10 * SECOND, Event::Crashed);
         desk
     });
