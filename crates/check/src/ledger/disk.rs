@@ -52,6 +52,8 @@ pub(super) struct Remains {
     is_synced_before_reply: bool,
     /// The same time for the snapshot.
     pub(super) saved_until_ns: u64,
+    /// Whether the process may have deleted that snapshot (CF-40).
+    may_lack_snapshot: bool,
     /// The period, in ns, whose writes were not due when the policy changed. The new policy may never sync them.
     between_policies_ns: Option<(u64, u64)>,
     /// The disk lied or failed an fsync until this time, so nothing is certain about earlier writes.
@@ -81,6 +83,11 @@ impl Remains {
         ready_ns < kept_until_ns
             && changed.is_none_or(|(from_ns, _)| ready_ns < from_ns)
             && self.faulty_until_ns < trail.invoked_ns.max(1)
+    }
+
+    /// [`Remains::saved_until_ns`] if no later process has loaded the snapshot, and so proved that it exists.
+    pub(super) fn surely_saved_until_ns(&self) -> u64 {
+        if self.may_lack_snapshot { 0 } else { self.saved_until_ns }
     }
 
     /// The host loses its power, with the process or after it.
@@ -187,7 +194,6 @@ impl Disk {
         let is_idle = self.first_write_ns.is_none_or(|it| delayed_ns(place, it, faults) >= synced_until_ns);
         let unsynced_ns = self.inherited_ns.filter(|_| is_idle);
         let has_cache = ![Event::PoweredOff, Event::Exited { why: ExitCause::Shutdown }].contains(&end.event);
-        let saved_ns = if self.sync_file.may_be_deleted() { 0 } else { self.saved_ns };
         Remains {
             has_log: self.policy.is_some(),
             logged_until_ns: self.logged_until_ns(end.at_ns, end.event == Event::PoweredOff),
@@ -196,7 +202,8 @@ impl Disk {
             unsynced_ns,
             between_policies_ns: self.between_policies_ns,
             is_synced_before_reply: self.policy == Some(AppendFsync::Always),
-            saved_until_ns: saved_ns.saturating_sub(SAVE_NS),
+            saved_until_ns: self.saved_ns.saturating_sub(SAVE_NS),
+            may_lack_snapshot: self.sync_file.may_be_deleted(),
             faulty_until_ns: failed_until_ns.max(world.disk_lied_until_ns(place)),
             emptied: world.disk_emptied(place),
         }

@@ -156,7 +156,7 @@ impl<'a> Copies<'a> {
                     Load::RefusedLog => (LossCause::AofPolicy, 0),
                     _ if has_log => (LossCause::AofPolicy, remains.logged_until_ns),
                     Load::Keys => (LossCause::OldSnapshot, remains.saved_until_ns),
-                    Load::Nothing => (LossCause::EmptySuccessor, remains.saved_until_ns),
+                    Load::Nothing => (LossCause::EmptySuccessor, remains.surely_saved_until_ns()),
                 };
                 self.leave_to_disk(place, remains, kept_until_ns, Fate::by(cause, event));
             }
@@ -200,7 +200,7 @@ impl<'a> Copies<'a> {
                 |it: Place| self.world.node(it).and_then(master_of).and_then(|it| self.world.place_of(it));
             let mut replicas = super::places(self.world).filter(|it| follows(*it) == Some(place)).peekable();
             let kept_until_ns =
-                if remains.has_log { remains.logged_until_ns } else { remains.saved_until_ns };
+                if remains.has_log { remains.logged_until_ns } else { remains.surely_saved_until_ns() };
             let (cause, kept_until_ns) = match replicas.peek() {
                 _ if self.world.disk_emptied(place) != remains.emptied => (LossCause::NoCopyLeft, 0),
                 Some(_) => (LossCause::ReplicationWindow, kept_until_ns),

@@ -271,6 +271,27 @@ fn cf_40_a_diskless_sync_deletes_no_snapshot() {
 }
 
 #[test]
+fn cf_40_a_snapshot_that_was_loaded_must_have_its_writes() {
+    both_sides(["empty-successor", "unknown"], |is_bug| {
+        let mut desk = saved_while_deleting(true, false);
+        desk.restart(10 * SECOND, Event::Crashed);
+        if is_bug {
+            desk.event(11 * SECOND, 0, Event::DataLoaded { from: DataSource::Snapshot, keys: 3, cut: 0 });
+        }
+        desk
+    });
+}
+
+#[test]
+fn cf_40_a_dead_owner_may_have_deleted_only_the_snapshot_of_a_full_sync() {
+    both_sides(["no-copy-left", "unknown"], |is_bug| {
+        let mut desk = saved_while_deleting(!is_bug, false);
+        [3, 0].into_iter().for_each(|place| desk.event(10 * SECOND, place, Event::Crashed));
+        desk
+    });
+}
+
+#[test]
 fn a_dead_owner_may_leave_no_copy_unless_its_disk_had_to_keep_one() {
     for (cause, is_refused) in [("no-copy-left", false), ("unreadable-snapshot", true)] {
         both_sides([cause, "unknown"], |is_bug| {
