@@ -92,7 +92,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         "X-63",
         &["S21"],
         "the server hung while its node table had a cycle of replicas, and another replica whose masters lead into that \
-         cycle had just started; for one node timeout after that start",
+         cycle had just started and could reach it; for one node timeout after that start",
         restart_below_cycle,
     ),
 ];
@@ -170,7 +170,7 @@ fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
     let place = violation.places[0];
     scene.all_running().filter(|(other, _)| *other != place).find_map(|(other, replica)| {
         let start = scene.last_of(other, &[EventKind::Started])?;
-        if scene.now_ns > start.at_ns + scene.facts.timing.node_timeout_ns {
+        if scene.now_ns > start.at_ns + scene.facts.timing.node_timeout_ns || !scene.connected(place, other) {
             return None;
         }
         let mut chain = vec![master_of(replica)?];
@@ -188,17 +188,23 @@ fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
 }
 
 /// The master of a node in the table of the last process at a place, with the record of that change. The table ends with
-/// its process, so a role that has not changed since the start is unknown.
+/// its process, so a role that has not changed since the start is unknown. Removing either node ends the relation.
 fn seen_master<'a>(place: Place, node: NodeIx, scene: Scene<'a>) -> Option<(&'a Record, NodeIx)> {
     let is_myself = scene.world.place_of(node) == Some(place);
     let mut life = scene.records(place).take_while(|it| it.event.kind() != EventKind::Started);
+    let mut removed = Vec::new();
     let (change, master) = life.find_map(|record| match record.event {
+        Event::NodeRemoved { node: subject, .. } => {
+            removed.push(subject);
+            None
+        }
         Event::RoleSeen { node: subject, master, .. } if subject == node => Some((record, master)),
         Event::Reconfigured { master, .. } if is_myself => Some((record, Some(master))),
         Event::Promoted { .. } if is_myself => Some((record, None)),
         _ => None,
     })?;
-    Some((change, master?))
+    let master = master?;
+    (!removed.contains(&node) && !removed.contains(&master)).then_some((change, master))
 }
 
 /// The present event, if the server has failed an assertion with this text below this function.
@@ -390,6 +396,27 @@ mod tests {
         assert_eq!(known(release, &[Some(0)], 6, hang), [None], "the replica is not new");
         assert_eq!(known(release, &[Some(0)], 1, ExitCause::Signal), [None]);
         assert_eq!(known("Redis 7.0.15", &[Some(0)], 1, hang), [None]);
+    }
+
+    #[test]
+    fn x_63_explains_no_hang_if_the_replica_is_cut_off_or_a_member_of_the_cycle_is_forgotten() {
+        for (is_cut_off, forgotten, expected) in
+            [(false, 50, Some("X-63")), (true, 50, None), (false, 1, None)]
+        {
+            let mut bench = server("Valkey 8.0.1");
+            bench.event(0, demoted(1));
+            bench.event(0, role_seen(1, Some(0)));
+            bench.event(0, Event::NodeRemoved { node: node(forgotten), why: Departure::Forget });
+            if is_cut_off {
+                bench.world.cut_off(2);
+            }
+            bench.world.places[2].node.follow(node(2), node(0));
+            bench.restart(2);
+            bench.advance(SECOND);
+            bench.world.places[0].crash_report = Some(CrashReport::new("it has ended"));
+            bench.event(0, Event::Exited { why: ExitCause::Watchdog });
+            assert_eq!(bench.known("S21"), [expected], "{is_cut_off} {forgotten}");
+        }
     }
 
     #[test]
