@@ -69,7 +69,7 @@ fn after_each_step<T>(name: &str, look: impl Fn(&Stage) -> T) -> Vec<T> {
 #[test]
 fn nodes_with_host_names_refuse_only_client_setinfo_until_the_last_step() {
     let is_refused = |stage: &Stage| {
-        assert!(stage.client("n2").ask("CLIENT SETNAME a").starts_with("+OK"));
+        assert_eq!(stage.client("n2").ask("CLIENT SETNAME a"), "OK");
         stage.client("n2").ask("CLIENT SETINFO LIB-NAME a").starts_with("-NOPERM")
     };
     assert_eq!(after_each_step("host-names", is_refused), [true, true, true, false]);
