@@ -141,6 +141,11 @@ impl Adapter {
         self.error_lines.lock().unwrap_or_else(PoisonError::into_inner).drain(..).collect()
     }
 
+    /// The last number that a request or a message has had.
+    pub(crate) fn last_number(&self) -> u64 {
+        self.last_number
+    }
+
     /// Whether it has had a request.
     pub(crate) fn is_used(&self) -> bool {
         self.last_number > 0

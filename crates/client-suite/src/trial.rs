@@ -67,7 +67,7 @@ pub(crate) fn run(
         Err(why) => return Ok(Some(TestResult::not_judged(test.clone(), why))),
     };
     let mut process = adapter.take().expect("the caller has started an adapter");
-    let traffic = Traffic::new(test.workload, conditions.greeting);
+    let traffic = Traffic::new(test.workload, conditions.greeting).after(process.last_number());
     let is_reused = process.is_used();
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
     let mut trial = Trial {

@@ -109,6 +109,8 @@ pub(super) struct Traffic {
     failed: Vec<(u64, String)>,
     /// How often each message of this count has arrived, by its lane and its number.
     published: BTreeMap<(usize, u64), u32>,
+    /// The highest number that earlier tests have used with this process.
+    earlier: u64,
 }
 
 impl Traffic {
@@ -142,7 +144,13 @@ impl Traffic {
             count: 0,
             failed: Vec::new(),
             published: BTreeMap::new(),
+            earlier: 0,
         }
+    }
+
+    /// For a process that has been through other tests, whose numbers went up to this one.
+    pub(super) fn after(self, earlier: u64) -> Traffic {
+        Traffic { earlier, ..self }
     }
 
     /// The timeout that the client is given.
@@ -289,6 +297,10 @@ impl Traffic {
         let lane = self.lanes.iter().position(|lane| lane.channel == channel);
         let number =
             message.strip_prefix(channel).and_then(|rest| rest.strip_prefix(" #")?.parse::<u64>().ok());
+        // Another thread may write a message of the previous test after the answer to its `close`.
+        if number.is_some_and(|number| number <= self.earlier) {
+            return;
+        }
         let Some((lane, number)) = lane.zip(number) else {
             let text = format!(
                 "the message \"{}\" arrived on the channel {channel}",
@@ -445,6 +457,20 @@ mod tests {
         assert_eq!(after(&["{b}:news #3"]), (true, 0, 0));
         assert_eq!(after(&["{b}:news #1", "{b}:news #1"]), (false, 1, 0));
         assert_eq!(after(&["{c}:news #2"]), (false, 0, 1));
+    }
+
+    #[test]
+    fn a_message_of_an_earlier_test_is_excused_only_on_its_own_channel() {
+        let fails = |channel, message| {
+            let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["commands"]}"#);
+            let mut traffic = Traffic::new(Workload::Commands, &greeting.expect("a greeting")).after(7);
+            let mut log = Log::new();
+            traffic.note_message(channel, message, &mut log);
+            !log.finish().1.is_empty()
+        };
+        assert!(!fails("{b}:late", "{b}:late #7"));
+        assert!(fails("{b}:late", "{b}:late #8"));
+        assert!(fails("{b}:late", "{c}:news #7"));
     }
 
     #[test]
