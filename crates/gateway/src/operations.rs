@@ -174,6 +174,10 @@ impl Gateway {
     }
 
     fn single_node(&self, target: &str) -> Result<String, String> {
+        // Reading a target means reading the whole scenario, and an operation names nodes many times.
+        if self.real_servers.is_none() && self.members().any(|place| self.name_of(place) == target) {
+            return Ok(target.to_owned());
+        }
         match <[String; 1]>::try_from(self.nodes_of(&[target])?) {
             Ok([node]) => Ok(node),
             Err(nodes) => Err(format!("\"{target}\" must be one node, but matches {}", nodes.len())),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import json
+import queue
 import sys
 import threading
 from typing import Any
@@ -14,6 +15,8 @@ from defects import DEFECTS
 
 WORKLOADS = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"]
 WORKLOADS += ["pub-sub", "sharded-pub-sub"]
+# More than the requests that rcsim has under way at once.
+WORKERS = 16
 
 
 class Adapter:
@@ -29,12 +32,13 @@ class Adapter:
         with self._output:
             print(json.dumps(line, default=lambda error: {"error": repr(error)}), flush=True)
 
-    def answer(self, request: dict[str, Any]) -> None:
-        """Performs a request, and writes its result or error."""
-        try:
-            self.write(id=request["id"], result=self._perform(request["op"], request))
-        except (OSError, ServerError) as error:
-            self.write(id=request["id"], error=repr(error))
+    def serve(self, requests: queue.SimpleQueue[dict[str, Any]]) -> None:
+        """Performs requests, and writes the result or error of each."""
+        while request := requests.get():
+            try:
+                self.write(id=request["id"], result=self._perform(request["op"], request))
+            except (OSError, ServerError) as error:
+                self.write(id=request["id"], error=repr(error))
 
     def _perform(self, op: str, request: dict[str, Any]) -> Reply:
         if op == "command":
@@ -63,14 +67,17 @@ class Adapter:
 
 
 def main() -> None:
-    """Greets, and gives each request a thread."""
+    """Greets, and hands each request to a free thread."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--defect", choices=DEFECTS)
     defect = parser.parse_args().defect
     adapter = Adapter(DEFECTS.get(defect, Client))
     adapter.write(client="reference", version=defect or "sound", workloads=WORKLOADS)
+    requests: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
+    for _ in range(WORKERS):
+        threading.Thread(target=adapter.serve, args=[requests], daemon=True).start()
     for line in sys.stdin:
-        threading.Thread(target=adapter.answer, args=[json.loads(line)], daemon=True).start()
+        requests.put(json.loads(line))
 
 
 if __name__ == "__main__":
