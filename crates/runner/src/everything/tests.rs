@@ -262,11 +262,11 @@ fn the_audit_allows_a_shard_for_a_replica_whose_master_has_left_it_so_10() {
     assert!(output.contains(CLEAN), "{output}");
 }
 
-#[test]
-#[ignore = "slow"]
-fn the_audit_lets_a_restart_empty_a_master_without_slots_that_still_replicates_dv_8() {
+/// The output of an audit that follows these lines of shell, while n2 is a master without slots that replicates n3.
+fn audited_replicating_master(prelude: &str, shutdown: &str) -> String {
     // The demotion of n1 reaches n2 after n3 has replaced it (X-61).
-    let source = audit::source(&["n1", "n2", "n3"].map(str::to_owned), 3, Demand::Health, "SAVE NOW");
+    let script = audit::source(&["n1", "n2", "n3"].map(str::to_owned), 3, Demand::Health, shutdown);
+    let source = format!("{prelude}{script}");
     let commands = [
         command("1s", "n1", "SET k 1"),
         command("20s", "n2", "CLUSTER FAILOVER TAKEOVER"),
@@ -288,8 +288,31 @@ fn the_audit_lets_a_restart_empty_a_master_without_slots_that_still_replicates_d
     let scenario = parse(&text).unwrap_or_else(|wrong| panic!("{wrong}"));
     let run = crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) });
     assert_eq!(seconds_of(&run, "promoted"), [20, 22, 24], "the old message promotes n2 again");
-    let output = run.programs[0].standard_output();
+    run.programs[0].standard_output()
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_audit_lets_a_restart_empty_a_master_without_slots_that_still_replicates_dv_8() {
+    let output = audited_replicating_master("", "SAVE NOW");
     assert!(output.contains(CLEAN), "{output}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_audit_notices_wrong_keys_and_lost_functions_of_a_master_that_still_replicates_dv_8() {
+    let wrong_keys = with_wrong_reply("-h n2 DEBUG DIGEST", "s/^/1/");
+    // Only n3 saves the function.
+    let library = r#"$(printf '#!lua name=l\nredis.register_function("f", function() return 1 end)')"#;
+    let load = format!("redis-cli -h n3 FUNCTION LOAD \"{library}\" > /dev/null\n");
+    let unsaved = format!("{load}redis-cli -h n3 SAVE > /dev/null\n");
+    for (prelude, shutdown, expected) in [
+        (wrong_keys, "SAVE NOW", "n2 has other keys or functions than its master"),
+        (unsaved, "NOSAVE NOW", "the restart has changed: n2 has the own data"),
+    ] {
+        let output = audited_replicating_master(&prelude, shutdown);
+        assert!(output.contains(expected), "{output}");
+    }
 }
 
 #[test]
