@@ -204,8 +204,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "DW-01",
         &["S12"],
-        "a replica was promoted before it had received the end of its master's migration, and the shard has not owned the \
-         slot since",
+        "a replica was promoted before it had received the end of its master's migration or after that master died of \
+         X-29 at the loss of this slot, and the shard has not owned the slot since",
         |it, scene| trace(it, scene, stray_keys::missed_deletions),
     ),
     weakness(

@@ -535,6 +535,24 @@ fn dv_105_a_master_that_dies_of_a_deletion_leaves_the_keys_of_that_slot_to_its_r
 }
 
 #[test]
+fn dv_105_a_source_that_dies_of_a_deletion_leaves_only_the_migrated_slot_to_its_replica() {
+    // Node 0 hears the target's claim before its own SETSLOT. Node 3 has its whole stream, and replaces it.
+    fn dies(it: &mut Story, why: ExitCause, later_loss: Option<u16>) {
+        it.opens(1, Importing).opens(0, Migrating).closes(1, Importing, CloseCause::Given);
+        it.moves(1, (0, 1), (1, 4), Command).moves(0, (0, 1), (1, 4), Claim);
+        if let Some(slot) = later_loss {
+            it.at(0, slots_moved(moved_slots([slot]), (0, 1), (1, 4), Claim, false));
+        }
+        it.at(0, Event::Exited { why }).all_believe(1).has_key(3).fails_over(0);
+    }
+    let paused = ExitCause::DeletionWhilePaused;
+    explains_in(Version::Redis8, "DW-01", &["S12"], &|it| dies(it, paused, None));
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
+    assert_eq!(told(&|it| dies(it, ExitCause::Assertion, None)), "?", "it died of something else");
+    assert_eq!(told(&|it| dies(it, paused, Some(7))), "?", "it died of another slot's deletion");
+}
+
+#[test]
 fn so_14_a_replica_that_takes_over_the_rest_of_a_split_shard_keeps_all_keys() {
     // Node 1 replaces node 0 and deletes a slot. Node 3 has the stream up to `received`, and takes over slot 7.
     fn splits(it: &mut Story, deleted: u16, received: i64, exit: Option<ExitCause>) {
