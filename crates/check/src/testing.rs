@@ -48,6 +48,7 @@ pub(crate) struct FakeNode {
     pub(crate) replication_up: bool,
     pub(crate) master_heard_ms: Option<i64>,
     pub(crate) is_in_full_sync: bool,
+    pub(crate) has_saved_over_sync_file: bool,
     pub(crate) master_refusal: Option<&'static str>,
     pub(crate) offset: Offset,
     pub(crate) data: Option<DataPoint>,
@@ -184,6 +185,9 @@ impl NodeView for FakeNode {
     }
     fn master_heard_ms(&self) -> Option<i64> {
         self.master_heard_ms
+    }
+    fn has_saved_over_sync_file(&self) -> bool {
+        self.has_saved_over_sync_file
     }
     fn is_in_full_sync(&self) -> bool {
         self.is_in_full_sync
@@ -347,6 +351,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         replication_up: place >= masters,
         master_heard_ms: None,
         is_in_full_sync: false,
+        has_saved_over_sync_file: false,
         master_refusal: None,
         offset: Offset::ZERO,
         data: None,

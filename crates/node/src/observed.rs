@@ -151,6 +151,10 @@ impl NodeView for Observed {
         Some(self.0.data.persistence().snapshots.taken_s? * 1000)
     }
 
+    fn has_saved_over_sync_file(&self) -> bool {
+        self.0.data.replication().has_saved_over_file
+    }
+
     fn lacks_good_replicas(&self) -> Option<bool> {
         Some(self.0.data.lacks_good_replicas())
     }

@@ -216,6 +216,11 @@ pub trait NodeView {
     fn snapshot_began_ms(&self) -> Option<i64> {
         None
     }
+    /// Whether it completed its last snapshot while the RDB file of a full sync was still to be deleted, so that
+    /// `rdb-del-sync-files` hits that snapshot (rule CF-40).
+    fn has_saved_over_sync_file(&self) -> bool {
+        false
+    }
     /// Whether the cluster is up in its view.
     fn state_ok(&self) -> bool;
     /// The number of masters with slots, as last computed.

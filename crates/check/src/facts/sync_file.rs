@@ -11,13 +11,14 @@ pub(crate) struct SyncFile {
     is_diskless: bool,
     /// A full sync from the disk has begun since the last snapshot.
     is_awaited: bool,
-    /// The last snapshot was saved for a full sync, or one has begun since.
+    /// The last snapshot was saved for a full sync or before the deletion of its file, or such a sync has begun since.
     is_for_sync: bool,
     may_be_deleted: bool,
 }
 
 impl SyncFile {
-    /// Whether the last snapshot may be gone. A later snapshot that no full sync has asked for ends this.
+    /// Whether the last snapshot may be gone. This ends with a snapshot that no full sync has asked for, and that
+    /// comes after the deletion.
     pub(crate) fn may_be_deleted(self) -> bool {
         self.may_be_deleted
     }
@@ -29,13 +30,17 @@ impl SyncFile {
         self.may_be_deleted |= self.is_unwanted && self.is_for_sync;
     }
 
-    pub(crate) fn note(&mut self, event: &Event) {
+    /// `node` is the process after the event, if it still exists.
+    pub(crate) fn note(&mut self, event: &Event, node: Option<&dyn NodeView>) {
         match event {
             Event::FullResync { .. } if !self.is_diskless => {
                 (self.is_awaited, self.is_for_sync) = (true, true)
             }
             Event::RdbSaved { .. } => {
-                self.is_for_sync = std::mem::take(&mut self.is_awaited);
+                // The server deletes the file by its name, whoever has written it last.
+                let is_in_its_place =
+                    self.is_for_sync && node.is_some_and(NodeView::has_saved_over_sync_file);
+                self.is_for_sync = std::mem::take(&mut self.is_awaited) || is_in_its_place;
                 self.may_be_deleted = false;
             }
             _ => (),

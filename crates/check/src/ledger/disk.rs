@@ -158,9 +158,9 @@ impl Disk {
         (self.policy, self.read_ns) = (new, world.now_ns());
     }
 
-    pub(super) fn note(&mut self, record: &Record) {
+    pub(super) fn note(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
         let at_ns = record.at_ns;
-        self.sync_file.note(&record.event);
+        self.sync_file.note(&record.event, world.node(place));
         match record.event {
             Event::ReplicationUp { full: true, .. } | Event::SyncAborted { .. } => self.logs_since_ns = None,
             Event::AofRewritten { .. } => {

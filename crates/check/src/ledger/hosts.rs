@@ -99,7 +99,7 @@ impl Hosts {
     pub(super) fn note(&mut self, place: Place, record: &Record, world: &dyn WorldView) {
         let at_ns = record.at_ns;
         self[place].disk.read_settings(place, world);
-        self[place].disk.note(record);
+        self[place].disk.note(place, record, world);
         match record.event {
             Event::Started { .. } => {
                 self[place].disk = Disk::of(place, world);

@@ -102,7 +102,7 @@ impl Life {
         }
         let now_ns = scene.now_ns;
         self.read_settings(scene);
-        self.sync_file.note(event);
+        self.sync_file.note(event, scene.world.node(self.place));
         match event {
             Event::Promoted { .. } => self.master_ns = self.master_ns.min(now_ns),
             Event::IdentityChanged { node } => self.node = *node,

@@ -179,6 +179,29 @@ fn rb_2_a_snapshot_has_the_writes_from_before_its_start() {
 }
 
 #[test]
+fn cf_40_a_later_snapshot_may_be_deleted_only_in_place_of_the_file_of_a_full_sync() {
+    for (has_synced, is_before_deletion, fails) in
+        [(true, true, false), (true, false, true), (false, true, true)]
+    {
+        let mut bench = CheckBench::new(3, 3);
+        let settings = &mut bench.world.places[0].node.settings;
+        (settings.rdb_del_sync_files, settings.repl_diskless_sync) = (true, false);
+        settings.save = Vec::new();
+        bench.append([1]);
+        if has_synced {
+            bench.at_second(2).event(0, Event::FullResync { offset: rcsim_protocol::Offset(0) });
+        }
+        bench.at_second(3).event(0, Event::RdbSaved { size: 1 });
+        bench.world.places[0].node.has_saved_over_sync_file = is_before_deletion;
+        bench.at_second(5).event(0, Event::RdbSaved { size: 1 });
+        bench.at_second(10).crash(0);
+        bench.advance(1);
+        bench.restart(0);
+        assert_eq!(bench.known("S17").contains(&None), fails, "{has_synced} {is_before_deletion}");
+    }
+}
+
+#[test]
 fn cf_40_only_the_snapshot_of_a_full_sync_may_be_deleted() {
     // `sync_s` is the second of the full sync: before the last snapshot, or before the one before that.
     for (deletes, is_diskless, has_save_points, sync_s, is_loaded, fails) in [

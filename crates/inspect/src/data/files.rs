@@ -52,6 +52,9 @@ pub(super) enum FileFact {
         size: u64,
         by: Task,
     },
+    Removed {
+        path: String,
+    },
     Failed,
 }
 
@@ -62,6 +65,7 @@ enum Request {
     Measure(String),
     Read(String),
     Truncate(String, u64),
+    Unlink(String),
     Rename { from: String, to: String, by: Task },
 }
 
@@ -97,7 +101,7 @@ impl Files {
             }
             FileRequest::Unlink { path } => {
                 self.sizes.remove(path);
-                None
+                Some(Request::Unlink(path.clone()))
             }
             FileRequest::Sync { .. }
             | FileRequest::MakeDirectory { .. }
@@ -130,6 +134,7 @@ impl Files {
                 Some(FileFact::Read { path })
             }
             (Request::Truncate(path, size), _) => Some(FileFact::Truncated { path, size }),
+            (Request::Unlink(path), _) => Some(FileFact::Removed { path }),
             (Request::Rename { from, to, by }, _) => {
                 let still_open =
                     || self.open.values().find(|(path, _)| *path == from).map(|(_, written)| *written);

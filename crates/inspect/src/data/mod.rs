@@ -34,8 +34,8 @@ mod view;
 
 use rcsim_binary::{Input, Output, SocketId, Wait};
 use rcsim_observe::{DataPoint, Event};
-use rcsim_protocol::SlotSet;
 use rcsim_protocol::settings::LogLevel;
+use rcsim_protocol::{Offset, SlotSet};
 
 use crate::Start;
 use crate::commands::ClientConnections;
@@ -222,13 +222,14 @@ impl DataInspector {
         if wait.is_polling {
             self.saving.end_iteration(cx);
         }
-        self.mark_stream(cx);
+        let snapshot_offset = self.replicas.take_snapshot_offset();
+        self.saving.follow_sync_file(snapshot_offset.is_some(), cx.settings);
+        self.mark_stream(snapshot_offset, cx);
     }
 
     /// Reports the digest of the data at both ends of a full sync, after a partial resync or DEBUG DIGEST, and as the
     /// schedule says.
-    fn mark_stream(&mut self, cx: &mut Context<'_>) {
-        let snapshot_offset = self.replicas.take_snapshot_offset();
+    fn mark_stream(&mut self, snapshot_offset: Option<Offset>, cx: &mut Context<'_>) {
         let has_come_up = self.is_polling && self.master_link.take_came_up();
         let is_query_due = self.is_polling && self.marks.is_query_due();
         let is_requested = self.is_polling && std::mem::take(&mut self.keys.is_mark_requested);

@@ -3,6 +3,7 @@
 use rcsim_binary::Task;
 use rcsim_formats::logs::message;
 use rcsim_observe::Event;
+use rcsim_protocol::Settings;
 
 use super::files::{FileFact, FileKind};
 use super::info::Info;
@@ -34,6 +35,10 @@ pub(super) struct Saving {
     /// A file request has failed since INFO was last asked.
     has_failed_request: bool,
     has_aof_error: bool,
+    /// A full sync from the disk has begun with `rdb-del-sync-files` on, and the RDB file has not been deleted since.
+    has_sync_file: bool,
+    /// The value of `has_sync_file` at the end of the last save.
+    pub(super) has_saved_over_sync_file: bool,
 }
 
 impl Saving {
@@ -42,15 +47,25 @@ impl Saving {
         match *fact {
             FileFact::Renamed { ref path, size, by } => match FileKind::of(path, cx.settings) {
                 FileKind::Snapshot if by == Task::Child || !is_in_full_sync => {
-                    cx.emit(Event::RdbSaved { size })
+                    self.has_saved_over_sync_file = self.has_sync_file;
+                    cx.emit(Event::RdbSaved { size });
                 }
                 FileKind::AofBase => self.new_base = Some(size),
                 FileKind::AofManifest => self.listed_base = self.new_base.take().or(self.listed_base),
                 _ => {}
             },
+            FileFact::Removed { ref path } => {
+                self.has_sync_file &= FileKind::of(path, cx.settings) != FileKind::Snapshot;
+            }
             FileFact::Failed => self.has_failed_request = true,
             _ => {}
         }
+    }
+
+    /// Called after each run. A server forgets that it has to delete the file once the setting is off (CF-40).
+    pub(super) fn follow_sync_file(&mut self, has_begun_full_sync: bool, settings: &Settings) {
+        self.has_sync_file |= has_begun_full_sync && !settings.repl_diskless_sync;
+        self.has_sync_file &= settings.rdb_del_sync_files;
     }
 
     pub(super) fn read_log(&mut self, text: &str, cx: &mut Context<'_>) {

@@ -64,6 +64,10 @@ impl DataInspector {
         self.master_link.heard_ms
     }
 
+    pub(crate) fn has_saved_over_sync_file(&self) -> bool {
+        self.saving.has_saved_over_sync_file
+    }
+
     pub(crate) fn is_in_full_sync(&self) -> bool {
         self.master_link.is_in_full_sync()
     }

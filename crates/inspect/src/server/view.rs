@@ -99,6 +99,10 @@ impl NodeView for InspectedServer {
         self.inspectors.data.master_heard_ms()
     }
 
+    fn has_saved_over_sync_file(&self) -> bool {
+        self.inspectors.data.has_saved_over_sync_file()
+    }
+
     fn is_in_full_sync(&self) -> bool {
         self.inspectors.data.is_in_full_sync()
     }

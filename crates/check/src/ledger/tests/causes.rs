@@ -262,6 +262,17 @@ fn cf_40_a_restart_may_lose_a_snapshot_only_if_it_was_saved_for_a_full_sync() {
 }
 
 #[test]
+fn cf_40_a_restart_may_lose_a_later_snapshot_only_if_it_came_before_the_deletion() {
+    both_sides(["empty-successor", "unknown"], |is_bug| {
+        let mut desk = saved_while_deleting(true, false);
+        desk.world.places[0].node.has_saved_over_sync_file = !is_bug;
+        desk.event(9 * SECOND + MS, 0, Event::RdbSaved { size: 9 });
+        desk.restart(10 * SECOND, Event::Crashed);
+        desk
+    });
+}
+
+#[test]
 fn cf_40_a_diskless_sync_deletes_no_snapshot() {
     both_sides(["empty-successor", "unknown"], |is_bug| {
         let mut desk = saved_while_deleting(true, is_bug);

@@ -90,6 +90,27 @@ fn a_rewrite_counts_when_the_manifest_lists_its_base() {
 }
 
 #[test]
+fn cf_40_a_save_replaces_the_file_of_a_full_sync_only_until_that_is_deleted() {
+    for (deletes, diskless, unlinked, expected) in [
+        ("yes", "no", "/data/temp-1.rdb", true),
+        ("yes", "no", "/data/dump.rdb", false),
+        ("yes", "yes", "/data/temp-1.rdb", false),
+        ("no", "no", "/data/temp-1.rdb", false),
+    ] {
+        let mut bench = Bench::master(&[("rdb-del-sync-files", deletes), ("repl-diskless-sync", diskless)]);
+        let unlink = |path: &str| FileRequest::Unlink { path: path.to_owned() };
+        bench.execute(&["PSYNC ? -1"], |_| {}, "+FULLRESYNC id 300\r\n");
+        bench.write_file("/data/dump.rdb", 70);
+        bench.use_disk(unlink(unlinked), Ok(FileAnswer::Done));
+        bench.write_file("/data/dump.rdb", 80);
+        // The deletion may come before a checker has seen the save.
+        bench.use_disk(unlink("/data/dump.rdb"), Ok(FileAnswer::Done));
+        bench.run(&[]);
+        assert_eq!(bench.data.has_saved_over_sync_file(), expected, "{deletes} {diskless} {unlinked}");
+    }
+}
+
+#[test]
 fn an_aof_error_lasts_as_long_as_info_shows_it() {
     let mut bench = Bench::master(&[("appendonly", "yes")]);
     bench.use_disk(FileRequest::Write { file: FILE, offset: None, bytes: vec![0] }, Err(FileError::NoSpace));

@@ -115,6 +115,7 @@ impl Data {
         snapshots.took_s = Some(now_s - child.since_s);
         if child.succeeded == Some(true) {
             self.persistence.note_successful_save(child.changes, child.size, child.since_s, cx);
+            self.replication.note_new_rdb_file();
         } else {
             snapshots.has_failed = true;
             cx.emit(Event::RdbSaveFailed);
@@ -143,6 +144,7 @@ impl Data {
         if result.is_ok() {
             // No command has run since the save began.
             self.persistence.note_successful_save(changes, size, cx.clock.now_s(), cx);
+            self.replication.note_new_rdb_file();
         } else {
             cx.emit(Event::RdbSaveFailed);
             self.unlink_file(TEMPORARY, cx);

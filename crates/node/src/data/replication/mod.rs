@@ -99,6 +99,8 @@ pub struct Replication {
     full_sync: Option<FullSync>,
     /// An RDB file was written for a full sync, and `rdb-del-sync-files` has not been applied to it yet (CF-40).
     made_file: bool,
+    /// The value of `made_file` at the end of the last save. Only observers read it.
+    pub(crate) has_saved_over_file: bool,
     /// The snapshot that this replica is receiving.
     incoming: Option<Incoming>,
     /// The commands of a replicated transaction whose EXEC has not arrived yet (RP-4).
@@ -141,6 +143,7 @@ impl Replication {
             has_output: false,
             full_sync: None,
             made_file: false,
+            has_saved_over_file: false,
             incoming: None,
             transaction: Vec::new(),
             asks_for_acks: false,
@@ -168,6 +171,11 @@ impl Replication {
     /// Whether a child is producing a snapshot for a full sync.
     pub(crate) fn has_full_sync_child(&self) -> bool {
         self.full_sync.is_some()
+    }
+
+    /// Records that a save has replaced the RDB file (CF-40).
+    pub(in crate::data) fn note_new_rdb_file(&mut self) {
+        self.has_saved_over_file = self.made_file;
     }
 
     /// Counts the online replicas that have acknowledged this offset (RP-24).
