@@ -69,6 +69,8 @@ pub(crate) struct Adapter {
     unanswered: BTreeSet<u64>,
     /// The lines in both directions since they were last taken.
     conversation: Vec<String>,
+    /// The messages that were published in its last test.
+    pub(crate) last_messages: Vec<String>,
 }
 
 impl Adapter {
@@ -96,6 +98,7 @@ impl Adapter {
             last_number: 0,
             unanswered,
             conversation: Vec::new(),
+            last_messages: Vec::new(),
         };
         let greeting = adapter.greeting(stop)?;
         Ok((adapter, greeting))

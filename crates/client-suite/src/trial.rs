@@ -67,7 +67,8 @@ pub(crate) fn run(
         Err(why) => return Ok(Some(TestResult::not_judged(test.clone(), why))),
     };
     let mut process = adapter.take().expect("the caller has started an adapter");
-    let traffic = Traffic::new(test.workload, conditions.greeting).after(process.last_number());
+    let late = std::mem::take(&mut process.last_messages);
+    let traffic = Traffic::new(test.workload, conditions.greeting).after(process.last_number(), late);
     let is_reused = process.is_used();
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
     let mut trial = Trial {
@@ -81,6 +82,7 @@ pub(crate) fn run(
         usual_connections: None,
     };
     let ending = trial.play();
+    trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
     let (has_answered, mut log) = (trial.session.has_answered, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     let error_lines = match &ending {

@@ -111,6 +111,11 @@ pub(super) struct Traffic {
     published: BTreeMap<(usize, u64), u32>,
     /// The highest number that earlier tests have used with this process.
     earlier: u64,
+    /// All messages that this test has published.
+    pub(super) messages: Vec<String>,
+    /// Those of the previous test. Another thread of the adapter may write them after the answer to `close`, so they are
+    /// excused until all lanes of this test work.
+    late: Vec<String>,
 }
 
 impl Traffic {
@@ -145,12 +150,15 @@ impl Traffic {
             failed: Vec::new(),
             published: BTreeMap::new(),
             earlier: 0,
+            messages: Vec::new(),
+            late: Vec::new(),
         }
     }
 
-    /// For a process that has been through other tests, whose numbers went up to this one.
-    pub(super) fn after(self, earlier: u64) -> Traffic {
-        Traffic { earlier, ..self }
+    /// For a process that has been through other tests, whose numbers went up to `earlier`. The last of them has published
+    /// the messages `late`.
+    pub(super) fn after(self, earlier: u64, late: Vec<String>) -> Traffic {
+        Traffic { earlier, late, ..self }
     }
 
     /// The timeout that the client is given.
@@ -277,6 +285,7 @@ impl Traffic {
             lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
         }
         self.finding(title, answer, is_seamless).into_iter().for_each(|finding| log.find(finding));
+        self.end_excuse_if_working();
     }
 
     /// Looks at the keys of the writes whose replies could not show how often they were executed.
@@ -297,14 +306,15 @@ impl Traffic {
         let lane = self.lanes.iter().position(|lane| lane.channel == channel);
         let number =
             message.strip_prefix(channel).and_then(|rest| rest.strip_prefix(" #")?.parse::<u64>().ok());
-        // Another thread may write a message of the previous test after the answer to its `close`.
-        if number.is_some_and(|number| number <= self.earlier) {
+        let is_old = number.is_some_and(|number| number <= self.earlier);
+        if is_old && self.late.iter().any(|it| it == message) {
             return;
         }
-        let Some((lane, number)) = lane.zip(number) else {
+        let Some((lane, number)) = lane.zip(number).filter(|_| !is_old) else {
             let text = format!(
-                "the message \"{}\" arrived on the channel {channel}",
-                crate::adapter::shortened(message)
+                "the message \"{}\" arrived on the channel {channel}{}",
+                crate::adapter::shortened(message),
+                if is_old { ", but this test has not published it" } else { "" }
             );
             return log.find(Finding::failure(Check::RightReplies, text));
         };
@@ -317,6 +327,13 @@ impl Traffic {
             1 => progress.note(None),
             2 => progress.duplicates += 1,
             _ => {}
+        }
+        self.end_excuse_if_working();
+    }
+
+    fn end_excuse_if_working(&mut self) {
+        if self.lanes.iter().all(Lane::works) {
+            self.late.clear();
         }
     }
 
@@ -356,6 +373,7 @@ impl Traffic {
             cluster.send(&master, &[Command::new(["PUBLISH", &channel, &message])]);
         }
         self.published.insert((lane, number), 0);
+        self.messages.push(message);
     }
 }
 
@@ -460,17 +478,28 @@ mod tests {
     }
 
     #[test]
-    fn a_message_of_an_earlier_test_is_excused_only_on_its_own_channel() {
-        let fails = |channel, message| {
-            let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["commands"]}"#);
-            let mut traffic = Traffic::new(Workload::Commands, &greeting.expect("a greeting")).after(7);
+    fn only_a_message_of_the_previous_test_is_excused_and_only_until_all_lanes_work() {
+        let fails = |working: usize, channel: &str, message: &str| {
+            let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
+            let late = vec!["{b}:news #6".to_owned(), "{b}:late #7".to_owned()];
+            let mut traffic = Traffic::new(Workload::PubSub, &greeting.expect("a greeting")).after(7, late);
             let mut log = Log::new();
+            for (lane, tag) in TAGS.into_iter().enumerate().take(working) {
+                for number in 10..10 + u64::from(STREAK) {
+                    traffic.published.insert((lane, number), 0);
+                    traffic.note_message(&format!("{tag}:news"), &format!("{tag}:news #{number}"), &mut log);
+                }
+            }
+            traffic.start_count();
             traffic.note_message(channel, message, &mut log);
             !log.finish().1.is_empty()
         };
-        assert!(!fails("{b}:late", "{b}:late #7"));
-        assert!(fails("{b}:late", "{b}:late #8"));
-        assert!(fails("{b}:late", "{c}:news #7"));
+        for (channel, message) in [("{b}:news", "{b}:news #6"), ("{b}:late", "{b}:late #7")] {
+            assert_eq!([0, 3, 4].map(|working| fails(working, channel, message)), [false, false, true]);
+        }
+        assert!(fails(0, "{b}:news", "{b}:news #5"), "the previous test has not published it");
+        assert!(fails(0, "{b}:late", "{b}:late #8"), "no test has published it");
+        assert!(fails(0, "{c}:news", "{b}:news #6"), "it is on another channel");
     }
 
     #[test]
