@@ -262,6 +262,25 @@ case $bug in
     echo "node 1 does not answer, and has used $(ps -o times= -p "${pids[1]}" | tr -d ' ') s of processor time"
     finish seen 0
     ;;
+  X-64)
+    options=(--enable-debug-assert yes --cluster-allow-reads-when-down yes --cluster-node-timeout 15000)
+    start_cluster 2
+    attach 2 1
+    wait_until is_synced 2
+    sleep 2
+    # Node 2 publishes on its own link before it answers a PING on the other, so node 1 will read its own link last.
+    exec 3<>/dev/tcp/127.0.0.1/7002
+    cat <<<$'PUBLISH a b\nDEBUG SLEEP 3' >&3 # One write, so that nothing is sent between the two.
+    sleep 2.5                                 # Node 1 sends the PING.
+    kill -STOP "${pids[1]}"
+    sleep 1
+    cli 2 CLUSTER FAILOVER TAKEOVER >/dev/null
+    sleep 0.2
+    kill -CONT "${pids[1]}"
+    for _ in 1 2 3; do send 1 READONLY 'GET a'; done
+    sleep 1
+    judge 1 'ASSERTION FAILED ===' 1
+    ;;
   unknown-master)
     start_cluster 2
     for node in 1 2; do cli "$node" CLUSTER DELSLOTS 0 >/dev/null; done

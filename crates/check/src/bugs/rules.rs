@@ -558,6 +558,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
     Bug {
+        id: "X-64",
+        title: "An old message crashes a demoted master that has debug assertions on",
+        presence: Presence::Later,
+        cured: "Valkey 9.0.3 does not have it",
+        upstream: "valkey #1015, #1777",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

@@ -15,6 +15,7 @@ const SEEN_IN: &[(&str, &[(&str, &str)])] = &[
     ("X-56", &[("Redis", "8.6")]),
     ("X-57", &[("Valkey", "8.0"), ("Valkey", "8.1")]),
     ("X-62", &[("Valkey", "8.0")]),
+    ("X-64", &[("Valkey", "8.0")]),
 ];
 
 impl Bug {

@@ -95,6 +95,13 @@ pub(super) const DETECTORS: &[Detector] = &[
          cycle had just started and could reach it; for one node timeout after that start",
         restart_below_cycle,
     ),
+    weakness(
+        "X-64",
+        &["S21"],
+        "a demoted master failed the assertion against replication cycles after an old message had listed its promoted \
+         successor as its replica; until either changes its role in that node's table",
+        successor_listed_as_replica,
+    ),
 ];
 
 /// A master keeps the snapshot channel of a replica for 60 s after it has closed, and a sync may take as long again.
@@ -187,6 +194,24 @@ fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
     })
 }
 
+/// The message was old if the successor is still a master. The events of one iteration are in no reliable order.
+fn successor_listed_as_replica(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    exit(ExitCause::Assertion, violation, scene)?;
+    let place = violation.places[0];
+    let report = scene.world.crash_report(place)?;
+    let demotion =
+        scene.last_of(place, &[EventKind::Started, EventKind::Promoted, EventKind::Reconfigured])?;
+    let Event::Reconfigured { master: successor, was_master: true, .. } = demotion.event else { return None };
+    let (change, master) = seen_master(place, successor, scene)?;
+    let role =
+        scene.last_of(scene.world.place_of(successor)?, &[EventKind::Promoted, EventKind::Reconfigured])?;
+    let is_it = report.signature.contains("'primary->replicaof == ")
+        && scene.world.place_of(master) == Some(place)
+        && change.at_ns >= demotion.at_ns
+        && role.event.kind() == EventKind::Promoted;
+    is_it.then(|| Mark::of(change))
+}
+
 /// The master of a node in the table of the last process at a place, with the record of that change. The table ends with
 /// its process, so a role that has not changed since the start is unknown. Removing either node ends the relation.
 fn seen_master<'a>(place: Place, node: NodeIx, scene: Scene<'a>) -> Option<(&'a Record, NodeIx)> {
@@ -228,6 +253,7 @@ fn exit(why: ExitCause, violation: &Violation, scene: Scene<'_>) -> Option<Mark>
 #[cfg(test)]
 mod tests {
     use rcsim_observe::CrashReport;
+    use rcsim_observe::reason::PromotionCause;
     use rcsim_protocol::{Series, Version};
 
     use super::*;
@@ -416,6 +442,34 @@ mod tests {
             bench.world.places[0].crash_report = Some(CrashReport::new("it has ended"));
             bench.event(0, Event::Exited { why: ExitCause::Watchdog });
             assert_eq!(bench.known("S21"), [expected], "{is_cut_off} {forgotten}");
+        }
+    }
+
+    #[test]
+    fn x_64_explains_its_assertion_only_while_the_promoted_successor_is_listed_as_a_replica() {
+        // Node 1 replaces node 0. Then these events happen, each at its place and a millisecond after the last.
+        let known = |release: &str, condition: &str, events: &[(u32, Event)]| {
+            let mut bench = server(release);
+            bench.event(1, promoted(PromotionCause::Takeover, 0, 9));
+            for (place, event) in events {
+                bench.advance(SECOND / 1000);
+                bench.event(*place, event.clone());
+            }
+            crash(bench, report(&format!("assertion '{condition}'"), "getNodeByQuery"))
+        };
+        let (release, cycle) = ("Valkey 8.0.1", "primary->replicaof == ((void *)0)");
+        let (follows, old) = (|| (0, demoted(1)), || (0, role_seen(1, Some(0))));
+        assert_eq!(known(release, cycle, &[follows(), old()]), Some("X-64"));
+        assert_eq!(known("Valkey 8.1.1", cycle, &[follows(), old()]), None);
+        assert_eq!(known(release, "a", &[follows(), old()]), None);
+        for (events, why) in [
+            (vec![follows()], "there is no cycle"),
+            (vec![follows(), (0, role_seen(1, Some(2)))], "the successor has another master"),
+            (vec![follows(), old(), (0, role_seen(1, None))], "the cycle has ended"),
+            (vec![old(), follows()], "the node has followed its own replica"),
+            (vec![follows(), (1, demoted(0)), old()], "the message is true"),
+        ] {
+            assert_eq!(known(release, cycle, &events), None, "{why}");
         }
     }
 
