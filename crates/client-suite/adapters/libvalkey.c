@@ -7,6 +7,7 @@
 #define _POSIX_C_SOURCE 200809L
 #include <cjson/cJSON.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -34,9 +35,9 @@ static cJSON *convert(const valkeyReply *reply) {
     return list;
 }
 
-// Frees the reply. Without a reply, the error is in the client.
+// Frees the reply. Without a reply, the error is in the client, unless a refresh of the slot map has cleared it.
 static cJSON *take(valkeyReply *reply) {
-    cJSON *result = reply ? convert(reply) : failure(client->errstr);
+    cJSON *result = reply ? convert(reply) : failure(client->err ? client->errstr : "no reply, and no error");
     freeReplyObject(reply);
     return result;
 }
@@ -73,12 +74,15 @@ static cJSON *pipeline(const cJSON *commands) {
         int count = unpack(args, words, lengths);
         if (valkeyClusterAppendCommandArgv(client, count, words, lengths) != VALKEY_OK) break;
     }
+    cJSON *refusal = take(NULL); // for the commands that were not queued; reading a reply clears this error
     cJSON *replies = cJSON_CreateArray();
+    bool broken = false;
     for (int i = 0; i < cJSON_GetArraySize(commands); i++) {
         void *reply = NULL;
-        if (i < queued && valkeyClusterGetReply(client, &reply) != VALKEY_OK) queued = i;
-        cJSON_AddItemToArray(replies, take(reply));
+        if (i < queued && !broken) broken = valkeyClusterGetReply(client, &reply) != VALKEY_OK;
+        cJSON_AddItemToArray(replies, i < queued ? take(reply) : cJSON_Duplicate(refusal, true));
     }
+    cJSON_Delete(refusal);
     valkeyClusterReset(client);
     return replies;
 }
