@@ -45,6 +45,8 @@ const STORM_TIME: Duration = Duration::from_secs(2);
 const BEFORE_STEP: Duration = Duration::from_millis(40);
 /// An old client gets this long to notice a change, so that it is closed while it fetches the map or reconnects.
 const LAST_MOMENT: Duration = Duration::from_millis(40);
+/// Requests get this long to end before a fault that is meant to hit idle connections.
+const UNTIL_IDLE: Duration = Duration::from_millis(200);
 
 /// What all trials share.
 #[derive(Clone, Copy)]
@@ -210,6 +212,11 @@ impl Trial<'_> {
         if self.test.workload == Workload::BlockingReads {
             self.session.pass(BEFORE_STEP)?;
         }
+        // A request in flight would take the client's path for a broken connection, instead of that for a failed connect.
+        if step.symptom == Symptom::NoConnect && self.session.is_busy {
+            self.session.rest(UNTIL_IDLE)?;
+            self.session.is_busy = true;
+        }
         let is_seamless = step.service == Service::Seamless;
         self.is_pristine &= is_seamless;
         let open_slot = (step.symptom == Symptom::OpenSlot).then_some(self.target);
@@ -310,16 +317,10 @@ impl Trial<'_> {
     /// Keeps a fault for a while, and then looks whether the other shards can still be used.
     fn endure(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
         let (load, requests) = (self.load(), self.session.traffic.requests);
-        self.session.pass(match step.symptom {
-            Symptom::Silence => self.session.traffic.timeout() + SILENCE,
-            Symptom::LongOutage => LONG_OUTAGE,
-            Symptom::OutageStage => LONG_OUTAGE / 2,
-            _ => OUTAGE,
-        })?;
-        // A stage of an outage already lasts longer than `STORM_TIME`.
-        let is_rising = self.load().since(&load).is_rising(self.session.traffic.requests - requests);
-        if is_rising && step.symptom != Symptom::OutageStage {
-            self.session.pass(STORM_TIME)?;
+        let (time, storm_time) = fault_times(step.symptom, self.session.traffic.timeout());
+        self.session.pass(time)?;
+        if self.load().since(&load).is_rising(self.session.traffic.requests - requests) {
+            self.session.pass(storm_time)?;
         }
         // All classic subscriptions may share the connection that was hit.
         if step.service != Service::Partial || self.session.traffic.is_classic {
@@ -378,5 +379,39 @@ impl Trial<'_> {
 
     fn load(&self) -> Load {
         Load::of(&self.session.cluster.activity())
+    }
+}
+
+/// How long a fault is kept for a client with this timeout, and how much longer if a storm may be beginning.
+fn fault_times(symptom: Symptom, timeout: Duration) -> (Duration, Duration) {
+    match symptom {
+        Symptom::Silence | Symptom::NoConnect => (timeout + SILENCE, STORM_TIME),
+        Symptom::LongOutage => (LONG_OUTAGE, STORM_TIME),
+        // A stage of an outage already lasts longer than `STORM_TIME`.
+        Symptom::OutageStage => (LONG_OUTAGE / 2, Duration::ZERO),
+        _ => (OUTAGE, STORM_TIME),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_millis(500);
+
+    #[test]
+    fn only_a_stage_of_an_outage_gets_no_more_time_for_a_storm_and_is_long_enough_for_one() {
+        let (time, storm_time) = fault_times(Symptom::OutageStage, TIMEOUT);
+        assert!(time >= STORM_TIME && time < LONG_OUTAGE && storm_time.is_zero(), "{time:?}, {storm_time:?}");
+        for symptom in [Symptom::Usual, Symptom::Silence, Symptom::NoConnect, Symptom::LongOutage] {
+            assert_eq!(fault_times(symptom, TIMEOUT).1, STORM_TIME, "{symptom:?}");
+        }
+    }
+
+    #[test]
+    fn a_fault_without_answers_outlasts_two_timeouts() {
+        for symptom in [Symptom::Silence, Symptom::NoConnect] {
+            assert!(fault_times(symptom, TIMEOUT).0 > 2 * TIMEOUT, "{symptom:?}");
+        }
     }
 }

@@ -108,6 +108,8 @@ pub enum Symptom {
     EmptyNode,
     /// The last stage of a long outage: the other shards are back, but not that of the key.
     OutageStage,
+    /// Connections are closed, and attempts to connect get no answer.
+    NoConnect,
 }
 
 impl Situation {

@@ -24,7 +24,7 @@ pub(super) static ALL: &[Situation] = &[
     situation("master-restarts", "a master is back before a replica takes over", failovers::master_restarts),
     situation("master-stalls", "a master answers late, but is not replaced", failovers::master_stalls),
     situation("master-hangs", "a master accepts connections but never answers, and is replaced", failovers::master_hangs),
-    situation("master-switched-off", "a master's machine loses power, and it is replaced", failovers::master_switched_off),
+    situation("master-switched-off", "a master closes its connections, answers no connect, and is replaced", failovers::master_switched_off),
     situation("master-cut-off", "nobody can reach a master, and it is replaced", failovers::master_cut_off),
     situation("master-isolated", "only the client can still reach a master, which is replaced", failovers::master_isolated),
 

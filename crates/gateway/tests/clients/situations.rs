@@ -99,6 +99,21 @@ fn a_slot_returns_to_its_shard_as_the_replica_hangs() {
     assert_eq!(after_each_step("replica-hangs", is_moved), [true, false, false, false]);
 }
 
+#[test]
+#[cfg(target_os = "linux")]
+fn a_master_that_is_switched_off_closes_old_connections_and_answers_no_new_one() {
+    let stage = Stage::new();
+    let mut old = stage.client("n1");
+    assert_eq!(old.ask("PING"), "PONG");
+    let look = |_: &str, service| {
+        if service == Service::Partial {
+            assert!(old.read_reply().is_none());
+            super::stage::assert_connect(stage.address("n1"), Some(std::io::ErrorKind::TimedOut));
+        }
+    };
+    stage.0.situation("master-switched-off", "b", look).expect("it applies");
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));

@@ -29,13 +29,17 @@ pub(super) fn master_hangs(script: &mut Script) -> Written {
     replaced_master(script, ("hangs", "pause"), &format!("resume {}", script.master), Symptom::Silence)
 }
 
+/// The client has to connect to a silent node, whereas its old connections go silent in `master_cut_off`. The power goes
+/// first, so that no new connection gets in between.
 pub(super) fn master_switched_off(script: &mut Script) -> Written {
-    replaced_master(
-        script,
-        ("loses power", "power-off"),
-        &format!("restart {}", script.master),
-        Symptom::Silence,
-    )
+    let (master, replaced, whole) = (script.master.clone(), script.until_replaced()?, script.until_whole());
+    let says = format!("the master {master} closes its connections, and its machine is switched off");
+    script
+        .step(Partial, says, format!("power-off {master}\nkill-connections {master}"))
+        .with(Symptom::NoConnect);
+    script.step(Full, format!("a replica replaces {master}"), replaced);
+    script.step(Full, format!("{master} returns as a replica"), format!("restart {master}\n{whole}"));
+    Ok(())
 }
 
 pub(super) fn master_cut_off(script: &mut Script) -> Written {
