@@ -231,6 +231,7 @@ impl Trial<'_> {
             Service::Full | Service::Seamless => {
                 self.await_symptom(step.symptom, &load).and_then(|()| self.await_recovery(step))
             }
+            _ if !self.client.is_working() => self.client.start_during_fault(&mut self.session),
             _ => self.endure(step, spared),
         };
         let (load, log) = (self.load().since(&load), &mut self.session.log);

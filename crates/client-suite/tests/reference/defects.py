@@ -302,6 +302,19 @@ class NoNewChannelAfterFault(Client):
             super().subscribe(command, channel, listener)
 
 
+class WaitsForClosedReplica(Client):
+    """Connects to a replica at its start, and overlooks it if that connection is closed during the handshake."""
+
+    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool) -> None:
+        socket.create_connection(seeds[0], timeout).close()
+        super().__init__(seeds, timeout, replicas)
+        try:
+            for replica in self._topology.shard_of("b").replicas:
+                self._pool.release(self._pool.take(replica))
+        except ConnectionError:
+            self._pool.closed.wait()
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -334,4 +347,5 @@ DEFECTS = {
     "only-first-seed": client_with(topology_type=OnlyFirstSeed),
     "no-readonly": NoReadonly,
     "no-new-channel-after-fault": NoNewChannelAfterFault,
+    "waits-for-closed-replica": WaitsForClosedReplica,
 }

@@ -114,6 +114,21 @@ fn a_master_that_is_switched_off_closes_old_connections_and_answers_no_new_one()
     stage.0.situation("master-switched-off", "b", look).expect("it applies");
 }
 
+#[test]
+fn after_an_outage_the_map_lists_replicas_that_close_new_connections() {
+    let (stage, mut step) = (Stage::new(), 0);
+    let look = |_: &str, _| {
+        step += 1;
+        if step == 2 {
+            let map = stage.client("n1").ask("CLUSTER SLOTS");
+            assert!(map.contains(&stage.address("n4").port().to_string()), "{map}");
+            assert!(stage.client("n4").read_reply().is_none());
+        }
+    };
+    stage.0.situation("starts-in-outage", "b", look).expect("it applies");
+    assert_eq!(stage.client("n4").ask("PING"), "PONG");
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));

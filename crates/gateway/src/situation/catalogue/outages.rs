@@ -13,6 +13,25 @@ pub(super) fn total_outage(script: &mut Script) -> Written {
     Ok(())
 }
 
+/// A client that starts in the second step is given replicas to which it cannot connect.
+pub(super) fn starts_in_outage(script: &mut Script) -> Written {
+    let (all, whole) = (script.all().join(" "), script.until_whole());
+    let replicas: Vec<String> = script.masters().iter().flat_map(|it| script.replicas_of(it)).collect();
+    if replicas.is_empty() {
+        return total_outage(script);
+    }
+    // CLUSTER SLOTS omits a replica whose offset is 0, so its master's first ping has to pass.
+    let orders = format!("drop-connections {} 0\nrestart {all}\n{whole}\nadvance 12s", replicas.join(" "));
+    script.step(NoService, "all nodes are killed".to_owned(), format!("crash {all}"));
+    script.step(
+        NoService,
+        "all nodes start again, but the replicas close new connections".to_owned(),
+        orders,
+    );
+    script.step(Full, "new connections stay open".to_owned(), "heal".to_owned());
+    Ok(())
+}
+
 /// The partition hides from the client that the master is back for a moment, without which no replica has data to offer.
 pub(super) fn long_outage(script: &mut Script) -> Written {
     let (master, all) = (script.master.clone(), script.all().join(" "));
