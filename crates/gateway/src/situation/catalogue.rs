@@ -80,7 +80,7 @@ pub(super) static ALL: &[Situation] = &[
 
     situation("slow-master-crashes", "master-crashes on a slow network", |script| slow(script, failovers::master_crashes)),
     situation("slow-failover", "manual-failover on a slow network", |script| slow(script, failovers::manual_failover)),
-    situation("slow-slot-moves", "a slot moves six times on a slow network", |script| slow(script, slots::six_moves)),
+    situation("slow-slot-moves", "a slot moves six times on a slow network, and one SSUBSCRIBE is sent back", |script| slow(script, slots::six_moves_with_detour)),
     situation("slow-half-moved", "slot-half-moved on a slow network", |script| slow(script, slots::slot_half_moved)),
 
     situation("loading", "a shard replies LOADING a few times", connections::loading).needing(Needs::Requests),

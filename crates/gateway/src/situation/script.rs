@@ -18,6 +18,10 @@ pub(super) struct Script {
     /// The master of the key, and the key's slot.
     pub(super) master: String,
     pub(super) slot: Slot,
+    /// The key itself.
+    pub(super) key: String,
+    /// The master's address, as clients are told it.
+    pub(super) endpoint: String,
     /// The name that the next added node gets.
     pub(super) new_node: String,
     /// Those of the master.
@@ -35,10 +39,21 @@ impl Script {
         let master = nodes.iter().find(|node| node.role == "master" && node.slots.contains(slot));
         let master = master.ok_or(format!("no running master has slot {slot}"))?.name.clone();
         let world = simulation.look();
-        let view = simulation.place(&master).ok().and_then(|place| world.node(place));
+        let place = simulation.place(&master).map_err(|error| error.to_string())?;
+        let endpoint = gateway.ports.announcement().endpoint(simulation.address_of(place).port());
+        let view = world.node(place);
         let settings = view.ok_or(format!("the settings of {master} are not known"))?.settings().clone();
         let new_node = gateway.next_node_names().next().expect("numbers do not run out");
-        Ok(Script { master, slot, new_node, settings, nodes, steps: Vec::new() })
+        Ok(Script {
+            master,
+            slot,
+            key: key.to_owned(),
+            endpoint,
+            new_node,
+            settings,
+            nodes,
+            steps: Vec::new(),
+        })
     }
 
     pub(super) fn into_steps(self) -> Vec<Step> {

@@ -129,6 +129,21 @@ fn after_an_outage_the_map_lists_replicas_that_close_new_connections() {
     assert_eq!(stage.client("n4").ask("PING"), "PONG");
 }
 
+#[test]
+fn at_the_fifth_slow_move_the_new_owner_sends_one_subscriber_back() {
+    let (stage, mut detours) = (Stage::new(), 0);
+    let look = |says: &str, _| {
+        if let Some((moved, _)) = says.split_once(", which redirects") {
+            detours += 1;
+            let mut client = stage.client(moved.rsplit(' ').next().expect("the new owner"));
+            assert_eq!(client.ask("SSUBSCRIBE {b}:news"), format!("-MOVED 3300 {}", stage.address("n1")));
+            assert!(client.ask("SSUBSCRIBE {b}:news").contains("ssubscribe"));
+        }
+    };
+    stage.0.situation("slow-slot-moves", "{b}", look).expect("it applies");
+    assert_eq!(detours, 1);
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));

@@ -1,5 +1,7 @@
 //! Situations in which slots move, and shards or nodes come and go.
 
+use serde_json::json;
+
 use super::Written;
 use crate::situation::Service::{Full, Partial, Seamless};
 use crate::situation::Symptom;
@@ -13,6 +15,21 @@ pub(super) fn slot_moves(script: &mut Script) -> Written {
 /// Some clients fetch the map only at every fifth redirect.
 pub(super) fn six_moves(script: &mut Script) -> Written {
     move_back_and_forth(script, 6)
+}
+
+/// Six moves. At the fifth, the new owner sends a subscriber back once, as it does if the old owner has learned of the move
+/// first. That reply is injected, because the moment is too short to be met.
+pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
+    move_back_and_forth(script, 4)?;
+    let (slot, master, target) = (script.slot, script.master.clone(), script.move_target()?);
+    let when = json!({ "command": "SSUBSCRIBE", "key-prefix": script.key });
+    let reply = format!("-MOVED {slot} {}", script.endpoint);
+    let redirect = |count: u32| json!({ "when": when, "node": target, "count": count, "reply": reply });
+    let says = format!("slot {slot} moves to {target}, which redirects the first SSUBSCRIBE");
+    script.step(Seamless, says, format!("{}\n{}", redirect(1), script.move_slot(&target)));
+    let orders = format!("{}\n{}", redirect(0), script.move_slot(&master));
+    script.step(Seamless, format!("slot {slot} moves to {master}"), orders);
+    Ok(())
 }
 
 fn move_back_and_forth(script: &mut Script, moves: usize) -> Written {
