@@ -23,13 +23,14 @@ pub enum Check {
     Recovers,
     Subscriptions,
     Redirects,
+    CleanErrors,
     HealthyShards,
     NoStorm,
     NoLeak,
 }
 
 /// Each with its name, and with what usually helps unless the adapter knows better.
-const CHECKS: [(Check, &str, &str); 9] = [
+const CHECKS: [(Check, &str, &str); 10] = [
     (Check::RightReplies, "right-replies", "close a connection after a timeout instead of using it again"),
     (Check::RunsOnce, "runs-once", "switch off retries for writes, or send only writes that may be repeated"),
     (Check::StaysAlive, "stays-alive", "handle the client's error events"),
@@ -40,6 +41,7 @@ const CHECKS: [(Check, &str, &str); 9] = [
         "ping on subscribed connections, and subscribe again after a loss",
     ),
     (Check::Redirects, "redirects", "allow a few redirects and retries for each request"),
+    (Check::CleanErrors, "clean-errors", "upgrade the library, or report the error to its authors"),
     (
         Check::HealthyShards,
         "healthy-shards",

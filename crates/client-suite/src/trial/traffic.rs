@@ -12,7 +12,9 @@ use serde_json::{Value, json};
 use super::cluster::Cluster;
 use super::data::{TAGS, value_of};
 use super::log::Log;
-use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, names_redirect, new_key};
+use super::request::{
+    Answer, BLOCK_SECONDS, Request, judge_new_value, names_mistake, names_redirect, new_key,
+};
 use crate::adapter::Adapter;
 use crate::{Check, Finding, Greeting, Workload};
 
@@ -358,8 +360,11 @@ impl Traffic {
                 let may_fail = matches!(self.workload, Workload::BlockingReads | Workload::Scans);
                 let text = format!("{title} failed although its slot was served throughout: {error}");
                 let is_failure = names_redirect(&error) || (self.rules.is_pristine && !may_fail);
-                is_failure.then(|| Finding::failure(Check::Redirects, text))
+                is_failure
+                    .then(|| Finding::failure(Check::Redirects, text))
+                    .or_else(|| mistake(title, &error))
             }
+            Answer::Error(error) => mistake(title, &error),
             _ => None,
         }
     }
@@ -441,6 +446,12 @@ impl Progress {
     }
 }
 
+/// A fault excuses an error, but none that an application cannot expect from the library.
+fn mistake(title: &str, error: &str) -> Option<Finding> {
+    let text = || format!("{title} fails with an exception that means a mistake in the code: {error}");
+    names_mistake(error).then(|| Finding::failure(Check::CleanErrors, text()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -509,6 +520,14 @@ mod tests {
         assert_eq!(weight(false, false, error("connection to a removed node; task ended"), true), None);
         assert_eq!(weight(false, false, error("MovedError: 3300 127.0.0.1:7001"), true), Some(true));
         assert_eq!(weight(false, true, error("MOVED 3300 127.0.0.1:7001"), false), None);
+    }
+
+    #[test]
+    fn no_fault_excuses_a_mistake_in_the_code() {
+        for is_seamless in [true, false] {
+            let answer = Answer::Error("IndexError: list index out of range".to_owned());
+            assert_eq!(weight(true, false, answer, is_seamless), Some(true));
+        }
     }
 
     /// Judges a lane by its answers: `+` is a success, `-` an error, and `|` the middle of its time.

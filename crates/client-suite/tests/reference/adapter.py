@@ -10,7 +10,7 @@ import threading
 from typing import Any
 
 from client import Client
-from connection import Reply, ServerError
+from connection import Reply
 from defects import DEFECTS
 
 WORKLOADS = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"]
@@ -37,7 +37,7 @@ class Adapter:
         while request := requests.get():
             try:
                 self.write(id=request["id"], result=self._perform(request["op"], request))
-            except (OSError, ServerError) as error:
+            except Exception as error:
                 self.write(id=request["id"], error=repr(error))
 
     def _perform(self, op: str, request: dict[str, Any]) -> Reply:

@@ -315,6 +315,15 @@ class WaitsForClosedReplica(Client):
             self._pool.closed.wait()
 
 
+class LooksUpRemovedNode(Client):
+    """Removes a node that refuses a connection, and then looks it up for the retry."""
+
+    def _fail(self, jobs: list[Job], error: Exception, may_have_run: bool) -> None:
+        super()._fail(jobs, error, may_have_run)
+        if isinstance(error, ConnectionRefusedError):
+            raise KeyError(jobs[0].key)
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -348,4 +357,5 @@ DEFECTS = {
     "no-readonly": NoReadonly,
     "no-new-channel-after-fault": NoNewChannelAfterFault,
     "waits-for-closed-replica": WaitsForClosedReplica,
+    "looks-up-removed-node": LooksUpRemovedNode,
 }
