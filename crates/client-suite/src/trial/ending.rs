@@ -77,7 +77,7 @@ impl Trial<'_> {
         Ok(lasting)
     }
 
-    /// Looks whether the client keeps being redirected although it keeps fetching the map.
+    /// Looks whether the client keeps fetching the map or the command table in vain.
     fn check_futile_refreshes(&mut self) -> Result<(), Stop> {
         let before = self.load();
         self.session.pass(STORM_TIME)?;

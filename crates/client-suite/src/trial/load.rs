@@ -18,19 +18,23 @@ const STORM_OVERHEAD: u64 = 30;
 const RISING_OVERHEAD: u64 = 4;
 /// So many redirects, and as many requests for the map, show that asking for the map does not help a client.
 const FUTILE_REFRESHES: u64 = 10;
+/// The command table does not change, so a client that fetches it this often does so for its requests.
+const FUTILE_TABLES: u64 = 10;
 
 /// What the client has done, on all nodes together.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Load {
     connections: u64,
     topology_requests: u64,
+    /// COMMAND without a subcommand, which returns the whole command table.
+    table_requests: u64,
     errors: BTreeMap<String, u64>,
     pub(super) lost_replies: u64,
 }
 
 impl Load {
     pub(super) fn of(nodes: &[NodeActivity]) -> Load {
-        let mut load = Load::default();
+        let mut load = Load { table_requests: count(nodes, "COMMAND"), ..Load::default() };
         for node in nodes {
             load.connections += node.connections;
             load.topology_requests += node.topology_requests;
@@ -45,6 +49,7 @@ impl Load {
     pub(super) fn since(mut self, before: &Load) -> Load {
         self.connections -= before.connections;
         self.topology_requests -= before.topology_requests;
+        self.table_requests -= before.table_requests;
         self.lost_replies -= before.lost_replies;
         self.errors.iter_mut().for_each(|(code, count)| *count -= before.errors(code));
         self
@@ -54,11 +59,14 @@ impl Load {
         self.errors.get(code).copied().unwrap_or(0)
     }
 
-    /// New connections, requests for the slot map, and commands that were turned away. ASK is the price of a half-moved
-    /// slot, and libraries try optional commands on each connection, so neither ASK nor ERR counts.
+    /// New connections, requests for the slot map or the command table, and commands that were turned away. ASK is the price
+    /// of a half-moved slot, and libraries try optional commands on each connection, so neither ASK nor ERR counts.
     pub(super) fn overhead(&self) -> u64 {
         let refused = self.errors.iter().filter(|(code, _)| !["ASK", "ERR"].contains(&code.as_str()));
-        self.connections + self.topology_requests + refused.map(|(_, count)| count).sum::<u64>()
+        self.connections
+            + self.topology_requests
+            + self.table_requests
+            + refused.map(|(_, count)| count).sum::<u64>()
     }
 
     /// As in `2 new connections, 14 MOVED`; empty if there was nothing.
@@ -68,6 +76,7 @@ impl Load {
         let work = [
             counted(self.connections, "new connection"),
             counted(self.topology_requests, "topology request"),
+            counted(self.table_requests, "COMMAND request"),
         ];
         let errors =
             self.errors.iter().filter(|(code, _)| *code != "ERR").map(|(code, count)| (*count, code.clone()));
@@ -80,9 +89,10 @@ impl Load {
         self.overhead() > RISING_OVERHEAD * requests.max(4)
     }
 
-    /// Whether the client keeps being redirected although it keeps fetching the map.
+    /// Whether the client keeps being redirected although it keeps fetching the map, or keeps fetching the command table.
     pub(super) fn refreshes_in_vain(&self) -> bool {
         self.errors("MOVED").min(self.topology_requests) >= FUTILE_REFRESHES
+            || self.table_requests >= FUTILE_TABLES
     }
 
     /// Judges this as the load of so many requests in this much real time.
@@ -105,6 +115,19 @@ pub(super) fn count<'a>(nodes: impl IntoIterator<Item = &'a NodeActivity>, comma
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn fetching_the_command_table_again_and_again_is_overhead_but_asking_for_keys_is_not() {
+        let load = |command: &str, count: u64| {
+            let mut node = NodeActivity::default();
+            node.commands.insert(command.to_owned(), count);
+            Load::of(&[node])
+        };
+        assert!(load("COMMAND", 10).refreshes_in_vain());
+        let later = load("COMMAND", 10).since(&load("COMMAND", 1));
+        assert!(later.overhead() == 9 && !later.refreshes_in_vain(), "{later:?}");
+        assert_eq!(load("COMMAND GETKEYS", 100).overhead(), 0);
+    }
 
     #[test]
     fn overhead_is_judged_by_the_requests_that_caused_it() {
