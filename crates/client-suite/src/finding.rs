@@ -3,6 +3,7 @@
 use rcsim_gateway::Situation;
 
 use crate::Workload;
+use crate::baseline::Flaws;
 
 /// A workload in situations that follow each other.
 #[derive(Clone, Debug)]
@@ -86,6 +87,7 @@ pub struct TestResult {
     /// The seed that drew it, or the combination from which it was shrunk.
     pub seed: Option<u64>,
     pub(crate) story: Vec<StoryLine>,
+    pub(crate) flaws: Flaws,
 }
 
 /// The result of a test in a word.
@@ -157,7 +159,15 @@ impl Finding {
 impl TestResult {
     pub(crate) fn not_judged(test: Test, obstacle: String) -> TestResult {
         let obstacle = Some(obstacle);
-        TestResult { test, findings: Vec::new(), obstacle, is_expected: false, seed: None, story: Vec::new() }
+        TestResult {
+            test,
+            findings: Vec::new(),
+            obstacle,
+            is_expected: false,
+            seed: None,
+            story: Vec::new(),
+            flaws: Flaws::default(),
+        }
     }
 
     /// The findings that fail it.

@@ -10,6 +10,7 @@
 //! | `trial` | one run of one test |
 //! | `adapter` | the adapter's process and its line protocol |
 //! | `workload`, `finding` | the names of workloads and checks, and what a test found |
+//! | `baseline` | flaws that already show without a fault |
 //! | `expected` | the file of expected failures |
 //! | [`report`] | the results as text, page, JSON and JUnit |
 //! | [`shipped`] | the adapters that come with rcsim |
@@ -20,6 +21,7 @@
 #![expect(clippy::disallowed_types, reason = "a real client lives in real time")]
 
 mod adapter;
+mod baseline;
 mod expected;
 mod finding;
 pub mod report;

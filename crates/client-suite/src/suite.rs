@@ -10,6 +10,7 @@ use rcsim_gateway::Situation;
 use thiserror::Error;
 
 use crate::adapter::Adapter;
+use crate::baseline::Flaws;
 use crate::trial::{self, Conditions};
 use crate::{AdapterError, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload};
 
@@ -85,9 +86,10 @@ impl Suite<'_> {
         let conditions =
             Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
         let idle_adapters = Mutex::new(vec![adapter]);
-        let run = Run {
+        let mut run = Run {
             suite: self,
             conditions,
+            baselines: Vec::new(),
             idle_adapters,
             starts: Default::default(),
             done: AtomicUsize::new(0),
@@ -99,6 +101,7 @@ impl Suite<'_> {
         let mut results = run.in_two_passes(&baselines, &[])?;
         let is_unfit = |it: &&TestResult| !it.has_reached_end();
         let unfit: Vec<Workload> = results.iter().filter(is_unfit).map(|it| it.test.workload).collect();
+        run.baselines.clone_from(&results);
         results.extend(run.in_two_passes(&others, &unfit)?);
         let missing = run.all - results.len();
         drop(run);
@@ -172,6 +175,8 @@ fn combination(parts: &[Test], seed: u64) -> Option<Test> {
 struct Run<'a> {
     suite: &'a Suite<'a>,
     conditions: Conditions<'a>,
+    /// The results of the baseline tests, once they have all ended.
+    baselines: Vec<TestResult>,
     /// Processes whose last trial has ended well. Starting one for each trial would take most of the time.
     idle_adapters: Mutex<Vec<Adapter>>,
     /// One of these is held while an adapter starts. Twenty starts at once would starve the clients that run.
@@ -283,7 +288,8 @@ impl Run<'_> {
             Err(error) => return Ok(Some(TestResult::not_judged(test.clone(), error.to_string()))),
             Ok(adapter) => Some(adapter),
         };
-        let result = trial::run(test, &mut adapter, self.conditions)?;
+        let known = Flaws::of_baseline(&self.baselines, test.workload);
+        let result = trial::run(test, &mut adapter, self.conditions, known)?;
         let mut idle = idle();
         if idle.len() < self.suite.jobs {
             idle.extend(adapter);

@@ -21,6 +21,7 @@ pub use cluster::{OpenCluster, default_cluster};
 use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
 
 use crate::adapter::Adapter;
+use crate::baseline::Flaws;
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
 use client::Client;
 use cluster::Cluster;
@@ -59,10 +60,12 @@ pub(crate) struct Conditions<'a> {
 }
 
 /// Runs a test once; `None` if it was interrupted. Afterwards the adapter is only there if it can take another.
+/// `known` are the flaws for which the baseline test has already failed.
 pub(crate) fn run(
     test: &Test,
     adapter: &mut Option<Adapter>,
     conditions: Conditions<'_>,
+    known: Flaws,
 ) -> Result<Option<TestResult>, AdapterError> {
     let cluster = match Cluster::open(conditions.open, test.workload) {
         Ok(cluster) => cluster,
@@ -82,10 +85,12 @@ pub(crate) fn run(
         is_deaf: false,
         client: Client::default(),
         usual_connections: None,
+        known,
+        flaws: Flaws::default(),
     };
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
-    let (has_answered, mut log) = (trial.session.has_answered, trial.session.log);
+    let (has_answered, flaws, mut log) = (trial.session.has_answered, trial.flaws, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     let error_lines = match &ending {
         Err(Stop::Adapter(error)) => error.last_words.clone(),
@@ -104,8 +109,10 @@ pub(crate) fn run(
         }
     }
     let (story, findings) = log.finish();
-    let result = TestResult { test: test.clone(), findings, obstacle, is_expected: false, seed: None, story };
-    *adapter = (is_whole && process.is_idle() && result.failures().next().is_none()).then_some(process);
+    let result =
+        TestResult { test: test.clone(), findings, obstacle, is_expected: false, seed: None, story, flaws };
+    let is_clean = result.failures().next().is_none() && flaws == Flaws::default();
+    *adapter = (is_whole && process.is_idle() && is_clean).then_some(process);
     Ok(Some(result))
 }
 
@@ -122,6 +129,9 @@ struct Trial<'a> {
     client: Client,
     /// The most connections to one node when the client first worked.
     usual_connections: Option<u64>,
+    /// The flaws of the baseline test, and those of this trial.
+    known: Flaws,
+    flaws: Flaws,
 }
 
 impl Trial<'_> {

@@ -12,6 +12,7 @@ use super::request::{Answer, Request, names_redirect};
 use super::session::{Session, Stop};
 use super::traffic::Lane;
 use super::{STORM_TIME, Trial, load};
+use crate::baseline::excused;
 use crate::{Check, Finding, Workload};
 
 /// The time for a client to close the connections that it no longer needs.
@@ -85,7 +86,9 @@ impl Trial<'_> {
         if load.refreshes_in_vain() {
             let text =
                 format!("on a healthy cluster, {} of requests cause {}", seconds(STORM_TIME), load.text());
-            self.session.log.find(Finding::failure(Check::NoStorm, text));
+            self.flaws.futile_overhead = load.overhead();
+            let storm = Finding::failure(Check::NoStorm, text);
+            self.session.log.find(excused(storm, load.overhead(), self.known.futile_overhead));
         }
         Ok(())
     }
@@ -187,22 +190,30 @@ impl Trial<'_> {
     fn close_client(&mut self) -> Result<(), Stop> {
         let connections_at_start = self.usual_connections.expect("the client has worked on the calm cluster");
         self.rest()?;
-        self.check_leak(&|leftovers, nodes| leftovers.growth(nodes, connections_at_start))?;
+        if let Some(growth) =
+            self.lasting_leak(&|leftovers, nodes| leftovers.growth(nodes, connections_at_start))?
+        {
+            self.session.log.find(growth);
+        }
         self.session.log.tell("the client is closed".to_owned());
         self.client.close(&mut self.session, self.conditions.limit)?;
-        self.check_leak(&|leftovers, nodes| leftovers.after_close(nodes, &seconds(CLOSING_TIME)))
+        let time = seconds(CLOSING_TIME);
+        if let Some(leak) = self.lasting_leak(&|leftovers, nodes| leftovers.after_close(nodes, &time))? {
+            self.flaws.left_open = self.client.leftovers().all_others(&self.session.cluster.activity());
+            self.session.log.find(excused(leak, self.flaws.left_open, self.known.left_open));
+        }
+        Ok(())
     }
 
-    /// Notes a leak, unless it is gone within `CLOSING_TIME`.
-    fn check_leak(
+    /// A leak that is not gone within `CLOSING_TIME`.
+    fn lasting_leak(
         &mut self,
         judge: &dyn Fn(&Leftovers, &[NodeActivity]) -> Option<Finding>,
-    ) -> Result<(), Stop> {
+    ) -> Result<Option<Finding>, Stop> {
         let leftovers = self.client.leftovers();
         let leak = |session: &Session<'_>| judge(leftovers, &session.cluster.activity());
         self.session.wait(CLOSING_TIME, &|session| leak(session).is_none())?;
-        leak(&self.session).into_iter().for_each(|finding| self.session.log.find(finding));
-        Ok(())
+        Ok(leak(&self.session))
     }
 }
 

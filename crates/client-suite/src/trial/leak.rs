@@ -38,6 +38,11 @@ impl Leftovers {
         nodes.iter().map(|node| self.others(node)).max().unwrap_or(0)
     }
 
+    /// The connections to all nodes, without the leftovers.
+    pub(super) fn all_others(&self, nodes: &[NodeActivity]) -> u64 {
+        nodes.iter().map(|node| self.others(node)).sum()
+    }
+
     /// Whether connections have piled up, if no node had more than `at_start` at first.
     pub(super) fn growth(&self, nodes: &[NodeActivity], at_start: u64) -> Option<Finding> {
         let most = at_start + POOL_GROWTH;
