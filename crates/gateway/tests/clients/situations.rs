@@ -105,7 +105,7 @@ fn a_master_that_is_switched_off_closes_old_connections_and_answers_no_new_one()
     let stage = Stage::new();
     let mut old = stage.client("n1");
     assert_eq!(old.ask("PING"), "PONG");
-    let look = |_: &str, service| {
+    let look = |_: &str, service: Service| {
         if service == Service::Partial {
             assert!(old.read_reply().is_none());
             super::stage::assert_connect(stage.address("n1"), Some(std::io::ErrorKind::TimedOut));
