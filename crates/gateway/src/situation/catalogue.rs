@@ -65,7 +65,7 @@ pub(super) static ALL: &[Situation] = &[
     situation("total-outage", "all nodes are killed, and return", outages::total_outage),
     situation("long-outage", "all nodes are killed for a long time, and a master does not return with them", outages::long_outage),
     situation("silent-outage", "all nodes are killed, no connect is answered, and one shard returns last", outages::silent_outage),
-    situation("starts-in-outage", "the client starts while all nodes are down, and then replicas close new connections", outages::starts_in_outage)
+    situation("starts-in-outage", "the client starts while all nodes are down, and then replicas turn it away", outages::starts_in_outage)
         .before_client().needing(Needs::Requests),
     situation("cluster-down", "a whole shard dies, and the others reply CLUSTERDOWN", outages::cluster_down),
     situation("shard-lost", "a whole shard dies, and the others go on without full coverage", outages::shard_lost),
