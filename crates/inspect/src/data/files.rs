@@ -119,6 +119,8 @@ impl Files {
         let request = self.requests.remove(&id);
         let answer = match answer {
             Ok(answer) => answer,
+            // A server tries a deletion only once, and it makes no difference to it that the file was gone.
+            Err(FileError::NotFound) if matches!(request, Some(Request::Unlink(_))) => &FileAnswer::Done,
             Err(FileError::NotFound | FileError::Exists) => return None,
             Err(_) => return Some(FileFact::Failed),
         };

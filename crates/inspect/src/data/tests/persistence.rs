@@ -91,17 +91,18 @@ fn a_rewrite_counts_when_the_manifest_lists_its_base() {
 
 #[test]
 fn cf_40_a_save_replaces_the_file_of_a_full_sync_only_until_that_is_deleted() {
-    for (deletes, diskless, unlinked, expected) in [
-        ("yes", "no", "/data/temp-1.rdb", true),
-        ("yes", "no", "/data/dump.rdb", false),
-        ("yes", "yes", "/data/temp-1.rdb", false),
-        ("no", "no", "/data/temp-1.rdb", false),
+    for (deletes, diskless, unlinked, answer, expected) in [
+        ("yes", "no", "/data/temp-1.rdb", Ok(FileAnswer::Done), true),
+        ("yes", "no", "/data/dump.rdb", Ok(FileAnswer::Done), false),
+        ("yes", "no", "/data/dump.rdb", Err(FileError::NotFound), false),
+        ("yes", "yes", "/data/temp-1.rdb", Ok(FileAnswer::Done), false),
+        ("no", "no", "/data/temp-1.rdb", Ok(FileAnswer::Done), false),
     ] {
         let mut bench = Bench::master(&[("rdb-del-sync-files", deletes), ("repl-diskless-sync", diskless)]);
         let unlink = |path: &str| FileRequest::Unlink { path: path.to_owned() };
         bench.execute(&["PSYNC ? -1"], |_| {}, "+FULLRESYNC id 300\r\n");
         bench.write_file("/data/dump.rdb", 70);
-        bench.use_disk(unlink(unlinked), Ok(FileAnswer::Done));
+        bench.use_disk(unlink(unlinked), answer);
         bench.write_file("/data/dump.rdb", 80);
         // The deletion may come before a checker has seen the save.
         bench.use_disk(unlink("/data/dump.rdb"), Ok(FileAnswer::Done));
