@@ -45,6 +45,26 @@ case $bug in
     if [ "$shards" -gt 1 ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  own-meet)
+    start_cluster 2
+    attach 2 1
+    wait_until is_synced 2
+    sleep 4 # Both nodes hear of the roles.
+    own_packets=(INPUT --source 127.0.0.12 --protocol tcp --dport 17002 --match length --length 1000: --jump DROP)
+    iptables --append "${own_packets[@]}"
+    cli 2 CLUSTER MEET 127.0.0.1 7002 >/dev/null
+    sleep 0.3
+    kill -STOP "${pids[1]}"
+    cli 2 CLUSTER FAILOVER TAKEOVER >/dev/null
+    iptables --delete "${own_packets[@]}"
+    sleep 2
+    kill -CONT "${pids[1]}"
+    sleep 15
+    cli 2 CLUSTER NODES
+    cli 2 SET foo bar
+    if ! is_master 1 && ! is_master 2; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   X-50)
     options=(--cluster-enabled no)
     start 1

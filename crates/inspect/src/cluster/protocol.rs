@@ -130,6 +130,7 @@ impl Protocol {
             }
         }
         roles::emit_seen_roles(evidence, sink);
+        roles::emit_own_seen_role(evidence, sink);
         self.slot_moves.compare_tables(evidence, is_starting, sink);
         open_slots::compare_tables(evidence, is_starting, sink);
         self.epochs.compare_tables(evidence, sink);

@@ -35,6 +35,16 @@ pub(super) fn emit_seen_roles(evidence: &Evidence<'_>, sink: &mut EventSink) {
     }
 }
 
+/// Emits the demotion of a master that has read a heartbeat which it had sent to itself as a replica (PK-7).
+pub(super) fn emit_own_seen_role(evidence: &Evidence<'_>, sink: &mut EventSink) {
+    let myself = evidence.after.myself();
+    let (node, master) = (myself.node, myself.master);
+    let says_so = |packet: &Packet| packet.sender() == node && packet.message.header.master == master;
+    if evidence.before.myself().is_master() && master.is_some() && evidence.heartbeats().any(says_so) {
+        sink.emit(Event::RoleSeen { node, master, is_master: false, was_master: true });
+    }
+}
+
 /// Whether the server has begun a promotion or a reset, and not yet begun the save that ends it. If it blocks on another
 /// file in between, its table is half changed.
 pub(super) fn is_changing_role(observations: &[Observation], commands: &[ClusterCommand]) -> bool {

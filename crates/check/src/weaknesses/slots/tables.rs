@@ -16,9 +16,13 @@ pub(super) fn replica_in_file(violation: &Violation, scene: Scene<'_>) -> Option
 /// A restart changes nothing, because nodes.conf is saved like that (DV-8).
 pub(super) fn demoted_owner(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let &OwnerIsNoMaster(owner) = violation.detail()?;
-    let last = scene.records(*violation.places.first()?).find(
-        |it| matches!(it.event, Event::RoleSeen { node, is_master, was_master, .. } if node == owner && is_master != was_master),
-    )?;
+    let place = *violation.places.first()?;
+    let last = scene.records(place).find(|it| match it.event {
+        Event::RoleSeen { node, is_master, was_master, .. } => node == owner && is_master != was_master,
+        // A node that meets itself can be the owner (PK-7).
+        Event::Promoted { .. } => scene.facts.identity(place) == Some(owner),
+        _ => false,
+    })?;
     matches!(last.event, Event::RoleSeen { is_master: false, .. }).then(|| Mark::of(last))
 }
 

@@ -361,6 +361,15 @@ fn dv_8_a_demotion_explains_only_the_nodes_that_it_names() {
 }
 
 #[test]
+fn pk_7_a_demotion_by_an_own_packet_explains_nothing_after_a_promotion() {
+    explains_in(Version::Redis8, "SL-10", &["S7"], &|it| {
+        it.at(0, role_seen(0, Some(3)));
+        it.only_once(0, Event::StateOk, promoted(PromotionCause::Update, 3, 1));
+        it.view(0).follow(node(0), node(3));
+    });
+}
+
+#[test]
 fn mig_10_one_end_of_a_migration_loses_its_mark() {
     fn half_open(it: &mut Story) -> &mut Story {
         it.view(0).migrating.insert(Slot::FIRST, node(1));

@@ -50,6 +50,17 @@ fn a_replica_that_has_gained_slots_was_a_master_in_between_sl_10() {
 }
 
 #[test]
+fn pk_7_a_master_sees_its_own_demotion_only_in_its_own_heartbeat() {
+    for sender in [A, B] {
+        let mut bench = Bench::member(A);
+        let message = bench.set(&["A slave D 1 0-99"]).heartbeat(sender, &[]);
+        let events = bench.read(B, &message).run();
+        let seen = Event::RoleSeen { node: A, master: Some(D), is_master: false, was_master: true };
+        assert_eq!(events.contains(&seen), sender == A);
+    }
+}
+
+#[test]
 fn a_master_that_loses_its_slots_follows_the_claimant() {
     let mut bench = Bench::member(A);
     let events = bench.set(&["A slave D 4", "D master - 4 0-99"]).read_heartbeat(D, &[]).run();
