@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use super::cluster::Cluster;
 use super::data::{TAGS, value_of};
 use super::log::Log;
+use super::progress::Progress;
 use super::request::{
     Answer, BLOCK_SECONDS, Request, judge_new_value, names_mistake, names_redirect, new_key,
 };
@@ -26,10 +27,6 @@ const PUSH_DELAY: Duration = Duration::from_millis(60);
 const TIMEOUT: Duration = Duration::from_millis(500);
 /// An event loop starts its timers from the time at which its turn began, so they can fire a little early.
 const TIMER_ERROR: Duration = Duration::from_millis(20);
-/// A lane works after this many successes in a row. Once it has relapsed it needs more, so that luck is not enough for a
-/// client that tries a dead node every other time.
-const STREAK: u32 = 4;
-const STREAK_AFTER_RELAPSE: u32 = 12;
 
 /// How strictly answers are judged in a step.
 #[derive(Clone, Copy, Debug, Default)]
@@ -60,22 +57,6 @@ enum Role {
     Channel,
     /// Requests beside subscriptions. Their recovery is judged in a workload of its own.
     Background,
-}
-
-/// What has come of the requests that a lane has begun since the count was last started.
-#[derive(Debug, Default)]
-pub(super) struct Progress {
-    pub(super) successes: u32,
-    pub(super) last_error: Option<String>,
-    /// The messages that came more than once.
-    pub(super) duplicates: u32,
-    /// Whether a message came before an earlier one.
-    pub(super) has_gap: bool,
-    streak: u32,
-    has_relapsed: bool,
-    /// The successes and the errors since [`Progress::start_second_half`].
-    late_successes: u32,
-    late_errors: u32,
 }
 
 #[derive(Debug)]
@@ -396,8 +377,7 @@ impl Lane {
     }
 
     pub(super) fn works(&self) -> bool {
-        let needed = if self.progress.has_relapsed { STREAK_AFTER_RELAPSE } else { STREAK };
-        self.role == Role::Background || self.progress.streak >= needed
+        self.role == Role::Background || self.progress.has_streak()
     }
 
     /// Why a lane of requests does not work.
@@ -415,37 +395,6 @@ impl Lane {
     }
 }
 
-impl Progress {
-    /// Half of the time that the lane gets has passed.
-    pub(super) fn start_second_half(&mut self) {
-        (self.late_successes, self.late_errors) = (0, 0);
-    }
-
-    /// Whether requests kept failing or hung in the second half. To be slow is allowed, and so is one error among
-    /// successes, because a busy machine causes both. Without concurrency, a request of another lane even holds up this one.
-    /// But nothing excuses errors without any success.
-    pub(super) fn still_fails(&self, is_concurrent: bool) -> bool {
-        let (has_failed, has_succeeded) = (self.last_error.is_some(), self.successes > 0);
-        match (self.late_errors, self.late_successes) {
-            (0, 0) if is_concurrent => has_failed || !has_succeeded,
-            (0, 0) => has_failed && !has_succeeded,
-            (1, 0) | (2.., _) => true,
-            _ => false,
-        }
-    }
-
-    fn note(&mut self, error: Option<String>) {
-        if error.is_some() {
-            (self.streak, self.last_error) = (0, error);
-            self.has_relapsed |= self.successes > 0;
-            self.late_errors += 1;
-        } else {
-            (self.streak, self.successes) = (self.streak + 1, self.successes + 1);
-            self.late_successes += 1;
-        }
-    }
-}
-
 /// A fault excuses an error, but none that an application cannot expect from the library.
 fn mistake(title: &str, error: &str) -> Option<Finding> {
     let text = || format!("{title} fails with an exception that means a mistake in the code: {error}");
@@ -455,6 +404,7 @@ fn mistake(title: &str, error: &str) -> Option<Finding> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::trial::progress::STREAK;
 
     fn weight(resends: bool, is_pristine: bool, answer: Answer, is_seamless: bool) -> Option<bool> {
         let line =
@@ -527,44 +477,6 @@ mod tests {
         for is_seamless in [true, false] {
             let answer = Answer::Error("IndexError: list index out of range".to_owned());
             assert_eq!(weight(true, false, answer, is_seamless), Some(true));
-        }
-    }
-
-    /// Judges a lane by its answers: `+` is a success, `-` an error, and `|` the middle of its time.
-    fn still_fails_after(answers: &str, is_concurrent: bool) -> bool {
-        let mut progress = Progress::default();
-        for answer in answers.chars() {
-            match answer {
-                '|' => progress.start_second_half(),
-                _ => progress.note((answer == '-').then(|| "timed out".to_owned())),
-            }
-        }
-        progress.still_fails(is_concurrent)
-    }
-
-    #[test]
-    fn one_error_among_slow_successes_is_excused_but_not_errors_that_continue() {
-        for is_concurrent in [true, false] {
-            for answers in ["+-++|++++", "--|+", "++|+-", "+|"] {
-                assert!(!still_fails_after(answers, is_concurrent), "{answers}");
-            }
-            for answers in ["-|-", "+|-", "+-|+-+-+"] {
-                assert!(still_fails_after(answers, is_concurrent), "{answers}");
-            }
-        }
-    }
-
-    #[test]
-    fn a_lane_without_answers_hangs_unless_others_can_hold_it_up() {
-        for answers in ["|", "-+|"] {
-            assert!(still_fails_after(answers, true) && !still_fails_after(answers, false), "{answers}");
-        }
-    }
-
-    #[test]
-    fn a_lane_with_errors_and_no_success_fails_even_if_others_can_hold_it_up() {
-        for answers in ["-|", "--|"] {
-            assert!(still_fails_after(answers, true) && still_fails_after(answers, false), "{answers}");
         }
     }
 
