@@ -106,6 +106,11 @@ pub enum Outcome {
 }
 
 impl Test {
+    /// The test of a workload without any fault.
+    pub(crate) fn baseline(workload: Workload) -> Test {
+        Test { situations: vec![&Situation::all()[0]], workload }
+    }
+
     /// The situations as `--situation` takes them.
     pub fn situation_name(&self) -> String {
         self.situations.iter().map(|situation| situation.name).collect::<Vec<_>>().join("+")
@@ -142,7 +147,10 @@ impl Check {
 
     /// Whether a slow machine can make a good client fail it.
     pub(crate) fn depends_on_time(self) -> bool {
-        !matches!(self, Check::RightReplies | Check::RunsOnce | Check::StaysAlive | Check::NoStorm)
+        !matches!(
+            self,
+            Check::RightReplies | Check::RunsOnce | Check::StaysAlive | Check::CleanErrors | Check::NoStorm
+        )
     }
 }
 

@@ -233,7 +233,7 @@ impl Run<'_> {
     }
 
     fn skipped(&self, test: &Test) -> TestResult {
-        let baseline = Test { situations: vec![&Situation::all()[0]], ..test.clone() };
+        let baseline = Test::baseline(test.workload);
         let result =
             TestResult::not_judged(test.clone(), "the workload does not pass without faults".to_owned());
         TestResult { is_expected: self.suite.expected.lists(&baseline), ..result }
@@ -324,6 +324,7 @@ fn with_remarks_of(good: TestResult, mut failed: TestResult) -> TestResult {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::{Check, Finding};
 
     fn names(selection: &Selection, expected: &str) -> Result<Vec<String>, String> {
         let greeting =
@@ -349,6 +350,16 @@ mod tests {
         assert_eq!(names(&selection, "takeover scripts").as_ref(), Ok(&drawn));
         let has = |workload| drawn.iter().any(|name| name.contains("takeover") && name.ends_with(workload));
         assert!(drawn.iter().all(|name| name.contains('+')) && has("pub-sub") && !has("scripts"));
+    }
+
+    #[test]
+    fn a_mistake_in_the_code_needs_no_second_trial() {
+        let needs_second = |check: Check| {
+            let mut result = TestResult::not_judged(Test::baseline(Workload::Scripts), String::new());
+            result.findings.push(Finding::failure(check, String::new()));
+            is_in_doubt(&result)
+        };
+        assert_eq!([Check::CleanErrors, Check::Recovers].map(needs_second), [false, true]);
     }
 
     #[test]
