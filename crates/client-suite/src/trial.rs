@@ -9,6 +9,7 @@ mod ending;
 mod leak;
 mod load;
 mod log;
+mod mistake;
 mod progress;
 mod recovery;
 mod request;

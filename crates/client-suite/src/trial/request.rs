@@ -14,24 +14,6 @@ const LEAST_INCREMENT: u64 = 1_000_000_000;
 const SCRIPT: &str = "return redis.call('INCRBY', KEYS[1], ARGV[1])";
 /// The timeout of BLPOP. Some libraries only take whole seconds.
 pub(super) const BLOCK_SECONDS: u64 = 1;
-/// The exceptions with which Python, JavaScript, Ruby, Java and .NET report a mistake in the code.
-const MISTAKES: [&str; 15] = [
-    "AttributeError",
-    "IndexError",
-    "KeyError",
-    "NameError",
-    "NoMethodError",
-    "ReferenceError",
-    "TypeError",
-    "UnboundLocalError",
-    "ArrayIndexOutOfBoundsException",
-    "ClassCastException",
-    "ConcurrentModificationException",
-    "IndexOutOfBoundsException",
-    "IndexOutOfRangeException",
-    "NullPointerException",
-    "NullReferenceException",
-];
 
 /// A request for the adapter.
 #[derive(Debug)]
@@ -167,14 +149,6 @@ pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
 pub(super) fn names_redirect(error: &str) -> bool {
     let mut words = error.split(|letter: char| !letter.is_ascii_alphabetic()).map(str::to_ascii_lowercase);
     words.any(|word| ["moved", "movederror", "ask", "askerror"].contains(&word.as_str()))
-}
-
-/// Whether an error text begins with an exception that means a mistake in the code. One that the library has wrapped in an
-/// error of its own does not count, because an application can handle that.
-pub(super) fn names_mistake(error: &str) -> bool {
-    let path = error.split([':', '(', ' ']).next().unwrap_or_default();
-    let name = path.rsplit('.').next().unwrap_or_default();
-    MISTAKES.contains(&name) || (name == "RuntimeError" && error.contains("during iteration"))
 }
 
 impl Expected {
@@ -317,21 +291,6 @@ mod tests {
         }
         for replies in [json!([1_000_000_003, error, null]), json!([error, 1_000_000_003, ""])] {
             assert!(matches!(of(Ok(replies.clone())), Answer::Wrong(_)), "{replies}");
-        }
-    }
-
-    #[test]
-    fn a_mistake_in_the_code_counts_unless_the_library_has_wrapped_it() {
-        for error in [
-            "AttributeError: 'NoneType' object has no attribute 'host'",
-            "KeyError('127.0.0.1:7000')",
-            "java.lang.NullPointerException",
-            "RuntimeError: dictionary changed size during iteration",
-        ] {
-            assert!(names_mistake(error), "{error}");
-        }
-        for error in ["", "TimeoutError: timed out", "RuntimeError: no node", "ClusterError: TypeError: x"] {
-            assert!(!names_mistake(error), "{error}");
         }
     }
 

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::cluster::Cluster;
 use super::log::{Log, seconds};
+use super::mistake;
 use super::traffic::Traffic;
 use crate::AdapterError;
 use crate::adapter::{Adapter, Output};
@@ -36,6 +37,8 @@ pub(super) struct Session<'a> {
     pub(super) has_answered: bool,
     /// The request that [`Session::call`] waits for, and its result.
     call: (u64, Option<Result<Value, String>>),
+    /// The `op` of that request.
+    operation: String,
     stop: &'a AtomicBool,
 }
 
@@ -54,6 +57,7 @@ impl<'a> Session<'a> {
             is_busy: false,
             has_answered: false,
             call: (0, None),
+            operation: String::new(),
             stop,
         }
     }
@@ -76,16 +80,16 @@ impl<'a> Session<'a> {
 
     /// Sends a request that belongs to no lane, and waits for it. Returns what went wrong, if anything.
     pub(super) fn call(&mut self, request: Value, limit: Duration) -> Result<Option<String>, Stop> {
-        let name = request["op"].as_str().unwrap_or_default().to_owned();
         self.begin_call(request);
         Ok(match self.end_call(limit)? {
             Some(Ok(_)) => None,
-            Some(Err(error)) => Some(format!("{name} fails: {error}")),
-            None => Some(format!("{name} has had no answer for {}", seconds(limit))),
+            Some(Err(error)) => Some(format!("{} fails: {error}", self.operation)),
+            None => Some(format!("{} has had no answer for {}", self.operation, seconds(limit))),
         })
     }
 
     pub(super) fn begin_call(&mut self, request: Value) {
+        self.operation = request["op"].as_str().unwrap_or_default().to_owned();
         self.call = (self.adapter.next_number(), None);
         self.adapter.send(self.call.0, request);
     }
@@ -129,7 +133,10 @@ impl<'a> Session<'a> {
         self.adapter.take_conversation().into_iter().for_each(|line| self.log.detail(line));
         for output in output.map_err(Stop::Adapter)? {
             match output {
-                Output::Answer { id, result, .. } if id == self.call.0 => self.call.1 = Some(result),
+                Output::Answer { id, result, .. } if id == self.call.0 => {
+                    mistake::in_call(&self.operation, &result).into_iter().for_each(|it| self.log.find(it));
+                    self.call.1 = Some(result);
+                }
                 Output::Answer { id, result, at } => self.traffic.note_answer(id, result, at, &mut self.log),
                 Output::Message { channel, message } => {
                     self.traffic.note_message(&channel, &message, &mut self.log)

@@ -12,10 +12,9 @@ use serde_json::{Value, json};
 use super::cluster::Cluster;
 use super::data::{TAGS, value_of};
 use super::log::Log;
+use super::mistake;
 use super::progress::Progress;
-use super::request::{
-    Answer, BLOCK_SECONDS, Request, judge_new_value, names_mistake, names_redirect, new_key,
-};
+use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, names_redirect, new_key};
 use crate::adapter::Adapter;
 use crate::{Check, Finding, Greeting, Workload};
 
@@ -244,7 +243,7 @@ impl Traffic {
         else {
             return;
         };
-        let is_refused = result.is_err();
+        let (is_refused, unclean) = (result.is_err(), mistake::in_answer(&pending.request.title, &result));
         let answer = pending.request.judge(result);
         // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.
         let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
@@ -267,7 +266,10 @@ impl Traffic {
         if pending.count == self.count && answer != Answer::Empty {
             lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
         }
-        self.finding(title, answer, is_seamless).into_iter().for_each(|finding| log.find(finding));
+        self.finding(title, answer, is_seamless)
+            .into_iter()
+            .chain(unclean)
+            .for_each(|finding| log.find(finding));
         self.end_excuse_if_working();
     }
 
@@ -341,11 +343,8 @@ impl Traffic {
                 let may_fail = matches!(self.workload, Workload::BlockingReads | Workload::Scans);
                 let text = format!("{title} failed although its slot was served throughout: {error}");
                 let is_failure = names_redirect(&error) || (self.rules.is_pristine && !may_fail);
-                is_failure
-                    .then(|| Finding::failure(Check::Redirects, text))
-                    .or_else(|| mistake(title, &error))
+                is_failure.then(|| Finding::failure(Check::Redirects, text))
             }
-            Answer::Error(error) => mistake(title, &error),
             _ => None,
         }
     }
@@ -393,12 +392,6 @@ impl Lane {
             }
         }
     }
-}
-
-/// A fault excuses an error, but none that an application cannot expect from the library.
-fn mistake(title: &str, error: &str) -> Option<Finding> {
-    let text = || format!("{title} fails with an exception that means a mistake in the code: {error}");
-    names_mistake(error).then(|| Finding::failure(Check::CleanErrors, text()))
 }
 
 #[cfg(test)]
@@ -472,14 +465,6 @@ mod tests {
         assert_eq!(weight(false, true, error("MOVED 3300 127.0.0.1:7001"), false), None);
     }
 
-    #[test]
-    fn no_fault_excuses_a_mistake_in_the_code() {
-        for is_seamless in [true, false] {
-            let answer = Answer::Error("IndexError: list index out of range".to_owned());
-            assert_eq!(weight(true, false, answer, is_seamless), Some(true));
-        }
-    }
-
     /// The checks that fail if a write in a seamless step ends with this result after so many milliseconds.
     fn failures_after(milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
         let line = r#"{"client": "c", "version": "1", "workloads": ["commands"], "resends": true}"#;
@@ -500,6 +485,13 @@ mod tests {
             assert!(failures_after(480, result.clone()).is_empty(), "{result:?}");
             assert_eq!(failures_after(479, result), [check]);
         }
+    }
+
+    #[test]
+    fn neither_an_excuse_nor_another_failure_hides_a_mistake_in_the_code() {
+        let error = || Err("IndexError: list index out of range".to_owned());
+        assert_eq!(failures_after(480, error()), [Check::CleanErrors]);
+        assert_eq!(failures_after(0, error()), [Check::Redirects, Check::CleanErrors]);
     }
 
     #[test]
