@@ -139,7 +139,7 @@ impl<'a> Session<'a> {
                 }
                 Output::Answer { id, result, at } => self.traffic.note_answer(id, result, at, &mut self.log),
                 Output::Message { channel, message } => {
-                    self.traffic.note_message(&channel, &message, &mut self.log)
+                    self.traffic.note_message(&channel, &message, &mut self.log).map_err(Stop::Obstacle)?;
                 }
             }
         }

@@ -95,9 +95,10 @@ pub(super) struct Traffic {
     earlier: u64,
     /// All messages that this test has published.
     pub(super) messages: Vec<String>,
-    /// Those of the previous test. Another thread of the adapter may write them after the answer to `close`, so they are
-    /// excused until all lanes of this test work.
+    /// Those of the previous test. Another thread of the adapter may write them after the answer to `close`.
     late: Vec<String>,
+    /// Whether all lanes have worked at some time. Until then, late messages are ignored.
+    has_worked: bool,
 }
 
 impl Traffic {
@@ -134,6 +135,7 @@ impl Traffic {
             earlier: 0,
             messages: Vec::new(),
             late: Vec::new(),
+            has_worked: false,
         }
     }
 
@@ -286,14 +288,20 @@ impl Traffic {
         }
     }
 
-    /// Judges a message that a subscription has received.
-    pub(super) fn note_message(&mut self, channel: &str, message: &str, log: &mut Log) {
+    /// Judges a message that a subscription has received. An error says why the trial needs a new process.
+    pub(super) fn note_message(&mut self, channel: &str, message: &str, log: &mut Log) -> Result<(), String> {
         let lane = self.lanes.iter().position(|lane| lane.channel == channel);
         let number =
             message.strip_prefix(channel).and_then(|rest| rest.strip_prefix(" #")?.parse::<u64>().ok());
         let is_old = number.is_some_and(|number| number <= self.earlier);
         if is_old && self.late.iter().any(|it| it == message) {
-            return;
+            // A starved thread of a correct adapter can be this late, but the old client may also still be running.
+            return match self.has_worked {
+                true => {
+                    Err(format!("the message \"{message}\" of the previous test has arrived in this one"))
+                }
+                false => Ok(()),
+            };
         }
         let Some((lane, number)) = lane.zip(number).filter(|_| !is_old) else {
             let text = format!(
@@ -301,12 +309,13 @@ impl Traffic {
                 crate::adapter::shortened(message),
                 if is_old { ", but this test has not published it" } else { "" }
             );
-            return log.find(Finding::failure(Check::RightReplies, text));
+            log.find(Finding::failure(Check::RightReplies, text));
+            return Ok(());
         };
         let progress = &mut self.lanes[lane].progress;
         progress.has_gap |=
             self.published.range((lane, 0)..(lane, number)).any(|(_, arrivals)| *arrivals == 0);
-        let Some(arrivals) = self.published.get_mut(&(lane, number)) else { return };
+        let Some(arrivals) = self.published.get_mut(&(lane, number)) else { return Ok(()) };
         *arrivals += 1;
         match arrivals {
             1 => progress.note(None),
@@ -314,12 +323,11 @@ impl Traffic {
             _ => {}
         }
         self.end_excuse_if_working();
+        Ok(())
     }
 
     fn end_excuse_if_working(&mut self) {
-        if self.lanes.iter().all(Lane::works) {
-            self.late.clear();
-        }
+        self.has_worked |= self.lanes.iter().all(Lane::works);
     }
 
     fn finding(&self, title: &str, answer: Answer, is_seamless: bool) -> Option<Finding> {
@@ -421,7 +429,9 @@ mod tests {
             let (mut traffic, mut log) =
                 (Traffic::new(Workload::PubSub, &greeting.expect("a greeting")), Log::new());
             traffic.published = [((0, 1), 0), ((1, 2), 0), ((0, 3), 0)].into();
-            messages.iter().for_each(|message| traffic.note_message("{b}:news", message, &mut log));
+            for message in messages {
+                traffic.note_message("{b}:news", message, &mut log).expect("no obstacle");
+            }
             let progress = &traffic.lanes[0].progress;
             (progress.has_gap, progress.duplicates, log.finish().1.len())
         };
@@ -432,8 +442,8 @@ mod tests {
     }
 
     #[test]
-    fn only_a_message_of_the_previous_test_is_excused_and_only_until_all_lanes_work() {
-        let fails = |working: usize, channel: &str, message: &str| {
+    fn a_message_of_the_previous_test_is_an_obstacle_once_all_lanes_work_and_any_other_stray_one_fails() {
+        let outcome = |working: usize, channel: &str, message: &str| {
             let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
             let late = vec!["{b}:news #6".to_owned(), "{b}:late #7".to_owned()];
             let mut traffic = Traffic::new(Workload::PubSub, &greeting.expect("a greeting")).after(7, late);
@@ -441,19 +451,27 @@ mod tests {
             for (lane, tag) in TAGS.into_iter().enumerate().take(working) {
                 for number in 10..10 + u64::from(STREAK) {
                     traffic.published.insert((lane, number), 0);
-                    traffic.note_message(&format!("{tag}:news"), &format!("{tag}:news #{number}"), &mut log);
+                    let (channel, message) = (format!("{tag}:news"), format!("{tag}:news #{number}"));
+                    traffic.note_message(&channel, &message, &mut log).expect("no obstacle");
                 }
             }
             traffic.start_count();
-            traffic.note_message(channel, message, &mut log);
-            !log.finish().1.is_empty()
+            let is_obstacle = traffic.note_message(channel, message, &mut log).is_err();
+            match (log.finish().1.is_empty(), is_obstacle) {
+                (false, _) => "failure",
+                (true, true) => "obstacle",
+                (true, false) => "ignored",
+            }
         };
         for (channel, message) in [("{b}:news", "{b}:news #6"), ("{b}:late", "{b}:late #7")] {
-            assert_eq!([0, 3, 4].map(|working| fails(working, channel, message)), [false, false, true]);
+            let outcomes = [0, 3, 4].map(|working| outcome(working, channel, message));
+            assert_eq!(outcomes, ["ignored", "ignored", "obstacle"]);
         }
-        assert!(fails(0, "{b}:news", "{b}:news #5"), "the previous test has not published it");
-        assert!(fails(0, "{b}:late", "{b}:late #8"), "no test has published it");
-        assert!(fails(0, "{c}:news", "{b}:news #6"), "it is on another channel");
+        for working in [0, 4] {
+            assert_eq!(outcome(working, "{b}:news", "{b}:news #5"), "failure", "not of the previous test");
+            assert_eq!(outcome(working, "{b}:late", "{b}:late #8"), "failure", "of no test");
+            assert_eq!(outcome(working, "{c}:news", "{b}:news #6"), "failure", "on another channel");
+        }
     }
 
     #[test]
