@@ -13,6 +13,8 @@ use crate::{Check, Finding};
 
 /// During a fault, requests and `connect` are waited for this long. They may take until it ends.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// A `connect` from an earlier step of the fault is waited for this long, because it may be in a backoff.
+const PATIENCE_WITH_OPEN_ATTEMPT: Duration = Duration::from_secs(2);
 /// The pause of an application before it tries again to create its client.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
@@ -70,8 +72,12 @@ impl Client {
         session.call(self.connect.clone(), limit)
     }
 
-    /// Tries once to create a client if there is none, and lets it meet the fault.
+    /// Tries once to create a client if there is none, and lets it meet the fault. An attempt that is still open comes
+    /// first, but is followed by another if it fails, because it may not have met this step.
     pub(super) fn start_during_fault(&mut self, session: &mut Session<'_>) -> Result<(), Stop> {
+        if self.state == State::Starting {
+            self.try_to_connect(session, PATIENCE_WITH_OPEN_ATTEMPT)?;
+        }
         if self.state == State::Closed {
             self.try_to_connect(session, PATIENCE)?;
         }

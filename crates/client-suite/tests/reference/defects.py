@@ -306,7 +306,11 @@ class WaitsForClosedReplica(Client):
     """Connects to a replica at its start, and overlooks it if that connection is closed during the handshake."""
 
     def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool) -> None:
-        socket.create_connection(seeds[0], timeout).close()
+        try:
+            socket.create_connection(seeds[0], timeout).close()
+        except OSError:
+            time.sleep(3 * timeout)  # so the attempt is still open when the nodes return
+            raise
         super().__init__(seeds, timeout, replicas)
         try:
             for replica in self._topology.shard_of("b").replicas:
