@@ -135,12 +135,14 @@ fn at_the_fifth_slow_move_the_new_owner_sends_one_subscriber_back() {
     let look = |says: &str, _| {
         if let Some((moved, _)) = says.split_once(", which redirects") {
             detours += 1;
-            let mut client = stage.client(moved.rsplit(' ').next().expect("the new owner"));
+            let owner = moved.rsplit(' ').next().expect("the new owner");
+            assert!(!stage.client(owner).ask("SSUBSCRIBE billing").starts_with("-MOVED 3300 "));
+            let mut client = stage.client(owner);
             assert_eq!(client.ask("SSUBSCRIBE {b}:news"), format!("-MOVED 3300 {}", stage.address("n1")));
             assert!(client.ask("SSUBSCRIBE {b}:news").contains("ssubscribe"));
         }
     };
-    stage.0.situation("slow-slot-moves", "{b}", look).expect("it applies");
+    stage.0.situation("slow-slot-moves", "b", look).expect("it applies");
     assert_eq!(detours, 1);
 }
 

@@ -1,5 +1,6 @@
 //! Situations in which slots move, and shards or nodes come and go.
 
+use rcsim_protocol::slot::hash_tag;
 use serde_json::json;
 
 use super::Written;
@@ -20,9 +21,10 @@ pub(super) fn six_moves(script: &mut Script) -> Written {
 /// Six moves. At the fifth, the new owner sends a subscriber back once, as it does if the old owner has learned of the move
 /// first. That reply is injected, because the moment is too short to be met.
 pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
+    let Some(prefix) = prefix_of_slot(&script.key) else { return six_moves(script) };
     move_back_and_forth(script, 4)?;
     let (slot, master, target) = (script.slot, script.master.clone(), script.move_target()?);
-    let when = json!({ "command": "SSUBSCRIBE", "key-prefix": script.key });
+    let when = json!({ "command": "SSUBSCRIBE", "key-prefix": prefix });
     let reply = format!("-MOVED {slot} {}", script.endpoint);
     let redirect = |count: u32| json!({ "when": when, "node": target, "count": count, "reply": reply });
     let says = format!("slot {slot} moves to {target}, which redirects the first SSUBSCRIBE");
@@ -30,6 +32,14 @@ pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
     let orders = format!("{}\n{}", redirect(0), script.move_slot(&master));
     script.step(Seamless, format!("slot {slot} moves to {master}"), orders);
     Ok(())
+}
+
+/// A beginning that puts any name into the slot of this key: its hash tag in braces. Without a tag, a key that is empty or
+/// contains `}` has none.
+fn prefix_of_slot(key: &str) -> Option<String> {
+    let tag = hash_tag(key.as_bytes());
+    let prefix = format!("{{{}}}", String::from_utf8_lossy(tag));
+    (hash_tag(prefix.as_bytes()) == tag).then_some(prefix)
 }
 
 fn move_back_and_forth(script: &mut Script, moves: usize) -> Written {
@@ -101,4 +111,19 @@ pub(super) fn node_reset(script: &mut Script) -> Written {
     script.step(Full, format!("{replica} takes over, and {master} is reset"), fault).with(Symptom::EmptyNode);
     script.step(Full, format!("{master} is shut down, and {} becomes a replica", script.new_node), renewal);
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_prefix_of_a_slot_is_a_whole_hash_tag() {
+        for key in ["b", "{b}", "order:{b}:7"] {
+            assert_eq!(prefix_of_slot(key).as_deref(), Some("{b}"), "{key}");
+        }
+        for key in ["", "a}b", "{}b"] {
+            assert_eq!(prefix_of_slot(key), None, "{key}");
+        }
+    }
 }
