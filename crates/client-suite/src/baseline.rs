@@ -1,41 +1,26 @@
-//! Flaws that a client already shows in `healthy`, the *baseline* test of a workload.
+//! Connections that already outlive `close` in `healthy`, the *baseline* test of a workload.
 //!
-//! Every test ends on a healthy cluster, so each would fail for such a flaw, and hide what else it shows. The other tests of
-//! the workload therefore get only a remark, unless the flaw is clearly larger there.
+//! Every test ends with `close`, so each would fail for that leak, and hide what else it shows. The other tests of the
+//! workload therefore get only a remark, unless their nodes are left with more connections than those of the baseline.
 
 use crate::{Check, Finding, TestResult, Workload};
 
-/// After a fault, a client is connected to more nodes and its pools are fuller, so the same flaw can be this many times larger.
-const LARGEST_FACTOR: u64 = 3;
+/// A fault fills a client's pools, so the same leak can be this many connections larger, on all nodes together.
+const POOL_SLACK: u64 = 3;
 
-/// The sizes of the flaws at the end of a trial; 0 if there is none.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Flaws {
-    /// The connections that outlived `close`, without those of failed attempts to connect.
-    pub(crate) left_open: u64,
-    /// The overhead of a client that keeps refreshing in vain.
-    pub(crate) futile_overhead: u64,
+/// The most connections that one node was left with in the baseline test of a workload. It is 0 unless that test is among
+/// these results, and has failed `no-leak`.
+pub(crate) fn known_leak(results: &[TestResult], workload: Workload) -> u64 {
+    let baseline = results.iter().find(|it| it.test.is_baseline() && it.test.workload == workload);
+    let failed = baseline.filter(|result| result.failures().any(|it| it.check == Check::NoLeak));
+    failed.map_or(0, |result| result.left_open)
 }
 
-impl Flaws {
-    /// Those for which the baseline test of a workload has failed, if it is among these results.
-    pub(crate) fn of_baseline(results: &[TestResult], workload: Workload) -> Flaws {
-        let baseline = results.iter().find(|it| it.test.is_baseline() && it.test.workload == workload);
-        baseline.map_or_else(Flaws::default, |result| {
-            let size = |check: Check, size: u64| {
-                if result.failures().any(|it| it.check == check) { size } else { 0 }
-            };
-            Flaws {
-                left_open: size(Check::NoLeak, result.flaws.left_open),
-                futile_overhead: size(Check::NoStorm, result.flaws.futile_overhead),
-            }
-        })
-    }
-}
-
-/// Turns the failure for a flaw of this size into a remark, if the baseline's flaw explains it.
-pub(crate) fn excused(finding: Finding, size: u64, size_in_baseline: u64) -> Finding {
-    if !finding.is_failure || size > LARGEST_FACTOR * size_in_baseline {
+/// Turns the failure for the connections that each node is left with into a remark, if the [`known_leak`] explains them.
+/// Nodes are not matched by name, because a failover gives one the connections of another.
+pub(crate) fn excused(finding: Finding, left_open: &[u64], known: u64) -> Finding {
+    let excess: u64 = left_open.iter().map(|count| count.saturating_sub(known)).sum();
+    if !finding.is_failure || known == 0 || excess > POOL_SLACK {
         return finding;
     }
     Finding::remark(
@@ -56,11 +41,11 @@ mod tests {
     }
 
     #[test]
-    fn the_baseline_excuses_a_flaw_unless_it_is_new_or_clearly_larger() {
-        let weights =
-            [(4, 4), (12, 4), (13, 4), (1, 0)].map(|(size, usual)| excused(leak(), size, usual).is_failure);
-        assert_eq!(weights, [false, false, true, true]);
-        assert!(excused(leak(), 4, 4).text.ends_with("in healthy"));
+    fn the_baseline_excuses_the_same_leak_on_more_nodes_but_no_new_or_larger_one() {
+        let fails = |left_open: [u64; 4], known: u64| excused(leak(), &left_open, known).is_failure;
+        assert!(!fails([2, 2, 2, 2], 2) && !fails([5, 1, 1, 0], 2));
+        assert!(fails([6, 1, 1, 0], 2) && fails([3, 3, 3, 3], 2) && fails([1, 0, 0, 0], 0));
+        assert!(excused(leak(), &[2], 2).text.ends_with("in healthy"));
     }
 
     #[test]
@@ -68,13 +53,13 @@ mod tests {
         let known = |situation: &str, workload: Workload, finding: Finding| {
             let situations = vec![Situation::named(situation).expect("a situation")];
             let mut result = TestResult::not_judged(Test { situations, workload }, String::new());
-            (result.findings, result.flaws) = (vec![finding], Flaws { left_open: 4, futile_overhead: 50 });
-            Flaws::of_baseline(&[result], Workload::Scripts)
+            (result.findings, result.left_open) = (vec![finding], 4);
+            known_leak(&[result], Workload::Scripts)
         };
-        assert_eq!(known("healthy", Workload::Scripts, leak()), Flaws { left_open: 4, futile_overhead: 0 });
-        assert_eq!(known("takeover", Workload::Scripts, leak()), Flaws::default());
-        assert_eq!(known("healthy", Workload::Scans, leak()), Flaws::default());
-        let remark = Finding::remark(Check::NoLeak, String::new());
-        assert_eq!(known("healthy", Workload::Scripts, remark), Flaws::default());
+        assert_eq!(known("healthy", Workload::Scripts, leak()), 4);
+        assert_eq!(known("takeover", Workload::Scripts, leak()), 0);
+        assert_eq!(known("healthy", Workload::Scans, leak()), 0);
+        assert_eq!(known("healthy", Workload::Scripts, Finding::remark(Check::NoLeak, String::new())), 0);
+        assert_eq!(known("healthy", Workload::Scripts, Finding::failure(Check::NoStorm, String::new())), 0);
     }
 }

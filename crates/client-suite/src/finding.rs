@@ -3,7 +3,6 @@
 use rcsim_gateway::Situation;
 
 use crate::Workload;
-use crate::baseline::Flaws;
 
 /// A workload in situations that follow each other.
 #[derive(Clone, Debug)]
@@ -87,7 +86,8 @@ pub struct TestResult {
     /// The seed that drew it, or the combination from which it was shrunk.
     pub seed: Option<u64>,
     pub(crate) story: Vec<StoryLine>,
-    pub(crate) flaws: Flaws,
+    /// The most connections to one node that outlived `close`, without those of failed attempts to connect.
+    pub(crate) left_open: u64,
 }
 
 /// The result of a test in a word.
@@ -174,7 +174,7 @@ impl TestResult {
             is_expected: false,
             seed: None,
             story: Vec::new(),
-            flaws: Flaws::default(),
+            left_open: 0,
         }
     }
 

@@ -10,7 +10,7 @@
 //! | `trial` | one run of one test |
 //! | `adapter` | the adapter's process and its line protocol |
 //! | `workload`, `finding` | the names of workloads and checks, and what a test found |
-//! | `baseline` | flaws that already show without a fault |
+//! | `baseline` | a leak that already shows without a fault |
 //! | `expected` | the file of expected failures |
 //! | [`report`] | the results as text, page, JSON and JUnit |
 //! | [`shipped`] | the adapters that come with rcsim |

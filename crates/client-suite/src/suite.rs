@@ -10,7 +10,7 @@ use rcsim_gateway::Situation;
 use thiserror::Error;
 
 use crate::adapter::Adapter;
-use crate::baseline::Flaws;
+use crate::baseline::known_leak;
 use crate::trial::{self, Conditions};
 use crate::{AdapterError, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload};
 
@@ -288,7 +288,7 @@ impl Run<'_> {
             Err(error) => return Ok(Some(TestResult::not_judged(test.clone(), error.to_string()))),
             Ok(adapter) => Some(adapter),
         };
-        let known = Flaws::of_baseline(&self.baselines, test.workload);
+        let known = known_leak(&self.baselines, test.workload);
         let result = trial::run(test, &mut adapter, self.conditions, known)?;
         let mut idle = idle();
         if idle.len() < self.suite.jobs {

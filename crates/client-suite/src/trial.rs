@@ -23,7 +23,6 @@ pub use cluster::{OpenCluster, default_cluster};
 use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
 
 use crate::adapter::Adapter;
-use crate::baseline::Flaws;
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
 use client::Client;
 use cluster::Cluster;
@@ -62,12 +61,12 @@ pub(crate) struct Conditions<'a> {
 }
 
 /// Runs a test once; `None` if it was interrupted. Afterwards the adapter is only there if it can take another.
-/// `known` are the flaws for which the baseline test has already failed.
+/// `known_leak` is the size of the leak for which the baseline test has already failed.
 pub(crate) fn run(
     test: &Test,
     adapter: &mut Option<Adapter>,
     conditions: Conditions<'_>,
-    known: Flaws,
+    known_leak: u64,
 ) -> Result<Option<TestResult>, AdapterError> {
     let cluster = match Cluster::open(conditions.open, test.workload) {
         Ok(cluster) => cluster,
@@ -87,12 +86,12 @@ pub(crate) fn run(
         is_deaf: false,
         client: Client::default(),
         usual_connections: None,
-        known,
-        flaws: Flaws::default(),
+        known_leak,
+        left_open: 0,
     };
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
-    let (has_answered, flaws, mut log) = (trial.session.has_answered, trial.flaws, trial.session.log);
+    let (has_answered, left_open, mut log) = (trial.session.has_answered, trial.left_open, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     let error_lines = match &ending {
         Err(Stop::Adapter(error)) => error.last_words.clone(),
@@ -111,9 +110,16 @@ pub(crate) fn run(
         }
     }
     let (story, findings) = log.finish();
-    let result =
-        TestResult { test: test.clone(), findings, obstacle, is_expected: false, seed: None, story, flaws };
-    let is_clean = result.failures().next().is_none() && flaws == Flaws::default();
+    let result = TestResult {
+        test: test.clone(),
+        findings,
+        obstacle,
+        is_expected: false,
+        seed: None,
+        story,
+        left_open,
+    };
+    let is_clean = result.failures().next().is_none() && left_open == 0;
     *adapter = (is_whole && process.is_idle() && is_clean).then_some(process);
     Ok(Some(result))
 }
@@ -131,9 +137,9 @@ struct Trial<'a> {
     client: Client,
     /// The most connections to one node when the client first worked.
     usual_connections: Option<u64>,
-    /// The flaws of the baseline test, and those of this trial.
-    known: Flaws,
-    flaws: Flaws,
+    /// The most connections to one node that outlived `close`: in the baseline test, and in this trial.
+    known_leak: u64,
+    left_open: u64,
 }
 
 impl Trial<'_> {

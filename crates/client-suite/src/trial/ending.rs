@@ -86,9 +86,7 @@ impl Trial<'_> {
         if load.refreshes_in_vain() {
             let text =
                 format!("on a healthy cluster, {} of requests cause {}", seconds(STORM_TIME), load.text());
-            self.flaws.futile_overhead = load.overhead();
-            let storm = Finding::failure(Check::NoStorm, text);
-            self.session.log.find(excused(storm, load.overhead(), self.known.futile_overhead));
+            self.session.log.find(Finding::failure(Check::NoStorm, text));
         }
         Ok(())
     }
@@ -199,8 +197,9 @@ impl Trial<'_> {
         self.client.close(&mut self.session, self.conditions.limit)?;
         let time = seconds(CLOSING_TIME);
         if let Some(leak) = self.lasting_leak(&|leftovers, nodes| leftovers.after_close(nodes, &time))? {
-            self.flaws.left_open = self.client.leftovers().all_others(&self.session.cluster.activity());
-            self.session.log.find(excused(leak, self.flaws.left_open, self.known.left_open));
+            let left_open = self.client.leftovers().others_by_node(&self.session.cluster.activity());
+            self.left_open = left_open.iter().copied().max().unwrap_or(0);
+            self.session.log.find(excused(leak, &left_open, self.known_leak));
         }
         Ok(())
     }

@@ -38,9 +38,9 @@ impl Leftovers {
         nodes.iter().map(|node| self.others(node)).max().unwrap_or(0)
     }
 
-    /// The connections to all nodes, without the leftovers.
-    pub(super) fn all_others(&self, nodes: &[NodeActivity]) -> u64 {
-        nodes.iter().map(|node| self.others(node)).sum()
+    /// The connections to each node, without the leftovers.
+    pub(super) fn others_by_node(&self, nodes: &[NodeActivity]) -> Vec<u64> {
+        nodes.iter().map(|node| self.others(node)).collect()
     }
 
     /// Whether connections have piled up, if no node had more than `at_start` at first.
