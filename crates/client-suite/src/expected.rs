@@ -45,12 +45,17 @@ impl ExpectedFailures {
         self.0.iter().any(|entry| entry.is_for(test))
     }
 
+    /// Whether the test is expected to fail this check.
+    pub(crate) fn expects(&self, test: &Test, check: Check) -> bool {
+        self.0.iter().any(|entry| entry.is_for(test) && entry.check.is_none_or(|it| it == check))
+    }
+
     /// Whether the test is listed, was judged, and has no failure that is not listed.
     pub(crate) fn covers(&self, result: &TestResult) -> bool {
-        let expects =
-            |check| self.0.iter().any(|it| it.is_for(&result.test) && it.check.is_none_or(|it| it == check));
         let is_judged = result.obstacle.is_none() || result.failures().next().is_some();
-        is_judged && self.lists(&result.test) && result.failures().all(|failure| expects(failure.check))
+        is_judged
+            && self.lists(&result.test)
+            && result.failures().all(|it| self.expects(&result.test, it.check))
     }
 }
 

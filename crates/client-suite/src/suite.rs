@@ -12,7 +12,9 @@ use thiserror::Error;
 use crate::adapter::Adapter;
 use crate::baseline::known_leak;
 use crate::trial::{self, Conditions};
-use crate::{AdapterError, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload};
+use crate::{
+    AdapterError, Check, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload,
+};
 
 /// The least and the most situations in a random combination.
 const COMBINED: (u64, u64) = (2, 4);
@@ -83,6 +85,7 @@ impl Suite<'_> {
     pub fn run(&self) -> Result<Results, SuiteError> {
         let (adapter, greeting) = Adapter::start(self.command, self.stop)?;
         let tests = self.selection.tests(&greeting, &self.expected).map_err(SuiteError::Selection)?;
+        let (unreported, chosen) = (lacking_baselines(&tests, &self.expected), tests.len());
         let conditions =
             Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
         let idle_adapters = Mutex::new(vec![adapter]);
@@ -93,7 +96,7 @@ impl Suite<'_> {
             idle_adapters,
             starts: Default::default(),
             done: AtomicUsize::new(0),
-            all: tests.len(),
+            all: chosen + unreported.len(),
         };
         // A workload that does not work without faults would only waste the time limit of each situation.
         let (baselines, others): (Vec<_>, Vec<_>) =
@@ -101,9 +104,10 @@ impl Suite<'_> {
         let mut results = run.in_two_passes(&baselines, &[])?;
         let is_unfit = |it: &&TestResult| !it.has_reached_end();
         let unfit: Vec<Workload> = results.iter().filter(is_unfit).map(|it| it.test.workload).collect();
-        run.baselines.clone_from(&results);
+        run.baselines = run.in_two_passes(&unreported, &[])?;
+        run.baselines.extend_from_slice(&results);
         results.extend(run.in_two_passes(&others, &unfit)?);
-        let missing = run.all - results.len();
+        let missing = chosen - results.len();
         drop(run);
         Ok(Results { greeting, tests: results, missing })
     }
@@ -159,6 +163,17 @@ impl Selection {
         });
         table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it))).collect()
     }
+}
+
+/// The baseline tests that are expected to leak, but were not chosen. A full run records such a leak only for the baseline,
+/// so without its excuse the workload's other tests would fail unexpectedly.
+fn lacking_baselines(tests: &[Chosen], expected: &ExpectedFailures) -> Vec<Chosen> {
+    let is_lacking = |workload: &Workload| {
+        let mut own = tests.iter().filter(|(test, _)| test.workload == *workload).peekable();
+        own.peek().is_some() && !own.any(|(test, _)| test.is_baseline())
+    };
+    let baselines = Workload::all().filter(is_lacking).map(Test::baseline);
+    baselines.filter(|test| expected.expects(test, Check::NoLeak)).map(|test| (test, None)).collect()
 }
 
 /// Draws a workload, and situations from its tests.
@@ -324,7 +339,7 @@ fn with_remarks_of(good: TestResult, mut failed: TestResult) -> TestResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Check, Finding};
+    use crate::Finding;
 
     fn names(selection: &Selection, expected: &str) -> Result<Vec<String>, String> {
         let greeting =
@@ -350,6 +365,27 @@ mod tests {
         assert_eq!(names(&selection, "takeover scripts").as_ref(), Ok(&drawn));
         let has = |workload| drawn.iter().any(|name| name.contains("takeover") && name.ends_with(workload));
         assert!(drawn.iter().all(|name| name.contains('+')) && has("pub-sub") && !has("scripts"));
+    }
+
+    #[test]
+    fn a_baseline_is_added_only_if_it_is_expected_to_leak_and_its_workload_runs_without_it() {
+        let added = |situations: &[&str], expected: &str| -> Vec<String> {
+            let test = |name: &&str| Test {
+                situations: vec![Situation::named(name).expect("a situation")],
+                workload: Workload::Scripts,
+            };
+            let tests: Vec<Chosen> = situations.iter().map(|name| (test(name), None)).collect();
+            let expected = ExpectedFailures::parse(expected).expect("a file");
+            lacking_baselines(&tests, &expected).iter().map(|(test, _)| test.name()).collect()
+        };
+        for expected in ["healthy scripts no-leak", "healthy"] {
+            assert_eq!(added(&["takeover"], expected), ["healthy scripts"]);
+            assert!(added(&["takeover", "healthy"], expected).is_empty());
+        }
+        for expected in ["", "healthy scans no-leak", "healthy scripts no-storm", "takeover scripts no-leak"]
+        {
+            assert!(added(&["takeover"], expected).is_empty(), "{expected}");
+        }
     }
 
     #[test]

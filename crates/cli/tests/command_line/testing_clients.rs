@@ -101,6 +101,28 @@ fn reference_client_with_a_defect_has_its_combination_shrunk_to_the_cause() {
     assert!(!failed.is_empty() && failed.iter().all(|test| test["situation"] == "lost-reply"), "{report:#}");
 }
 
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_with_a_leak_in_healthy_gets_remarks_for_it_but_fails_for_a_second_leak() {
+    let _alone = run_alone();
+    // An expected failure is not repeated, which saves time.
+    let known = empty_folder("two-leaks").join("known.txt");
+    std::fs::write(&known, "healthy commands no-leak\nslot-moves commands no-leak\n").expect("a file");
+    let adapter = [&REFERENCE[..], &["--defect", "close-leaves-connections", "leaks-on-redirect"]].concat();
+    let outcomes = |situations: &str| -> Vec<String> {
+        let options =
+            format!("--situation {situations} --workload cmd --format json --expect {}", path(&known));
+        let report: Value = serde_json::from_str(&suite(&options, &adapter).stdout).expect("JSON");
+        let tests = report["tests"].as_array().expect("tests");
+        tests.iter().map(|test| test["outcome"].as_str().expect("an outcome").to_owned()).collect()
+    };
+    std::thread::scope(|scope| {
+        scope.spawn(|| assert_eq!(outcomes("connections-killed"), ["remark"], "healthy runs unreported"));
+        let all = outcomes("healthy,connections-killed,slot-moves");
+        assert_eq!(all, ["expected-failure", "remark", "expected-failure"]);
+    });
+}
+
 /// Runs the command with options, which are separated by blanks.
 fn without_adapter(options: &str) -> CommandOutput {
     rcsim(&["test-client"].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>())

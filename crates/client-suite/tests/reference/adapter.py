@@ -1,4 +1,4 @@
-"""Adapter for the reference client: rcsim test-client -- python3 adapter.py [--defect NAME]."""
+"""Adapter for the reference client: rcsim test-client -- python3 adapter.py [--defect NAME ...]."""
 
 from __future__ import annotations
 
@@ -69,10 +69,10 @@ class Adapter:
 def main() -> None:
     """Greets, and hands each request to a free thread."""
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--defect", choices=DEFECTS)
-    defect = parser.parse_args().defect
-    adapter = Adapter(DEFECTS.get(defect, Client))
-    adapter.write(client="reference", version=defect or "sound", workloads=WORKLOADS)
+    parser.add_argument("--defect", choices=DEFECTS, nargs="+", default=[])
+    defects = parser.parse_args().defect
+    adapter = Adapter(type("TestedClient", (*(DEFECTS[name] for name in defects), Client), {}))
+    adapter.write(client="reference", version="+".join(defects) or "sound", workloads=WORKLOADS)
     requests: queue.SimpleQueue[dict[str, Any]] = queue.SimpleQueue()
     for _ in range(WORKERS):
         threading.Thread(target=adapter.serve, args=[requests], daemon=True).start()

@@ -328,6 +328,17 @@ class LooksUpRemovedNode(Client):
             raise KeyError(jobs[0].key)
 
 
+class LeaksOnRedirect(Client):
+    """Opens a few connections to the target of its first redirect, and never closes them."""
+
+    _leaked: Sequence[socket.socket] = ()
+
+    def _settle(self, job: Job, replies: list[Reply], node: Address) -> None:
+        super()._settle(job, replies, node)
+        if not job.done and job.node and not self._leaked:
+            self._leaked = [socket.create_connection(job.node) for _ in range(6)]
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -362,4 +373,5 @@ DEFECTS = {
     "no-new-channel-after-fault": NoNewChannelAfterFault,
     "waits-for-closed-replica": WaitsForClosedReplica,
     "looks-up-removed-node": LooksUpRemovedNode,
+    "leaks-on-redirect": LeaksOnRedirect,
 }
