@@ -194,7 +194,7 @@ struct Run<'a> {
     baselines: Vec<TestResult>,
     /// Processes whose last trial has ended well. Starting one for each trial would take most of the time.
     idle_adapters: Mutex<Vec<Adapter>>,
-    /// One of these is held while an adapter starts. Twenty starts at once would starve the clients that run.
+    /// One of these is held while an adapter starts. Many starts at once would starve the clients that run.
     starts: [Mutex<()>; 2],
     done: AtomicUsize,
     all: usize,
