@@ -24,7 +24,7 @@ use crate::terminal::{Ansi, Terminal};
 use crate::{checks, interrupt, servers};
 
 /// The tests mostly wait, so their number does not depend on the cores. Server binaries compute for much of the time.
-const JOBS: u16 = 20;
+const JOBS: u16 = 24;
 const JOBS_WITH_BINARIES: u16 = 4;
 const LEAST_LIMIT: Duration = Duration::from_secs(1);
 

@@ -52,7 +52,7 @@ pub(crate) struct TestClientArguments {
     /// Run this real redis-server or valkey-server binary on all nodes, instead of rcsim's model. Needs Linux
     #[arg(long, value_name = "PATH", value_hint = clap::ValueHint::ExecutablePath)]
     pub(crate) server: Option<String>,
-    /// The number of tests at once, each with its own adapter process [default: 20; with --server 4]
+    /// The number of tests at once, each with its own adapter process [default: 24; with --server 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=256))]
     pub(crate) jobs: Option<u16>,
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
