@@ -145,7 +145,7 @@ struct Trial<'a> {
 impl Trial<'_> {
     fn play(&mut self) -> Result<(), Stop> {
         let mut early_steps = self.start_client()?;
-        self.aim();
+        self.aim(early_steps.is_none())?;
         for situation in &self.test.situations {
             let steps = early_steps.take().map_or_else(|| self.steps(situation), Ok)?;
             let shard = self.session.cluster.master_of(self.target);
@@ -213,14 +213,22 @@ impl Trial<'_> {
         self.trouble_within(self.conditions.limit)
     }
 
-    /// A classic subscriber may choose any node, and would not notice the fault of another shard.
-    fn aim(&mut self) {
+    /// A classic subscriber may choose any node, and would notice only the fault of that one. `is_calm`: no situation
+    /// has begun.
+    fn aim(&mut self, is_calm: bool) -> Result<(), Stop> {
         let cluster = &self.session.cluster;
         let subscribed = cluster.activity().into_iter().find(|node| load::count([node], "SUBSCRIBE") > 0);
-        if let Some(shard) = subscribed.map(|node| cluster.shard_of(&node.node)) {
-            let is_there = |tag: &&str| cluster.master_of(tag).as_ref() == Some(&shard);
-            self.target = TAGS.into_iter().find(is_there).unwrap_or(self.target);
+        let Some(node) = subscribed.map(|it| it.node) else { return Ok(()) };
+        let master = cluster.shard_of(&node);
+        let is_there = |tag: &&str| cluster.master_of(tag).as_ref() == Some(&master);
+        self.target = TAGS.into_iter().find(is_there).unwrap_or(self.target);
+        // In `mixed`, the commands would meet this failover, which is no part of the situation.
+        let only_subscribes = self.test.workload == Workload::PubSub;
+        if node != master && is_calm && only_subscribes && !self.test.is_baseline() {
+            self.session.log.tell(format!("{node}, on which the client has subscribed, becomes master"));
+            self.session.give(&[format!("failover {node}"), "until replicas-attached".to_owned()])?;
         }
+        Ok(())
     }
 
     // ---- steps ----------------------------------------------------------------------------------------------------

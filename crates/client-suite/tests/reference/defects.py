@@ -138,6 +138,19 @@ class NoResubscribe(Subscription):
         super()._recover(error)
 
 
+class StaysWithReplica(Subscription):
+    """Subscribes on a replica, and never tries another node."""
+
+    _replica: Address | None = None
+
+    def _choose_node(self) -> Address:
+        self._replica = self._replica or self._topology.shard_of(self._channel).replicas[0]
+        return self._replica
+
+    def _has_moved(self, kind: str, node: Address) -> bool:
+        return False
+
+
 class IgnoresSunsubscribe(Subscription):
     """Stays on a node that has given the channel's slot away."""
 
@@ -357,6 +370,7 @@ DEFECTS = {
     "resends-writes": ResendsWrites,
     "resends-pipeline": ResendsPipeline,
     "no-resubscribe": client_with(subscription_type=NoResubscribe),
+    "stays-with-replica": client_with(subscription_type=StaysWithReplica),
     "ignores-sunsubscribe": client_with(subscription_type=IgnoresSunsubscribe),
     "no-pause": NoPause,
     "leaks-on-refresh": client_with(pool_type=LeaksOnRefresh),

@@ -34,7 +34,7 @@ class Subscription:
 
     def _subscribe(self) -> None:
         """Delivers messages until the connection fails or the channel moves."""
-        connection = self._pool.take(self._topology.shard_of(self._channel).master)
+        connection = self._pool.take(self._choose_node())
         try:
             connection.send([[self._command, self._channel]])
             event = connection.read()
@@ -50,6 +50,9 @@ class Subscription:
             raise event
         finally:
             self._pool.discard(connection)
+
+    def _choose_node(self) -> Address:
+        return self._topology.shard_of(self._channel).master
 
     def _next_event(self, connection: Connection) -> Reply:
         """Only a PING tells a quiet channel from a dead node."""
