@@ -16,8 +16,8 @@ const EITHER: &[&str] = &["yes", "no"];
 /// Settings that change how a server does its work, but neither the result nor the time that it takes.
 const NEUTRAL: &[Tunable] = &[
     ("aof-timestamp-enabled", &["yes"]),
-    // The manifest has to quote these names.
-    ("appendfilename", &["append only.aof", "\"append\"only'.aof"]),
+    // The manifest has to quote these names. Valkey 8.1.1 would not start with a `"` in one (valkey-io/valkey#2036).
+    ("appendfilename", &["append only.aof", "'append' only'.aof"]),
     ("cluster-slot-stats-enabled", &["yes"]),
     ("enable-debug-assert", &["yes"]),
     ("lazyfree-lazy-expire", EITHER),
