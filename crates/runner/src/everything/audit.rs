@@ -17,6 +17,9 @@ const SETTLED: [State; 4] =
 const ROUND_MS: u64 = 2000;
 const NODE_MS: u64 = 1000;
 
+/// The default of `cluster-manual-failover-timeout`, which no plan changes.
+const MANUAL_FAILOVER_MS: u64 = 5000;
+
 /// The output of an audit without a finding.
 pub(super) const CLEAN: &str = "audit: nothing found;";
 
@@ -37,6 +40,9 @@ pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
     if let Some(clients) = &clients {
         script.add(pause(clients.clone()));
     }
+    // A replica can repeat a lost election until its manual failover times out, while the cluster looks settled.
+    script.wait(MANUAL_FAILOVER_MS);
+    script.mark();
     // This is longer than the time limits of the invariants, which the script would make begin again.
     script.start_when(states(&SETTLED), 4 * script.setup.heartbeat_round_ms() + 20 * script.setup.timeout_ms);
     let nodes = script.setup.node_names();

@@ -5,7 +5,7 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::{Diagnostics, Scenario};
+use rcsim_scenario::{Diagnostics, Scenario, When};
 
 use super::audit::{self, CLEAN, Demand};
 use super::draw_in_theme;
@@ -77,6 +77,22 @@ fn a_plan_has_only_values_that_the_release_of_the_binary_takes() {
         |plan: &Scenario| plan.cluster.settings.iter().any(|(_, value)| value == "flush-before-load");
     assert!(plans(Version::Valkey81, Release::Valkey81, 60).iter().any(has_value));
     assert!(!plans(Version::Valkey81, Release::Valkey80, 60).iter().any(has_value));
+}
+
+/// The audit would blame its restart for a failover that an earlier command causes.
+#[test]
+fn an_audit_begins_only_after_every_manual_failover_has_timed_out() {
+    let mut audits = 0;
+    for plan in plans(Version::Valkey81, Release::Valkey81, 60) {
+        let Some(index) = plan.timeline.iter().position(|entry| entry.id.ends_with("-audit")) else {
+            continue;
+        };
+        let (wait, audit) = (&plan.timeline[index - 1], &plan.timeline[index]);
+        assert!(matches!(&wait.when, When::Following { after, .. } if after.as_millis() >= 5000));
+        assert!(matches!(&audit.when, When::Following { since, .. } if since.contains(&wait.id)));
+        audits += 1;
+    }
+    assert!(audits > 0);
 }
 
 #[test]
