@@ -146,6 +146,7 @@ impl Votes {
         let have_claims_changed = evidence.after.peers().any(has_new_claim);
         let is_uncertain = later
             .any(|packet| have_claims_changed || packet.message.header.current_epoch > voter_epoch)
+            || was_demoted_before_request(candidate, evidence)
             || evidence.after.hides_an_owners_epoch()
             || master_failed != evidence.after.is_flagged(master, NodeFlags::FAIL)
             || evidence.before.myself().is_voter() != evidence.after.myself().is_voter();
@@ -153,6 +154,19 @@ impl Votes {
         sink.emit_or_guess(event, request.is_some() && !is_uncertain && !self.has_unlogged_vote);
         epoch
     }
+}
+
+/// Whether the server learned in this run, before it read the request, that the candidate is no longer a master. The
+/// event of that change follows the vote, because it comes from the difference of the tables.
+fn was_demoted_before_request(candidate: NodeIx, evidence: &Evidence<'_>) -> bool {
+    let last_heartbeat = evidence
+        .packets()
+        .rev()
+        .filter(|packet| packet.sender() == candidate)
+        .skip_while(|packet| packet.message.body != Body::AuthRequest)
+        .find(|packet| packet.message.heartbeat().is_some());
+    evidence.before.get(candidate).is_some_and(Entry::is_master)
+        && last_heartbeat.is_some_and(|packet| packet.message.header.master.is_some())
 }
 
 /// Whether the server sends a vote to the candidate in this run, after that observation.

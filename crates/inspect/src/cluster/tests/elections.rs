@@ -137,6 +137,22 @@ fn a_vote_is_uncertain_if_a_later_packet_of_the_run_changes_a_role() {
 }
 
 #[test]
+fn a_vote_is_uncertain_if_an_earlier_packet_of_the_run_demotes_the_candidate() {
+    let is_guessed = |has_heartbeat: bool| {
+        let mut bench = Bench::member(B);
+        bench.set(&["D master - 0"]).read_heartbeat(D, &[]).run();
+        bench.wait(1).set(&["D slave A 1"]);
+        if has_heartbeat {
+            bench.read_heartbeat(D, &[]);
+        }
+        let request = bench.message(D, 4, Body::AuthRequest);
+        bench.read(D, &request).log("Failover auth granted to <D> for epoch 4").run();
+        bench.server.has_guessed(EventKind::VoteGranted)
+    };
+    assert_eq!([false, true].map(is_guessed), [false, true]);
+}
+
+#[test]
 fn only_an_unsaved_vote_after_another_packet_is_the_known_exception_lp_10() {
     let is_excused = |saved_vote| {
         let mut bench = voter();
