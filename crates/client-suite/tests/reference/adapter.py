@@ -35,10 +35,13 @@ class Adapter:
     def serve(self, requests: queue.SimpleQueue[dict[str, Any]]) -> None:
         """Performs requests, and writes the result or error of each."""
         while request := requests.get():
-            try:
-                self.write(id=request["id"], result=self._perform(request["op"], request))
-            except Exception as error:
-                self.write(id=request["id"], error=repr(error))
+            self._answer(request)
+
+    def _answer(self, request: dict[str, Any]) -> None:
+        try:
+            self.write(id=request["id"], result=self._perform(request["op"], request))
+        except Exception as error:
+            self.write(id=request["id"], error=repr(error))
 
     def _perform(self, op: str, request: dict[str, Any]) -> Reply:
         if op == "command":
