@@ -73,6 +73,13 @@ pub(super) fn command(node: Target, words: &[&str]) -> Action {
     Action::Command { node, argv: words.iter().map(|word| Argument::from_text(word)).collect(), reply: None }
 }
 
+/// The recipients of a command that asks for a manual failover, such as CLUSTER FAILOVER or SHUTDOWN FAILOVER.
+pub(super) fn failover_recipients(action: &Action) -> Option<&Target> {
+    let Action::Command { node, argv, .. } = action else { return None };
+    let is_failover = |word: &Argument| matches!(word, Argument::Text(text) if text == "FAILOVER");
+    argv.iter().skip(1).any(is_failover).then_some(node)
+}
+
 /// A call of redis-cli, at which these lines are typed.
 pub(super) fn cli(terminal: String, arguments: &str, typed: Vec<String>) -> Action {
     let line = CommandLine::new(arguments).expect("episodes close their quotes");

@@ -41,8 +41,11 @@ pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
         script.add(pause(clients.clone()));
     }
     // A replica can repeat a lost election until its manual failover times out, while the cluster looks settled.
-    script.wait(MANUAL_FAILOVER_MS);
-    script.mark();
+    // No random command can begin one, because an audited theme is orderly and gets none.
+    if script.has_manual_failover() {
+        script.wait(MANUAL_FAILOVER_MS);
+        script.mark();
+    }
     // This is longer than the time limits of the invariants, which the script would make begin again.
     script.start_when(states(&SETTLED), 4 * script.setup.heartbeat_round_ms() + 20 * script.setup.timeout_ms);
     let nodes = script.setup.node_names();

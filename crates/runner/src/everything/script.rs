@@ -5,7 +5,7 @@ use rcsim_scenario::{
     RunEnd, Scenario, Span, Target, When,
 };
 
-use super::actions::{cli, command, event, host, list, pause, restart};
+use super::actions::{cli, command, event, failover_recipients, host, list, pause, restart};
 use super::dice::{Dice, ms};
 use super::setup::Setup;
 use super::themes::Sequence;
@@ -142,6 +142,11 @@ impl<'a, 'd> Script<'a, 'd> {
     pub(super) fn commands_since(&self, first: usize) -> Vec<usize> {
         let is_command = |index: &usize| matches!(&self.scenario.timeline[*index].action, Action::Command { node, reply: None, .. } if *node != Target::It);
         (first..self.timeline_length()).filter(is_command).collect()
+    }
+
+    /// Whether a command so far asks for a manual failover.
+    pub(super) fn has_manual_failover(&self) -> bool {
+        self.scenario.timeline.iter().any(|entry| failover_recipients(&entry.action).is_some())
     }
 
     pub(super) fn action_mut(&mut self, index: usize) -> &mut Action {

@@ -5,10 +5,11 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::{Diagnostics, Scenario, When};
+use rcsim_scenario::{Action, Argument, Diagnostics, Scenario, Target, When};
 
 use super::audit::{self, CLEAN, Demand};
 use super::draw_in_theme;
+use super::themes::{BINARY_SHIFTS, Sequence};
 use crate::{Keep, Options};
 
 fn parse(text: &str) -> Result<Scenario, Diagnostics> {
@@ -48,10 +49,26 @@ fn seconds_of(run: &Summary, name: &str) -> Vec<u64> {
         .collect()
 }
 
-fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
+fn template(version: Version) -> Scenario {
     let mut template =
         parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#).expect("it is valid");
     template.cluster.version = version;
+    template
+}
+
+/// The recipients and the text of each command.
+pub(super) fn commands(plan: &Scenario) -> Vec<(Target, String)> {
+    let mut commands = Vec::new();
+    for entry in &plan.timeline {
+        if let Action::Command { node, argv, .. } = &entry.action {
+            commands.push((node.clone(), Vec::from_iter(argv.iter().map(Argument::to_string)).join(" ")));
+        }
+    }
+    commands
+}
+
+fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
+    let template = template(version);
     (0..count)
         .map(|seed| {
             draw_in_theme(&template, None, Some(release), &mut Streams::new(seed).stream("everything", &[])).1
@@ -81,18 +98,26 @@ fn a_plan_has_only_values_that_the_release_of_the_binary_takes() {
 
 /// The audit would blame its restart for a failover that an earlier command causes.
 #[test]
-fn an_audit_begins_only_after_every_manual_failover_has_timed_out() {
-    let mut audits = 0;
-    for plan in plans(Version::Valkey81, Release::Valkey81, 60) {
-        let Some(index) = plan.timeline.iter().position(|entry| entry.id.ends_with("-audit")) else {
-            continue;
-        };
-        let (wait, audit) = (&plan.timeline[index - 1], &plan.timeline[index]);
-        assert!(matches!(&wait.when, When::Following { after, .. } if after.as_millis() >= 5000));
-        assert!(matches!(&audit.when, When::Following { since, .. } if since.contains(&wait.id)));
-        audits += 1;
+fn an_audit_waits_for_manual_failovers_to_time_out_only_if_the_plan_has_one() {
+    let mut seen = [false; 2];
+    for seed in 0..20 {
+        for (_, theme) in BINARY_SHIFTS {
+            let mut choices = Streams::new(seed).stream("everything", &[]);
+            let template = template(Version::Valkey81);
+            let (_, plan) = draw_in_theme(&template, Some(*theme), Some(Release::Valkey81), &mut choices);
+            let Some(index) = plan.timeline.iter().position(|entry| entry.id.ends_with("-audit")) else {
+                continue;
+            };
+            assert!(theme.sequence == Sequence::Orderly, "{} could get random commands", theme.name);
+            let (wait, audit) = (&plan.timeline[index - 1], &plan.timeline[index]);
+            let waits = matches!(&wait.when, When::Following { after, .. } if after.as_millis() >= 5000);
+            let fails_over = commands(&plan).iter().any(|(_, line)| line.contains(" FAILOVER"));
+            assert_eq!(waits, fails_over, "seed {seed} of {}", theme.name);
+            assert!(matches!(&audit.when, When::Following { since, .. } if since.contains(&wait.id)));
+            seen[usize::from(waits)] = true;
+        }
     }
-    assert!(audits > 0);
+    assert_eq!(seen, [true; 2]);
 }
 
 #[test]
