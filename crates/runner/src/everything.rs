@@ -23,6 +23,7 @@
 //! | [`shifts`], [`audit`] | episodes that fill a run with commands and small faults, and the check at their end |
 //! | [`admin`], [`tunables`] | single commands of an operator, and the settings that plans vary |
 //! | [`slips`], [`ambushes`] | additions to any episode: a mistake in its commands, and a fault on one of its messages |
+//! | [`own_meet`] | takes the steps of one bug of Redis out of a plan for binaries |
 
 mod actions;
 mod admin;
@@ -36,6 +37,7 @@ mod drills;
 mod episodes;
 mod faults;
 mod operations;
+mod own_meet;
 mod races;
 mod redirects;
 mod script;
@@ -78,6 +80,9 @@ fn draw_in_theme(
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);
     let mut drawn = script.finish();
+    if let Some(release) = release {
+        own_meet::avoid(&mut drawn, release);
+    }
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());

@@ -12,12 +12,12 @@ use super::draw_in_theme;
 use super::themes::{BINARY_SHIFTS, Sequence};
 use crate::{Keep, Options};
 
-fn parse(text: &str) -> Result<Scenario, Diagnostics> {
+pub(super) fn parse(text: &str) -> Result<Scenario, Diagnostics> {
     rcsim_scenario::parse(text, "x.json", &crate::vocabulary())
 }
 
 /// A master with one replica, and this timeline.
-fn one_shard(timeline: &str) -> String {
+pub(super) fn one_shard(timeline: &str) -> String {
     format!(
         r#"{{ "name": "x", "until": "16s", "timeline": [{timeline}], "process": {{ "save-per-key": "300ms" }},
              "cluster": {{ "masters": 1, "replicas": 1, "settings": {{
@@ -31,7 +31,7 @@ fn run(timeline: &str) -> Summary {
     crate::run(&scenario, &Options { keep: Keep::All, ..Options::seeded(1) })
 }
 
-fn command(at: &str, node: &str, line: &str) -> String {
+pub(super) fn command(at: &str, node: &str, line: &str) -> String {
     let argv = Vec::from_iter(line.split(' '));
     format!(r#"{{ "at": "{at}", "command": {{ "node": "{node}", "argv": {argv:?} }} }}"#)
 }
