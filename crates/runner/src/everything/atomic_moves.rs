@@ -93,6 +93,11 @@ impl AtomicMove {
             7 => AtomicMove::draw(script).start(script),
             8 | 9 => {
                 let option = script.dice.pick(&["", "", " FORCE", " TAKEOVER"]);
+                // Valkey propagates a takeover that ends an import, and crashes the old master (`copied-takeover`).
+                let is_copied = script.setup.has_binaries()
+                    && script.setup.atomic_dialect == Some(Dialect::Valkey)
+                    && *end == self.target;
+                let option = if is_copied && option == " TAKEOVER" { " FORCE" } else { option };
                 script.command(&replica, &format!("CLUSTER FAILOVER{option}"));
             }
             10 => script.add_for(Action::Crash(host(&replica)), 10),
@@ -123,5 +128,34 @@ pub(super) fn disturbed(script: &mut Script<'_, '_>) {
     // The operator cannot know the outcome.
     if script.dice.one_in(2) {
         planned.note_done(script);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_protocol::settings::Release;
+
+    use super::*;
+    use crate::everything::tests::{commands, repeated};
+    use crate::everything::themes::ATOMIC_THEMES;
+
+    #[test]
+    fn with_valkey_binaries_only_a_replica_of_the_source_gets_a_takeover() {
+        let disturb: fn(&mut Script<'_, '_>) = |script| {
+            let (source, target) = ("n1".to_owned(), "n2".to_owned());
+            AtomicMove { first: 0, last: 0, source, target, target_shard: 1 }.disturb(script);
+        };
+        for (version, release, expected) in [
+            (Version::Valkey91, Some(Release::Valkey91), [true, false]),
+            (Version::Valkey91, None, [true, true]),
+            (Version::Redis8, Some(Release::Redis88), [true, true]),
+        ] {
+            let plans = repeated(version, release, ATOMIC_THEMES[0].1, disturb);
+            let sent = Vec::from_iter(plans.iter().flat_map(commands));
+            let takeover = |end: &str| {
+                (host(&format!("one-of:replicas-of:{end}")), "CLUSTER FAILOVER TAKEOVER".to_owned())
+            };
+            assert_eq!(["n1", "n2"].map(|end| sent.contains(&takeover(end))), expected);
+        }
     }
 }

@@ -8,8 +8,11 @@ use rcsim_protocol::settings::Release;
 use rcsim_scenario::{Action, Argument, Diagnostics, Scenario, Target, When};
 
 use super::audit::{self, CLEAN, Demand};
+use super::dice::Dice;
 use super::draw_in_theme;
-use super::themes::{BINARY_SHIFTS, Sequence};
+use super::script::Script;
+use super::setup::Setup;
+use super::themes::{BINARY_SHIFTS, Sequence, Theme};
 use crate::{Keep, Options};
 
 pub(super) fn parse(text: &str) -> Result<Scenario, Diagnostics> {
@@ -65,6 +68,25 @@ pub(super) fn commands(plan: &Scenario) -> Vec<(Target, String)> {
         }
     }
     commands
+}
+
+/// Some plans of a theme, whose timelines only repeat this step.
+pub(super) fn repeated(
+    version: Version,
+    release: Option<Release>,
+    theme: &'static Theme,
+    step: fn(&mut Script<'_, '_>),
+) -> Vec<Scenario> {
+    let mut plans = Vec::new();
+    for seed in 0..10 {
+        let mut choices = Streams::new(seed).stream("everything", &[]);
+        let mut dice = Dice::new(&mut choices);
+        let (setup, scenario) = Setup::draw(&template(version), Some(theme), release, &mut dice);
+        let mut script = Script::new(&setup, &mut dice, scenario);
+        (0..100).for_each(|_| step(&mut script));
+        plans.push(script.finish());
+    }
+    plans
 }
 
 fn plans(version: Version, release: Release, count: u64) -> Vec<Scenario> {
