@@ -1,7 +1,7 @@
 //! Single commands of an operator, for any node in any state.
 //!
-//! No function looks at the roles, so many commands are refused. A command with a lasting effect leaves a *repair* with
-//! the script, which is sent after the last episode.
+//! Few functions look at the roles, so many commands are refused. A command with a lasting effect leaves a *repair*
+//! with the script, which is sent after the last episode.
 
 use rcsim_scenario::Action;
 
@@ -348,8 +348,16 @@ pub(super) fn assign_slots(script: &mut Script<'_, '_>) {
         "CLUSTER ADDSLOTSRANGE $slot $slot",
         "CLUSTER FLUSHSLOTS",
     ];
-    let node = recipient(script);
-    send_one(script, &node, &lines);
+    let (node, line) = (recipient(script), script.dice.pick(&lines));
+    // A replica would accept a slot without an owner (`replica-with-slot`).
+    let node = match node.as_str() {
+        name if !line.starts_with("CLUSTER ADDSLOTS") => name.to_owned(),
+        "all" => "masters".to_owned(),
+        selection if selection.contains(':') => script.setup.busy.master(),
+        name => format!("master-of:{name}"),
+    };
+    let line = filled(script, line);
+    script.command(&node, &line);
 }
 
 pub(super) fn change_epoch(script: &mut Script<'_, '_>) {

@@ -143,6 +143,21 @@ fn an_audit_waits_for_manual_failovers_to_time_out_only_if_the_plan_has_one() {
 }
 
 #[test]
+fn a_shift_adds_slots_only_to_masters() {
+    let plans =
+        repeated(Version::Valkey91, Some(Release::Valkey91), BINARY_SHIFTS[2].1, super::admin::assign_slots);
+    let mut sent = Vec::from_iter(plans.iter().flat_map(commands));
+    sent.retain(|(_, line)| line.starts_with("CLUSTER ADDSLOTS"));
+    assert!(!sent.is_empty());
+    for (node, line) in sent {
+        assert!(
+            matches!(node, Target::Masters | Target::MasterOf(_) | Target::MasterOfNode(_)),
+            "{node:?} {line}"
+        );
+    }
+}
+
+#[test]
 fn a_reset_hits_one_connection_after_the_skipped_messages_and_ends_its_fault() {
     let run = run(r#"
         { "at": "1100ms", "network": { "between": ["n1", "n2"], "messages": "replication", "count": 1, "skip": 3, "reset": true } },
