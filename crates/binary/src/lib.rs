@@ -17,7 +17,8 @@ pub use coverage::{CodeLine, Coverage, SourceFile};
 pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
 pub use process::{
-    Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, SANITIZER_END, Task, Wait,
+    Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
+    STACK_OVERFLOW, Task, Wait,
 };
 pub use query::Query;
 pub use socket::{SocketError, SocketId, Tuning};

@@ -11,6 +11,9 @@ use crate::{
 /// The beginning of the last line in the log of a server that was ended, with SIGABRT, after the report of a sanitizer.
 pub const SANITIZER_END: &str = "rcsim ends the server after this report";
 
+/// The last line in the log of a server that has died of SIGSEGV without room on its stack for a signal handler.
+pub const STACK_OVERFLOW: &str = "rcsim: the server's stack overflowed, so it could write no crash report";
+
 /// An executable file of Redis or Valkey.
 pub trait Binary: Debug + Send + Sync {
     /// The release and the hash of the file.

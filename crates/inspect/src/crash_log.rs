@@ -3,7 +3,7 @@
 //! Only the lines with the cause and the stack of the crashed thread are kept. The rest of a report has the arguments of
 //! clients, the settings and raw memory, which may contain passwords.
 
-use rcsim_binary::Exit;
+use rcsim_binary::{Exit, STACK_OVERFLOW};
 use rcsim_observe::CrashReport;
 use rcsim_observe::reason::ExitCause;
 
@@ -22,6 +22,7 @@ const REPORTING_FUNCTIONS: [&str; 7] = [
 ];
 
 const SIGABRT: i32 = 6;
+const SIGSEGV: i32 = 11;
 
 /// Valkey logs this, and then at most so many further lines, before a crash whose stack has no names.
 const ABORTED_SYNC: (&str, u8) = ("Aborting dual channel sync. Main channel psync result", 3);
@@ -33,6 +34,8 @@ pub(crate) struct CrashLog {
     sanitizer: SanitizerLog,
     /// The last line with [`ABORTED_SYNC`], and how many more lines it stays relevant for.
     aborted_sync: Option<(String, u8)>,
+    /// Whether the last line ends with [`STACK_OVERFLOW`]. The server may have left that line unfinished.
+    has_overflowed: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -65,6 +68,7 @@ enum Failure {
 impl CrashLog {
     /// Reads the next line of the log.
     pub(crate) fn read_line(&mut self, line: &LogLine<'_>) {
+        self.has_overflowed = line.text.ends_with(STACK_OVERFLOW);
         if line.role == 0 {
             self.sanitizer.read_line(line.text);
         }
@@ -98,6 +102,10 @@ impl CrashLog {
         let report = self.report.as_ref().unwrap_or(&empty);
         let (cause, signature) = match (&report.failure, exit) {
             (Some(failure), _) => (ExitCause::Assertion, failure.signature()),
+            // An overflow while the server writes a report is not the cause of the crash.
+            (None, Exit::Signal(SIGSEGV)) if self.has_overflowed && self.report.is_none() => {
+                (ExitCause::Signal, "SIGSEGV, because its stack overflowed".to_owned())
+            }
             (None, Exit::Signal(number)) => {
                 let place = report.stack.first().map(|function| format!(" in {function}"));
                 (ExitCause::Signal, format!("{}{}", signal_name(number), place.unwrap_or_default()))
@@ -243,7 +251,7 @@ fn signal_name(number: i32) -> String {
         SIGABRT => "SIGABRT".to_owned(),
         7 => "SIGBUS".to_owned(),
         8 => "SIGFPE".to_owned(),
-        11 => "SIGSEGV".to_owned(),
+        SIGSEGV => "SIGSEGV".to_owned(),
         _ => format!("signal {number}"),
     }
 }
@@ -297,6 +305,19 @@ mod tests {
         };
         assert_eq!(crash_in("rdbSave"), Some((ExitCause::Signal, Some("SIGSEGV in rdbSave".to_owned()))));
         assert_eq!(crash_in("debugCommand"), Some((ExitCause::DebugCommand, None)));
+    }
+
+    #[test]
+    fn a_stack_overflow_is_named_unless_a_crash_came_before_it() {
+        let signature = |lines: &[&str]| {
+            finish(lines, Exit::Signal(SIGSEGV)).and_then(|(_, report)| report).expect("a crash").signature
+        };
+        let unfinished = format!("# Loading{STACK_OVERFLOW}");
+        for line in [STACK_OVERFLOW, unfinished.as_str()] {
+            assert_eq!(signature(&[line]), "SIGSEGV, because its stack overflowed");
+        }
+        assert_eq!(signature(&["# Ready"]), "SIGSEGV");
+        assert_eq!(signature(&[START, STACK_OVERFLOW]), "SIGSEGV");
     }
 
     #[test]

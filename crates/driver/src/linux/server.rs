@@ -3,7 +3,9 @@
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Launch, Output, Query, SocketId, Wait};
+use rcsim_binary::{
+    BinaryError, BinaryProcess, Clock, Exit, Input, Launch, Output, Query, STACK_OVERFLOW, SocketId, Wait,
+};
 use rcsim_preload::channel::{CallHeader, request};
 
 use super::executable::Executable;
@@ -197,7 +199,12 @@ impl State {
         match outcome {
             Ok(()) => {}
             Err(Loss::Spinning) => self.kernel.end_process(0, Exit::Spinning),
-            Err(Loss::StackOverflow) => self.kernel.end_process(slot, Exit::Signal(libc::SIGSEGV)),
+            Err(Loss::StackOverflow) => {
+                let line =
+                    if slot == 0 { STACK_OVERFLOW } else { "rcsim: a forked child's stack overflowed" };
+                self.kernel.log(format!("{line}\n"));
+                self.kernel.end_process(slot, Exit::Signal(libc::SIGSEGV));
+            }
             Err(Loss::Reported) => self.kernel.end_process(0, REPORTED),
             Err(Loss::Failed(error)) => return Err(error),
         }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use rcsim_binary::{BinaryError, Exit, Input, Launch, Query, SocketError, SocketId};
+use rcsim_binary::{BinaryError, Exit, Input, Launch, Query, STACK_OVERFLOW, SocketError, SocketId};
 
 use super::host::{Hosts, MS, launch};
 use crate::linux::executable::Executable;
@@ -254,10 +254,19 @@ fn signals_interrupt_sleeps_and_respect_the_mask() {
 }
 
 #[test]
-fn a_fault_and_a_stack_overflow_are_signals() {
+fn a_fault_and_a_stack_overflow_are_signals_and_the_log_names_the_overflow() {
     for body in ["*(volatile int *)0 = 0;", "write(1, (void *)8, 1000);", "main();"] {
-        assert_eq!(finish(start("", body)).1, Some(Exit::Signal(libc::SIGSEGV)));
+        let (log, exit) = finish(start("", body));
+        assert_eq!(exit, Some(Exit::Signal(libc::SIGSEGV)));
+        assert_eq!(log.contains(STACK_OVERFLOW), body == "main();", "{log}");
     }
+}
+
+#[test]
+fn the_stack_overflow_of_a_child_is_not_logged_as_that_of_the_server() {
+    let body = "if (fork() == 0) descend(); wait(0); return 0;";
+    let log = "rcsim: a forked child's stack overflowed\n".to_owned();
+    assert_eq!(finish(start("void descend(void) { descend(); }", body)), (log, Some(Exit::Status(0))));
 }
 
 #[test]
