@@ -35,6 +35,18 @@ fn a_wrong_value_gets_the_next_step() {
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+fn a_low_limit_on_file_sizes_gets_the_next_step() {
+    // Any program will do, because it is never started.
+    let script = r#"ulimit -f 10000 && exec "$0" run lessons/hello --server /bin/sh"#;
+    let mut shell = std::process::Command::new("sh");
+    shell.args(["-c", script, env!("CARGO_BIN_EXE_rcsim")]).env("COLUMNS", "10000");
+    let ended = shell.output().expect("the shell starts");
+    assert_eq!(ended.status.code(), Some(2), "{ended:?}");
+    assert!(String::from_utf8_lossy(&ended.stderr).contains("raise `ulimit -f` to at least "), "{ended:?}");
+}
+
+#[test]
 fn commands_that_need_the_model_take_no_binary() {
     for name in ["ablate", "lab", "serve", "learn", "doctor"] {
         assert_refused(&[name, "--server", "redis-server"], "unexpected argument '--server'");

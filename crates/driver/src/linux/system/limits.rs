@@ -2,17 +2,32 @@
 
 use std::io;
 
+use rcsim_preload::channel::Channel;
+
 /// The error of starting a process, with the limit that it may mean.
 pub(super) fn explain_start(error: &io::Error) -> String {
+    let larger_files = format!(
+        "; raise `ulimit -f` to at least {} MiB, because it also limits the memory that rcsim shares with a server",
+        size_of::<Channel>().div_ceil(1 << 20)
+    );
     let next_step = match error.raw_os_error() {
         Some(libc::EMFILE | libc::ENFILE) => "; raise `ulimit -n`, or use fewer --jobs",
         Some(libc::EAGAIN) => {
             "; raise `ulimit -u` or the container's limit of processes, or use fewer --jobs"
         }
         Some(libc::ENOMEM) => "; raise `ulimit -v`, free some memory, or use fewer --jobs",
+        Some(libc::EFBIG) => larger_files.as_str(),
         _ => "",
     };
     format!("cannot start the server's process: {error}{next_step}")
+}
+
+/// Fails if a file, even one in memory, may not have this length. Linux would end rcsim with SIGXFSZ.
+pub(super) fn check_file_length(length: usize) -> io::Result<()> {
+    if length as u64 > limit_of(libc::RLIMIT_FSIZE).rlim_cur {
+        return Err(io::Error::from_raw_os_error(libc::EFBIG));
+    }
+    Ok(())
 }
 
 /// The error for a server that a signal of the real machine has ended.
@@ -30,12 +45,6 @@ pub(super) fn explain_signal(signal: i32) -> String {
 
 /// The error for a stack that could not grow, if a limit of the machine may be the cause.
 pub(super) fn explain_stack_overflow() -> Option<String> {
-    let limit_of = |resource| {
-        let mut limit = libc::rlimit { rlim_cur: libc::RLIM_INFINITY, rlim_max: libc::RLIM_INFINITY };
-        // SAFETY: the pointer is valid.
-        unsafe { libc::getrlimit(resource, &raw mut limit) };
-        limit
-    };
     let option = if limit_of(libc::RLIMIT_AS).rlim_cur != libc::RLIM_INFINITY {
         "-v"
     } else if limit_of(libc::RLIMIT_STACK).rlim_max < rcsim_preload::channel::STACK_LIMIT {
@@ -47,4 +56,11 @@ pub(super) fn explain_stack_overflow() -> Option<String> {
         "the server's stack could not grow, either through its own fault or because of `ulimit {option}`; run it again \
          without that limit"
     ))
+}
+
+fn limit_of(resource: libc::__rlimit_resource_t) -> libc::rlimit {
+    let mut limit = libc::rlimit { rlim_cur: libc::RLIM_INFINITY, rlim_max: libc::RLIM_INFINITY };
+    // SAFETY: the pointer is valid.
+    unsafe { libc::getrlimit(resource, &raw mut limit) };
+    limit
 }

@@ -14,6 +14,7 @@ use rcsim_preload::channel::{
     AREA, Area, Batons, COUNTER_SPANS, Channel, Mailbox, SHORTCUTS, Setup, Shortcut, Span,
 };
 
+use super::limits::check_file_length;
 use crate::linux::letter::Letter;
 
 /// The unit in which bytes are copied. An [`Area`] holds a whole number of them, and is aligned for them.
@@ -32,6 +33,8 @@ unsafe impl Sync for SharedMemory {}
 impl SharedMemory {
     /// Returns a zeroed channel, and the file from which a process can map it.
     pub(super) fn create() -> io::Result<(Self, File)> {
+        // The other files in memory are smaller, and are created later.
+        check_file_length(size_of::<Channel>())?;
         let file = create_file(c"rcsim-channel")?;
         file.set_len(size_of::<Channel>() as u64)?;
         let access = libc::PROT_READ | libc::PROT_WRITE;
