@@ -377,6 +377,23 @@ static void pipes_and_polling(void) {
     ASK(signals[SIGPIPE]);
 }
 
+static void room_in_pipes(void) {
+    int ends[2];
+    pipe2(ends, O_NONBLOCK);
+    write(ends[1], buffer, sizeof buffer);
+    ASK(read(ends[0], buffer, 10));
+    ASK(write(ends[1], buffer, 5));
+    ASK(read(ends[0], buffer, 5000));
+    ASK(events(ends[1]));
+    ASK(write(ends[1], buffer, 8192));
+    ASK(read(ends[0], buffer, sizeof buffer));
+    ASK(write(ends[1], buffer, 5));
+    ASK(read(ends[0], buffer, 5));
+    ASK(write(ends[1], buffer, sizeof buffer));
+    close(ends[0]);
+    close(ends[1]);
+}
+
 static void children_and_signals(void) {
     int ends[2], child, count, total = 0;
     pipe(ends);
@@ -582,6 +599,7 @@ static void run(int is_simulated) {
     locks();
     directories();
     pipes_and_polling();
+    room_in_pipes();
     children_and_signals();
     replication_sockets();
     failed_connections();

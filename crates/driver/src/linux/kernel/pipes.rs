@@ -10,11 +10,15 @@ use super::descriptors::{Handle, Object};
 
 /// The default of Linux.
 const CAPACITY: usize = 64 << 10;
+/// Linux frees the room in a pipe in pages of this many bytes.
+const PAGE: usize = 4096;
 
 /// The content of a pipe, which its reading end owns.
 #[derive(Default)]
 pub(super) struct Pipe {
     bytes: VecDeque<u8>,
+    /// The number of bytes that have been read from the first page, and still take room.
+    read_of_page: usize,
     is_writer_closed: bool,
 }
 
@@ -23,7 +27,9 @@ impl Pipe {
         if self.bytes.is_empty() && !self.is_writer_closed && length > 0 {
             return fail(libc::EAGAIN);
         }
-        Ok(move_bytes(&mut self.bytes, address, length, stores) as i64)
+        let length = move_bytes(&mut self.bytes, address, length, stores);
+        self.read_of_page = if self.bytes.is_empty() { 0 } else { (self.read_of_page + length) % PAGE };
+        Ok(length as i64)
     }
 
     pub(super) fn readiness(&self) -> i32 {
@@ -35,7 +41,7 @@ impl Pipe {
     }
 
     fn room(&self) -> usize {
-        CAPACITY - self.bytes.len()
+        CAPACITY - self.read_of_page - self.bytes.len()
     }
 }
 
