@@ -7,6 +7,7 @@
 //! | `pair` | how the two runs of a pair differ |
 //! | `builds` | makes one run on one of the two builds |
 //! | `replies` | the first reply in which the two runs of a pair differ |
+//! | `contracts` | replies that are wrong in any build |
 //! | `setbacks` | what is compared by its number, such as full syncs |
 //! | `suspects` | which differences get a trial |
 //! | `trial` | the sequential test with further seeds of one plan |
@@ -22,6 +23,7 @@
 
 mod builds;
 mod conclusion;
+mod contracts;
 mod evidence;
 pub(crate) mod frequency;
 mod human;

@@ -9,7 +9,7 @@ use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
-use super::setbacks;
+use super::{contracts, setbacks};
 use crate::compare::RunFigures;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
 use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
@@ -60,7 +60,7 @@ impl Side {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Crash,
-    /// A violated invariant that no known weakness explains.
+    /// A violated invariant that no known weakness explains, or a broken [contract](super::contracts).
     Finding,
     Expectation,
     /// A second or later unexplained violation of one invariant. The first may be one that the base shares.
@@ -271,6 +271,7 @@ impl Shown {
         let judgement = run.judgement();
         let of_reply = |it: &Finding| Some((Mark::of_reply(judgement.entry_of(it)?), it.text.clone()));
         let replies = run.findings.iter().filter_map(of_reply).filter(|_| !has_only_drawn_entries(plan));
+        let replies = Vec::from_iter(replies.chain(contracts::breaches(&report.exchanges)));
         Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),

@@ -158,11 +158,11 @@ fn is_prompt(exchange: &Exchange) -> bool {
     exchange.reply.as_ref().is_some_and(|(at_ns, _)| at_ns.saturating_sub(exchange.sent_ns) <= PROMPT_NS)
 }
 
-fn reply_of(exchange: &Exchange) -> Option<&Reply> {
+pub(super) fn reply_of(exchange: &Exchange) -> Option<&Reply> {
     exchange.reply.as_ref().map(|(_, reply)| reply)
 }
 
-fn is_among(word: &[u8], words: &str) -> bool {
+pub(super) fn is_among(word: &[u8], words: &str) -> bool {
     words.split(' ').any(|known| known.as_bytes().eq_ignore_ascii_case(word))
 }
 
@@ -240,7 +240,7 @@ fn changed_counter(one: &Exchange, other: &Exchange) -> Option<[String; 2]> {
 }
 
 /// The part of an error that clients act on: all of a redirection, and the code of any other.
-fn gist_of_error(reply: &Reply) -> Option<&str> {
+pub(super) fn gist_of_error(reply: &Reply) -> Option<&str> {
     let Reply::Error(text) = reply else { return None };
     text.split(' ')
         .next()
