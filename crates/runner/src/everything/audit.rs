@@ -2,13 +2,14 @@
 //!
 //! The script is `audit.sh`. In a settled cluster, all nodes must give the same CLUSTER SLOTS and one shard for each
 //! master with slots, replicas must have the history, keys and functions of their masters, and no save may be stuck. A
-//! restart of all nodes must then change neither the node table nor the data. The script names its exceptions: X-5,
-//! X-61 and DV-15.
+//! restart of all nodes must then change neither the node table, the data nor the rewritten settings. The script
+//! names its exceptions: and DV-15.
 
 use rcsim_scenario::{Action, Awaited, State};
 
-use super::actions::{event, host, pause, restart, states};
+use super::actions::{command, event, host, pause, restart, states};
 use super::script::Script;
+use super::tunables;
 
 const SETTLED: [State; 4] =
     [State::Converged, State::ClusterOk, State::ReplicasAttached, State::EpochsDistinct];
@@ -36,6 +37,9 @@ pub(super) enum Demand {
 /// Adds the repairs and the audit, and ends the timeline.
 pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
     script.send_repairs();
+    for (name, value) in tunables::draw_awkward(script.setup, script.dice) {
+        script.add(command(host("all"), &["CONFIG", "SET", name, value]));
+    }
     let clients = script.clients();
     if let Some(clients) = &clients {
         script.add(pause(clients.clone()));

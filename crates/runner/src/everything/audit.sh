@@ -62,16 +62,21 @@ own_values() {
   keys=$(redis-cli -h $1 EVAL "local keys = {} for i = 1, #ARGV, 2 do for slot = tonumber(ARGV[i]), tonumber(ARGV[i + 1]) do local all = redis.call('CLUSTER', 'GETKEYSINSLOT', slot, 1000000) table.sort(all) for _, key in ipairs(all) do if #keys < 1000 and #key < 100 and not key:find('[^0-9A-Za-z_:{}.-]') then keys[#keys + 1] = key end end end end return keys" 0 $(ranges $1))
   redis-cli -h $1 EVAL 'return redis.sha1hex(ARGV[1])' 0 "$keys $(redis-cli -h $1 DEBUG DIGEST-VALUE $keys)"
 }
+# A node's master is left to the node table.
+settings() { redis-cli -3 -h $1 CONFIG GET '*' | grep -vE '^(replica|slave)of ' | sed "s/^/$1 has the setting /"; }
 state() {
   tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u
   for node in $(cluster_masters); do echo $node has the data $(data $node); done
   for node in $mixed; do echo $node has the own data $(own_values $node) $(functions $node); done
+  test -z "$rewritten" || settings $rewritten
 }
 # A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
 ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
 counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(cluster_masters); do echo $node $(counts $node); done)
 mixed=$(echo "$counted" | grep -v ' 0$' | cut -d ' ' -f 1)
+# Every node must start with its rewritten redis.conf. To save time, the settings of only one are compared.
+rewritten=$(test -n "$wrong" || test -z "$shutdown" || ask CONFIG REWRITE | grep ' OK$' | head -n 1 | cut -d ' ' -f 1)
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done

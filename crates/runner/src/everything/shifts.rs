@@ -3,7 +3,7 @@
 //!
 //! A run spends seconds of virtual time on starting and on being judged, so a dense one gets more out of its seed.
 
-use rcsim_scenario::{Distribution, ProcessSpec, Scenario, Span};
+use rcsim_scenario::{ConfigFile, Distribution, ProcessSpec, Scenario, Span};
 
 use super::actions::{LinkFault, event};
 use super::admin::{self, BALLAST_BYTES, Order, TIDY};
@@ -90,6 +90,8 @@ pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     let is_pair = (scenario.cluster.masters, scenario.cluster.replicas) == (1, 1);
     scenario.process.load_per_key =
         if is_pair { ms(dice.on_log_scale(1, 12)) } else { ProcessSpec::default().load_per_key };
+    // The audit sends CONFIG REWRITE.
+    scenario.cluster.config_file = ConfigFile::Writable;
     scenario.expect.clear();
 }
 

@@ -5,7 +5,7 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_protocol::settings::Release;
-use rcsim_scenario::{Action, Argument, Diagnostics, Scenario, Target, When};
+use rcsim_scenario::{Action, Argument, ConfigFile, Diagnostics, Scenario, Target, When};
 
 use super::audit::{self, CLEAN, Demand};
 use super::dice::Dice;
@@ -136,6 +136,7 @@ fn an_audit_waits_for_manual_failovers_to_time_out_only_if_the_plan_has_one() {
             let fails_over = commands(&plan).iter().any(|(_, line)| line.contains(" FAILOVER"));
             assert_eq!(waits, fails_over, "seed {seed} of {}", theme.name);
             assert!(matches!(&audit.when, When::Following { since, .. } if since.contains(&wait.id)));
+            assert_eq!(plan.cluster.config_file, ConfigFile::Writable, "it sends CONFIG REWRITE");
             seen[usize::from(waits)] = true;
         }
     }
@@ -281,6 +282,22 @@ fn the_audit_notices_a_wrong_ping_reply_replication_id_or_aof_state() {
         let output = run(&format!(r#"{{ "at": "2s", "sh": {source:?} }}"#)).programs[0].standard_output();
         assert!(output.contains(expected), "{output}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_audit_notices_a_setting_that_a_rewrite_has_lost() {
+    // Without a redis.conf the rewrite fails, and the audit then compares no settings.
+    let pretence = with_wrong_reply("-h n1 CONFIG REWRITE", "s/.+/OK/");
+    let script = audit::source(&["n1", "n2"].map(str::to_owned), 3, Demand::Consistency, "SAVE NOW");
+    let (source, change) =
+        (format!("{pretence}{script}"), command("1s", "n1", "CONFIG SET slowlog-max-len 7"));
+    let run = run(&format!(
+        r#"{change}, {{ "at": "2s", "sh": {source:?} }},
+           {{ "when": {{ "event": "exited", "nth": 2 }}, "after": "10ms", "restart": "all" }}"#
+    ));
+    let output = run.programs[0].standard_output();
+    assert!(output.contains("n1 has the setting slowlog-max-len 7"), "{output}");
 }
 
 /// The output of an audit that follows these lines of shell, while n3 replicates n1, and n1 replicates n2.

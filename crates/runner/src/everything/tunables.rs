@@ -72,6 +72,19 @@ const PASSING: &[Tunable] = &[
     ("replica-serve-stale-data", &["no"]),
 ];
 
+/// Harmless values that are hard to write to a redis.conf: empty ones, lists, flags, units, quotes and large numbers.
+const AWKWARD: &[Tunable] = &[
+    ("client-output-buffer-limit", &["pubsub 0 0 0", "pubsub 5368709121 1025 7"]),
+    ("latency-tracking-info-percentiles", &["", "0.001 100"]),
+    ("maxmemory-clients", &["10%", "5368709121"]),
+    ("notify-keyspace-events", &["Kg$", "AKEmn"]),
+    ("proc-title-template", &["{title} \"a\" #b"]),
+    ("save", &["", "900 1 800 2"]),
+    ("shutdown-on-sigterm", &["nosave now", "save force"]),
+    ("slowlog-log-slower-than", &["-1", "9223372036854775807"]),
+    ("stream-node-max-bytes", &["3gb", "0"]),
+];
+
 /// Replicas log in as a user of their own, so that clients and operators need no password.
 const LOGIN: [(&str, &str); 3] =
     [("user", "replicator on >secret +@all ~* &*"), ("masteruser", "replicator"), ("masterauth", "secret")];
@@ -112,6 +125,13 @@ pub(super) fn draw_change(setup: &Setup, dice: &mut Dice<'_>) -> Option<(&'stati
     (is_changeable && is_usable(setup, name, value)).then_some((name, value))
 }
 
+/// Settings for CONFIG SET that must survive CONFIG REWRITE and a restart.
+pub(super) fn draw_awkward(setup: &Setup, dice: &mut Dice<'_>) -> Vec<(&'static str, &'static str)> {
+    let mut settings = Vec::from_iter(AWKWARD.iter().map(|(name, values)| (*name, dice.pick(values))));
+    settings.retain(|(name, value)| !dice.one_in(4) && is_usable(setup, name, value));
+    settings
+}
+
 /// The value that a setting has at the start.
 pub(super) fn initial_value(setup: &Setup, name: &str) -> String {
     let default = || Settings::of(setup.version).get(name).expect("tunables are known settings");
@@ -140,7 +160,7 @@ mod tests {
             assert_eq!(settings.set(name, value), Ok(()));
             assert_eq!(settings.get(name).as_deref(), Some(value), "{name}");
         }
-        for (name, values) in PASSING {
+        for (name, values) in PASSING.iter().chain(AWKWARD) {
             values.iter().for_each(|value| assert_eq!(Settings::default().set(name, value), Ok(())));
         }
     }
