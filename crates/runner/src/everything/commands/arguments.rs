@@ -183,11 +183,13 @@ impl<'a, 'd> Writer<'a, 'd> {
         if is_in_ms { at_ms } else { at_ms / 1000 }.to_string()
     }
 
-    /// Only a client that waits for a key waits for ever. Other waits end within a second.
+    /// Only a client that waits for a key waits for ever. Other waits end within two seconds.
     fn timeout(&mut self, parameter: &Parameter, draft: &Draft<'_>) -> String {
         let is_for_key = Kind::of_group(&draft.command.group).is_some();
         let timeout_ms = match (self.may_block, is_for_key) {
             (true, true) if !self.dice.one_in(4) => return "0".to_owned(),
+            // This outlasts the next fsync of `appendfsync everysec`.
+            (true, false) if parameter.kind != "double" && self.dice.one_in(2) => 1500,
             (false, true) => self.dice.between(1, 5),
             _ => self.dice.on_log_scale(1, 999),
         };

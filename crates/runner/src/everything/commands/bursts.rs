@@ -59,6 +59,10 @@ impl Writer<'_, '_> {
         self.focus.kind = Kind::of_group(&command.group).unwrap_or(self.focus.kind);
         let key = self.focus.name(self.busy);
         match self.dice.between(0, 3) {
+            // Without a write of its own, it has nothing to wait for.
+            0..=2 if command.is_in("wait waitaof") => {
+                lines.extend(self.focus.fill(self.busy, false, self.dice))
+            }
             0 | 1 if command.group == "stream" => lines.push(format!("XGROUP SETID {key} g1 $")),
             0 | 1 if command.has("write") => lines.push(format!("DEL {key}")),
             0 | 1 => lines.push(self.key_line()),

@@ -213,6 +213,28 @@ fn flushall_is_drawn_only_if_no_node_can_load_its_snapshot() {
 }
 
 #[test]
+fn two_clients_sometimes_wait_for_their_own_writes_at_once() {
+    let table = table_of(vec![("wait", "generic", "", Vec::new()), ("ping", "connection", "", Vec::new())]);
+    let has_twins = |seed: u64| {
+        let [mut choices, mut own] =
+            ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
+        let sent = lines(&draw_with_commands(&template(), &mut choices, release(), &table, &mut own));
+        sent.windows(6).any(|it| it[0].starts_with("DEL ") && it[2] == "WAIT" && it[..3] == it[3..])
+    };
+    assert!((1..=40).any(has_twins));
+}
+
+#[test]
+fn a_replica_gets_a_slow_script_while_it_loads() {
+    let is_nested = |entry: &Entry| {
+        let Action::Command { argv, .. } = &entry.action else { return false };
+        matches!(entry.when, When::Following { .. })
+            && argv.contains(&Argument::from_text("for round = 1, 8000000 do end"))
+    };
+    assert!((1..=300).any(|seed| drawn(seed).timeline.iter().any(is_nested)));
+}
+
+#[test]
 fn pfmerge_is_drawn_only_with_a_source() {
     let damages =
         |line: &str| menu::is_known_to_damage(&Vec::from_iter(line.split(' ').map(str::to_owned)), release());

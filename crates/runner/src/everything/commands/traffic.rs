@@ -86,7 +86,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.writer.menu.avoids_flushall =
             may_have_save_points(self.scenario) && (self.may_shut_down || has_restart(self.scenario));
         self.prepare();
-        let bursts = self.writer.dice.between(100, 300);
+        let bursts = self.writer.dice.between(100, 270);
         for number in 1..=bursts {
             self.writer.now_ms =
                 100 + (end_ms - 200) * (number - 1) / bursts + self.writer.dice.between(0, 9);
@@ -145,14 +145,17 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.send(when, &node, &name, lines);
     }
 
+    /// Sometimes two clients wait for the same thing, so that one event releases both.
     fn occupy(&mut self, when: &When, node: &str) {
-        self.waits += 1;
-        let name = format!("w{}", self.waits % OCCUPIED_CONNECTIONS);
-        if self.waits > OCCUPIED_CONNECTIONS {
-            self.send(when, "all", &name, Vec::new());
-        }
         let lines = self.writer.wait();
-        self.send(when, node, &name, lines);
+        for _ in 0..self.writer.dice.pick(&[1, 1, 2]) {
+            self.waits += 1;
+            let name = format!("w{}", self.waits % OCCUPIED_CONNECTIONS);
+            if self.waits > OCCUPIED_CONNECTIONS {
+                self.send(when, "all", &name, Vec::new());
+            }
+            self.send(when, node, &name, lines.clone());
+        }
     }
 
     /// Stops a node by a command on a connection that has a history, and starts it again.

@@ -16,6 +16,9 @@ const LIMITS: &[(&str, &str, &str)] =
 /// A size above the lowest `proto-max-bulk-len`, in bytes.
 const ABOVE_BULK_LIMIT: u64 = 1_100_000;
 
+/// Lua that exceeds a `busy-reply-threshold` of 1 ms.
+const LONG_LOOP: &str = "for round = 1, 8000000 do end";
+
 /// What an operator may do while a disk fails or a replica syncs.
 const MEANWHILE: &[Order] = &[admin::switch_aof, admin::write_files, admin::kill_child];
 
@@ -73,7 +76,7 @@ pub(in crate::everything) fn busy_script(script: &mut Script<'_, '_>) {
     let master = script.setup.busy.master();
     let key = script.setup.busy.key(0, script.dice.pick(&["list1", "list2"]));
     let call = script.dice.pick(&["'RPUSH', KEYS[1], 'a'", "'DEL', KEYS[1]", "'EXISTS', KEYS[1]"]);
-    let source = format!("redis.pcall({call}) for round = 1, 8000000 do end");
+    let source = format!("redis.pcall({call}) {LONG_LOOP}");
     script.command(&master, "CONFIG SET busy-reply-threshold 1");
     // Computation takes no virtual time, but the iterations of the event loop that the script yields to do.
     script.add_for(slow_loop(&master, 10), 1500);
@@ -89,15 +92,19 @@ pub(in crate::everything) fn paused_writes(script: &mut Script<'_, '_>) {
     script.wait(length_ms);
 }
 
-/// The replicas take more than a second to load a snapshot. No failover may come meanwhile (`nested-sync`).
+/// The replicas take more than a second to load a snapshot, and get a slow script meanwhile, which nests one blocking
+/// operation in another. No failover may come in that time (`nested-sync`).
 pub(in crate::everything) fn loading_replicas(script: &mut Script<'_, '_>) {
     // A loading server answers only after it has read a number of bytes.
     admin::write_ballast(script, 15);
     let line = "CONFIG SET key-load-delay 60000 loading-process-events-interval-bytes 1024";
-    script.command(&replicas(script), line);
+    script.command(&replicas(script), &format!("{line} busy-reply-threshold 1"));
     outrun_replicas(script);
-    script.wait(3000);
-    script.command("all", "CONFIG SET key-load-delay 0");
+    script.start_when(event("full-resync", None, None), 1500);
+    script.wait(400);
+    script.add(command(host(&replicas(script)), &["EVAL", LONG_LOOP, "0"]));
+    script.wait(1100);
+    script.command("all", "CONFIG SET key-load-delay 0 busy-reply-threshold 5000");
 }
 
 /// A full sync that is often broken off, or meets an operator's command.
