@@ -178,7 +178,7 @@ impl RunReport<'_> {
             ));
         }
         if !finding.led_by.is_empty() {
-            lines.push("    events that led to it:".to_owned());
+            lines.push("    the last events before it, which may be unrelated:".to_owned());
         }
         // Left out: the commands of programs, whose effects are shown, and the end of a fault that has no duration, which
         // would read as a recovery.

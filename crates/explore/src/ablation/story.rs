@@ -52,7 +52,7 @@ pub fn tell(rules: RuleSet, shrunk: &Shrunk) -> String {
     let finding = unsafe_run.findings.iter().find(|finding| finding.id == found.signature.id);
     if let Some(finding) = finding.filter(|finding| !finding.led_by.is_empty()) {
         let led = narrate(&finding.led_by, &unsafe_run.names, &unsafe_run.faults, Interest::Trace);
-        text.push_str(&format!("\nThe events that led to the violation:\n{}", indented(&led)));
+        text.push_str(&format!("\nThe last events before the violation:\n{}", indented(&led)));
     }
     for (word, run) in [("without", unsafe_run), ("with", faithful_run)] {
         text.push_str(&format!(
