@@ -296,6 +296,15 @@ mod tests {
     }
 
     #[test]
+    fn an_unknown_cause_announces_no_steps_if_there_are_none() {
+        let mut run = example::summary();
+        run.records.clear();
+        let finding = Finding { known_as: None, ..run.findings[0].clone() };
+        let answer = Explanation::of(&run, ExplanationRequest::Finding(&finding)).human(false, &Plain);
+        assert!(answer.contains("cause unknown") && !answer.contains("steps"), "{answer}");
+    }
+
+    #[test]
     fn what_did_not_happen_is_answered_with_how_far_it_came_and_which_node_refused() {
         let mut run = example::summary();
         let (master, offset) = (rcsim_protocol::NodeIx(0), rcsim_protocol::Offset(0));

@@ -27,6 +27,21 @@ fn a_replica_with_other_data_is_reported_with_the_key_and_no_write_is_blamed() {
 }
 
 #[test]
+fn other_data_are_explained_with_the_last_write_to_their_own_slot() {
+    let run = run(r#""cluster": { "without": ["new-data-replace-old"] }, "timeline": [
+        { "at": "1s", "command": { "node": "n1", "argv": ["SET", "{b}old", "1"] } },
+        { "at": "1100ms", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } },
+        { "at": "2s", "command": { "node": "n1", "argv": ["CLUSTER", "REPLICATE", "id-of:n2"] } },
+        { "at": "3s", "command": { "node": "n2", "argv": ["SET", "{c}fine", "1"] } }]"#);
+    let explained = explain_first_finding(&run);
+    assert!(explained.contains("cause unknown: the steps below"), "{explained}");
+    assert!(
+        explained.contains("changes a key in slot 3300") && !explained.contains("{c}fine"),
+        "{explained}"
+    );
+}
+
+#[test]
 fn a_wrong_reply_is_not_blamed_on_the_last_command() {
     let run = run(r#""timeline": [
         { "at": "1s", "command": { "node": "n1", "argv": ["INCR", "{b}other"] } },

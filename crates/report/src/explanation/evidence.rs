@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::{Event, EventKind, Finding, FindingKind, Loss, LossCause, Place, Record};
-use rcsim_protocol::Gather;
+use rcsim_protocol::{Gather, Slot};
 
 use super::obstacles::Obstacles;
 use super::{lost_writes, refusal};
@@ -22,6 +22,9 @@ const PLACES: usize = 6;
 
 const ONLY_RELATED: &str =
     "cause unknown: the steps below are the last events that concern this invariant at these nodes";
+const NOTHING_RELATED: &str = "cause unknown: no event at these nodes is known to concern this finding";
+/// The words before the slot in a finding of S14. A [`Finding`] has no field for it.
+const BEFORE_SLOT: &str = "; they differ in slot ";
 
 /// How to find the evidence for an invariant.
 enum Evidence {
@@ -169,17 +172,32 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
         _ if id == "S10" => first_loss(run, finding).is_some_and(|loss| loss.cause != LossCause::Unknown),
         _ => false,
     };
-    if !is_traced && finding.known_as.is_none() {
-        // Some write is always the last one.
+    let is_unknown = !is_traced && finding.known_as.is_none();
+    if is_unknown {
+        // Some write is always the last one, so only one in the finding's own slot is shown.
         records.retain(|record| run.records[*record].event.kind() != K::KeysChanged);
-        remarks.push(ONLY_RELATED.to_owned());
+        records.extend(last_change_in_slot(run, finding, before));
     }
     if records.is_empty() {
         records = last_of_interest(run, finding, before);
     }
     // Messages between the places were delayed or lost.
     records.extend(causality::fault_between(run, before, &finding.places, finding.at_ns));
+    if is_unknown {
+        remarks.push(if records.is_empty() { NOTHING_RELATED } else { ONLY_RELATED }.to_owned());
+    }
     FindingEvidence { records: records.into_iter().collect(), remarks }
+}
+
+/// The last change of keys at a finding's places, in the slot in which their data differ.
+fn last_change_in_slot(run: RecordedRun<'_>, finding: &Finding, before: usize) -> Option<usize> {
+    let (_, rest) = finding.text.split_once(BEFORE_SLOT)?;
+    let number: usize = rest.split([':', '.']).next()?.parse().ok()?;
+    let is_meant = |slot: Slot| slot.index() == number;
+    run.records[..before].iter().rposition(|record| {
+        matches!(record.event, Event::KeysChanged { slot, .. } if slot.is_none_or(is_meant))
+            && record.place.is_some_and(|place| finding.places.contains(&place))
+    })
 }
 
 /// A finding about lost writes has the time and the nodes of the first loss with its cause.
