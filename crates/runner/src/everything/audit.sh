@@ -15,9 +15,53 @@ cluster_masters() { (master_nodes; ask CLUSTER NODES | grep 'myself,master.*conn
 functions() { redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort; }
 data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(functions $1); }
 field() { redis-cli -h $1 INFO replication persistence | tr -d '\r' | grep ^$2: | cut -d : -f 2; }
+# Says where something differs. Only a difference in the last round fails the audit, so earlier rounds ask for nothing more.
+detail() { test $round != $rounds || printf ': %s' "$("$@" | paste -s -d ';' | sed 's/;/; /g')"; }
+with_names() { sed "$(ask CLUSTER MYID | sed -n -E 's,^([^ ]+) ([0-9a-f]{40})$,s/\2/\1/g,p')"; }
+# Each version of the first line on which the tables disagree, with a node that has it. If there is none, all lines.
+table_difference() {
+  id=$(echo "$table" | grep -oE '^[0-9a-f]{40}' | uniq -d | head -n 1)
+  ask CLUSTER NODES | sed s/myself,// | grep "^[^ ]* $id" | sed -E 's/ ([0-9a-f]{40}) [^ ]+ ([^ ]+ [^ ]+) [0-9]+ [0-9]+/ lists \1 \2/' | sort -u -k 2 | with_names
+}
+# CLUSTER SLOTS with one line for each range.
+slot_ranges() { redis-cli -h $1 --no-raw CLUSTER SLOTS | sed -E 's/^ *[0-9]+\) +1\) \(integer\)/|/; s/[0-9]+\) //g; s/\((integer|empty array)\)//' | tr '\n|' ' \n' | tr -d '"' | sed -E 's/ +/ /g; s/^ //; s/ $//'; }
+# The replicas of a range may come in any order.
+range_words() { slot_ranges $1 | awk '{ for (i = 3; i <= NF; i++) print $1, $2, $i }' | sort | uniq -c; }
+slots_difference() {
+  start=$( (range_words $1; range_words $2) | sort | uniq -u | awk '{ print $2 }' | sort -n | head -n 1)
+  test -z "$start" || for one in $1 $2; do echo $one lists "$(slot_ranges $one | grep "^$start " || echo no range from $start)"; done | with_names
+}
+key_names() { redis-cli -h $1 --no-raw KEYS '*' | grep -o '".*' | sort -u; }
+function_lines() { redis-cli -h $1 FUNCTION LIST WITHCODE | grep . | sort -u; }
+# The first line that the function $3 prints for only one of two nodes, as the $4 of that node. It fails if there is none.
+only_one_has() {
+  line=$( ($3 $1; $3 $2) | sort | uniq -u | head -n 1)
+  test -n "$line" || return 1
+  one=$($3 $1 | grep -qxF -e "$line" && echo $1 || echo $2)
+  printf 'only %s has the %s %s\n' "$(redis-cli -h $one CLUSTER MYID | with_names)" "$4" "$line" | cut -c 1-200
+}
+# Values are compared for the first 1,000 keys whose names the shell can pass on.
+other_value() {
+  keys=$(key_names $1 | grep -xE '"[0-9A-Za-z_:{}.-]+"' | head -n 1000 | tr -d '"')
+  number=$(for one in $1 $2; do redis-cli -h $one DEBUG DIGEST-VALUE $keys | grep -n .; done | sort -n | uniq -u | head -n 1 | cut -d : -f 1)
+  test -n "$number" && echo "the key \"$(echo "$keys" | sed -n ${number}p)\" has another value or TTL"
+}
+data_difference() {
+  only_one_has $1 $2 key_names key || only_one_has $1 $2 function_lines 'function line' || other_value $1 $2 || echo the key is unknown
+}
+# The first line of the state that has changed, in both versions. A changed role comes before the data that go with it.
+restart_difference() {
+  subject=$( (echo "$changed" | grep -v ' has the '; echo "$changed") | head -n 1 | sed -E 's/^([^ ]+ (has the [a-z]+ )?).*/\1/')
+  old=$(echo "$before" | grep "^$subject")
+  new=$(echo "$after" | grep "^$subject")
+  echo "${old:-no line}" | with_names | tr '\n' ';'
+  echo " afterwards: ${new:-no line}" | with_names | paste -s -d ';'
+  one=${subject%% *}
+  echo "$counted" | grep "^$one " | while read one own other; do echo "keys in the slots of $one: $own before, $(counts $one | head -n 1) afterwards"; done
+}
 unsettled() {
   table=$(tables)
-  test $(echo "$table" | wc -l) = $(echo $nodes | wc -w) || echo "the node tables differ: $table"
+  test $(echo "$table" | wc -l) = $(echo $nodes | wc -w) || echo "the node tables differ$(test -z "$is_strict" || detail table_difference)"
   echo "$table" | grep -E 'fail|handshake|noaddr|disconnected'
   ask INFO replication | grep link_status:down
 }
@@ -33,11 +77,11 @@ inconsistent() {
   first=${nodes%% *}
   slots=$(redis-cli -h $first CLUSTER SLOTS | sort)
   for node in $nodes; do
-    test "$(redis-cli -h $node CLUSTER SLOTS | sort)" = "$slots" || echo "CLUSTER SLOTS differs between $first and $node"
+    test "$(redis-cli -h $node CLUSTER SLOTS | sort)" = "$slots" || echo "CLUSTER SLOTS differs between $first and $node$(detail slots_difference $first $node)"
     shards=$(redis-cli -h $node CLUSTER SHARDS | grep -c '^slots$')
     test $shards -ge $owners && test $shards -le $((masters + chained)) || echo "$node has $shards shards for $masters masters"
     master=$(redis-cli -h $node ROLE | head -n 2 | tr '\n' ' ' | grep ^slave | cut -d ' ' -f 2)
-    test -z "$master" || test "$(data $node)" = "$(data $master)" || echo "$node has other keys or functions than its master"
+    test -z "$master" || test "$(data $node)" = "$(data $master)" || printf '%s\n' "$node has other keys or functions than its master$(detail data_difference $node $master)"
     test -z "$master" || test "$(field $node master_replid)" = "$(field $master master_replid)" || echo "$node has another replication ID than its master"
     test "$(field $node aof_enabled)" = $(redis-cli -h $node CONFIG GET appendonly | grep -c yes) || echo "the AOF of $node does not follow appendonly"
   done
@@ -90,12 +134,13 @@ fi
 for round in $(seq $rounds); do ask INFO persistence | grep -q loading:1 || break; sleep 2; done
 settle "after the restart"
 if test -n "$before" && test -z "$wrong"; then
-  changed=$( (echo "$before"; state) | sort | uniq -u)
+  after=$(state)
+  changed=$( (echo "$before"; echo "$after") | sort | uniq -u)
   # A restart may delete a master's keys in slots of others (DV-15). If it has done so, only its own data are compared.
   for node in $mixed; do
     own=$(echo "$counted" | grep "^$node " | cut -d ' ' -f 2)
     test "$(echo $(counts $node))" != "$own 0" || changed=$(echo "$changed" | grep -v "^$node has the data")
   done
-  found=${found:-${changed:+the restart has changed: $changed}}
+  test -n "$found" || test -z "$changed" || found="the restart has changed: $(restart_difference)"
 fi
-echo "audit: ${found:-nothing found};"
+printf '%s\n' "audit: ${found:-nothing found};"

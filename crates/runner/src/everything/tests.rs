@@ -216,12 +216,16 @@ fn the_audit_names_what_differs_between_nodes_or_after_the_restart() {
     let write = command("1s", "n1", "SET a 1");
     for (entry, shutdown, expected) in [
         (&write, "SAVE NOW", CLEAN),
-        (&write, "NOSAVE NOW", "the restart has changed: n1 has the data"),
-        (&command("1s", "n1", "DEBUG POPULATE 1"), "", "n2 has other keys or functions than its master"),
+        (&write, "NOSAVE NOW", "keys in the slots of n1: 1 before, 0 afterwards"),
+        (
+            &command("1s", "n1", "DEBUG POPULATE 1"),
+            "",
+            r#"n2 has other keys or functions than its master: only n1 has the key "key:0""#,
+        ),
         (
             &command("1s", "n2", "CONFIG SET cluster-preferred-endpoint-type hostname"),
             "",
-            "SLOTS differs between n1 and n2",
+            "SLOTS differs between n1 and n2: n1 lists 0 16383 10.0.0.1 6379 n1 10.0.0.2 6379 n2; n2 lists 0 16383 ?",
         ),
     ] {
         let output = audited(entry, Demand::Consistency, shutdown);
@@ -298,6 +302,25 @@ fn the_audit_notices_a_setting_that_a_rewrite_has_lost() {
     ));
     let output = run.programs[0].standard_output();
     assert!(output.contains("n1 has the setting slowlog-max-len 7"), "{output}");
+}
+
+#[test]
+fn the_audit_names_a_key_with_another_value_and_a_line_on_which_the_tables_disagree() {
+    let script = audit::source(&["n1", "n2"].map(str::to_owned), 1, Demand::Health, "");
+    let values = [command("1s", "n1", "DEBUG POPULATE 1 k 3"), command("1s", "n2", "DEBUG POPULATE 1 k 4")];
+    for (entries, prelude, expected) in [
+        (values.join(", "), String::new(), r#"the key "k:0" has another value or TTL"#),
+        (
+            command("1s", "n1", "PING"),
+            with_wrong_reply("-h n2 CLUSTER NODES", "s/0-16383/1-16383/"),
+            "n1 lists n1 master - 1 connected 0-16383; n2 lists n1 master - 1 connected 1-16383",
+        ),
+    ] {
+        let source = format!("{prelude}{script}");
+        let output =
+            run(&format!(r#"{entries}, {{ "at": "2s", "sh": {source:?} }}"#)).programs[0].standard_output();
+        assert!(output.contains(expected), "{output}");
+    }
 }
 
 /// The output of an audit that follows these lines of shell, while n3 replicates n1, and n1 replicates n2.
