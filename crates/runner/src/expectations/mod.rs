@@ -176,7 +176,7 @@ impl Expectations {
         let verdict = match &command.reply {
             None => Err("no reply".to_owned()),
             Some(reply) if reply::matches(pattern, reply) => Ok(reply::text_of(reply)),
-            Some(reply) => Err(format!("replied {:?}", reply::text_of(reply))),
+            Some(reply) => Err(reply::mismatch(pattern, reply)),
         };
         let text = format!("{label} replies {}", sentence::pattern(pattern));
         self.replies
