@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Names, NodeState, Place, Summary, WorldSnapshot};
+use rcsim_observe::{Finding, Names, NodeState, Place, Summary, WorldSnapshot};
 use rcsim_protocol::Gather;
 use serde_json::{Value, json};
 
@@ -62,24 +62,26 @@ impl Difference<'_> {
             .map(|it| it.at_ns)
             .min();
         let digits = second_digits(one).max(second_digits(other));
-        lines.push(paint.paint(
-            Style::Heading,
-            &match parting {
-                Some(at_ns) => {
-                    format!(
-                        "the runs diverge at {}, after {} identical events",
-                        stamp(at_ns, digits),
-                        self.common
-                    )
-                }
-                None => format!(
-                    "the runs have the same {} events, and differ only in details such as \
-                    packets or their timing",
+        let same = format!("the runs have the same {} events", self.common);
+        let (heading, below) = match (parting, self.first_differing_finding()) {
+            (Some(at_ns), _) => (
+                format!(
+                    "the runs diverge at {}, after {} identical events",
+                    stamp(at_ns, digits),
                     self.common
                 ),
-            },
-        ));
-        lines.extend(self.events(digits, paint));
+                self.events(digits, paint),
+            ),
+            (None, Some((letter, Finding { id, at_ns, text, .. }))) => (
+                format!("{same}, but their findings differ, first in this one"),
+                vec![format!("  {letter}  {} {id}: {text}", stamp(*at_ns, digits))],
+            ),
+            (None, None) => {
+                (format!("{same}, and differ only in details such as packets or their timing"), Vec::new())
+            }
+        };
+        lines.push(paint.paint(Style::Heading, &heading));
+        lines.extend(below);
         let facts = self.facts();
         if !facts.is_empty() {
             lines.extend([
@@ -91,6 +93,18 @@ impl Difference<'_> {
         lines.extend([String::new(), paint.paint(Style::Heading, "results")]);
         lines.extend(rows(&self.ends(), usize::MAX));
         joined(&lines)
+    }
+
+    /// The earliest finding that the other run lacks, with the letter of its run.
+    fn first_differing_finding(&self) -> Option<(&'static str, &Finding)> {
+        let [(_, one), (_, other)] = self.runs;
+        let is_same = |a: &Finding, b: &Finding| (&a.id, a.at_ns, &a.text) == (&b.id, b.at_ns, &b.text);
+        let mut alone = Vec::new();
+        for (letter, run, rival) in [("A", one, other), ("B", other, one)] {
+            let own = run.findings.iter().filter(|own| !rival.findings.iter().any(|it| is_same(own, it)));
+            alone.extend(own.map(|finding| (letter, finding)));
+        }
+        alone.into_iter().min_by_key(|(_, finding)| finding.at_ns)
     }
 
     /// The next events of each run.
@@ -265,6 +279,21 @@ mod tests {
         };
         example::check("difference.txt", &difference.human(false, &Plain));
         assert_eq!(difference.to_json()["state"][0]["what"], "current epoch");
+    }
+
+    #[test]
+    fn runs_with_the_same_events_are_told_apart_by_their_first_differing_finding() {
+        let one = example::summary();
+        let mut other = Summary { fingerprint: "ff".repeat(16), ..example::summary() };
+        let told = |other: &Summary| {
+            let (runs, common) = ([("a", other), ("b", &one)], common_events(&one, other));
+            Difference { runs, common, states: [None, None] }.human(false, &Plain)
+        };
+        assert!(told(&other).contains("or their timing\n\nresults"), "{}", told(&other));
+        other.findings.clear();
+        let expected =
+            "first in this one\n  B  T+26.044s S3: n4 and n5 were both elected in epoch 7\n\nresults";
+        assert!(told(&other).contains(expected), "{}", told(&other));
     }
 
     #[test]
