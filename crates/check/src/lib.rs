@@ -56,6 +56,7 @@ pub use catalogue::{Cost, InvariantInfo};
 pub use checks::{Checks, Setup};
 pub use invariants::{describe, invariants};
 pub use ledger::{Evictions, WriteLedger};
+pub use safety::equal_data::SLOTS_UNKNOWN;
 pub use service::SlotService;
 pub use stale_reads::{StaleRead, stale_reads};
 pub use weaknesses::{Detector, detectors, weakness_names};

@@ -1,5 +1,6 @@
 //! `--format junit` and `--format github`: results where people review a change.
 
+use rcsim_explore::signature::signature_title;
 use rcsim_explore::{SweepDefinition, Swept, json};
 use rcsim_protocol::phrases::counted;
 use rcsim_report::checks::{Check, FailedCheck, annotations, junit};
@@ -73,6 +74,7 @@ pub(crate) fn of_sweep(
         let details = format!("{seeds} of {done}, the first is {first}\n{again}");
         let failure = FailedCheck { kind, message: example, details };
         Check {
+            title: Some(signature_title(&id)),
             name: id,
             file: file.clone(),
             failure: Some(failure),

@@ -31,7 +31,11 @@ pub(crate) fn run(
             meter.show_text((pairs, all), wall, counted(trials, "trial"))
         }
         GateProgress::Confirmed(mark) => {
-            meter.note(&format!("confirmed a regression after {:.1} s: {mark}", wall.as_secs_f64()));
+            meter.note(&format!(
+                "confirmed a regression after {:.1} s: {}",
+                wall.as_secs_f64(),
+                mark.title()
+            ));
         }
         GateProgress::Shrinking(count) => {
             meter.note(&format!("shrinking {}; --shrink-runs 0 skips this", counted(count, "regression")));

@@ -15,6 +15,8 @@ use rcsim_report::statement;
 
 /// The id of findings about rcsim itself: a run that ended in a panic.
 pub const BUG: &str = "bug";
+/// The cause of a crash begins with this.
+pub(crate) const CRASHED: &str = "N crashed: ";
 
 /// Identifies findings with the same cause.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -69,6 +71,18 @@ impl fmt::Display for Signature {
     }
 }
 
+/// A written signature for a heading: `S14 (replication prefix)`. The text with its placeholders is left out, except
+/// for the place of a crash.
+pub fn signature_title(signature: &str) -> String {
+    let Some((id, text)) = signature.split_once(": ") else { return signature.to_owned() };
+    let invariant = rcsim_runner::invariants().iter().find(|invariant| invariant.id == id);
+    match (text.strip_prefix(CRASHED), invariant) {
+        (Some(place), _) => format!("{id} (a server crashed: {})", place.trim_end_matches('.')),
+        (None, Some(invariant)) => format!("{id} ({})", invariant.name),
+        (None, None) => id.to_owned(),
+    }
+}
+
 /// The signatures of a run without duplicates, in order.
 pub fn signatures(run: &Summary) -> Vec<Signature> {
     let mut all: Vec<Signature> =
@@ -101,6 +115,18 @@ mod tests {
         assert_ne!(of("n1 failed", Some("EL-05")), of("n1 failed", None));
         assert_eq!(of("n1 failed", Some("EL-05")).to_string(), "L4 as EL-05");
         assert_eq!(of("n1 failed", None).to_string(), "L4: N failed");
+    }
+
+    #[test]
+    fn a_title_has_no_placeholders() {
+        for (signature, title) in [
+            ("S14: At offset # of N", "S14 (replication prefix)"),
+            ("S21: N crashed: SIGSEGV in clusterCron.", "S21 (a server crashed: SIGSEGV in clusterCron)"),
+            ("expect-2: expected: N is up", "expect-2"),
+            ("L4 as EL-05", "L4 as EL-05"),
+        ] {
+            assert_eq!(signature_title(signature), title);
+        }
     }
 
     #[test]

@@ -13,6 +13,8 @@ use crate::markup::text;
 pub struct Check {
     /// Its name, such as `seed 7`.
     pub name: String,
+    /// What an annotation shows instead of the name, which JUnit needs to be the same in every run.
+    pub title: Option<String>,
     /// The file that it is about, if there is one.
     pub file: Option<String>,
     /// The line and the column in the file, from 1 on.
@@ -108,7 +110,8 @@ fn annotation(check: &Check) -> Option<String> {
     let mut properties = Vec::new();
     properties.extend(check.file.as_ref().map(|file| format!("file={}", property(file))));
     properties.extend(check.place.map(|(line, column)| format!("line={line},col={column}")));
-    properties.push(format!("title={}", property(&format!("{kind}: {}", check.name))));
+    let title = check.title.as_ref().unwrap_or(&check.name);
+    properties.push(format!("title={}", property(&format!("{kind}: {title}"))));
     Some(format!("::{level} {}::{}\n", properties.join(","), data(&message)))
 }
 

@@ -54,7 +54,8 @@ pub use options::{Keep, KnownWeaknesses, Options};
 pub use program::{call_program, call_program_with_servers};
 pub use random_fault::{Choices, FaultGenerator, RandomFault};
 pub use rcsim_check::{
-    Bug, Demonstration, Detector, InvariantInfo, Observed, Presence, bug, bugs, detectors, invariants,
+    Bug, Demonstration, Detector, InvariantInfo, Observed, Presence, SLOTS_UNKNOWN, bug, bugs, detectors,
+    invariants,
 };
 pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;

@@ -28,6 +28,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     events: &[EventKind::StreamMark, EventKind::ReplicationUp],
 };
 
+/// The last clause of a finding of S14 that cannot say where the data differ.
+pub const SLOTS_UNKNOWN: &str = "rcsim cannot tell in which slots";
+
 /// Number of offsets that are kept, for all streams together.
 const KEPT: usize = 1 << 16;
 
@@ -85,9 +88,13 @@ impl Invariant for EqualData {
             report_if_ahead_of_master(*place, *point, &points, scene, findings);
         }
         if let Some(((one, other), _)) = self.reported.iter().find(|(_, (_, is_located))| !is_located) {
-            let (one, other) = (scene.place_name(*one), scene.place_name(*other));
+            let how = match one == other {
+                true => "changed without a replicated write".to_owned(),
+                false => format!("and {} differed", scene.place_name(*other)),
+            };
+            let one = scene.place_name(*one);
             let reason =
-                format!("the data of {one} and {other} differed, and rcsim could not tell in which slots");
+                format!("the data of {one} {how} in unknown slots, which may hide further differences");
             findings.not_judged(&DESCRIPTION, reason);
         }
     }
@@ -105,10 +112,17 @@ impl EqualData {
         }
         let violation = |part: &str, difference: Difference| {
             let (one, other) = (scene.place_name(place), scene.place_name(by));
-            let text = format!(
-                "At offset {offset} of replication ID {stream}, the data of {one} has the checksum {data}, but that \
-                 of {other} had {first}{part}."
-            );
+            let (seconds, millis) = (at_ns / 1_000_000_000, at_ns / 1_000_000 % 1_000);
+            let text = match place == by {
+                true => format!(
+                    "The data of {one} has changed since T+{seconds:02}.{millis:03}s without a replicated write: at \
+                     offset {offset} of replication ID {stream}, its checksum was {first} and is now {data}{part}."
+                ),
+                false => format!(
+                    "At offset {offset} of replication ID {stream}, the data of {one} has the checksum {data}, but \
+                     that of {other} had {first}{part}."
+                ),
+            };
             Violation::new(&DESCRIPTION, vec![by, place], text).with(difference)
         };
         let located = locate(by, place, gap, scene);
@@ -125,7 +139,9 @@ impl EqualData {
                 }
             }
             None if before == Some((gap, false)) => (),
-            None => findings.report(scene, violation("", Difference::Somewhere(at_ns))),
+            None => {
+                findings.report(scene, violation(&format!("; {SLOTS_UNKNOWN}"), Difference::Somewhere(at_ns)))
+            }
         }
     }
 
@@ -227,6 +243,18 @@ mod tests {
         bench.event(3, mark(200, 3));
         bench.event(3, mark(200, 3));
         assert_eq!(bench.known("S14"), [None]);
+    }
+
+    #[test]
+    fn a_node_that_differs_from_itself_has_changed_without_a_write() {
+        let mut bench = CheckBench::new(3, 3);
+        bench.advance(2_580_000_000);
+        bench.event(0, mark(100, 1));
+        bench.advance(20_000_000);
+        bench.event(0, mark(100, 2));
+        let text = &bench.findings.iter().find(|finding| finding.id == "S14").expect("it is found").text;
+        assert!(text.contains("has changed since T+02.580s without a replicated write"), "{text}");
+        assert!(text.contains(SLOTS_UNKNOWN), "{text}");
     }
 
     #[test]

@@ -102,10 +102,13 @@ impl GateReport<'_> {
             let (kind, message) = (change.kind.word().to_owned(), title(change));
             let details = self.details(change, true).join("\n");
             match change.kind {
-                ChangeKind::Cure => {
-                    Check { warning: Some(message), ..check(format!("cured: {}", change.mark)) }
-                }
+                ChangeKind::Cure => Check {
+                    title: Some(format!("cured: {}", change.mark.title())),
+                    warning: Some(message),
+                    ..check(format!("cured: {}", change.mark))
+                },
                 _ => Check {
+                    title: Some(change.mark.title()),
                     failure: Some(FailedCheck { kind, message, details }),
                     ..check(change.mark.to_string())
                 },
@@ -289,9 +292,22 @@ impl GateReport<'_> {
         } else if conclusion.is_mostly_blind {
             format!("{none} most seeds ended in an error or without a verdict; see one with `rcsim run`")
         } else if !conclusion.is_settled {
-            format!("{none} the gate did not come to its end")
+            format!("{none} {}", self.why_unfinished())
         } else {
             format!("no regression in {pairs}")
+        }
+    }
+
+    fn why_unfinished(&self) -> String {
+        match self.gated.swept.stop {
+            SweepStop::PartsMissing => {
+                let missing = self.definition.seeds.count().saturating_sub(self.gated.swept.tally.runs);
+                let seeds = counted_with_commas(missing, "seed");
+                format!("a shard is missing or unfinished, so the merge lacks {seeds}")
+            }
+            SweepStop::Interrupted => "the gate was interrupted".to_owned(),
+            SweepStop::Budget => "a pair of runs or a trial did not finish within the budget".to_owned(),
+            SweepStop::Complete => "the gate stopped before the end of its trials".to_owned(),
         }
     }
 

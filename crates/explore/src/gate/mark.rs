@@ -5,7 +5,7 @@ use std::fmt;
 
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary, Verdict};
-use rcsim_runner::REPLY_ID;
+use rcsim_runner::{REPLY_ID, SLOTS_UNKNOWN};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
@@ -13,15 +13,13 @@ use super::{contracts, setbacks};
 use crate::compare::RunFigures;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
 use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
-use crate::signature::Cause;
+use crate::signature::{CRASHED, Cause, signature_title};
 
 /// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
 /// alone vary by half a second.
 const OUTAGE_MARGIN_US: u64 = 1_000_000;
 /// The invariant that a crash violates.
 const NO_CRASH: &str = "S21";
-/// The signature of a crash begins with this.
-const CRASHED: &str = "N crashed: ";
 
 /// One of the two builds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -109,6 +107,19 @@ impl Mark {
     /// The kind in a word, such as `crash` or `loss`.
     pub fn kind(&self) -> &'static str {
         Kind::WORDS.iter().find(|(kind, _)| *kind == self.kind).map_or("", |(_, word)| word)
+    }
+
+    /// The mark for a heading, without the placeholders of a finding's text.
+    pub fn title(&self) -> String {
+        match self.kind {
+            Kind::Crash | Kind::Finding | Kind::Expectation | Kind::Weakness => signature_title(&self.name),
+            _ => self.to_string(),
+        }
+    }
+
+    /// Whether it is a finding that cannot say where the data differ.
+    pub(super) fn is_unlocated(&self) -> bool {
+        self.name.contains(SLOTS_UNKNOWN)
     }
 
     /// Whether it is a failure that a sound server never shows.

@@ -97,11 +97,15 @@ impl Pair {
         is_in_reach && self.of(side).has_same(cause) && self.has_alone(side, cause)
     }
 
-    /// The marks of which the pair accuses this side, the gravest first.
+    /// The marks of which the pair accuses this side, the gravest first. The first that a trial confirms is reported, so a
+    /// finding that says where the data differ comes before one that cannot.
     pub(super) fn suspects(&self, side: Side) -> Vec<Mark> {
         let run = self.of(side);
         let mut marks: Vec<Mark> = run.marks.keys().cloned().chain(run.relative_marks()).collect();
-        marks.shared_sort_by_key(Mark::clone);
+        let has_better = |mark: &Mark| {
+            mark.is_unlocated() && run.marks.keys().any(|own| own.resembles(mark) && !own.is_unlocated())
+        };
+        marks.shared_sort_by_key(|mark| (mark.kind, has_better(mark), mark.clone()));
         marks.retain(|mark| self.accuses(side, mark));
         marks
     }
@@ -197,5 +201,14 @@ mod tests {
             let pair = Pair::new(with("full syncs"), with(of_base));
             assert_eq!(pair.accuses(Side::Patched, &full_syncs), expected, "{of_base}");
         }
+    }
+
+    #[test]
+    fn a_finding_that_says_where_the_data_differ_is_tried_first() {
+        let names = [format!("S14: a; {}.", rcsim_runner::SLOTS_UNKNOWN), "S14: a; they differ.".to_owned()];
+        let [unlocated, located] = names.map(|name| Mark::new(Kind::Finding, name));
+        let marks = [&unlocated, &located].map(|mark| (mark.clone(), String::new())).into();
+        let pair = Pair::new(Shown { marks, ..Shown::default() }, Shown::default());
+        assert_eq!(pair.suspects(Side::Patched), [located, unlocated]);
     }
 }

@@ -8,6 +8,7 @@ use rcsim_engine::Streams;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{FindingKind, Verdict};
 use rcsim_protocol::{Command, Reply, Rule, RuleSet};
+use rcsim_report::checks::{annotations, junit};
 use rcsim_report::{Interest, Plain};
 use rcsim_runner::Servers;
 
@@ -88,6 +89,17 @@ fn told(conclusion: &Conclusion) -> String {
     let changes =
         conclusion.changes.iter().map(|it| format!("; {} {} in {}", it.kind.word(), it.mark, it.seed));
     conclusion.ended.name().to_owned() + &changes.collect::<String>()
+}
+
+fn report_of<'a>(definition: &'a SweepDefinition, gated: &'a Gated) -> GateReport<'a> {
+    GateReport {
+        definition,
+        gated,
+        of_change: &|_, _| String::new(),
+        of_seed: &|_, _| String::new(),
+        has_files: false,
+        again: String::new(),
+    }
 }
 
 const CRASH: (Kind, &str) = (Kind::Crash, "S21: crash");
@@ -185,6 +197,16 @@ fn a_violation_that_the_base_shares_hides_no_second_one() {
         _ => violating(0),
     };
     assert_eq!(told(&run(2, &rare_on_both).0), "passed");
+}
+
+#[test]
+fn an_annotation_names_the_invariant_and_a_junit_test_keeps_its_signature() {
+    let shows = |side, _, _| showing(&[((Kind::Finding, "S14: N has #"), side == Side::Patched)]);
+    let definition = definition(1);
+    let (gated, _) = try_run(&gate_of(&definition), &ONE_JOB, None, &shows).expect("it runs");
+    let checks = report_of(&definition, &gated).checks(None);
+    assert!(annotations(&checks).starts_with("::error title=regression%3A S14 (replication prefix)::"));
+    assert!(junit("x", &checks).contains(r#" name="S14: N has #""#));
 }
 
 /// Invented results, but the pair of this seed is aborted, as one that hangs until the time is up.
@@ -334,14 +356,7 @@ fn a_changed_reply_passes_but_is_reported_and_makes_the_runs_differ() {
     };
     let definition = definition(2);
     let (gated, _) = try_run(&gate_of(&definition), &ONE_JOB, None, &shows).expect("it runs");
-    let report = GateReport {
-        definition: &definition,
-        gated: &gated,
-        of_change: &|_, _| String::new(),
-        of_seed: &|_, _| String::new(),
-        has_files: false,
-        again: String::new(),
-    };
+    let report = report_of(&definition, &gated);
     let verdict = "verdict: passed (exit code 0): no regression in 2 pairs of runs; the patch changes replies to 1 command";
     assert!(report.verdict_line(&Plain).starts_with(verdict), "{}", report.verdict_line(&Plain));
     assert!(report.human(None, &Plain).contains("GET in 2 runs"));
@@ -499,11 +514,14 @@ fn merged_shards_have_the_changes_of_the_whole_and_a_missing_shard_does_not_pass
         let parts: Vec<PathBuf> = shards.iter().map(part).collect();
         let (mut whole, _, swept) =
             crate::merge(&parts, &scratch.0.join(name)).expect("they belong together");
-        told(&merge(&parts, &mut whole, swept).expect("they are gates").conclusion)
+        merge(&parts, &mut whole, swept).expect("they are gates")
     };
-    assert_eq!(merged("mixed", &["2/2", "1/2"], &mixed), MIXED);
-    assert_eq!(merged("all", &["1/2", "2/2"], &reshuffled), "passed");
-    assert_eq!(merged("half", &["1/2"], &reshuffled), "unknown");
+    assert_eq!(told(&merged("mixed", &["2/2", "1/2"], &mixed).conclusion), MIXED);
+    assert_eq!(told(&merged("all", &["1/2", "2/2"], &reshuffled).conclusion), "passed");
+    let half = merged("half", &["1/2"], &reshuffled);
+    assert_eq!(told(&half.conclusion), "unknown");
+    let verdict = report_of(&definition(100), &half).verdict_line(&Plain);
+    assert!(verdict.contains("a shard is missing or unfinished, so the merge lacks 50 seeds"), "{verdict}");
 }
 
 /// The model, whose patch switches a safeguard off.
