@@ -25,12 +25,13 @@ pub enum Check {
     Redirects,
     CleanErrors,
     HealthyShards,
+    Reconnects,
     NoStorm,
     NoLeak,
 }
 
 /// Each with its name, and with what usually helps unless the adapter knows better.
-const CHECKS: [(Check, &str, &str); 10] = [
+const CHECKS: [(Check, &str, &str); 11] = [
     (Check::RightReplies, "right-replies", "close a connection after a timeout instead of using it again"),
     (Check::RunsOnce, "runs-once", "switch off retries for writes, or send only writes that may be repeated"),
     (Check::StaysAlive, "stays-alive", "handle the client's error events"),
@@ -47,6 +48,7 @@ const CHECKS: [(Check, &str, &str); 10] = [
         "healthy-shards",
         "do not demand full slot coverage, and keep the map while fetching it",
     ),
+    (Check::Reconnects, "reconnects", "check a connection before using it, and replace it if it is closed"),
     (Check::NoStorm, "no-storm", "use a backoff between retries, and limit refreshes of the slot map"),
     (Check::NoLeak, "no-leak", "close the connections that a refresh of the slot map replaces"),
 ];

@@ -238,18 +238,25 @@ impl Trial<'_> {
         if self.test.workload == Workload::BlockingReads {
             self.session.pass(BEFORE_STEP)?;
         }
-        // A request in flight would take the client's path for a broken connection, instead of that for a failed connect.
-        if step.symptom == Symptom::NoConnect && self.session.is_busy {
-            self.session.rest(UNTIL_IDLE)?;
-            self.session.is_busy = true;
-        }
+        let was_idle = self.rest_before(step)?;
         let is_seamless = step.service == Service::Seamless;
         self.is_pristine &= is_seamless;
         let open_slot = (step.symptom == Symptom::OpenSlot).then_some(self.target);
-        self.session.traffic.set_rules(Rules { is_seamless, is_pristine: self.is_pristine, open_slot });
+        self.session.traffic.set_rules(Rules {
+            is_seamless,
+            is_pristine: self.is_pristine,
+            open_slot,
+            was_idle,
+        });
         let (start, load, requests) = (Instant::now(), self.load(), self.session.traffic.requests);
         self.session.log.tell(step.says.clone());
         self.session.give(&step.orders)?;
+        if was_idle {
+            self.session.log.tell(format!("  the client is idle for {}", seconds(OUTAGE)));
+            self.session.is_busy = false;
+            self.session.pass(OUTAGE)?;
+            self.session.is_busy = true;
+        }
         self.client.update_leftovers(&self.session);
         self.session.traffic.start_count();
         let ending = match step.service {
@@ -268,6 +275,20 @@ impl Trial<'_> {
         let storm = load.storm(self.session.traffic.requests - requests, start.elapsed());
         storm.into_iter().for_each(|finding| log.find(finding));
         ending
+    }
+
+    /// Lets the requests end before a fault that is meant for idle connections, because one in flight would take the
+    /// client's path for a broken connection. Returns whether the step leaves no reason for a later request to fail.
+    fn rest_before(&mut self, step: &Step) -> Result<bool, Stop> {
+        let is_judged = step.symptom == Symptom::IdleClose
+            && self.is_pristine
+            && self.test.workload.has_only_quick_requests();
+        if !self.session.is_busy || !(is_judged || step.symptom == Symptom::NoConnect) {
+            return Ok(false);
+        }
+        let is_idle = self.session.rest(UNTIL_IDLE)?;
+        self.session.is_busy = true;
+        Ok(is_judged && is_idle)
     }
 
     /// A step of `new-clients`: closes the client and creates another, which must work if the cluster does.

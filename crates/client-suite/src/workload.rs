@@ -83,6 +83,12 @@ impl Workload {
         matches!(self, Workload::PubSub | Workload::ShardedPubSub | Workload::Mixed)
     }
 
+    /// Whether one client makes requests that each go to the node of a key, and are answered at once.
+    pub(crate) fn has_only_quick_requests(self) -> bool {
+        !self.subscribes()
+            && !matches!(self, Workload::BlockingReads | Workload::Scans | Workload::NewClients)
+    }
+
     /// Whether it fits a situation.
     pub(crate) fn meets(self, situation: &Situation) -> bool {
         match situation.needs {

@@ -110,6 +110,8 @@ pub enum Symptom {
     OutageStage,
     /// Connections are closed, and attempts to connect get no answer.
     NoConnect,
+    /// Connections are closed while they are not in use, as by a server's `timeout`.
+    IdleClose,
 }
 
 impl Situation {

@@ -36,6 +36,9 @@ pub(super) struct Rules {
     pub(super) is_pristine: bool,
     /// The tag of a half-moved slot. Its keys may be on a master without slots, which a scan need not visit.
     pub(super) open_slot: Option<&'static str>,
+    /// The step only closed connections, a while before any request. An application with little traffic meets that at each
+    /// request, if its servers have a `timeout`.
+    pub(super) was_idle: bool,
 }
 
 /// One thread of the application.
@@ -261,6 +264,10 @@ impl Traffic {
         };
         if let Some(error) = &error {
             log.error(title, error);
+            if self.rules.was_idle && !may_have_timed_out {
+                let text = format!("{title} failed although only idle connections had been closed: {error}");
+                log.find(Finding::failure(Check::Reconnects, text));
+            }
         }
         if error.is_some() || is_refused {
             self.failed.push((id, title.clone()));
@@ -485,15 +492,33 @@ mod tests {
 
     /// The checks that fail if a write in a seamless step ends with this result after so many milliseconds.
     fn failures_after(milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
+        failures_under(
+            Rules { is_seamless: true, is_pristine: true, ..Rules::default() },
+            milliseconds,
+            result,
+        )
+    }
+
+    fn failures_under(rules: Rules, milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
         let line = r#"{"client": "c", "version": "1", "workloads": ["commands"], "resends": true}"#;
         let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(line).expect("a greeting"));
-        traffic.set_rules(Rules { is_seamless: true, is_pristine: true, open_slot: None });
+        traffic.set_rules(rules);
+        let is_seamless = rules.is_seamless;
         let (request, sent, mut log) =
             (Request::new(Workload::Commands, &["{b}"], 7, 1), Instant::now(), Log::new());
         traffic.lanes[0].pending =
-            Some(Pending { id: 7, request, sent, count: 0, is_seamless: true, push_at: Duration::ZERO });
+            Some(Pending { id: 7, request, sent, count: 0, is_seamless, push_at: Duration::ZERO });
         traffic.note_answer(7, result, sent + Duration::from_millis(milliseconds), &mut log);
         log.finish().1.iter().filter(|it| it.is_failure).map(|it| it.check).collect()
+    }
+
+    #[test]
+    fn a_closed_connection_excuses_an_error_unless_it_was_idle_and_then_only_a_timeout_does() {
+        let failures = |was_idle, milliseconds| {
+            failures_under(Rules { was_idle, ..Rules::default() }, milliseconds, Err("closed".to_owned()))
+        };
+        assert_eq!(failures(true, 479), [Check::Reconnects]);
+        assert!(failures(true, 480).is_empty() && failures(false, 0).is_empty());
     }
 
     #[test]

@@ -100,6 +100,13 @@ class ReusesAfterTimeout(Pool):
         return True
 
 
+class UsesClosedConnection(Pool):
+    """Does not look whether the node has closed an idle connection."""
+
+    def _is_usable(self, idle: Connection) -> bool:
+        return True
+
+
 class RepliesInNodeOrder(Client):
     """Returns the replies of a pipeline node by node."""
 
@@ -366,6 +373,7 @@ DEFECTS = {
     "no-asking": NoAsking,
     "transaction-not-redirected": TransactionNotRedirected,
     "reuses-after-timeout": client_with(pool_type=ReusesAfterTimeout),
+    "uses-closed-connection": client_with(pool_type=UsesClosedConnection),
     "replies-in-node-order": RepliesInNodeOrder,
     "resends-writes": ResendsWrites,
     "resends-pipeline": ResendsPipeline,

@@ -16,12 +16,9 @@ pub(super) fn too_many_clients(script: &mut Script) -> Written {
 }
 
 pub(super) fn closed(script: &mut Script, verb: &str, option: &str) -> Written {
-    for _ in 0..3 {
-        script.step(
-            Full,
-            format!("all nodes {verb} their connections"),
-            format!("kill-connections all{option}"),
-        );
+    for symptom in [Symptom::IdleClose, Symptom::Usual, Symptom::Usual] {
+        let says = format!("all nodes {verb} their connections");
+        script.step(Full, says, format!("kill-connections all{option}")).with(symptom);
     }
     Ok(())
 }
