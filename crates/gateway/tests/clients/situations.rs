@@ -146,6 +146,21 @@ fn at_the_fifth_slow_move_the_new_owner_sends_one_subscriber_back() {
     assert_eq!(detours, 1);
 }
 
+#[test]
+fn a_shard_that_returns_to_a_cluster_that_was_down_refuses_one_subscriber() {
+    let (stage, mut refusals) = (Stage::new(), 0);
+    let look = |says: &str, _| {
+        if says.ends_with("refuses the first SSUBSCRIBE") {
+            refusals += 1;
+            let mut client = stage.client("n1");
+            assert!(client.ask("SSUBSCRIBE {b}:news").starts_with("-CLUSTERDOWN"));
+            assert!(client.ask("SSUBSCRIBE {b}:news").contains("ssubscribe"));
+        }
+    };
+    stage.0.situation("cluster-down", "b", look).expect("it applies");
+    assert_eq!(refusals, 1);
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));

@@ -1,5 +1,7 @@
 //! Situations in which a client can reach no node, or none of a shard.
 
+use serde_json::json;
+
 use super::Written;
 use crate::gateway::CLIENTS_NAME;
 use crate::situation::Service::{Full, None as NoService, Partial};
@@ -92,8 +94,22 @@ fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
     script
         .step(service, format!("the shard of {} is killed, and {result}", script.master), fault)
         .with(symptom);
-    script.step(Full, "the shard starts again".to_owned(), repair);
+    if needs_coverage {
+        return_with_refusal(script, &repair);
+    } else {
+        script.step(Full, "the shard starts again".to_owned(), repair);
+    }
     Ok(())
+}
+
+/// Without `cluster-allow-pubsubshard-when-down`, a master refuses SSUBSCRIBE for two seconds after its start, and the map
+/// does not change when that ends. The reply is injected, because a step skips those seconds.
+fn return_with_refusal(script: &mut Script, repair: &str) {
+    let (master, reply) = (script.master.clone(), "-CLUSTERDOWN The cluster is down");
+    let refuse = |count: u32| json!({ "when": { "command": "SSUBSCRIBE" }, "node": master, "count": count, "reply": reply });
+    let says = format!("the shard starts again, and {master} refuses the first SSUBSCRIBE");
+    script.step(Full, says, format!("{}\n{repair}", refuse(1)));
+    script.step(Full, "the shard replies as usual".to_owned(), refuse(0).to_string());
 }
 
 pub(super) fn client_cut_off(script: &mut Script) -> Written {
