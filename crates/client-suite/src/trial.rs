@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 pub use cluster::{OpenCluster, default_cluster};
 use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
 
-use crate::adapter::Adapter;
+use crate::adapter::{Adapter, shortened};
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
 use client::Client;
 use cluster::Cluster;
@@ -74,7 +74,7 @@ pub(crate) fn run(
     };
     let mut process = adapter.take().expect("the caller has started an adapter");
     let late = std::mem::take(&mut process.last_messages);
-    let traffic = Traffic::new(test.workload, conditions.greeting).after(process.last_number(), late);
+    let traffic = traffic_for(test, conditions.greeting).after(process.last_number(), late);
     let is_reused = process.is_used();
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
     let mut trial = Trial {
@@ -416,7 +416,7 @@ impl Trial<'_> {
 
     fn trouble(&self, lane: &Lane, limit: Duration) -> String {
         match self.test.workload.subscribes() {
-            true => format!("no messages arrive on {}", lane.channel),
+            true => format!("no messages arrive on {}", shortened(&lane.channel)),
             false => lane.trouble(limit),
         }
     }
@@ -428,6 +428,15 @@ impl Trial<'_> {
     fn load(&self) -> Load {
         Load::of(&self.session.cluster.activity())
     }
+}
+
+/// For a subscriber, `connections-reset` would otherwise add little to `connections-killed`.
+fn traffic_for(test: &Test, greeting: &Greeting) -> Traffic {
+    let mut traffic = Traffic::new(test.workload, greeting);
+    if test.situations.iter().any(|it| it.name == "connections-reset") {
+        traffic.lengthen_channel();
+    }
+    traffic
 }
 
 /// How long a fault is kept for a client with this timeout, and how much longer if a storm may be beginning.
@@ -454,6 +463,18 @@ mod tests {
         for symptom in [Symptom::Usual, Symptom::Silence, Symptom::NoConnect, Symptom::LongOutage] {
             assert_eq!(fault_times(symptom, TIMEOUT).1, STORM_TIME, "{symptom:?}");
         }
+    }
+
+    #[test]
+    fn only_reset_connections_have_a_subscription_that_exceeds_a_write_buffer() {
+        let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
+        let greeting = greeting.expect("a greeting");
+        let is_long = |name: &str| {
+            let situations = vec![Situation::named(name).expect("a situation")];
+            let traffic = traffic_for(&Test { situations, workload: Workload::PubSub }, &greeting);
+            traffic.subscriptions()[0].to_string().len() > 16 * 1024
+        };
+        assert_eq!(["connections-killed", "connections-reset"].map(is_long), [false, true]);
     }
 
     #[test]

@@ -12,6 +12,7 @@ use super::request::{Answer, Request, names_redirect};
 use super::session::{Session, Stop};
 use super::traffic::Lane;
 use super::{STORM_TIME, Trial, load};
+use crate::adapter::shortened;
 use crate::baseline::excused;
 use crate::{Check, Finding, Workload};
 
@@ -59,7 +60,7 @@ impl Trial<'_> {
             }
             let load = self.load().since(&before);
             let channel = |is_it: fn(&&Lane) -> bool| {
-                self.session.traffic.lanes.iter().find(is_it).map(|lane| &lane.channel)
+                self.session.traffic.lanes.iter().find(is_it).map(|lane| shortened(&lane.channel))
             };
             lasting = Some(if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
                 Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))

@@ -15,7 +15,7 @@ use super::log::Log;
 use super::mistake;
 use super::progress::Progress;
 use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, names_redirect, new_key};
-use crate::adapter::Adapter;
+use crate::adapter::{Adapter, shortened};
 use crate::{Check, Finding, Greeting, Workload};
 
 /// A lane begins a request, or has a message published, at most this often.
@@ -26,6 +26,8 @@ const PUSH_DELAY: Duration = Duration::from_millis(60);
 const TIMEOUT: Duration = Duration::from_millis(500);
 /// An event loop starts its timers from the time at which its turn began, so they can fire a little early.
 const TIMER_ERROR: Duration = Duration::from_millis(20);
+/// More than the 16 KiB of many clients' write buffers. Twice as much still fits an adapter's line buffer of 64 KiB.
+const LONG_NAME_BYTES: usize = 20_000;
 
 /// How strictly answers are judged in a step.
 #[derive(Clone, Copy, Debug, Default)]
@@ -146,6 +148,11 @@ impl Traffic {
     /// the messages `late`.
     pub(super) fn after(self, earlier: u64, late: Vec<String>) -> Traffic {
         Traffic { earlier, late, ..self }
+    }
+
+    /// Gives the first channel a name that takes as many bytes to subscribe to as hundreds of channels do.
+    pub(super) fn lengthen_channel(&mut self) {
+        self.lanes[0].channel.push_str(&"-".repeat(LONG_NAME_BYTES));
     }
 
     /// The timeout that the client is given.
@@ -305,6 +312,7 @@ impl Traffic {
             // A starved thread of a correct adapter can be this late, but the old client may also still be running.
             return match self.has_worked {
                 true => {
+                    let message = shortened(message);
                     Err(format!("the message \"{message}\" of the previous test has arrived in this one"))
                 }
                 false => Ok(()),
@@ -312,8 +320,9 @@ impl Traffic {
         }
         let Some((lane, number)) = lane.zip(number).filter(|_| !is_old) else {
             let text = format!(
-                "the message \"{}\" arrived on the channel {channel}{}",
-                crate::adapter::shortened(message),
+                "the message \"{}\" arrived on the channel {}{}",
+                shortened(message),
+                shortened(channel),
                 if is_old { ", but this test has not published it" } else { "" }
             );
             log.find(Finding::failure(Check::RightReplies, text));
