@@ -20,6 +20,8 @@ use crate::control::Started;
 const STAND_IN: &str = "RCSIM-INJECTED";
 /// The error for EXEC with an argument, which stands in for EXEC because it ends the transaction.
 const EXEC_REJECTION: &str = "wrong number of arguments for 'exec'";
+/// The keys of an order that injects a reply.
+const KEYS: [&str; 5] = ["when", "reply", "node", "count", "only-open"];
 
 /// The replies that wait for a command, and those whose stand-in is in flight.
 #[derive(Debug, Default)]
@@ -33,6 +35,8 @@ pub(crate) struct Injections {
 struct Injection {
     /// `None` for any node.
     node: Option<Place>,
+    /// `None` for any connection, also a later one.
+    connections: Option<Vec<u32>>,
     filter: CommandFilter,
     /// The number of matching commands that are still let through, and of those that get the reply afterwards.
     skipped: u64,
@@ -53,14 +57,16 @@ impl Gateway {
         let (filter, nth) =
             CommandFilter::of(order)?.ok_or("\"reply\" needs a \"when\" with a \"command\"")?;
         let mut keys = order.as_object().into_iter().flat_map(|keys| keys.keys());
-        if let Some(other) = keys.find(|key| !["when", "reply", "node", "count"].contains(&key.as_str())) {
+        if let Some(other) = keys.find(|key| !KEYS.contains(&key.as_str())) {
             return Err(format!(
-                "\"{other}\" cannot be combined with \"reply\"; only \"node\" and \"count\" can"
+                "\"{other}\" cannot be combined with \"reply\"; only \"node\", \"count\" and \"only-open\" can"
             ));
         }
         let reply = InjectedReply::of(order["reply"].as_str().ok_or("\"reply\" must be text")?)?;
         let count =
             order.get("count").map_or(Some(1), Value::as_u64).ok_or("the count must be a whole number")?;
+        let only_open = order.get("only-open").map_or(Some(false), Value::as_bool);
+        let only_open = only_open.ok_or("\"only-open\" must be true or false")?;
         let nodes = match order.get("node") {
             Some(target) => self
                 .places_of(&[target.as_str().ok_or("\"node\" must be text")?])?
@@ -76,8 +82,16 @@ impl Gateway {
             self.injections.waiting.retain(|it| !nodes.contains(&it.node));
             return Ok(Started::default());
         }
-        let injection =
-            |node| Injection { node, filter: filter.clone(), skipped: nth - 1, count, reply: reply.clone() };
+        let connections: Option<Vec<u32>> =
+            only_open.then(|| self.clients.of_nodes().map(|(connection, _)| connection).collect());
+        let injection = |node| Injection {
+            node,
+            connections: connections.clone(),
+            filter: filter.clone(),
+            skipped: nth - 1,
+            count,
+            reply: reply.clone(),
+        };
         self.injections.waiting.extend(nodes.into_iter().map(injection));
         Ok(Started::default())
     }
@@ -107,7 +121,7 @@ impl Injections {
             if self.waiting.is_empty() {
                 break;
             }
-            let Some(reply) = self.take_reply_to(command, node) else { continue };
+            let Some(reply) = self.take_reply_to(command, connection, node) else { continue };
             self.in_flight.entry(connection).or_default().push_back(reply);
             lapsed += reply_count(command) - 1;
             *command = if command.is(0, "EXEC") {
@@ -120,10 +134,11 @@ impl Injections {
     }
 
     /// Counts a command towards the waiting injections, of which the oldest that is due gets it.
-    fn take_reply_to(&mut self, command: &Command, node: Place) -> Option<InjectedReply> {
+    fn take_reply_to(&mut self, command: &Command, connection: u32, node: Place) -> Option<InjectedReply> {
         let mut reply = None;
         for it in &mut self.waiting {
-            if it.node.is_some_and(|other| other != node) || !it.filter.selects(command) {
+            let is_later = it.connections.as_ref().is_some_and(|open| !open.contains(&connection));
+            if is_later || it.node.is_some_and(|other| other != node) || !it.filter.selects(command) {
                 continue;
             }
             if it.skipped > 0 {

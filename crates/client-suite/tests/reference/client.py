@@ -165,6 +165,8 @@ class Client:
             job.done = True
         elif errors[0].code in REDIRECTS:
             job.node, job.asking = self._topology.follow(errors[0], node), errors[0].code == "ASK"
+            if job.node == node:  # the address leads to another node by now
+                self._pool.renew(node)
         else:
             self._fail([job], errors[0], may_have_run=False)
 

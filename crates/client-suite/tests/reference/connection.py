@@ -137,6 +137,11 @@ class Pool:
             if error:
                 self._close_idle([idle for idle in self._idle if idle.address == connection.address])
 
+    def renew(self, address: Address) -> None:
+        """Closes the idle connections to an address."""
+        with self._lock:
+            self._close_idle([idle for idle in self._idle if idle.address == address])
+
     def keep_only(self, addresses: set[Address]) -> None:
         """Closes the idle connections to all other nodes."""
         with self._lock:

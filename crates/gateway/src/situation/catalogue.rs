@@ -48,6 +48,8 @@ pub(super) static ALL: &[Situation] = &[
         .with_seeds(Seeds::SeedPort),
     situation("new-address", "a master restarts at a new address", addresses::new_address),
     situation("address-reused", "another master takes over a master's old address", addresses::address_reused),
+    situation("address-repointed", "an address leads to a new master, and the old one redirects to it", addresses::address_repointed)
+        .needing(Needs::Writes),
     situation("all-addresses-change", "only the seed address stays valid", addresses::all_addresses_change)
         .with_seeds(Seeds::SeedPort),
 

@@ -161,6 +161,22 @@ fn a_shard_that_returns_to_a_cluster_that_was_down_refuses_one_subscriber() {
     assert_eq!(refusals, 1);
 }
 
+#[test]
+fn a_repointed_address_redirects_only_old_connections_to_itself() {
+    let (stage, mut step) = (Stage::new(), 0);
+    let mut old = stage.client("n1");
+    assert_eq!(old.ask("INCR {b}:count"), "1");
+    let look = |_: &str, _| {
+        step += 1;
+        if step == 1 {
+            assert_eq!(old.ask("INCR {b}:count"), format!("-MOVED 3300 {}", stage.address("n1")));
+            assert_eq!(stage.client("n1").ask("INCR {b}:count"), "2");
+        }
+    };
+    stage.0.situation("address-repointed", "b", look).expect("it applies");
+    assert!(old.read_reply().is_none());
+}
+
 fn default_cluster_with_aof() -> Scenario {
     let mut scenario = default_cluster();
     scenario.cluster.settings.push(("appendonly".to_owned(), "yes".to_owned()));

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::Written;
-use super::slots::{move_in_halves, slot_half_moved};
+use super::slots::{move_in_halves, prefix_of_slot, slot_half_moved};
 use crate::gateway::CLIENTS_NAME;
 use crate::situation::Service::{Full, Partial};
 use crate::situation::Symptom;
@@ -40,6 +40,20 @@ pub(super) fn address_reused(script: &mut Script) -> Written {
         format!("{master} restarts at a new address, and {other} at the old one of {master}"),
         orders,
     );
+    Ok(())
+}
+
+/// After a failover behind a host name or a virtual IP address, the old connections still lead to the former master, which
+/// redirects them to the address that they were opened to. That reply is injected, because a port leads to only one node.
+pub(super) fn address_repointed(script: &mut Script) -> Written {
+    let Some(prefix) = prefix_of_slot(&script.key) else { return new_address(script) };
+    let (master, when) = (script.master.clone(), json!({ "command": "*", "key-prefix": prefix }));
+    let reply = format!("-MOVED {} {}", script.slot, script.endpoint);
+    let redirect = |count: u32| json!({ "when": when, "node": master, "count": count, "reply": reply, "only-open": true });
+    let says = format!("the old connections to {master} get MOVED with its own address, and new ones work");
+    script.step(Full, says, redirect(u32::MAX).to_string());
+    let says = format!("{master} closes its connections");
+    script.step(Full, says, format!("kill-connections {master}\n{}", redirect(0)));
     Ok(())
 }
 

@@ -36,7 +36,7 @@ pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
 
 /// A beginning that puts any name into the slot of this key: its hash tag in braces. Without a tag, a key that is empty or
 /// contains `}` has none.
-fn prefix_of_slot(key: &str) -> Option<String> {
+pub(super) fn prefix_of_slot(key: &str) -> Option<String> {
     let tag = hash_tag(key.as_bytes());
     let prefix = format!("{{{}}}", String::from_utf8_lossy(tag));
     (hash_tag(prefix.as_bytes()) == tag).then_some(prefix)
