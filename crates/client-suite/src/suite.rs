@@ -161,7 +161,21 @@ impl Selection {
         let table = rows.iter().flat_map(|situations| {
             workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
         });
-        table.filter(|test| test.situations.iter().all(|it| test.workload.meets(it))).collect()
+        let is_wanted = |test: &Test| !self.situations.is_empty() || !repeats_another(test);
+        table
+            .filter(|test| test.situations.iter().all(|it| test.workload.meets(it)) && is_wanted(test))
+            .collect()
+    }
+}
+
+/// Whether a test adds too little to run unless its situation is chosen. To a client, `forced-failover` looks like
+/// `takeover`. And `only-seed-dies` is `master-crashes` with other seeds, which all kinds of request use alike.
+fn repeats_another(test: &Test) -> bool {
+    let is_plain = test.workload == Workload::Commands;
+    match test.situation_name().as_str() {
+        "forced-failover" => !is_plain,
+        "only-seed-dies" => !is_plain && !test.workload.subscribes(),
+        _ => false,
     }
 }
 
@@ -356,6 +370,17 @@ mod tests {
         for workload in [Workload::PubSub, Workload::Scans] {
             assert!(names(&Selection { workloads: vec![workload], ..selection.clone() }, "").is_err());
         }
+    }
+
+    #[test]
+    fn a_test_that_repeats_another_runs_only_if_its_situation_is_chosen() {
+        let situations = vec![vec![Situation::named("only-seed-dies").expect("a situation")]];
+        let runs = |selection: Selection| {
+            let names = names(&selection, "").expect("tests");
+            ["scripts", "pub-sub"].map(|workload| names.contains(&format!("only-seed-dies {workload}")))
+        };
+        assert_eq!(runs(Selection::default()), [false, true]);
+        assert_eq!(runs(Selection { situations, ..Selection::default() }), [true, true]);
     }
 
     #[test]
