@@ -283,7 +283,8 @@ impl Trial<'_> {
         let is_judged = step.symptom == Symptom::IdleClose
             && self.is_pristine
             && self.test.workload.has_only_quick_requests();
-        if !self.session.is_busy || !(is_judged || step.symptom == Symptom::NoConnect) {
+        let needs_rest = is_judged || step.symptom == Symptom::NoConnect;
+        if !(needs_rest && self.session.is_busy) {
             return Ok(false);
         }
         let is_idle = self.session.rest(UNTIL_IDLE)?;

@@ -49,7 +49,8 @@ pub(super) fn address_repointed(script: &mut Script) -> Written {
     let Some(prefix) = prefix_of_slot(&script.key) else { return new_address(script) };
     let (master, when) = (script.master.clone(), json!({ "command": "*", "key-prefix": prefix }));
     let reply = format!("-MOVED {} {}", script.slot, script.endpoint);
-    let redirect = |count: u32| json!({ "when": when, "node": master, "count": count, "reply": reply, "only-open": true });
+    let redirect =
+        |n: u32| json!({ "when": when, "node": master, "count": n, "reply": reply, "only-open": true });
     let says = format!("the old connections to {master} get MOVED with its own address, and new ones work");
     script.step(Full, says, redirect(u32::MAX).to_string());
     let says = format!("{master} closes its connections");

@@ -106,7 +106,8 @@ fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
 /// does not change when that ends. The reply is injected, because a step skips those seconds.
 fn return_with_refusal(script: &mut Script, repair: &str) {
     let (master, reply) = (script.master.clone(), "-CLUSTERDOWN The cluster is down");
-    let refuse = |count: u32| json!({ "when": { "command": "SSUBSCRIBE" }, "node": master, "count": count, "reply": reply });
+    let when = json!({ "command": "SSUBSCRIBE" });
+    let refuse = |count: u32| json!({ "when": when, "node": master, "count": count, "reply": reply });
     let says = format!("the shard starts again, and {master} refuses the first SSUBSCRIBE");
     script.step(Full, says, format!("{}\n{repair}", refuse(1)));
     script.step(Full, "the shard replies as usual".to_owned(), refuse(0).to_string());
