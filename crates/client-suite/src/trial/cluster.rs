@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use rcsim::{ExternalClient, Received};
 use rcsim_gateway::{Gateway, NodeActivity, Pace, Seeds, Situation, Step};
-use rcsim_protocol::{Command, Reply, key_slot};
-use rcsim_scenario::{Scenario, State};
+use rcsim_protocol::{Command, Reply};
+use rcsim_scenario::{Scenario, SlotRef, State, Target};
 use serde_json::{Value, json};
 
 use super::data::{TAGS, UNUSUAL_ENTRIES, stored_keys, unusual_entry, value_of};
@@ -103,10 +103,9 @@ impl Cluster {
         Ok(addresses.iter().map(|it| json!({ "host": it.ip().to_string(), "port": it.port() })).collect())
     }
 
-    /// The running master that has the slot of a tag.
+    /// The running master that has the slot of a tag: the one that `master-of:` selects in an order.
     pub(super) fn master_of(&self, tag: &str) -> Option<String> {
-        let (mut nodes, slot) = (self.gateway.simulation().nodes().into_iter(), key_slot(tag.as_bytes()));
-        nodes.find(|node| node.role == "master" && node.slots.contains(slot)).map(|node| node.name)
+        self.gateway.simulation().nodes_of(&Target::MasterOf(SlotRef::Key(tag.to_owned()))).pop()
     }
 
     /// The master of a running node's shard.

@@ -2,7 +2,8 @@
 
 use rcsim_observe::WorldView;
 use rcsim_observe::summary::NodeSummary;
-use rcsim_protocol::{Settings, Slot, key_slot};
+use rcsim_protocol::{Settings, Slot, SlotSet, key_slot};
+use rcsim_scenario::{SlotRef, Target};
 use serde_json::json;
 
 use super::{Service, Step, Symptom};
@@ -26,7 +27,7 @@ pub(super) struct Script {
     pub(super) new_node: String,
     /// Those of the master.
     pub(super) settings: Settings,
-    /// The nodes that run.
+    /// The nodes that run. A master that has been replaced has no slots here, even if it still claims them.
     nodes: Vec<NodeSummary>,
     steps: Vec<Step>,
 }
@@ -36,8 +37,13 @@ impl Script {
         let (simulation, slot) = (gateway.simulation(), key_slot(key.as_bytes()));
         let mut nodes = simulation.nodes();
         nodes.retain(|node| matches!(node.role, "master" | "replica"));
-        let master = nodes.iter().find(|node| node.role == "master" && node.slots.contains(slot));
-        let master = master.ok_or(format!("no running master has slot {slot}"))?.name.clone();
+        let master_of = |it: Slot| simulation.nodes_of(&Target::MasterOf(SlotRef::Slot(it.number()))).pop();
+        let master = master_of(slot).ok_or(format!("no running master has slot {slot}"))?;
+        for node in nodes.iter_mut().filter(|node| node.name != master) {
+            if !node.slots.runs().iter().any(|(first, _)| master_of(*first).as_ref() == Some(&node.name)) {
+                node.slots = SlotSet::empty();
+            }
+        }
         let world = simulation.look();
         let place = simulation.place(&master).map_err(|error| error.to_string())?;
         let endpoint = gateway.ports.announcement().endpoint(simulation.address_of(place).port());

@@ -51,6 +51,19 @@ fn a_cluster_without_replicas_has_no_failover() {
 }
 
 #[test]
+fn a_replaced_master_that_still_claims_its_slots_is_neither_hit_nor_given_a_slot() {
+    let stage = Stage::new();
+    // The key is on the largest shard, whose master would be the first choice for a move.
+    stage.play(&["partition n2", "until promoted"]);
+    for (name, says) in
+        [("master-restarts", "the master n5 shuts down"), ("slot-half-moved", "half moved to n")]
+    {
+        let steps = stage.order(&format!("situation {name} c"));
+        assert!(steps.contains(says) && !steps.contains("n2") && !steps.contains("to n5"), "{steps}");
+    }
+}
+
+#[test]
 fn a_test_gets_its_turn_after_each_step() {
     let cluster = gateway(&default_cluster()).into_background().expect("sockets work");
     let mut services = Vec::new();
