@@ -19,6 +19,8 @@ fn a_machine_that_is_off_or_cut_off_does_not_answer_and_a_dead_process_refuses()
         ("heal", None),
         ("cut from n1 to guests", Some(TimedOut)),
         ("heal", None),
+        (r#"{ "network": { "between": ["guests", "n1"], "loss": "100%" } }"#, Some(TimedOut)),
+        ("heal", None),
         ("pause n1", None),
         ("partition n1", Some(TimedOut)),
         ("crash n1", Some(TimedOut)),

@@ -73,7 +73,8 @@ impl Terminals {
     /// What would happen now if the client connected to a node.
     pub(crate) fn connect_outcome(&self, client: ExternalClient, place: Place, io: &Io) -> ConnectOutcome {
         let (own, node, network) = (self[client.0].host(), host_of(place), &io.network);
-        if !network.reaches(own, node) || !network.reaches(node, own) {
+        let is_open = |from, to| network.reaches(from, to) && !network.is_cut(from, to);
+        if !is_open(own, node) || !is_open(node, own) {
             ConnectOutcome::Unanswered
         } else if network.accepts(own, node, io.addresses.ports(place).client) {
             ConnectOutcome::Accepted
