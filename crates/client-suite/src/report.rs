@@ -9,6 +9,9 @@ use serde_json::{Value, json};
 use crate::finding::StoryLine;
 use crate::{Outcome, Results, Test, TestResult, Workload};
 
+const NOTHING_TESTED: &str =
+    "no fault was tested, because no chosen workload works in healthy; --expect cannot excuse that";
+
 /// Results with what a reader needs beside them.
 pub struct Report<'a> {
     /// The results.
@@ -24,7 +27,8 @@ pub struct Report<'a> {
 pub enum Verdict {
     /// Every test passed, or failed as expected.
     Passed,
-    /// None failed, but some were not judged.
+    /// None failed, but some were not judged. Those that an expected failure of `healthy` has skipped count only if
+    /// nothing else was judged.
     Inconclusive,
     /// A test failed that was not expected to.
     Failed,
@@ -39,6 +43,7 @@ impl Report<'_> {
             None if self.results.missing > 0 || self.results.tests.iter().any(is_open) => {
                 Verdict::Inconclusive
             }
+            None if self.has_tested_nothing() => Verdict::Inconclusive,
             None => Verdict::Passed,
         }
     }
@@ -96,6 +101,15 @@ impl Report<'_> {
         format!("{} {}", self.results.greeting.client, self.results.greeting.version)
     }
 
+    /// Whether expected failures of `healthy` have skipped tests, and no other test was judged.
+    fn has_tested_nothing(&self) -> bool {
+        let skips_others = |it: &TestResult| {
+            it.test.is_baseline() && it.outcome() == Outcome::Expected && !it.has_reached_end()
+        };
+        self.with(Outcome::NotJudged).any(|it| it.is_expected)
+            && self.results.tests.iter().all(|it| it.outcome() == Outcome::NotJudged || skips_others(it))
+    }
+
     fn with(&self, outcome: Outcome) -> impl Iterator<Item = &TestResult> {
         self.results.tests.iter().filter(move |result| result.outcome() == outcome)
     }
@@ -143,7 +157,12 @@ impl Report<'_> {
         ];
         let lists = lists.into_iter().filter(|(_, list): &(_, Vec<String>)| !list.is_empty());
         let verdict = format!("verdict: {}: {}: {}", self.verdict().name(), self.client(), counts.join(", "));
-        lists.map(|(what, list)| format!("{what}: {}", some_of(&list))).chain([verdict]).collect()
+        let cause = self.has_tested_nothing().then(|| NOTHING_TESTED.to_owned());
+        lists
+            .map(|(what, list)| format!("{what}: {}", some_of(&list)))
+            .chain(cause)
+            .chain([verdict])
+            .collect()
     }
 }
 
@@ -183,5 +202,48 @@ fn some_of(names: &[String]) -> String {
     match names.len().saturating_sub(SHOWN) {
         0 => names.join(", "),
         more => format!("{} and {more} more", names[..SHOWN].join(", ")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rcsim_gateway::Situation;
+    use rcsim_report::Plain;
+
+    use super::*;
+    use crate::{Check, Finding, Greeting};
+
+    fn passed(situation: &str, workload: Workload) -> TestResult {
+        let situations = vec![Situation::named(situation).expect("a situation")];
+        TestResult { obstacle: None, ..TestResult::not_judged(Test { situations, workload }, String::new()) }
+    }
+
+    fn failed(situation: &str) -> TestResult {
+        let findings = vec![Finding::failure(Check::Recovers, "it hangs".to_owned())];
+        TestResult { findings, ..passed(situation, Workload::Scripts) }
+    }
+
+    /// The verdict, and the report as text, page and JSON.
+    fn reported(tests: &[TestResult]) -> (Verdict, [String; 3]) {
+        let greeting =
+            Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["scripts", "scans"]}"#);
+        let results = Results { greeting: greeting.expect("a greeting"), tests: tests.to_vec(), missing: 0 };
+        let report = Report { results: &results, servers: "the model", command: &|_| String::new() };
+        (report.verdict(), [report.text(None, 200, &Plain), report.page(), report.json().to_string()])
+    }
+
+    #[test]
+    fn an_expected_failure_of_healthy_excuses_skipped_tests_only_if_another_test_was_judged() {
+        let broken = TestResult { is_expected: true, ..failed("healthy") };
+        let obstacle = Some("skipped".to_owned());
+        let skipped = TestResult { is_expected: true, obstacle, ..passed("takeover", Workload::Scripts) };
+        let tests = [broken, skipped, passed("takeover", Workload::Scans)];
+        let (verdict, [text, page, _]) = reported(&tests[..2]);
+        assert_eq!(verdict, Verdict::Inconclusive);
+        assert!(text.contains(NOTHING_TESTED) && page.contains(NOTHING_TESTED), "{text}");
+        for count in [1, 3] {
+            let (verdict, [text, ..]) = reported(&tests[..count]);
+            assert!(verdict == Verdict::Passed && !text.contains(NOTHING_TESTED), "{text}");
+        }
     }
 }
