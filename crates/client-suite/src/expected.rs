@@ -35,7 +35,13 @@ impl ExpectedFailures {
     pub fn text_for(results: &[TestResult]) -> String {
         let mut text = "# Expected failures of `rcsim test-client`: situation, workload, check\n".to_owned();
         for result in results {
-            result.failures().for_each(|it| text += &format!("{} {}\n", result.test.name(), it.check.name()));
+            for failure in result.failures() {
+                // Several seeds can shrink to the same test.
+                let line = format!("{} {}", result.test.name(), failure.check.name());
+                if !text.lines().any(|known| known == line) {
+                    text += &format!("{line}\n");
+                }
+            }
         }
         text
     }
@@ -106,6 +112,12 @@ mod tests {
         assert!(!expected.covers(&failed("rollout", &[Check::Recovers, Check::RunsOnce])));
         assert!(!expected.covers(&failed("rollout", &[])), "it was not judged");
         assert!(!expected.covers(&failed("takeover", &[Check::Recovers])));
+    }
+
+    #[test]
+    fn a_failure_is_written_once() {
+        let results = ["rollout-moves-nodes", "rollout", "rollout"].map(|it| failed(it, &[Check::Recovers]));
+        assert_eq!(ExpectedFailures::text_for(&results).matches("scripts recovers").count(), 2);
     }
 
     #[test]

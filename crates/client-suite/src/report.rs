@@ -246,4 +246,13 @@ mod tests {
             assert!(verdict == Verdict::Passed && !text.contains(NOTHING_TESTED), "{text}");
         }
     }
+
+    #[test]
+    fn a_situation_to_which_several_seeds_have_shrunk_is_named_once() {
+        let tests = ["takeover", "rollout", "takeover", "rollout"].map(failed);
+        let (_, [text, ..]) = reported(&tests);
+        assert!(text.contains("also in rollout\n"), "{text}");
+        let (_, [text, ..]) = reported(&["takeover"; 2].map(failed));
+        assert!(!text.contains("also in"), "{text}");
+    }
 }

@@ -1,6 +1,6 @@
 //! The report for a terminal: the table, the remarks, the failures, and last the verdict.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_report::escape::in_line;
 use rcsim_report::table::{Align, table_within};
@@ -116,7 +116,9 @@ impl Report<'_> {
                 let mut cases = cases.iter().filter(|(result, _)| result.test.workload == workload);
                 let Some((first, finding)) = cases.next() else { continue };
                 page.add(2, &format!("{}: {}", title(first), finding.text));
-                let others: Vec<String> = cases.map(|(result, _)| result.test.situation_name()).collect();
+                // Several seeds can shrink to the same situation.
+                let names = cases.map(|(result, _)| result.test.situation_name());
+                let others = distinct(names.filter(|name| *name != first.test.situation_name()));
                 if !others.is_empty() {
                     page.add(4, &format!("also in {}", some_of(&others)));
                 }
@@ -167,4 +169,10 @@ impl Page<'_> {
 
 fn tests(count: usize) -> String {
     format!("{count} test{}", if count == 1 { "" } else { "s" })
+}
+
+/// Each text once, in the order of their first occurrence.
+fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    texts.filter(|text| seen.insert(text.clone())).collect()
 }
