@@ -90,6 +90,8 @@ pub struct TestResult {
     pub(crate) story: Vec<StoryLine>,
     /// The most connections to one node that outlived `close`, without those of failed attempts to connect.
     pub(crate) left_open: u64,
+    /// Whether the trial ended before any fault, as that of `healthy` always does.
+    pub(crate) is_before_fault: bool,
 }
 
 /// The result of a test in a word.
@@ -177,6 +179,7 @@ impl TestResult {
             seed: None,
             story: Vec::new(),
             left_open: 0,
+            is_before_fault: false,
         }
     }
 

@@ -7,10 +7,12 @@ use rcsim_report::checks::{self, FailedCheck};
 use serde_json::{Value, json};
 
 use crate::finding::StoryLine;
-use crate::{Outcome, Results, Test, TestResult, Workload};
+use crate::{Finding, Outcome, Results, Test, TestResult, Workload};
 
 const NOTHING_TESTED: &str =
     "no fault was tested, because no chosen workload works in healthy; --expect cannot excuse that";
+const CHECK_THE_ADAPTER: &str =
+    "check the adapter first, because no fault had happened; -vv shows its requests and answers";
 
 /// Results with what a reader needs beside them.
 pub struct Report<'a> {
@@ -53,7 +55,7 @@ impl Report<'_> {
         let greeting = &self.results.greeting;
         let test = |result: &TestResult| {
             let findings = result.findings.iter().map(|it| {
-                json!({ "check": it.check.name(), "fails": it.is_failure, "text": it.text, "advice": greeting.advice(it.check) })
+                json!({ "check": it.check.name(), "fails": it.is_failure, "text": it.text, "advice": self.advice(result, it) })
             });
             json!({
                 "situation": result.test.situation_name(),
@@ -99,6 +101,14 @@ impl Report<'_> {
     /// The client with its version.
     pub fn client(&self) -> String {
         format!("{} {}", self.results.greeting.client, self.results.greeting.version)
+    }
+
+    /// What usually helps. The advice for a check is about faults, so it would mislead before the first.
+    fn advice(&self, result: &TestResult, finding: &Finding) -> &str {
+        match finding.is_failure && result.is_before_fault {
+            true => CHECK_THE_ADAPTER,
+            false => self.results.greeting.advice(finding.check),
+        }
     }
 
     /// Whether expected failures of `healthy` have skipped tests, and no other test was judged.
@@ -211,7 +221,7 @@ mod tests {
     use rcsim_report::Plain;
 
     use super::*;
-    use crate::{Check, Finding, Greeting};
+    use crate::{Check, Greeting};
 
     fn passed(situation: &str, workload: Workload) -> TestResult {
         let situations = vec![Situation::named(situation).expect("a situation")];
@@ -254,5 +264,15 @@ mod tests {
         assert!(text.contains("also in rollout\n"), "{text}");
         let (_, [text, ..]) = reported(&["takeover"; 2].map(failed));
         assert!(!text.contains("also in"), "{text}");
+    }
+
+    #[test]
+    fn a_failure_before_any_fault_points_to_the_adapter() {
+        for is_before_fault in [true, false] {
+            for report in reported(&[TestResult { is_before_fault, ..failed("takeover") }]).1 {
+                assert_eq!(report.contains(CHECK_THE_ADAPTER), is_before_fault, "{report}");
+                assert_eq!(report.contains(Check::Recovers.usual_advice()), !is_before_fault, "{report}");
+            }
+        }
     }
 }

@@ -91,6 +91,7 @@ pub(crate) fn run(
     };
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
+    let is_before_fault = test.is_baseline() || !trial.session.has_given_orders;
     let (has_answered, left_open, mut log) = (trial.session.has_answered, trial.left_open, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     let error_lines = match &ending {
@@ -118,6 +119,7 @@ pub(crate) fn run(
         seed: None,
         story,
         left_open,
+        is_before_fault,
     };
     let is_clean = result.failures().next().is_none() && left_open == 0;
     *adapter = (is_whole && process.is_idle() && is_clean).then_some(process);

@@ -161,6 +161,7 @@ fn an_adapter_that_hangs_fails_and_leaves_the_other_situations_unjudged() {
     let output = with_hanging_script("--situation takeover");
     assert!(output.code == 1 && output.stdout.contains("connect has had no answer for 1.0 s"), "{output:?}");
     assert!(output.last_line().ends_with("1 failed, 1 not judged"), "{output:?}");
+    assert!(output.stdout.contains("helps: check the adapter"), "{output:?}");
 }
 
 #[test]

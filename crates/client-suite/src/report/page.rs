@@ -71,10 +71,8 @@ impl Report<'_> {
 
     fn section(&self, index: usize, result: &TestResult) -> String {
         let findings = result.findings.iter().map(|finding| {
-            let (word, advice) = (
-                if finding.is_failure { "Failed" } else { "Remark on" },
-                self.results.greeting.advice(finding.check),
-            );
+            let (word, advice) =
+                (if finding.is_failure { "Failed" } else { "Remark on" }, self.advice(result, finding));
             format!(
                 "<p><b>{word} {}:</b> {}<br>What usually helps: {}</p>",
                 finding.check.name(),

@@ -125,7 +125,9 @@ impl Report<'_> {
                 // Not wrapped, so that it can be copied.
                 page.lines.push(format!("    {}", in_line(&(self.command)(&first.test))));
             }
-            page.add(2, &format!("what usually helps: {}", self.results.greeting.advice(check)));
+            for advice in distinct(cases.iter().map(|(result, it)| self.advice(result, it).to_owned())) {
+                page.add(2, &format!("what usually helps: {advice}"));
+            }
         }
     }
 
