@@ -19,6 +19,8 @@ const scriptClients = new Map();
 const write = (line) => void process.stdout.write(`${JSON.stringify(line)}\n`);
 /** @type {(message: string, channel: string) => void} */
 const deliver = (message, channel) => write({ channel, message });
+/** @type {(error: any) => string} The library's error classes set no name. */
+const describe = (error) => (error?.name === "Error" ? `${error.constructor.name}: ${error.message}` : String(error));
 /** @type {(target: any, args: string[]) => any} */
 const call = (target, [name, ...args]) => target[name](...args);
 /** @type {(scripts?: object) => Promise<any>} */
@@ -62,7 +64,7 @@ const operations = {
   /** @param {{commands: string[][]}} request */
   pipeline: ({ commands }) =>
     Promise.all(
-      commands.map((args) => Promise.resolve(call(client, args)).catch((error) => ({ error: String(error) }))),
+      commands.map((args) => Promise.resolve(call(client, args)).catch((error) => ({ error: describe(error) }))),
     ),
   transaction: ({ key, commands }) => commands.reduce(call, client.multi(key)).exec(),
   async script({ script, key, arg }) {
@@ -95,9 +97,9 @@ write({
   workloads: [...workloads, ...(hasPubSub ? ["pub-sub", "sharded-pub-sub"] : [])],
   options: "rejectInFlight",
   advice: {
-    recovers: "topologyRefreshOnReconnectionAttemptStrategy: 500",
+    recovers: "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0)",
     subscriptions:
-      "topologyRefreshOnReconnectionAttemptStrategy: 500; also pingInterval, socketTimeout and reconnectStrategy",
+      "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0); also pingInterval, socketTimeout and reconnectStrategy",
   },
 });
 for await (const line of createInterface({ input: process.stdin })) {
@@ -105,6 +107,6 @@ for await (const line of createInterface({ input: process.stdin })) {
   Promise.resolve(request)
     .then(operations[op])
     .then((result) => write({ id, result: result ?? null }))
-    .catch((error) => write({ id, error: String(error) }));
+    .catch((error) => write({ id, error: describe(error) }));
 }
 process.exit();
