@@ -91,15 +91,15 @@ const operations = {
 // Early releases have no pub/sub in a cluster. This client never connects.
 const hasPubSub = "sSubscribe" in createCluster({ rootNodes: [] });
 const workloads = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"];
+const refresh = "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0)";
 write({
   client: "node-redis",
   version,
   workloads: [...workloads, ...(hasPubSub ? ["pub-sub", "sharded-pub-sub"] : [])],
   options: "rejectInFlight",
   advice: {
-    recovers: "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0)",
-    subscriptions:
-      "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0); also pingInterval, socketTimeout and reconnectStrategy",
+    recovers: refresh,
+    subscriptions: `${refresh}; also pingInterval, socketTimeout and reconnectStrategy`,
   },
 });
 for await (const line of createInterface({ input: process.stdin })) {
