@@ -92,6 +92,17 @@ fn assert_defects_fail(rows: &[Vec<&str>]) {
 
 #[test]
 #[ignore = "needs Python, and real time"]
+fn reference_client_with_a_closed_connection_in_its_pool_gets_only_a_remark() {
+    let _alone = run_alone();
+    let run = || with_defect("--situation connections-killed --workload tx", "uses-closed-connection");
+    // On a busy machine the requests may not end in time, and then nothing is judged.
+    let mut outputs = std::iter::repeat_with(run).take(3);
+    let has_remark = outputs.any(|it| it.code == 0 && it.stdout.contains("remark on reconnects, in 1 test"));
+    assert!(has_remark, "{:?}", run());
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
 fn reference_client_with_a_defect_has_its_combination_shrunk_to_the_cause() {
     let _alone = run_alone();
     let options = "--seeds 3 --situation lost-reply,takeover --workload scripts --format json";

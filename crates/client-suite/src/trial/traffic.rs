@@ -273,7 +273,7 @@ impl Traffic {
             log.error(title, error);
             if self.rules.was_idle && !may_have_timed_out {
                 let text = format!("{title} failed although only idle connections had been closed: {error}");
-                log.find(Finding::failure(Check::Reconnects, text));
+                log.find(Finding::remark(Check::Reconnects, text));
             }
         }
         if error.is_some() || is_refused {
@@ -501,14 +501,12 @@ mod tests {
 
     /// The checks that fail if a write in a seamless step ends with this result after so many milliseconds.
     fn failures_after(milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
-        failures_under(
-            Rules { is_seamless: true, is_pristine: true, ..Rules::default() },
-            milliseconds,
-            result,
-        )
+        let rules = Rules { is_seamless: true, is_pristine: true, ..Rules::default() };
+        let findings = findings_under(rules, milliseconds, result);
+        findings.iter().filter(|it| it.is_failure).map(|it| it.check).collect()
     }
 
-    fn failures_under(rules: Rules, milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
+    fn findings_under(rules: Rules, milliseconds: u64, result: Result<Value, String>) -> Vec<Finding> {
         let line = r#"{"client": "c", "version": "1", "workloads": ["commands"], "resends": true}"#;
         let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(line).expect("a greeting"));
         traffic.set_rules(rules);
@@ -518,16 +516,18 @@ mod tests {
         traffic.lanes[0].pending =
             Some(Pending { id: 7, request, sent, count: 0, is_seamless, push_at: Duration::ZERO });
         traffic.note_answer(7, result, sent + Duration::from_millis(milliseconds), &mut log);
-        log.finish().1.iter().filter(|it| it.is_failure).map(|it| it.check).collect()
+        log.finish().1
     }
 
     #[test]
-    fn a_closed_connection_excuses_an_error_unless_it_was_idle_and_then_only_a_timeout_does() {
-        let failures = |was_idle, milliseconds| {
-            failures_under(Rules { was_idle, ..Rules::default() }, milliseconds, Err("closed".to_owned()))
+    fn an_error_after_an_idle_close_is_a_remark_unless_it_may_be_a_timeout() {
+        let found = |was_idle: bool, milliseconds: u64| -> Vec<(Check, bool)> {
+            let rules = Rules { was_idle, ..Rules::default() };
+            let findings = findings_under(rules, milliseconds, Err("closed".to_owned()));
+            findings.iter().map(|it| (it.check, it.is_failure)).collect()
         };
-        assert_eq!(failures(true, 479), [Check::Reconnects]);
-        assert!(failures(true, 480).is_empty() && failures(false, 0).is_empty());
+        assert_eq!(found(true, 479), [(Check::Reconnects, false)]);
+        assert!(found(true, 480).is_empty() && found(false, 0).is_empty());
     }
 
     #[test]
