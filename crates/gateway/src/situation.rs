@@ -96,7 +96,7 @@ pub enum Symptom {
     Silence,
     /// No connection succeeds, and no failover can end that.
     LongOutage,
-    /// A node answers, but its view of the cluster is out of date.
+    /// A node answers, but its view of the cluster is out of date, or its address now leads to another node.
     StaleNode,
     /// The keys of the key's slot are on two shards.
     OpenSlot,

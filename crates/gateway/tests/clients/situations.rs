@@ -182,7 +182,10 @@ fn a_repointed_address_redirects_only_old_connections_to_itself() {
     let look = |_: &str, _| {
         step += 1;
         if step == 1 {
-            assert_eq!(old.ask("INCR {b}:count"), format!("-MOVED 3300 {}", stage.address("n1")));
+            for command in ["INCR {b}:count", "INCR b"] {
+                assert_eq!(old.ask(command), format!("-MOVED 3300 {}", stage.address("n1")));
+            }
+            assert_eq!(old.ask("SET {f}:name b"), "OK");
             assert_eq!(stage.client("n1").ask("INCR {b}:count"), "2");
         }
     };

@@ -1,6 +1,6 @@
 //! Situations in which nodes restart, get new addresses, or are named in another way.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Written;
 use super::slots::{move_in_halves, prefix_of_slot, slot_half_moved};
@@ -47,14 +47,20 @@ pub(super) fn address_reused(script: &mut Script) -> Written {
 /// redirects them to the address that they were opened to. That reply is injected, because a port leads to only one node.
 pub(super) fn address_repointed(script: &mut Script) -> Written {
     let Some(prefix) = prefix_of_slot(&script.key) else { return new_address(script) };
-    let (master, when) = (script.master.clone(), json!({ "command": "*", "key-prefix": prefix }));
-    let reply = format!("-MOVED {} {}", script.slot, script.endpoint);
-    let redirect =
-        |n: u32| json!({ "when": when, "node": master, "count": n, "reply": reply, "only-open": true });
+    let (master, key) = (script.master.clone(), script.key.clone());
+    let redirect = |when: Value, count: u32| {
+        let reply = format!("-MOVED {} {}", script.slot, script.endpoint);
+        json!({ "when": when, "node": master, "count": count, "reply": reply, "only-open": true })
+    };
+    let tagged = json!({ "command": "*", "key-prefix": prefix });
+    // By itself, `key` would also match a value.
+    let itself = json!({ "command": "*", "key": key, "key-prefix": key });
+    let orders = format!("{}\n{}", redirect(tagged, u32::MAX), redirect(itself, u32::MAX));
+    let withdrawal = redirect(json!({ "command": "*" }), 0);
     let says = format!("the old connections to {master} get MOVED with its own address, and new ones work");
-    script.step(Full, says, redirect(u32::MAX).to_string());
+    script.step(Full, says, orders).with(Symptom::StaleNode);
     let says = format!("{master} closes its connections");
-    script.step(Full, says, format!("kill-connections {master}\n{}", redirect(0)));
+    script.step(Full, says, format!("kill-connections {master}\n{withdrawal}"));
     Ok(())
 }
 
