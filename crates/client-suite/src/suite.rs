@@ -162,9 +162,8 @@ impl Selection {
             workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
         });
         let is_wanted = |test: &Test| !self.situations.is_empty() || !repeats_another(test);
-        table
-            .filter(|test| test.situations.iter().all(|it| test.workload.meets(it)) && is_wanted(test))
-            .collect()
+        let fits = |test: &Test| test.situations.iter().all(|it| test.workload.meets(it, available));
+        table.filter(|test| fits(test) && is_wanted(test)).collect()
     }
 }
 
@@ -370,6 +369,17 @@ mod tests {
         for workload in [Workload::PubSub, Workload::Scans] {
             assert!(names(&Selection { workloads: vec![workload], ..selection.clone() }, "").is_err());
         }
+    }
+
+    #[test]
+    fn a_refused_ssubscribe_is_only_for_workloads_with_shard_channels() {
+        let situations = vec![vec![Situation::named("pubsubshard-when-down").expect("a situation")]];
+        let selection = Selection { situations, ..Selection::default() };
+        let mut available: Vec<Workload> = Workload::all().collect();
+        let workloads: Vec<Workload> = selection.table(&available).iter().map(|it| it.workload).collect();
+        assert_eq!(workloads, [Workload::ShardedPubSub, Workload::Mixed]);
+        available.retain(|it| *it != Workload::ShardedPubSub);
+        assert!(selection.table(&available).is_empty());
     }
 
     #[test]

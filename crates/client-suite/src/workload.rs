@@ -89,8 +89,8 @@ impl Workload {
             && !matches!(self, Workload::BlockingReads | Workload::Scans | Workload::NewClients)
     }
 
-    /// Whether it fits a situation.
-    pub(crate) fn meets(self, situation: &Situation) -> bool {
+    /// Whether it fits a situation, with an adapter that has the `available` workloads.
+    pub(crate) fn meets(self, situation: &Situation, available: &[Workload]) -> bool {
         match situation.needs {
             // A new client needs a seed that lives, and would not be the one that a fault has waited for.
             needs if self == Workload::NewClients => {
@@ -102,6 +102,10 @@ impl Workload {
                 self,
                 Workload::Commands | Workload::Pipelines | Workload::Transactions | Workload::Scripts
             ),
+            Needs::ShardChannels => {
+                matches!(self, Workload::ShardedPubSub | Workload::Mixed)
+                    && available.contains(&Workload::ShardedPubSub)
+            }
             _ => true,
         }
     }

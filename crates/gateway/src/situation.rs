@@ -56,6 +56,8 @@ pub enum Needs {
     Requests,
     /// Commands that change keys.
     Writes,
+    /// Subscriptions with SSUBSCRIBE.
+    ShardChannels,
 }
 
 /// A part of a situation. The client is used after each.

@@ -70,6 +70,8 @@ pub(super) static ALL: &[Situation] = &[
     situation("starts-in-outage", "the client starts while all nodes are down, and then replicas turn it away", outages::starts_in_outage)
         .before_client().needing(Needs::Requests),
     situation("cluster-down", "a whole shard dies, and the others reply CLUSTERDOWN", outages::cluster_down),
+    situation("pubsubshard-when-down", "cluster-down with cluster-allow-pubsubshard-when-down no", outages::pubsubshard_when_down)
+        .needing(Needs::ShardChannels),
     situation("shard-lost", "a whole shard dies, and the others go on without full coverage", outages::shard_lost),
     situation("client-cut-off", "the client can reach no node for a while", outages::client_cut_off),
     situation("missed-changes", "a slot moves and a master is replaced while the client is disconnected", outages::missed_changes),

@@ -160,7 +160,7 @@ fn at_the_fifth_slow_move_the_new_owner_sends_one_subscriber_back() {
 }
 
 #[test]
-fn a_shard_that_returns_to_a_cluster_that_was_down_refuses_one_subscriber() {
+fn a_returning_shard_refuses_one_subscriber_but_not_with_default_settings() {
     let (stage, mut refusals) = (Stage::new(), 0);
     let look = |says: &str, _| {
         if says.ends_with("refuses the first SSUBSCRIBE") {
@@ -170,8 +170,9 @@ fn a_shard_that_returns_to_a_cluster_that_was_down_refuses_one_subscriber() {
             assert!(client.ask("SSUBSCRIBE {b}:news").contains("ssubscribe"));
         }
     };
-    stage.0.situation("cluster-down", "b", look).expect("it applies");
+    stage.0.situation("pubsubshard-when-down", "b", look).expect("it applies");
     assert_eq!(refusals, 1);
+    assert!(!stage.order("situation cluster-down b").contains("SSUBSCRIBE"));
 }
 
 #[test]

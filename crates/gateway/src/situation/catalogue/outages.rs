@@ -69,14 +69,32 @@ pub(super) fn silent_outage(script: &mut Script) -> Written {
 }
 
 pub(super) fn cluster_down(script: &mut Script) -> Written {
-    dead_shard(script, true)
+    let repair = kill_shard(script, true)?;
+    script.step(Full, "the shard starts again".to_owned(), repair);
+    Ok(())
 }
 
 pub(super) fn shard_lost(script: &mut Script) -> Written {
-    dead_shard(script, false)
+    let repair = kill_shard(script, false)?;
+    script.step(Full, "the shard starts again".to_owned(), repair);
+    Ok(())
 }
 
-fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
+/// With `cluster-allow-pubsubshard-when-down no`, a master refuses SSUBSCRIBE for two seconds after its start, and the map
+/// does not change when that ends. The reply is injected, because a step skips those seconds.
+pub(super) fn pubsubshard_when_down(script: &mut Script) -> Written {
+    let repair = kill_shard(script, true)?;
+    let (master, reply) = (script.master.clone(), "-CLUSTERDOWN The cluster is down");
+    let when = json!({ "command": "SSUBSCRIBE" });
+    let refuse = |count: u32| json!({ "when": when, "node": master, "count": count, "reply": reply });
+    let says = format!("the shard starts again, and {master} refuses the first SSUBSCRIBE");
+    script.step(Full, says, format!("{}\n{repair}", refuse(1)));
+    script.step(Full, "the shard replies as usual".to_owned(), refuse(0).to_string());
+    Ok(())
+}
+
+/// Adds the step in which the shard dies, and returns the orders that bring it back.
+fn kill_shard(script: &mut Script, needs_coverage: bool) -> Result<String, String> {
     script.other_master()?;
     let (shard, whole) = (script.shard(), script.until_whole());
     let coverage = |is_needed| script.require_coverage(is_needed);
@@ -94,23 +112,7 @@ fn dead_shard(script: &mut Script, needs_coverage: bool) -> Written {
     script
         .step(service, format!("the shard of {} is killed, and {result}", script.master), fault)
         .with(symptom);
-    if needs_coverage {
-        return_with_refusal(script, &repair);
-    } else {
-        script.step(Full, "the shard starts again".to_owned(), repair);
-    }
-    Ok(())
-}
-
-/// Without `cluster-allow-pubsubshard-when-down`, a master refuses SSUBSCRIBE for two seconds after its start, and the map
-/// does not change when that ends. The reply is injected, because a step skips those seconds.
-fn return_with_refusal(script: &mut Script, repair: &str) {
-    let (master, reply) = (script.master.clone(), "-CLUSTERDOWN The cluster is down");
-    let when = json!({ "command": "SSUBSCRIBE" });
-    let refuse = |count: u32| json!({ "when": when, "node": master, "count": count, "reply": reply });
-    let says = format!("the shard starts again, and {master} refuses the first SSUBSCRIBE");
-    script.step(Full, says, format!("{}\n{repair}", refuse(1)));
-    script.step(Full, "the shard replies as usual".to_owned(), refuse(0).to_string());
+    Ok(repair)
 }
 
 pub(super) fn client_cut_off(script: &mut Script) -> Written {
