@@ -103,9 +103,9 @@ impl Report<'_> {
         format!("{} {}", self.results.greeting.client, self.results.greeting.version)
     }
 
-    /// What usually helps. The advice for a check is about faults, so it would mislead before the first.
+    /// What usually helps. The advice for a check would mislead if the client stopped working before any fault.
     fn advice(&self, result: &TestResult, finding: &Finding) -> &str {
-        match finding.is_failure && result.is_before_fault {
+        match finding.is_failure && result.is_before_fault && !result.has_reached_end() {
             true => CHECK_THE_ADAPTER,
             false => self.results.greeting.advice(finding.check),
         }
@@ -264,6 +264,19 @@ mod tests {
         assert!(text.contains("also in rollout\n"), "{text}");
         let (_, [text, ..]) = reported(&["takeover"; 2].map(failed));
         assert!(!text.contains("also in"), "{text}");
+    }
+
+    #[test]
+    fn a_failure_in_healthy_keeps_its_advice_if_the_client_worked_to_the_end() {
+        for check in [Check::NoLeak, Check::RightReplies] {
+            let findings = vec![Finding::failure(check, "it is wrong".to_owned())];
+            for report in reported(&[TestResult { findings, is_before_fault: true, ..failed("healthy") }]).1 {
+                assert!(
+                    report.contains(check.usual_advice()) && !report.contains(CHECK_THE_ADAPTER),
+                    "{report}"
+                );
+            }
+        }
     }
 
     #[test]
