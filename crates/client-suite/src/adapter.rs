@@ -23,6 +23,8 @@ const MAX_WAITING_LINES: usize = 256;
 const KEPT_ERROR_LINES: usize = 15;
 /// Of a line that is quoted in a message, this many characters are shown.
 const QUOTED_LENGTH: usize = 200;
+/// A request up to this size is logged whole, because the author of an adapter needs all its fields.
+const MAX_LOGGED_BYTES: usize = 2_000;
 
 /// What an adapter says about itself.
 #[derive(Clone, Debug)]
@@ -114,7 +116,8 @@ impl Adapter {
     pub(crate) fn send(&mut self, id: u64, mut request: Value) {
         request.as_object_mut().expect("a request is an object").shift_insert(0, "id".to_owned(), id.into());
         self.unanswered.insert(id);
-        self.conversation.push(format!("> {request}"));
+        let logged = format!("> {request}");
+        self.conversation.push(if logged.len() > MAX_LOGGED_BYTES { shortened(&logged) } else { logged });
         // If the adapter has exited, the end of its output says so.
         let _ = self.input.write_all(format!("{request}\n").as_bytes());
     }
@@ -346,6 +349,15 @@ mod tests {
         let error = error_after("echo no module redis >&2; exit 3");
         assert!(error.has_exited && error.to_string().contains("exit status: 3"), "{error}");
         assert_eq!(error.last_words, ["no module redis"]);
+    }
+
+    #[test]
+    fn only_a_very_long_request_is_shortened_in_the_conversation() {
+        let (mut adapter, _) = start(&format!("{GREETING}; cat >/dev/null")).expect("it greets");
+        adapter.send(1, json!({ "op": "subscribe", "channel": "-".repeat(1_000) }));
+        adapter.send(2, json!({ "op": "subscribe", "channel": "-".repeat(20_000) }));
+        let lines = adapter.take_conversation();
+        assert!(lines[0].ends_with('}') && lines[1].ends_with('…') && lines[1].len() < 300, "{lines:?}");
     }
 
     #[test]

@@ -91,7 +91,7 @@ pub(crate) fn run(
     };
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
-    let is_before_fault = test.is_baseline() || !trial.session.has_given_orders;
+    let is_before_fault = test.is_baseline() || !trial.session.has_met_fault;
     let (has_answered, left_open, mut log) = (trial.session.has_answered, trial.left_open, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     let error_lines = match &ending {
@@ -190,7 +190,7 @@ impl Trial<'_> {
         }
         match self.trouble_at_start()? {
             None => self.session.log.end_step(),
-            Some(trouble) if steps.is_some() || self.test.is_baseline() => {
+            Some(trouble) if steps.is_some() || self.test.is_baseline() || self.session.has_met_fault => {
                 self.session
                     .log
                     .find(Finding::failure(self.main_check(), format!("at its start, {trouble}")));
@@ -206,6 +206,14 @@ impl Trial<'_> {
         if let Some(trouble) = self.client.start(&mut self.session, self.conditions.limit)? {
             return Ok(Some(trouble));
         }
+        let Some(size) = self.session.traffic.long_name_size() else { return self.start_traffic() };
+        self.session.log.tell(format!("  one of its channels has a name of {size}"));
+        self.session.has_met_fault = true;
+        Ok(self.start_traffic()?.map(|trouble| format!("with a channel name of {size}, {trouble}")))
+    }
+
+    /// Subscribes, and starts the lanes. Returns what went wrong, if anything.
+    fn start_traffic(&mut self) -> Result<Option<String>, Stop> {
         for request in self.session.traffic.subscriptions() {
             if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
                 return Ok(Some(trouble));
@@ -478,6 +486,17 @@ mod tests {
             traffic.subscriptions()[0].to_string().len() > 16 * 1024
         };
         assert_eq!(["connections-killed", "connections-reset"].map(is_long), [false, true]);
+    }
+
+    #[test]
+    fn only_a_subscriber_meets_the_long_name() {
+        let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
+        let greeting = greeting.expect("a greeting");
+        let size = |workload: Workload| {
+            let situations = vec![Situation::named("connections-reset").expect("a situation")];
+            traffic_for(&Test { situations, workload }, &greeting).long_name_size()
+        };
+        assert_eq!([Workload::Commands, Workload::Mixed].map(size), [None, Some("20 kB".to_owned())]);
     }
 
     #[test]

@@ -177,6 +177,20 @@ fn an_adapter_that_hangs_fails_and_leaves_the_other_situations_unjudged() {
 
 #[test]
 #[ignore = "slow"]
+fn a_client_that_refuses_the_long_channel_name_fails_but_one_that_cannot_connect_is_not_judged() {
+    let with_answers = |answers: &str| {
+        let script = format!("{}; {answers}; sleep 600", GREETING.replace("commands", "pub-sub"));
+        suite("--situation connections-reset --recover-within 60s", &["sh", "-c", &script])
+    };
+    let output = with_answers(r#"read line; echo '{"id": 1}'; read line; echo '{"id": 2, "error": "no"}'"#);
+    assert!(output.code == 1 && output.stdout.contains("failed subscriptions"), "{output:?}");
+    assert!(output.stdout.contains("20 kB") && !output.stdout.contains("check the adapter"), "{output:?}");
+    let output = with_answers(r#"read line; echo '{"id": 1, "error": "no"}'"#);
+    assert!(output.code == 5 && !output.stdout.contains("20 kB"), "{output:?}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_recorded_failure_is_expected_and_the_adapters_words_stay_text() {
     let folder = empty_folder("expected-failures");
     let (known, page) = (folder.join("known.txt"), folder.join("client.html"));

@@ -35,8 +35,8 @@ pub(super) struct Session<'a> {
     pub(super) is_busy: bool,
     /// Whether the adapter has answered any request of this session.
     pub(super) has_answered: bool,
-    /// Whether [`Session::give`] has changed the cluster.
-    pub(super) has_given_orders: bool,
+    /// Whether the client has met a fault: an order of [`Session::give`], or a long channel name.
+    pub(super) has_met_fault: bool,
     /// The request that [`Session::call`] waits for, and its result.
     call: (u64, Option<Result<Value, String>>),
     /// The `op` of that request.
@@ -58,7 +58,7 @@ impl<'a> Session<'a> {
             log: Log::new(),
             is_busy: false,
             has_answered: false,
-            has_given_orders: false,
+            has_met_fault: false,
             call: (0, None),
             operation: String::new(),
             stop,
@@ -111,7 +111,7 @@ impl<'a> Session<'a> {
 
     /// Gives orders. The cluster serves the client meanwhile, but no lane begins a request.
     pub(super) fn give(&mut self, orders: &[String]) -> Result<(), Stop> {
-        self.has_given_orders |= !orders.is_empty();
+        self.has_met_fault |= !orders.is_empty();
         for order in orders {
             self.log.detail(format!("RCSIM {order}"));
             if let Some(caveat) = self.cluster.order(order).map_err(Stop::Obstacle)?.strip_prefix("OK, but ")

@@ -155,6 +155,13 @@ impl Traffic {
         self.lanes[0].channel.push_str(&"-".repeat(LONG_NAME_BYTES));
     }
 
+    /// The size of a lengthened name, as in `20 kB`, if the client subscribes to that channel.
+    pub(super) fn long_name_size(&self) -> Option<String> {
+        let lane = &self.lanes[0];
+        let is_long = lane.role == Role::Channel && lane.channel.len() > LONG_NAME_BYTES;
+        is_long.then(|| format!("{} kB", LONG_NAME_BYTES / 1000))
+    }
+
     /// The timeout that the client is given.
     pub(super) fn timeout(&self) -> Duration {
         let blocks = self.workload == Workload::BlockingReads;
