@@ -587,24 +587,12 @@ static void timers_and_threads(void) {
 static void run(int is_simulated) {
     own.sin_addr.s_addr = inet_addr(is_simulated ? "10.0.0.1" : "127.0.0.1");
     signal(SIGPIPE, count_signal);
-    unconnected_sockets();
-    binding();
-    connecting();
-    backlog();
-    closing();
-    resets();
-    options_and_buffers();
-    access_modes_and_offsets();
-    identity_and_times();
-    locks();
-    directories();
-    pipes_and_polling();
-    room_in_pipes();
-    children_and_signals();
-    replication_sockets();
-    failed_connections();
-    persistence();
-    timers_and_threads();
-    limits();
+    void (*const groups[])(void) = {
+        unconnected_sockets, binding, connecting, backlog, closing, resets, options_and_buffers,
+        access_modes_and_offsets, identity_and_times, locks, directories,
+        pipes_and_polling, room_in_pipes, children_and_signals,
+        replication_sockets, failed_connections, persistence, timers_and_threads, limits,
+    };
+    for (size_t index = 0; index < sizeof groups / sizeof *groups; index++) groups[index]();
     puts("end");
 }
