@@ -49,11 +49,12 @@ other_value() {
 data_difference() {
   only_one_has $1 $2 key_names key || only_one_has $1 $2 function_lines 'function line' || other_value $1 $2 || echo the key is unknown
 }
+without_passwords() { sed -E 's/(has the setting [^ ]*(auth|pass)) ".+"$/\1 (hidden)/'; }
 # The first line of the state that has changed, in both versions. A changed role comes before the data that go with it.
 restart_difference() {
-  subject=$( (echo "$changed" | grep -v ' has the '; echo "$changed") | head -n 1 | sed -E 's/^([^ ]+ (has the [a-z]+ )?).*/\1/')
-  old=$(echo "$before" | grep "^$subject")
-  new=$(echo "$after" | grep "^$subject")
+  subject=$( (echo "$changed" | grep -v ' has the '; echo "$changed") | head -n 1 | sed -E 's/^([^ ]+ (has the (setting [^ ]+|[a-z]+) )?).*/\1/')
+  old=$(echo "$before" | grep "^$subject" | without_passwords)
+  new=$(echo "$after" | grep "^$subject" | without_passwords)
   echo "${old:-no line}" | with_names | tr '\n' ';'
   echo " afterwards: ${new:-no line}" | with_names | paste -s -d ';'
   one=${subject%% *}
@@ -106,8 +107,8 @@ own_values() {
   keys=$(redis-cli -h $1 EVAL "local keys = {} for i = 1, #ARGV, 2 do for slot = tonumber(ARGV[i]), tonumber(ARGV[i + 1]) do local all = redis.call('CLUSTER', 'GETKEYSINSLOT', slot, 1000000) table.sort(all) for _, key in ipairs(all) do if #keys < 1000 and #key < 100 and not key:find('[^0-9A-Za-z_:{}.-]') then keys[#keys + 1] = key end end end end return keys" 0 $(ranges $1))
   redis-cli -h $1 EVAL 'return redis.sha1hex(ARGV[1])' 0 "$keys $(redis-cli -h $1 DEBUG DIGEST-VALUE $keys)"
 }
-# A node's master is left to the node table.
-settings() { redis-cli -3 -h $1 CONFIG GET '*' | grep -vE '^(replica|slave)of ' | sed "s/^/$1 has the setting /"; }
+# A node's master is left to the node table. The quotes keep a value with a line break on its line.
+settings() { redis-cli -3 --no-raw -h $1 CONFIG GET '*' | cut -d '"' -f 2- | grep -vE '^(replica|slave)of"' | sed "s/\" =>//; s/^/$1 has the setting /"; }
 state() {
   tables | grep -v handshake | sed -E 's/,fail\?//; s/ (dis)?connected//' | sort -u
   for node in $(cluster_masters); do echo $node has the data $(data $node); done
@@ -119,8 +120,13 @@ ask CLIENT KILL TYPE normal > /dev/null
 settle "after the repairs"
 counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(cluster_masters); do echo $node $(counts $node); done)
 mixed=$(echo "$counted" | grep -v ' 0$' | cut -d ' ' -f 1)
-# Every node must start with its rewritten redis.conf. To save time, the settings of only one are compared.
-rewritten=$(test -n "$wrong" || test -z "$shutdown" || ask CONFIG REWRITE | grep ' OK$' | head -n 1 | cut -d ' ' -f 1)
+# A server that rejects its rewritten redis.conf ends the run with an error. One that stays down for another reason only
+# leaves the cluster unsettled, because known weaknesses can prevent a start (X-57).
+rewrites=$(test -n "$wrong" || test -z "$shutdown" || ask CONFIG REWRITE)
+# Disk faults do not reach redis.conf, so only a read-only file excuses an error in writing it.
+found=${found:-$(echo "$rewrites" | grep 'ERR Rewriting config file' | grep -vE 'Permission denied|Read-only file system' | head -n 1)}
+# To save time, the settings of only one node are compared.
+rewritten=$(echo "$rewrites" | grep ' OK$' | head -n 1 | cut -d ' ' -f 1)
 before=$(test -n "$wrong" || state)
 if test -n "$shutdown"; then
   for node in $nodes; do redis-cli -h $node SHUTDOWN $shutdown > /dev/null 2>&1 & done

@@ -291,17 +291,42 @@ fn the_audit_notices_a_wrong_ping_reply_replication_id_or_aof_state() {
 #[test]
 #[ignore = "slow"]
 fn the_audit_notices_a_setting_that_a_rewrite_has_lost() {
-    // Without a redis.conf the rewrite fails, and the audit then compares no settings.
-    let pretence = with_wrong_reply("-h n1 CONFIG REWRITE", "s/.+/OK/");
+    let output = audited_rewrite("CONFIG SET slowlog-max-len 7", "OK");
+    assert!(output.contains(r#"n1 has the setting slowlog-max-len "7"; afterwards: "#), "{output}");
+    assert_eq!(output.matches("has the setting").count(), 2, "no unchanged setting is in {output}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_audit_names_a_lost_password_without_printing_it() {
+    let output = audited_rewrite("CONFIG SET masterauth secret\nsecret", "OK");
+    assert!(output.contains("n1 has the setting masterauth (hidden)"), "{output}");
+    assert!(!output.contains("secret"), "{output}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_audit_reports_a_failed_rewrite_unless_the_file_is_read_only() {
+    for (cause, expected) in [
+        ("Bad file descriptor", "audit: n1 ERR Rewriting config file: Bad file descriptor;"),
+        ("Read-only file system", CLEAN),
+    ] {
+        let output = audited_rewrite("PING", &format!("ERR Rewriting config file: {cause}"));
+        assert!(output.contains(expected), "{output}");
+    }
+}
+
+/// The output of an audit that follows this command to n1, and gets this reply to CONFIG REWRITE from it. The nodes have no
+/// redis.conf, so the restart loses every changed setting.
+fn audited_rewrite(line: &str, reply: &str) -> String {
+    let pretence = with_wrong_reply("-h n1 CONFIG REWRITE", &format!("s/.+/{reply}/"));
     let script = audit::source(&["n1", "n2"].map(str::to_owned), 3, Demand::Consistency, "SAVE NOW");
-    let (source, change) =
-        (format!("{pretence}{script}"), command("1s", "n1", "CONFIG SET slowlog-max-len 7"));
+    let (source, change) = (format!("{pretence}{script}"), command("1s", "n1", line));
     let run = run(&format!(
         r#"{change}, {{ "at": "2s", "sh": {source:?} }},
            {{ "when": {{ "event": "exited", "nth": 2 }}, "after": "10ms", "restart": "all" }}"#
     ));
-    let output = run.programs[0].standard_output();
-    assert!(output.contains("n1 has the setting slowlog-max-len 7"), "{output}");
+    run.programs[0].standard_output()
 }
 
 #[test]
