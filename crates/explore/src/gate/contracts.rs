@@ -58,14 +58,18 @@ fn wrong_type(exchange: &Exchange, _: &[Exchange]) -> Option<String> {
     let (name, reply) = (exchange.command.name(), reply_of(exchange)?);
     let is_null = matches!(reply, Reply::Null | Reply::NullArray);
     let has_items = |count: usize| matches!(reply, Reply::Array(items) if items.len() == count);
+    // A patch may add an option that changes the reply, so a command of fixed arity is judged only with that arity.
+    let is_released = |wanted: &str, arity: usize| is_among(name, wanted) && exchange.command.len() == arity;
     let fits = match reply {
         Reply::Error(_) => true,
         Reply::Simple(text) if *text == "QUEUED" => true,
-        _ if is_among(name, "wait") => matches!(reply, Reply::Integer(_)),
-        _ if is_among(name, "waitaof") => has_items(2),
+        _ if is_released("wait", 3) => matches!(reply, Reply::Integer(_)),
+        _ if is_released("waitaof", 4) => has_items(2),
         _ if is_among(name, "blpop brpop blmpop bzmpop") => is_null || has_items(2),
         _ if is_among(name, "bzpopmin bzpopmax") => is_null || has_items(3),
-        _ if is_among(name, "blmove brpoplpush") => is_null || matches!(reply, Reply::Bulk(_)),
+        _ if is_released("blmove", 6) || is_released("brpoplpush", 4) => {
+            is_null || matches!(reply, Reply::Bulk(_))
+        }
         _ if is_among(name, "xread xreadgroup") => {
             is_null || matches!(reply, Reply::Array(_) | Reply::Map(_))
         }
@@ -136,6 +140,10 @@ mod tests {
             ("WAIT 1 0", Reply::Null, true),
             ("BLPOP k 1", Reply::NullArray, false),
             ("BZPOPMIN k 1", pair(), true),
+            ("BRPOPLPUSH a b 1", pair(), true),
+            ("BLMOVE a b LEFT LEFT 1", pair(), true),
+            ("BLMOVE a b LEFT LEFT 1 COUNT 2", pair(), false),
+            ("WAIT 1 0 VERBOSE", pair(), false),
         ] {
             for (connection, expected) in [(2, usize::from(is_wrong)), (1, 0)] {
                 let unblocked = (connection, "SET k 1", Reply::error("UNBLOCKED by a client"));
