@@ -66,7 +66,12 @@ pub(crate) fn finish(
     let of_change = |change: &Change, side| {
         let is_shrunk = change.reproducer.as_ref().is_some_and(|it| it.runs > 0);
         let file = path.as_deref().map(|path| Folder::change_path(path, change));
-        match file.or_else(|| is_shrunk.then(|| change.file_name().into())).zip(change.scenario()) {
+        let file = file.or_else(|| is_shrunk.then(|| change.file_name().into()));
+        if change.mark.is_impossible_reply() {
+            let seeds = (change.seed, change.run_seed);
+            return reproduction::of_pair(definition, builds, seeds, change.scenario(), file.as_deref());
+        }
+        match file.zip(change.scenario()) {
             Some((file, scenario)) => {
                 reproduction::of_file(&file, scenario, &sweep.scenario, &builds.of(side))
             }

@@ -156,13 +156,32 @@ pub(crate) fn of_plan(
     if run_seed == seed && (side == Side::Patched || !description.scenario.draws_everything()) {
         return of_seed(description, &servers, None, seed);
     }
-    let mut draw = [description.command.clone(), builds.of(Side::Patched).words()].concat();
-    draw[1] = "plan".to_owned();
-    draw.retain(|word| word != "--require-judged");
     let run = ["rcsim", "run", "-"].map(str::to_owned).to_vec();
     let servers =
         for_nodes_of(&servers, &description.scenario, plan.unwrap_or(&description.scenario)).words();
-    format!("{} | {}", with_seed(&draw, seed), with_seed(&[run, servers].concat(), run_seed))
+    format!("{} | {}", of_drawing(description, builds, seed), with_seed(&[run, servers].concat(), run_seed))
+}
+
+/// Like [`of_plan`], but runs the gate on both sides. It reads the plan from `file`, if there are both.
+pub(crate) fn of_pair(
+    description: &SweepDefinition,
+    builds: &BuildArguments,
+    (seed, run_seed): (u64, u64),
+    plan: Option<&Scenario>,
+    file: Option<&Path>,
+) -> String {
+    let original = &description.scenario;
+    let servers = for_nodes_of(&builds.servers, original, plan.unwrap_or(original));
+    let binaries = BuildArguments { servers, baseline: builds.baseline.clone() }.words();
+    let gate = |name: &str, seed: u64| {
+        let start = ["rcsim", "explore", name].map(str::to_owned).to_vec();
+        format!("{} --seeds 1", with_seed(&[start, binaries.clone()].concat(), seed))
+    };
+    match file.zip(plan) {
+        // Shrinking may have changed the seed.
+        Some((file, plan)) => gate(&file.display().to_string(), plan.seed.unwrap_or(run_seed)),
+        None => format!("{} | {}", of_drawing(description, builds, seed), gate("-", run_seed)),
+    }
 }
 
 /// The command that runs a file with this scenario, which was made from `original` and may have fewer nodes.
@@ -194,6 +213,14 @@ pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> St
 pub(crate) fn of_resuming(folder: &Path, binaries: &[String]) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
     shell::command(&[words.as_slice(), binaries].concat())
+}
+
+/// The command that prints the plan of one seed of a gate.
+fn of_drawing(description: &SweepDefinition, builds: &BuildArguments, seed: u64) -> String {
+    let mut draw = [description.command.clone(), builds.of(Side::Patched).words()].concat();
+    draw[1] = "plan".to_owned();
+    draw.retain(|word| word != "--require-judged");
+    with_seed(&draw, seed)
 }
 
 /// Leaves out the binaries of nodes that `derived` does not have, because `rcsim run` would refuse them.
@@ -259,9 +286,40 @@ pub(crate) fn as_typed() -> String {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_explore::Seeds;
     use rcsim_protocol::Rule;
 
     use super::*;
+    use crate::arguments::ServerChoice;
+
+    #[test]
+    fn a_pair_is_repeated_by_a_gate_with_one_seed() {
+        let definition = SweepDefinition {
+            version: String::new(),
+            command: ["rcsim", "run", "my.json"].map(str::to_owned).to_vec(),
+            scenario: Scenario::named("x"),
+            seeds: Seeds::new(1, 10).expect("the range is valid"),
+            shard: None,
+            method: Method::Plain,
+            known_weaknesses: KnownWeaknesses::Allow,
+            requires_judged: false,
+            binaries: Vec::new(),
+            baseline: Vec::new(),
+        };
+        let choice = |path: &str| ServerChoice { nodes: None, path: path.to_owned() };
+        let servers = ServerArguments { choices: vec![choice("./patched")] };
+        let builds = BuildArguments { servers, baseline: Some(choice("./base")) };
+        let shrunk = Scenario { seed: Some(2), ..Scenario::named("x") };
+        assert_eq!(
+            of_pair(&definition, &builds, (7, 8), Some(&shrunk), Some(Path::new("small.json"))),
+            "rcsim explore small.json --server ./patched --baseline ./base --seed 2 --seeds 1"
+        );
+        let expected = concat!(
+            "rcsim plan my.json --server ./patched --seed 7 | ",
+            "rcsim explore - --server ./patched --baseline ./base --seed 8 --seeds 1"
+        );
+        assert_eq!(of_pair(&definition, &builds, (7, 8), None, None), expected);
+    }
 
     #[test]
     fn everything_that_decides_the_run_is_in_it_and_survives_a_shell() {

@@ -12,6 +12,9 @@ use super::replies::{gist_of_error, is_among, reply_of};
 const TRANSACTION: &str = "transaction: EXEC ran other commands than the client sent";
 const REPLY_TYPE: &str = "reply-type: a blocking command returned the wrong type";
 
+/// The names of the marks.
+pub(super) const NAMES: [&str; 2] = [TRANSACTION, REPLY_TYPE];
+
 /// A grave mark for each contract that the run has broken, with the text of its first breach.
 pub(super) fn breaches(exchanges: &[Exchange]) -> impl Iterator<Item = (Mark, String)> {
     type Check = fn(&Exchange, &[Exchange]) -> Option<String>;
@@ -101,6 +104,7 @@ mod tests {
             exchange.reply = Some((0, reply));
             exchange
         }));
+        assert!(breaches(&exchanges).all(|(mark, _)| mark.is_impossible_reply()));
         Vec::from_iter(breaches(&exchanges).map(|(_, text)| text))
     }
 

@@ -187,7 +187,10 @@ impl GateReport<'_> {
             lines.push(format!("save this as {}:", change.file_name()));
             lines.extend(shrunk.scenario.to_json().lines().map(|line| indented(2, line)));
         }
-        lines.extend(Side::BOTH.map(|side| (self.of_change)(change, side)));
+        let mut commands = Side::BOTH.map(|side| (self.of_change)(change, side)).to_vec();
+        // A command that runs the gate serves both sides.
+        commands.dedup();
+        lines.extend(commands);
         let divergence = change.reproducer.iter().filter(|_| has_divergence).flat_map(|it| &it.divergence);
         lines.extend(divergence.filter(|line| !line.is_empty()).map(|line| format!("│ {line}")));
         lines

@@ -117,6 +117,11 @@ impl Mark {
         }
     }
 
+    /// Whether it is a reply that no patch can mean. Only a gate looks for those, so a single run passes with one.
+    pub fn is_impossible_reply(&self) -> bool {
+        contracts::NAMES.contains(&self.name.as_str())
+    }
+
     /// Whether it is a finding that cannot say where the data differ.
     pub(super) fn is_unlocated(&self) -> bool {
         self.name.contains(SLOTS_UNKNOWN)
