@@ -32,8 +32,11 @@ fn other_data_are_explained_with_the_last_write_to_their_own_slot() {
         { "at": "1s", "command": { "node": "n1", "argv": ["SET", "{b}old", "1"] } },
         { "at": "1100ms", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER"] } },
         { "at": "2s", "command": { "node": "n1", "argv": ["CLUSTER", "REPLICATE", "id-of:n2"] } },
+        { "at": "2500ms", "command": { "node": "n2", "argv": ["SET", "{c}gone", "1"] } },
+        { "at": "2600ms", "command": { "node": "n2", "argv": ["FLUSHALL"] } },
         { "at": "3s", "command": { "node": "n2", "argv": ["SET", "{c}fine", "1"] } }]"#);
     let explained = explain_first_finding(&run);
+    assert!(!explained.contains("FLUSHALL"), "{explained}");
     assert!(explained.contains("cause unknown: the steps below"), "{explained}");
     assert!(
         explained.contains("changes a key in slot 3300") && !explained.contains("{c}fine"),

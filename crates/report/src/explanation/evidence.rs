@@ -189,15 +189,18 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     FindingEvidence { records: records.into_iter().collect(), remarks }
 }
 
-/// The last change of keys at a finding's places, in the slot in which their data differ.
+/// The last change of keys at a finding's places, in the slot in which their data differ; if there is none, the last flush.
 fn last_change_in_slot(run: RecordedRun<'_>, finding: &Finding, before: usize) -> Option<usize> {
     let (_, rest) = finding.text.split_once(BEFORE_SLOT)?;
     let number: usize = rest.split([':', '.']).next()?.parse().ok()?;
     let is_meant = |slot: Slot| slot.index() == number;
-    run.records[..before].iter().rposition(|record| {
-        matches!(record.event, Event::KeysChanged { slot, .. } if slot.is_none_or(is_meant))
-            && record.place.is_some_and(|place| finding.places.contains(&place))
-    })
+    let latest = |is_wanted: &dyn Fn(&Event) -> bool| {
+        run.records[..before].iter().rposition(|record| {
+            is_wanted(&record.event) && record.place.is_some_and(|place| finding.places.contains(&place))
+        })
+    };
+    latest(&|event| matches!(event, Event::KeysChanged { slot: Some(slot), .. } if is_meant(*slot)))
+        .or_else(|| latest(&|event| matches!(event, Event::KeysChanged { slot: None, gone: 1.., .. })))
 }
 
 /// A finding about lost writes has the time and the nodes of the first loss with its cause.
