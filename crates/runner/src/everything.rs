@@ -10,8 +10,7 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | [`dice`] | random values of the usual forms |
-//! | [`themes`] | the ranges from which scenarios are drawn |
+//! | [`dice`], [`themes`] | random values of the usual forms, and the ranges from which scenarios are drawn |
 //! | [`setup`] | nodes, settings, devices and clients |
 //! | [`busy_slots`] | the slots that clients write to, and the slots of each master |
 //! | [`actions`] | actions and expectations with the defaults of a file |

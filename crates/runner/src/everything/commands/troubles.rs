@@ -92,8 +92,10 @@ pub(in crate::everything) fn paused_writes(script: &mut Script<'_, '_>) {
     script.wait(length_ms);
 }
 
-/// The replicas take more than a second to load a snapshot, and get a slow script meanwhile, which nests one blocking
-/// operation in another. No failover may come in that time (`nested-sync`).
+/// The replicas take more than a second to load a snapshot. No failover may come in that time (`nested-sync`).
+///
+/// They get a slow script meanwhile, which nests one blocking operation in another. That needs a diskless load with
+/// `repl-diskless-load swapdb`; any other loading replica refuses EVAL.
 pub(in crate::everything) fn loading_replicas(script: &mut Script<'_, '_>) {
     // A loading server answers only after it has read a number of bytes.
     admin::write_ballast(script, 15);
