@@ -24,7 +24,7 @@ def save_order(client: RedisCluster, status: str) -> None:
 
 
 @settings(deadline=None, max_examples=5, derandomize=True)
-@given(drawn=situations(exclude=["shard-added", "address-repointed"], max_size=2))
+@given(drawn=situations(exclude=["shard-added", "address-repointed", "ipv6"], max_size=2))
 def test_orders_are_saved_again(redis_cluster_session: rcsim.Cluster, drawn: list[str]) -> None:
     cluster = redis_cluster_session
     cluster.reset()

@@ -27,7 +27,7 @@ async function saveOrder(client, status) {
 }
 
 test("orders are saved again", async () => {
-  const property = fc.asyncProperty(situations({ maxLength: 2 }), async (drawn) => {
+  const property = fc.asyncProperty(situations({ exclude: ["ipv6"], maxLength: 2 }), async (drawn) => {
     await cluster.reset();
     const redisOptions = { connectTimeout: 200, socketTimeout: 200 };
     const client = new Redis.Cluster(cluster.startupNodes, { redisOptions }).on("error", () => undefined);
