@@ -169,11 +169,15 @@ impl Selection {
 
 /// Whether a test adds too little to run unless its situation is chosen. To a client, `forced-failover` looks like
 /// `takeover`. And `only-seed-dies` is `master-crashes` with other seeds, which all kinds of request use alike.
+/// `slow-moves-disconnect` adds a race to `slow-slot-moves`, which the other workloads would only meet again.
 fn repeats_another(test: &Test) -> bool {
     let is_plain = test.workload == Workload::Commands;
     match test.situation_name().as_str() {
         "forced-failover" => !is_plain,
         "only-seed-dies" => !is_plain && !test.workload.subscribes(),
+        "slow-moves-disconnect" => {
+            !is_plain && !matches!(test.workload, Workload::Pipelines | Workload::Mixed)
+        }
         _ => false,
     }
 }
@@ -391,6 +395,14 @@ mod tests {
         };
         assert_eq!(runs(Selection::default()), [false, true]);
         assert_eq!(runs(Selection { situations, ..Selection::default() }), [true, true]);
+    }
+
+    #[test]
+    fn moves_with_disconnects_run_with_three_workloads() {
+        let mut table = Selection::default().table(&Workload::all().collect::<Vec<_>>());
+        table.retain(|test| test.situation_name() == "slow-moves-disconnect");
+        let workloads: Vec<Workload> = table.iter().map(|it| it.workload).collect();
+        assert_eq!(workloads, [Workload::Commands, Workload::Pipelines, Workload::Mixed]);
     }
 
     #[test]

@@ -86,6 +86,7 @@ pub(super) static ALL: &[Situation] = &[
     situation("slow-failover", "manual-failover on a slow network", |script| slow(script, failovers::manual_failover)),
     situation("slow-slot-moves", "a slot moves six times on a slow network, and one SSUBSCRIBE is sent back", |script| slow(script, slots::six_moves_with_detour)),
     situation("slow-half-moved", "slot-half-moved on a slow network", |script| slow(script, slots::slot_half_moved)),
+    situation("slow-moves-disconnect", "four slot moves on a slow network; at each, one master closes its connections", |script| slow(script, slots::moves_with_disconnects)),
 
     situation("loading", "a shard replies LOADING a few times", connections::loading).needing(Needs::Requests),
     situation("try-again", "a shard replies TRYAGAIN a few times", connections::try_again).needing(Needs::Requests),

@@ -160,6 +160,19 @@ fn at_the_fifth_slow_move_the_new_owner_sends_one_subscriber_back() {
 }
 
 #[test]
+fn a_slow_move_disconnects_the_uninvolved_master_and_once_the_target() {
+    let mut gateway = gateway(&default_cluster());
+    gateway.order("until cluster-ok").expect("it serves all slots");
+    let situation = Situation::named("slow-moves-disconnect").expect("a situation");
+    let mut steps = gateway.steps(situation, "b").expect("it applies");
+    steps.retain(|step| step.service == Service::Full);
+    let orders: Vec<String> = steps.iter().map(|step| step.orders[..2].join(", ")).collect();
+    let expected = [("n2", "n3"), ("n1", "n3"), ("n2", "n2"), ("n1", "n3")]
+        .map(|(owner, closer)| format!("move-slot 3300 {owner}, kill-connections {closer}"));
+    assert_eq!(orders, expected);
+}
+
+#[test]
 fn a_returning_shard_refuses_one_subscriber_but_not_with_default_settings() {
     let (stage, mut refusals) = (Stage::new(), 0);
     let look = |says: &str, _| {

@@ -34,6 +34,19 @@ pub(super) fn six_moves_with_detour(script: &mut Script) -> Written {
     Ok(())
 }
 
+/// The client has to reconnect to one master while it fetches the map. That is mostly a master which takes no part in the
+/// move, if there is one.
+pub(super) fn moves_with_disconnects(script: &mut Script) -> Written {
+    let (slot, master, target) = (script.slot, script.master.clone(), script.move_target()?);
+    let third = script.masters().into_iter().find(|it| *it != master && *it != target);
+    let third = third.as_ref().unwrap_or(&target);
+    for (owner, closer) in [(&target, third), (&master, third), (&target, &target), (&master, third)] {
+        let says = format!("slot {slot} moves to {owner}, and {closer} closes its connections");
+        script.step(Full, says, format!("move-slot {slot} {owner}\nkill-connections {closer}\nadvance 1s"));
+    }
+    Ok(())
+}
+
 /// A beginning that puts any name into the slot of this key: its hash tag in braces. Without a tag, a key that is empty or
 /// contains `}` has none.
 pub(super) fn prefix_of_slot(key: &str) -> Option<String> {
