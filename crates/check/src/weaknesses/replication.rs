@@ -91,7 +91,9 @@ pub(super) const DETECTORS: &[Detector] = &[
         "unknown-migration-partner",
         &["S28"],
         "the replica has refused a CLUSTER SETSLOT because it does not know the master that the command names, or \
-         because it takes a node for a replica while its own master knows such a node as a master",
+         because it takes a node for a replica while its own master knows such a node as a master, or did so \
+         when it can have sent the command: after the replica's snapshot, and at most repl-timeout before the error or, \
+         if the link is newer than that, before the replica lost its previous link",
         divergence::unknown_migration_partner,
     ),
     weakness(
