@@ -366,6 +366,18 @@ case $bug in
     if [ "$before $after" = '2 1' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  expired-field)
+    start_pair
+    send 1 'DEBUG SET-ACTIVE-EXPIRE 0' 'HSET h a 1 b 2' 'HEXPIRE h 900 FIELDS 1 a' 'HPEXPIRE h 100 FIELDS 1 b'
+    sleep 0.5
+    send 1 'HPERSIST h FIELDS 2 a b' 'SELECT 1' 'SET later 1'
+    wait_until has_info 2 db1:keys= # The replica has caught up.
+    replies=$(cli 2 HEXISTS h b)
+    replies="$(cli 1 HEXISTS h b) $replies"
+    echo "HEXISTS h b on the master and the replica: $replies"
+    if [ "$replies" = '0 1' ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   negative-offset)
     options=(--cluster-enabled no)
     for node in 1 2; do start "$node"; done

@@ -80,6 +80,9 @@ impl<'a, 'd> Writer<'a, 'd> {
         let words = command.name.split('|').map(str::to_ascii_uppercase).collect();
         let mut draft =
             Draft { command, words, keys: Vec::new(), repeats: self.dice.pick(&[1, 1, 1, 2, 2, 3]) };
+        if self.menu.needs_single_field(command) {
+            draft.repeats = 1;
+        }
         match &command.parameters[..] {
             [code, count, ..] if command.group == "scripting" && count.name == "numkeys" => {
                 self.add(code, &mut draft);

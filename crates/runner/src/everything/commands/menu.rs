@@ -33,6 +33,10 @@ pub(super) const STREAM_CONFLICT: [&[&str]; 2] =
 const WITH_NEGATIVE_OFFSETS: Releases =
     Releases::VALKEY.and(Releases::between(Release::Redis74, Release::Redis80));
 
+/// The commands that Valkey 9 propagates with all their fields, even with one that it has skipped because it has expired
+/// (`expired-field`). With a single field, they then change nothing and are not propagated.
+const PROPAGATING_EXPIRED_FIELDS: &str = "hdel hgetdel hpersist hexpire hexpireat hpexpire hpexpireat";
+
 /// The groups of commands whose data rcsim cannot read from a snapshot.
 const UNREADABLE_GROUPS: [&str; 2] = ["module", "array"];
 
@@ -69,6 +73,8 @@ pub(super) struct Menu<'a> {
     /// Whether RANDOMKEY is replaced by PING. In some releases it never returns if writes are paused and all keys have
     /// expired (`randomkey-hang`), and the watchdog has no stack that would tell that from another hang.
     pub(super) avoids_randomkey: bool,
+    /// Whether active expiry is switched off, so that expired keys and fields stay.
+    pub(super) keeps_expired: bool,
     /// Further commands, some with an option, that are replaced by PING in this scenario.
     pub(super) avoided: &'static [&'static str],
     /// The release of the servers.
@@ -94,6 +100,7 @@ impl<'a> Menu<'a> {
             release,
             avoids_randomkey: matches!(release, Release::Redis70 | Release::Valkey80),
             avoids_flushall: false,
+            keeps_expired: false,
             avoided: &[],
             groups: Vec::new(),
             occupying: Vec::new(),
@@ -151,6 +158,14 @@ impl<'a> Menu<'a> {
 
     pub(super) fn drastic(&self, dice: &mut Dice<'_>) -> Option<&'a Syntax> {
         (!self.drastic.is_empty()).then(|| dice.pick(&self.drastic))
+    }
+
+    /// Whether this command gets only one field. No event tells the damage of `expired-field` from a new bug. Active
+    /// expiry soon repairs it, so the runs that have it still test several fields.
+    pub(super) fn needs_single_field(&self, command: &Syntax) -> bool {
+        self.keeps_expired
+            && Releases::since(Release::Valkey90).contains(self.release)
+            && command.is_in(PROPAGATING_EXPIRED_FIELDS)
     }
 }
 

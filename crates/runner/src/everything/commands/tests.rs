@@ -64,11 +64,15 @@ fn drawn(seed: u64) -> Scenario {
 
 /// The plan of a seed for a release, which may lie between two simulated versions.
 fn drawn_for(release: Release, seed: u64) -> Scenario {
+    drawn_from(&table(), release, seed)
+}
+
+fn drawn_from(table: &CommandTable, release: Release, seed: u64) -> Scenario {
     let mut template = template();
     let (major, minor) = release.series();
     template.cluster.version = Version::of_server(release.vendor(), &format!("{major}.{minor}.0"));
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
-    draw_with_commands(&template, &mut choices, release, &table(), &mut own)
+    draw_with_commands(&template, &mut choices, release, table, &mut own)
 }
 
 fn lines(scenario: &Scenario) -> Vec<String> {
@@ -295,6 +299,25 @@ fn a_negative_offset_is_left_out_only_in_the_releases_that_may_count_it_from_the
     let releases = rcsim_protocol::settings::Releases::ALL.iter();
     let drawn = Vec::from_iter(releases.filter(|release| !menu::is_known_to_damage(&words, *release)));
     assert_eq!(drawn, [Release::Redis70, Release::Redis72, Release::Redis86, Release::Redis88]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn hdel_gets_a_single_field_only_on_valkey_9_without_active_expiry() {
+    let parameters =
+        vec![parameter("name key type key", ""), parameter("name field type string", "multiple")];
+    let table = table_of(vec![("hdel", "hash", "write", parameters), ("ping", "connection", "", Vec::new())]);
+    // Whether some plan with or without active expiry deletes several fields at once.
+    let has_several = |release: Release, keeps_expired: bool| {
+        (1..=300).any(|seed| {
+            let sent = lines(&drawn_from(&table, release, seed));
+            sent.iter().any(|line| line == "DEBUG SET-ACTIVE-EXPIRE 0") == keeps_expired
+                && sent.iter().any(|line| line.starts_with("HDEL ") && line.split(' ').count() > 3)
+        })
+    };
+    assert!(!has_several(Release::Valkey91, true));
+    assert!(has_several(Release::Valkey91, false));
+    assert!(has_several(Release::Redis88, true));
 }
 
 #[test]

@@ -119,6 +119,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.send(&start, "all", "setup", Writer::code());
         if self.setup.clients.is_empty() && self.writer.dice.one_in(2) {
             self.send(&start, "all", "setup", vec!["DEBUG SET-ACTIVE-EXPIRE 0".to_owned()]);
+            self.writer.menu.keeps_expired = true;
         }
         for slot in [0, 1] {
             let keys =
