@@ -187,6 +187,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the node lost the mark when it became a replica, and its shard has no successor that could inherit it",
         lost_marks::dissolved_shard,
     ),
+    weakness(
+        "X-22",
+        &["S12"],
+        "a replica mistook the slot's new owner for a replica, moved up to the master that this owner had replaced, and \
+         was elected there without slots; its shard has not owned the slot since",
+        |it, scene| trace(it, scene, stray_keys::elected_after_return),
+    ),
     weakness("EL-03", &["S12"], FROM_ANOTHER_SHARD, |it, scene| trace(it, scene, from_another_shard)),
     weakness("X-25", &["S12"], FROM_ANOTHER_SHARD, |it, scene| trace(it, scene, from_another_shard)),
     weakness(

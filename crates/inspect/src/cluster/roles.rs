@@ -2,8 +2,8 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{ManualFailoverKind, PromotionCause, ReconfigureCause};
-use rcsim_protocol::NodeFlags;
 use rcsim_protocol::bus::Body;
+use rcsim_protocol::{NodeFlags, NodeIx};
 
 use super::command::ClusterCommand;
 use super::evidence::{EventSink, Evidence, Observation, Packet};
@@ -109,10 +109,19 @@ pub(super) fn was_told_to_replicate(evidence: &Evidence<'_>) -> bool {
         .is_some_and(|master| evidence.has_command(&ClusterCommand::Replicate(evidence.registry.id(master))))
 }
 
-/// Emits the event for a node that has a new master, and returns whether it has one.
+/// Whether a replica has logged that it followed another node, and then moved up to that node's master (DV-10). That can
+/// be the master that it had before, so that the tables show no change.
+fn has_moved_on_and_up(evidence: &Evidence<'_>) -> bool {
+    let mut moves = evidence.statements().rev().filter(|it| matches!(it, Statement::Reconfigured(_)));
+    matches!(moves.next(), Some(Statement::Reconfigured(ReconfigureCause::SubReplica)))
+        && moves.next().is_some()
+}
+
+/// Emits the event for a node that has a new master or has returned to its old one, and returns whether it did.
 pub(super) fn emit_reconfiguration(evidence: &Evidence<'_>, sink: &mut EventSink) -> bool {
     let before = evidence.before.myself();
-    let Some(master) = evidence.after.myself().master.filter(|master| before.master != Some(*master)) else {
+    let has_moved = |master: &NodeIx| before.master != Some(*master) || has_moved_on_and_up(evidence);
+    let Some(master) = evidence.after.myself().master.filter(has_moved) else {
         return false;
     };
     let logged = evidence.statements().rev().find_map(|statement| match statement {

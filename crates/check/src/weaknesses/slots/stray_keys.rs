@@ -152,6 +152,30 @@ pub(super) fn trace(
     Some(mark.for_slots(keys.history.slots.clone()))
 }
 
+/// A late heartbeat of the successor sends a replica back to the replaced master (DV-10), which it can then replace once
+/// more, without slots (DV-20).
+pub(super) fn elected_after_return(it: &Inheritance<'_>) -> Option<Mark> {
+    let Event::Promoted { cause: PromotionCause::Election, old_master: Some(replaced), slots: 0, .. } =
+        it.promotion.event
+    else {
+        return None;
+    };
+    let is_role = |record: &&Record| {
+        matches!(record.event, Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. })
+    };
+    let (scene, promoted_ns) = (it.scene, it.promotion.at_ns);
+    let moved = it.before().filter(|record| record.at_ns < promoted_ns).find(is_role)?;
+    let Event::Reconfigured { master, cause: ReconfigureCause::SubReplica, .. } = moved.event else {
+        return None;
+    };
+    let loss = it.last_move().filter(|last| last.from == Some(replaced) && last.at_ns <= moved.at_ns)?;
+    // The heartbeat was late only if the successor was still a master.
+    let role = scene.records_until(scene.world.place_of(loss.to?)?, moved.at_ns).find(is_role)?;
+    let was_late = matches!(role.event, Event::Promoted { old_master, .. } if old_master == Some(replaced));
+    let checks_keys = scene.version_at(it.heir.place, promoted_ns)?.has(Change::PromotionChecksKeys);
+    (master == replaced && was_late && !checks_keys).then(|| Mark::of(moved))
+}
+
 pub(super) fn from_another_shard(it: &Inheritance<'_>) -> Option<Mark> {
     let moved = it.before().find(|record| match record.event {
         Event::Reconfigured { cause, .. } => cause != ReconfigureCause::SlotsTaken,

@@ -73,6 +73,24 @@ fn a_master_that_loses_its_slots_follows_the_claimant() {
 }
 
 #[test]
+fn dv_10_a_replica_that_returns_to_its_master_within_one_run_is_reconfigured() {
+    let follows = "Configuration change detected. Reconfiguring myself as a replica of node <B>";
+    let moves_up = "I'm a sub-replica! Reconfiguring myself as a replica of <A> from <B>";
+    let returned = Event::Reconfigured { master: A, was_master: false, cause: ReconfigureCause::SubReplica };
+    for (lines, has_returned) in
+        [(vec![follows, moves_up], true), (vec![follows], false), (vec![moves_up], false)]
+    {
+        let mut bench = Bench::member(D);
+        for line in lines {
+            bench.log(line);
+        }
+        let mut events = bench.set(&["A master - 1", "B master - 4 0-199"]).read_heartbeat(B, &[]).run();
+        events.retain(|event| event.kind() == EventKind::Reconfigured);
+        assert_eq!(events, Vec::from_iter(has_returned.then(|| returned.clone())));
+    }
+}
+
+#[test]
 fn a_move_to_an_older_claim_is_excused_only_if_the_owner_gave_up_the_slots_so_3() {
     for is_abandoned in [false, true] {
         let mut bench = Bench::member(C);

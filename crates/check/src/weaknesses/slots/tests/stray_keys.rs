@@ -170,6 +170,27 @@ fn so_14_a_replica_that_takes_over_the_rest_of_a_split_shard_keeps_all_keys() {
 }
 
 #[test]
+fn dv_10_a_replica_that_returns_to_its_replaced_master_is_elected_with_the_keys() {
+    // Node 1 replaces node `replaced`, and claims the slot. After `event`, node 3 replaces node 0 without slots.
+    fn elects(it: &mut Story, replaced: u32, event: Event) -> &mut Story {
+        it.moves(1, (0, 1), (1, 2), Promotion).at(1, promoted(PromotionCause::Election, replaced, 2));
+        it.moves(3, (0, 1), (1, 2), Claim).at(3, event).at(0, Event::Crashed);
+        it.all_believe(1).has_key(3).bench.world.take_over(3, 0, Epoch(9));
+        let (cause, old_master) = (PromotionCause::Election, Some(node(0)));
+        it.at(3, Event::Promoted { cause, old_master, epoch: Epoch(9), slots: 0 })
+    }
+    let returns = || repointed(0, ReconfigureCause::SubReplica);
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Valkey81, 0, "S12", events);
+    assert_eq!(told(&|it| _ = elects(it, 0, returns())), "X-22");
+    assert_eq!(told(&|it| _ = elects(it, 0, Event::StateOk)), "?", "it never followed the successor");
+    assert_eq!([0, 1].map(|slot| told(&|it| elects(it, 0, returns()).borrows(slot, 3, 1))), ["?", "X-22"]);
+    assert_ne!(told(&|it| _ = elects(it, 2, returns())), "X-22", "the owner has replaced another master");
+    for (version, slot) in [(Version::Valkey81, 1), (Version::Valkey90, 0), (Version::Redis8, 0)] {
+        assert_ne!(tell(version, slot, "S12", &|it| _ = elects(it, 0, returns())), "X-22", "{version}");
+    }
+}
+
+#[test]
 fn rp_28_a_replica_brings_keys_from_another_shard_until_it_synchronises() {
     for (version, name) in [(Version::Redis70, "EL-03"), (Version::Valkey91, "X-25")] {
         explains_in(version, name, &["S12"], &|it| {
