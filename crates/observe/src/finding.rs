@@ -24,7 +24,7 @@ impl FindingKind {
     }
 }
 
-/// A promise, when and where it was broken, and the events that led there.
+/// A promise, when and where it was broken, and the last events before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
     /// The invariant's id, `S1` … `L13`, or `expect-3` for the scenario's third expectation.
@@ -39,6 +39,6 @@ pub struct Finding {
     pub text: String,
     /// The known weakness of real servers that explains it, by its entry in `docs/known-weaknesses.md` (`EL-05`).
     pub known_as: Option<&'static str>,
-    /// The events that led there, oldest first.
+    /// The last events before it, oldest first. They need not be its cause.
     pub led_by: Vec<Record>,
 }

@@ -17,7 +17,7 @@
 //! | [`snapshot`] | the state of all processes and their views at one instant, as plain data |
 //! | [`aspect`] | the parts of a snapshot that can be shown as a table |
 //! | [`data`] | digests of a node's data |
-//! | [`finding`] | a violation, with the events that led to it |
+//! | [`finding`] | a violation, with the last events before it |
 //! | [`summary`] | the results of a run |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
