@@ -178,12 +178,28 @@ pub(super) fn elected_after_return(it: &Inheritance<'_>) -> Option<Mark> {
 
 pub(super) fn from_another_shard(it: &Inheritance<'_>) -> Option<Mark> {
     let moved = it.before().find(|record| match record.event {
-        Event::Reconfigured { cause, .. } => cause != ReconfigureCause::SlotsTaken,
+        Event::Reconfigured { master, cause, .. } => match cause {
+            ReconfigureCause::SlotsTaken => false,
+            ReconfigureCause::SubReplica => !is_return(it, record, master),
+            ReconfigureCause::Migration | ReconfigureCause::Command => true,
+        },
         Event::Promoted { .. } => record.at_ns < it.promotion.at_ns,
         Event::ReplicationUp { .. } => true,
         _ => false,
     })?;
     matches!(moved.event, Event::Reconfigured { .. }).then(|| Mark::of(moved))
+}
+
+/// Whether the heir had followed this master before a move, at or since its last synchronisation. Such a move does not
+/// take it to another shard (DV-10).
+fn is_return(it: &Inheritance<'_>, moved: &Record, to: NodeIx) -> bool {
+    let mut earlier = it.before().filter(|record| record.at_ns < moved.at_ns);
+    let has_followed = earlier.find_map(|record| match record.event {
+        Event::ReplicationUp { master, .. } => Some(master == to),
+        Event::Reconfigured { master, .. } if master == to => Some(true),
+        _ => None,
+    });
+    has_followed == Some(true)
 }
 
 pub(super) fn abandoned_import(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

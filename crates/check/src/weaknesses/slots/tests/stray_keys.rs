@@ -173,6 +173,7 @@ fn so_14_a_replica_that_takes_over_the_rest_of_a_split_shard_keeps_all_keys() {
 fn dv_10_a_replica_that_returns_to_its_replaced_master_is_elected_with_the_keys() {
     // Node 1 replaces node `replaced`, and claims the slot. After `event`, node 3 replaces node 0 without slots.
     fn elects(it: &mut Story, replaced: u32, event: Event) -> &mut Story {
+        it.at(3, full_sync(0, 0));
         it.moves(1, (0, 1), (1, 2), Promotion).at(1, promoted(PromotionCause::Election, replaced, 2));
         it.moves(3, (0, 1), (1, 2), Claim).at(3, event).at(0, Event::Crashed);
         it.all_believe(1).has_key(3).bench.world.take_over(3, 0, Epoch(9));
@@ -184,18 +185,20 @@ fn dv_10_a_replica_that_returns_to_its_replaced_master_is_elected_with_the_keys(
     assert_eq!(told(&|it| _ = elects(it, 0, returns())), "X-22");
     assert_eq!(told(&|it| _ = elects(it, 0, Event::StateOk)), "?", "it never followed the successor");
     assert_eq!([0, 1].map(|slot| told(&|it| elects(it, 0, returns()).borrows(slot, 3, 1))), ["?", "X-22"]);
-    assert_ne!(told(&|it| _ = elects(it, 2, returns())), "X-22", "the owner has replaced another master");
+    assert_eq!(told(&|it| _ = elects(it, 2, returns())), "?", "the owner has replaced another master");
     for (version, slot) in [(Version::Valkey81, 1), (Version::Valkey90, 0), (Version::Redis8, 0)] {
-        assert_ne!(tell(version, slot, "S12", &|it| _ = elects(it, 0, returns())), "X-22", "{version}");
+        assert_eq!(tell(version, slot, "S12", &|it| _ = elects(it, 0, returns())), "?", "{version}");
     }
 }
 
 #[test]
 fn rp_28_a_replica_brings_keys_from_another_shard_until_it_synchronises() {
     for (version, name) in [(Version::Redis70, "EL-03"), (Version::Valkey91, "X-25")] {
-        explains_in(version, name, &["S12"], &|it| {
-            it.has_key(4).at(4, repointed(1, ReconfigureCause::Migration));
-            it.only_once(4, Event::StateOk, full_sync(1, 9)).fails_over(1);
-        });
+        for cause in [ReconfigureCause::Migration, ReconfigureCause::SubReplica] {
+            explains_in(version, name, &["S12"], &|it| {
+                it.has_key(4).at(4, repointed(1, cause));
+                it.only_once(4, Event::StateOk, full_sync(1, 9)).fails_over(1);
+            });
+        }
     }
 }
