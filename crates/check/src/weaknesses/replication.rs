@@ -2,6 +2,7 @@
 
 mod divergence;
 mod links;
+mod refused_setslot;
 mod successors;
 
 use super::detector::{Detector, exemption, weakness};
@@ -94,7 +95,7 @@ pub(super) const DETECTORS: &[Detector] = &[
          because it takes a node for a replica while its own master knows such a node as a master, or did so \
          when it can have sent the command: after the replica's snapshot, and at most repl-timeout before the error or, \
          if the link is newer than that, before the replica lost its previous link",
-        divergence::unknown_migration_partner,
+        refused_setslot::unknown_migration_partner,
     ),
     weakness(
         "HS-06",
