@@ -58,6 +58,13 @@ pub(super) enum FileFact {
     Failed,
 }
 
+impl FileFact {
+    /// Whether a new file has taken the name of the RDB file.
+    pub(super) fn replaces_snapshot(&self, settings: &Settings) -> bool {
+        matches!(self, FileFact::Renamed { path, .. } if FileKind::of(path, settings) == FileKind::Snapshot)
+    }
+}
+
 /// A request whose answer is missing.
 #[derive(Clone, Debug)]
 enum Request {

@@ -130,7 +130,9 @@ impl DataInspector {
 
     /// Called before each run. `claimed` are the slots of this node that unread bus packets claim for another master.
     pub(crate) fn before_run(&mut self, claimed: Option<&SlotSet>, cx: &mut Context<'_>) {
+        let mut has_saved = false;
         for fact in self.file_facts.drain(..) {
+            has_saved |= fact.replaces_snapshot(cx.settings);
             match &mut self.startup {
                 Some(startup) => startup.note(&fact, cx.settings),
                 None => self.saving.note(&fact, self.master_link.is_in_full_sync(), cx),
@@ -141,7 +143,8 @@ impl DataInspector {
             self.keys.prepare(claimed, &self.state, cx);
         }
         self.state.expire();
-        if self.master_link.is_connecting() {
+        // The save in FLUSHALL sets the number of changes back, but INFO does not count it as a save.
+        if has_saved || self.master_link.is_connecting() {
             self.state.snapshots.distrust_counters();
         }
     }

@@ -19,7 +19,7 @@ pub(super) type Obstacle = &'static str;
 const NO_SNAPSHOT: Obstacle = "the server cannot write a snapshot for rcsim";
 const UNREADABLE: Obstacle = "the server's snapshot has a format or a data type that rcsim cannot read";
 
-/// The counters of which at least one changes with the keys, unless the server loads a data set.
+/// The counters of which at least one changes with the keys, unless the server loads a data set or saves in FLUSHALL.
 type Counters = (KeyTotals, WriteCount, RemovalCounts);
 
 /// The keys in a snapshot.

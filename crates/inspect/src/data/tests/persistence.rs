@@ -1,6 +1,7 @@
 //! Tests of loading and saving.
 
 use rcsim_binary::{Exit, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId, Task};
+use rcsim_observe::StoredValue;
 use rcsim_observe::reason::{DamageCause, DataSource};
 
 use super::*;
@@ -87,6 +88,20 @@ fn a_rewrite_counts_when_the_manifest_lists_its_base() {
     assert_eq!(bench.run(&[]), [Event::AofRewritten { size: 90 }]);
     bench.write_file("/data/dump.rdb", 70);
     assert_eq!(bench.run(&[]), [Event::RdbSaved { size: 70 }]);
+}
+
+#[test]
+fn the_keys_are_read_again_after_a_save_that_info_does_not_count() {
+    for (path, expected) in [("/data/dump.rdb", "new"), ("/data/nodes.conf", "old")] {
+        let mut bench = Bench::master(&[]);
+        let read = |bench: &Bench| bench.data.stored_value(&bench.process, b"a");
+        bench.run_with(|process| _ = process.keys.insert("a", "old"), &[]);
+        assert_eq!(read(&bench), Some(StoredValue::Text(b"old".into())));
+        bench.write_file(path, 70);
+        // After FLUSHALL, as many writes as before it bring all counters back to their old values.
+        bench.run_with(|process| _ = process.keys.insert("a", "new"), &[]);
+        assert_eq!(read(&bench), Some(StoredValue::Text(expected.as_bytes().into())), "{path}");
+    }
 }
 
 #[test]
