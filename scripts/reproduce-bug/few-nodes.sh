@@ -494,6 +494,24 @@ case $bug in
     if [ "$(cli 3 -n 1 KEYS '{foo}2')" = '{foo}2' ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  forgotten-database)
+    options=(--cluster-databases 2)
+    start_cluster 2
+    attach 2 1
+    wait_until is_synced 2
+    wait_until has_replica 1
+    cli 1 -n 1 SET a 1 >/dev/null
+    wait_until has_info 2 db1:keys=1
+    send 2 'SHUTDOWN SAVE'
+    wait_until is_gone 2
+    start 2
+    wait_until is_synced 2
+    cli 1 -n 1 SET b 1 >/dev/null
+    sleep 2
+    for node in 1 2; do echo "database 1 of node $node: $(cli "$node" -n 1 KEYS '*' | sort | xargs)"; done
+    if [ "$(cli 2 KEYS b)" = b ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   X-60)
     start_cluster 3
     attach 3 2

@@ -37,7 +37,7 @@ use menu::Menu;
 pub(crate) use table::CommandTable;
 pub(super) use themes::move_with_keys;
 use themes::{Oracle, THEMES};
-use traffic::Traffic;
+use traffic::{Traffic, has_restart, restart_forgets_database};
 
 /// Settings that change how commands store, delete and propagate keys. Each is used in one scenario of four.
 const SETTINGS: &[&[(&str, &str)]] = &[
@@ -77,7 +77,8 @@ pub(crate) fn draw_with_commands(
     let has_databases = setup.version.has(Change::DatabasesAreCounted)
         && setup.versions.is_empty()
         && dice.one_in(3)
-        && !migrates_slots(&scenario);
+        && !migrates_slots(&scenario)
+        && !(has_restart(&scenario) && restart_forgets_database(&scenario));
     adapt(&mut scenario, has_databases, dice);
     let menu = Menu::draw(table, &setup, release, dice);
     let writer = Writer::new(menu, setup.busy, has_databases, dice);

@@ -136,6 +136,24 @@ fn a_plan_with_an_atomic_migration_of_valkey_has_one_database() {
 }
 
 #[test]
+fn a_plan_with_a_second_database_restarts_nodes_only_if_they_have_an_aof() {
+    let (mut with_restart, mut without_aof) = (false, false);
+    for seed in 1..=40 {
+        let scenario = drawn_for(Release::Valkey91, seed);
+        let has = |name: &str, value: &str| {
+            scenario.cluster.settings.contains(&(name.to_owned(), value.to_owned()))
+        };
+        if has("cluster-databases", "2") {
+            let (restarts, has_aof) = (traffic::has_restart(&scenario), has("appendonly", "yes"));
+            assert!(has_aof || !restarts, "seed {seed}");
+            with_restart |= restarts;
+            without_aof |= !has_aof;
+        }
+    }
+    assert!(with_restart && without_aof, "{with_restart} {without_aof}");
+}
+
+#[test]
 fn randomkey_and_pauses_have_a_connection_without_transactions() {
     let (commands, mut seen) = (["RANDOMKEY", "CLIENT PAUSE"], [false; 2]);
     for entry in (1..=40).flat_map(|seed| drawn_for(Release::Redis74, seed).timeline) {

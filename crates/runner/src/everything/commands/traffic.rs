@@ -56,8 +56,10 @@ pub(super) struct Traffic<'a, 'd> {
 
 impl<'a, 'd> Traffic<'a, 'd> {
     pub(super) fn new(setup: &'a Setup, writer: Writer<'a, 'd>, scenario: &'a mut Scenario) -> Self {
-        let may_shut_down =
-            setup.theme.sequence != Sequence::Orderly && setup.is_formed && writer.dice.one_in(3);
+        let may_shut_down = setup.theme.sequence != Sequence::Orderly
+            && setup.is_formed
+            && writer.dice.one_in(3)
+            && !(writer.has_databases && restart_forgets_database(scenario));
         Traffic {
             has_large_keys: writer.dice.one_in(3),
             may_shut_down,
@@ -321,6 +323,12 @@ pub(super) fn may_have_save_points(scenario: &Scenario) -> bool {
         |entry: &Entry| matches!(&entry.action, Action::Command { argv, .. } if argv.contains(&word));
     !scenario.cluster.settings.iter().any(|(name, value)| name == "save" && value.is_empty())
         || scenario.timeline.iter().any(sets_them)
+}
+
+/// Whether a restarted replica may continue its stream in database 0, whichever was selected (`forgotten-database`). No
+/// event tells that from a new bug. With an AOF, it loads no snapshot and needs a full sync.
+pub(super) fn restart_forgets_database(scenario: &Scenario) -> bool {
+    !scenario.cluster.settings.iter().any(|(name, value)| name == "appendonly" && value == "yes")
 }
 
 pub(super) fn has_restart(scenario: &Scenario) -> bool {
