@@ -355,6 +355,19 @@ mod tests {
     }
 
     #[test]
+    fn el_3_the_age_counts_from_the_last_data_before_time_0() {
+        for (heard_ms, passed_s, broken) in [(0, 56, 1), (-8_000, 56, 0), (-8_000, 54, 1)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[3].node.master_heard_ms = Some(heard_ms);
+            bench.checks = crate::Checks::new(crate::Setup::default());
+            bench.checks.tick(&bench.world);
+            bench.advance(passed_s * SECOND);
+            bench.event(3, data_age(60_000));
+            assert_eq!(bench.broken("L4"), broken, "{heard_ms} {passed_s}");
+        }
+    }
+
+    #[test]
     fn el_3_the_age_counts_from_the_loss_of_the_link() {
         let mut bench = CheckBench::new(3, 3);
         bench.advance(100 * SECOND);

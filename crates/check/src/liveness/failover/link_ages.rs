@@ -31,15 +31,19 @@ impl Refusal {
 
 #[derive(Clone, Default)]
 pub(super) struct LinkAges {
-    /// The last time at which each replica's link to its present master was certainly up, in ns of the replica's clock.
+    /// The earliest time from which each replica may count the age of its present master's data, in ns of its clock.
     up_ns: LiteMap<Place, i64>,
     refusals: LiteMap<Place, Refusal>,
 }
 
 impl LinkAges {
     pub(super) fn begin(&mut self, scene: Scene<'_>) {
-        let linked = scene.all_running().filter(|(_, node)| node.replication_up());
-        linked.for_each(|(place, _)| _ = self.up_ns.insert(place, scene.local_ns(place)));
+        for (place, node) in scene.all_running().filter(|(_, node)| node.replication_up()) {
+            // The age counts from the master's last data (EL-3), which a binary has read during its warm-up.
+            let now_ns = scene.now_ns.cast_signed();
+            let heard_ns = node.master_heard_ms().map_or(now_ns, |ms| scene.world.virtual_ns(place, ms));
+            self.up_ns.insert(place, heard_ns.saturating_add(scene.world.clock_error_ns(place)));
+        }
     }
 
     pub(super) fn observe(&mut self, place: Place, record: &Record, scene: Scene<'_>) {
