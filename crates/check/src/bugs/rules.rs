@@ -53,7 +53,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Yes,
         cured: "Valkey 8.0",
         upstream: "",
-        breaks: &["L6"],
+        breaks: &["L6", "S12"],
         finds: &["X-5", "L6"],
         shown: Demonstration::By("regressions/X-5-a-replica-of-a-replica-stays-one"),
     },

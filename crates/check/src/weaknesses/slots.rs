@@ -240,6 +240,13 @@ pub(super) const DETECTORS: &[Detector] = &[
          restarted or owned the slot since",
         stray_keys::promoted_by_old_message,
     ),
+    weakness(
+        "X-5",
+        &["S12"],
+        "a replica saw that its master replicates the slot's owner, and TAKEOVER promoted it without slots before a claim \
+         had changed its slot map; its shard has not owned the slot since",
+        |it, scene| trace(it, scene, stray_keys::promoted_as_sub_replica),
+    ),
     exemption(
         "reassigned-slot",
         &["S12"],

@@ -12,7 +12,7 @@ use rcsim_protocol::{Change, NodeIx};
 use super::case::{is_linked, shares_marks};
 use super::lost_claims::is_by_flag;
 use crate::facts::past_events::is_end;
-use crate::facts::slot_history::Move;
+use crate::facts::slot_history::{Move, is_claim};
 use crate::safety::key_placement::{Handover, StrayKeys};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::roles::{undone_demotion, was_named_successor};
@@ -174,6 +174,24 @@ pub(super) fn elected_after_return(it: &Inheritance<'_>) -> Option<Mark> {
     let was_late = matches!(role.event, Event::Promoted { old_master, .. } if old_master == Some(replaced));
     let checks_keys = scene.version_at(it.heir.place, promoted_ns)?.has(Change::PromotionChecksKeys);
     (master == replaced && was_late && !checks_keys).then(|| Mark::of(moved))
+}
+
+/// A replica of a replica moves up only at a claim (SO-10). Until then, TAKEOVER replaces a master that has no slots.
+pub(super) fn promoted_as_sub_replica(it: &Inheritance<'_>) -> Option<Mark> {
+    let Event::Promoted { cause: PromotionCause::Takeover, old_master: Some(replaced), slots: 0, .. } =
+        it.promotion.event
+    else {
+        return None;
+    };
+    let promoted_ns = it.promotion.at_ns;
+    let seen = it.before().filter(|record| record.at_ns < promoted_ns).find(|record| match record.event {
+        Event::RoleSeen { node, .. } => node == replaced,
+        Event::Reconfigured { .. } => true,
+        Event::SlotsMoved { cause, .. } => is_claim(cause),
+        _ => false,
+    })?;
+    let Event::RoleSeen { master: Some(leader), .. } = seen.event else { return None };
+    (it.last_move()?.to == Some(leader)).then(|| Mark::of(seen).at_fault(it.heir.place, promoted_ns))
 }
 
 pub(super) fn from_another_shard(it: &Inheritance<'_>) -> Option<Mark> {

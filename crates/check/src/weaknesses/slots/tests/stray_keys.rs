@@ -192,6 +192,27 @@ fn dv_10_a_replica_that_returns_to_its_replaced_master_is_elected_with_the_keys(
 }
 
 #[test]
+fn so_10_a_replica_of_a_replica_takes_over_the_keys_without_their_slots() {
+    // Node 3 sees that node 0 replicates `leader`, and that node 1 has the slot. After `event`, it gets TAKEOVER.
+    fn takes_over(it: &mut Story, leader: u32, event: Event) -> &mut Story {
+        it.at(3, role_seen(0, Some(leader))).moves(3, (0, 1), (1, 2), OwnerDemoted).at(3, event);
+        it.at(0, Event::Crashed).all_believe(1).has_key(3).bench.world.take_over(3, 0, Epoch(9));
+        let (cause, old_master) = (PromotionCause::Takeover, Some(node(0)));
+        it.at(3, Event::Promoted { cause, old_master, epoch: Epoch(9), slots: 0 })
+    }
+    explains_in(Version::Redis8, "X-5", &["S12"], &|it| _ = takes_over(it, 1, Event::StateOk));
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
+    assert_eq!(told(&|it| _ = takes_over(it, 2, Event::StateOk)), "?", "the slot is another shard's");
+    assert_eq!(told(&|it| _ = takes_over(it, 1, role_seen(0, None))), "?", "its master is a master again");
+    let claim = || slots_moved(moved_slots([7]), (0, 1), (2, 4), Claim, false);
+    assert_eq!(told(&|it| _ = takes_over(it, 1, claim())), "?", "a claim had to move it up");
+    let owns = |slot: u16| told(&|it| takes_over(it, 1, Event::StateOk).borrows(slot, 3, 1));
+    assert_eq!([0, 1].map(owns), ["?", "X-5"]);
+    let later = tell(Version::Valkey81, 0, "S12", &|it| _ = takes_over(it, 1, Event::StateOk));
+    assert_eq!(later, "?", "Valkey moves up at once (DV-10)");
+}
+
+#[test]
 fn rp_28_a_replica_brings_keys_from_another_shard_until_it_synchronises() {
     for (version, name) in [(Version::Redis70, "EL-03"), (Version::Valkey91, "X-25")] {
         for cause in [ReconfigureCause::Migration, ReconfigureCause::SubReplica] {
