@@ -150,7 +150,11 @@ impl Bus {
         match output {
             Output::Read(socket, count) => self.on_read(*socket, *count, observations),
             Output::Send(socket, bytes) => self.on_send(*socket, bytes, registry, observations),
-            Output::SendBufferFull(socket) => self.connections.contains_key(socket),
+            Output::SendBufferFull(socket) => {
+                let is_of_bus = self.connections.contains_key(socket);
+                observations.extend(is_of_bus.then_some(Observation::Filled(*socket)));
+                is_of_bus
+            }
             Output::Close(socket) => {
                 self.unused.remove(socket);
                 let Some(connection) = self.connections.remove(socket) else { return false };

@@ -20,6 +20,8 @@ pub(super) enum Observation {
     Read(Packet),
     /// It wrote the last byte of a packet.
     Sent(Packet),
+    /// It filled the send buffer of a bus connection.
+    Filled(SocketId),
     /// It closed a bus connection.
     Closed(SocketId, Ending),
     Logged(Statement),

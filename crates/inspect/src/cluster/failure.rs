@@ -202,8 +202,12 @@ impl Failures {
         let is_unheard = self.loaded_peers.contains(&subject)
             && links.last_heartbeat_ms(subject).is_none()
             && evidence.now_ms - self.started_ms > timeout_ms;
+        // A PING that is stuck behind a full send buffer counts too, but no packet shows it.
+        let is_congested = links
+            .congested()
+            .any(|(node, since_ms)| node == subject && evidence.now_ms - since_ms > timeout_ms);
         let may_lack_pfail_event =
-            self.flags_of(subject) == NodeFlags::NONE && (is_nearly_overdue || is_unheard);
+            self.flags_of(subject) == NodeFlags::NONE && (is_nearly_overdue || is_unheard || is_congested);
         let reporters: Vec<NodeIx> = self.live_reporters(subject, evidence).collect();
         for &reporter in &reporters {
             let report = self.reports.get_mut(&(subject, reporter));

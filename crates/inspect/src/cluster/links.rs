@@ -26,6 +26,8 @@ pub(super) struct Links {
     unanswered_since: LiteMap<NodeIx, i64>,
     /// For each known node, the Unix ms at which the server last read a PING, PONG or MEET from it.
     last_heartbeat: LiteMap<NodeIx, i64>,
+    /// For each node, the Unix ms at which the server last filled its link to it, until a later PING is answered.
+    filled: LiteMap<NodeIx, i64>,
 }
 
 impl Links {
@@ -48,6 +50,13 @@ impl Links {
                 Some(peer)
             }
             Observation::Sent(packet) => self.on_sent(packet, evidence.now_ms, sink),
+            Observation::Filled(socket) => {
+                let peer = *self.peers.get(socket)?;
+                if matches!(socket, SocketId::Opened(_)) {
+                    self.filled.insert(peer, evidence.now_ms);
+                }
+                Some(peer)
+            }
             Observation::Closed(socket, ending) => self.on_closed(*socket, *ending, evidence, sink),
             _ => None,
         }
@@ -60,11 +69,13 @@ impl Links {
             self.outbound.insert(node, link);
         }
         self.unanswered_since.remove(&temporary);
+        self.filled.remove(&temporary);
     }
 
     pub(super) fn forget(&mut self, node: NodeIx) {
         self.unanswered_since.remove(&node);
         self.last_heartbeat.remove(&node);
+        self.filled.remove(&node);
     }
 
     pub(super) fn has_outbound_link(&self, node: NodeIx) -> bool {
@@ -74,6 +85,14 @@ impl Links {
     /// The nodes that owe a PONG, each with the Unix ms since when.
     pub(super) fn unanswered(&self) -> impl Iterator<Item = (NodeIx, i64)> {
         self.unanswered_since.iter().map(|(node, since_ms)| (*node, *since_ms))
+    }
+
+    /// The nodes that may owe a PONG for a PING which never left a full link, each with the Unix ms since when it has been
+    /// silent. The server counts from when it queued that PING, even after it has replaced the link.
+    pub(super) fn congested(&self) -> impl Iterator<Item = (NodeIx, i64)> {
+        self.filled
+            .iter()
+            .map(|(node, filled_ms)| (*node, self.last_heartbeat_ms(*node).unwrap_or(*filled_ms)))
     }
 
     pub(super) fn unanswered_since_ms(&self, node: NodeIx) -> Option<i64> {
@@ -119,7 +138,11 @@ impl Links {
                 self.forget(peer);
             }
         }
-        self.unanswered_since.remove(&owner);
+        if let Some(asked_ms) = self.unanswered_since.remove(&owner)
+            && self.filled.get(&owner).is_some_and(|filled_ms| *filled_ms < asked_ms)
+        {
+            self.filled.remove(&owner);
+        }
         Some(owner)
     }
 

@@ -50,7 +50,7 @@ impl Refresh {
     }
 
     /// Whether a timer of the server may have set PFAIL, which leaves no trace in the server's outputs.
-    /// The server is only asked while a node has not answered for half the node timeout.
+    /// The server is only asked while a node has not answered for half the node timeout, counting PINGs that may be stuck.
     pub(super) fn have_flags_changed(
         &mut self,
         table: &NodeTable,
@@ -59,7 +59,7 @@ impl Refresh {
         process: &dyn BinaryProcess,
     ) -> bool {
         let is_overdue = |(node, since_ms)| since_ms < overdue_before_ms && !table.is_flagged(node, SILENT);
-        if !links.unanswered().any(is_overdue) {
+        if !links.unanswered().chain(links.congested()).any(is_overdue) {
             return false;
         }
         let previous = std::mem::replace(&mut self.flags, process.query(Query::NodeFlags));
@@ -80,7 +80,7 @@ fn is_sign(observation: &Observation, table: &NodeTable, registry: &Registry) ->
             !matches!(statement, Statement::Report { .. } | Statement::ReportWithdrawn { .. })
         }
         Observation::ConfigOpened | Observation::ConfigSaved { .. } => true,
-        Observation::Closed(..) => false,
+        Observation::Filled(_) | Observation::Closed(..) => false,
     }
 }
 

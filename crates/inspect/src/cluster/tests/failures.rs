@@ -24,6 +24,36 @@ fn a_new_connection_awaits_an_answer_although_a_child_keeps_the_old_one_open() {
 }
 
 #[test]
+fn a_pfail_is_seen_although_its_ping_never_left_a_full_link() {
+    let mut bench = Bench::member(B);
+    bench.output(Output::SendBufferFull(link(A))).run();
+    bench.wait(TIMEOUT_MS - 200).output(Output::Close(link(A))).run();
+    bench.wait(100).output(Output::Connect(SocketId::Opened(99), bus_address(A))).run();
+    assert_eq!(bench.wait(200).set(&["A master,fail? - 1 0-99"]).run(), [Event::Pfail { subject: A }]);
+}
+
+#[test]
+fn a_full_link_makes_a_fail_a_guess_only_for_its_silent_node_and_until_a_later_ping_is_answered() {
+    let is_guess = |full: NodeIx, is_answered: bool, silence_ms: u64| {
+        let mut bench = Bench::member(B);
+        bench.output(Output::SendBufferFull(link(full))).run();
+        if is_answered {
+            let ping = bench.message(B, 3, Body::Ping(Heartbeat::default()));
+            bench.wait(1).send(A, &ping).run();
+        }
+        bench.read_heartbeat(A, &[]).run();
+        bench.wait(silence_ms).read_heartbeat(C, &[A]).set(&["A master,fail - 1 0-99"]);
+        let events = bench.log("Marking node <A> as failing (quorum reached).").run();
+        assert_eq!(kinds(&events), [EventKind::FailureReport, EventKind::Fail]);
+        bench.server.has_guessed(EventKind::Fail)
+    };
+    assert!(is_guess(A, false, TIMEOUT_MS + 1));
+    assert!(!is_guess(A, false, TIMEOUT_MS));
+    assert!(!is_guess(A, true, TIMEOUT_MS + 1));
+    assert!(!is_guess(D, false, TIMEOUT_MS + 1));
+}
+
+#[test]
 fn a_fail_has_the_reports_that_were_read() {
     let mut bench = suspecting();
     bench.read_heartbeat(C, &[A]).log("Node <C> (x) reported node <A> (y) as not reachable.");
