@@ -157,6 +157,14 @@ fn a_run_waits_an_hour_at_most() {
 }
 
 #[test]
+fn a_run_that_ends_with_a_blocked_node_names_it() {
+    let sleep = r#"[{ "at": "1s", "command": { "node": "n4", "argv": ["DEBUG", "SLEEP", "100000"] } }]"#;
+    let changes = [("cluster.settings.enable-debug-command", "yes"), ("timeline", sleep), ("until", "5s")];
+    let summary = run(HEALTHY, &changes);
+    assert_eq!(why_unjudged(&summary, "L1"), Some("n4 was still blocked at the end, and answered nothing"));
+}
+
+#[test]
 fn a_steered_run_says_what_it_has_not_judged_yet() {
     let mut steered = JudgedRun::steered(&parse(STAYS_DOWN), 1, None);
     steered.advance(60 * SECOND_NS, &mut (), &mut |_| false);

@@ -145,7 +145,9 @@ impl Disturbances {
         let misaddressed =
             self.misaddressed.map(|place| (place, "announced an address that does not lead to it"));
         let loading = || Some((self.loading_node(world)?, "was still loading its data at the end"));
-        misaddressed.or_else(loading).map(|(place, what)| format!("{} {what}", world.place_name(place)))
+        let blocked = || Some((blocked_node(world)?, "was still blocked at the end, and answered nothing"));
+        let (place, what) = misaddressed.or_else(loading).or_else(blocked)?;
+        Some(format!("{} {what}", world.place_name(place)))
     }
 
     /// Whether no fault is active.
@@ -221,6 +223,11 @@ fn is_disturbance(event: &Event) -> bool {
         }
         _ => false,
     }
+}
+
+fn blocked_node(world: &dyn WorldView) -> Option<Place> {
+    let now_ns = world.now_ns();
+    (0..world.place_count()).map(Place).find(|&place| now_ns > 0 && world.stalled_until_ns(place) == now_ns)
 }
 
 #[cfg(test)]
