@@ -238,4 +238,6 @@ pub enum Exit {
     Signal(i32),
     /// The watchdog ended it, because it used processor time without ever blocking.
     Spinning,
+    /// The watchdog ended it, because its main thread waited for threads that nothing could wake.
+    Deadlocked,
 }

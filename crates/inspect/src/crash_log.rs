@@ -114,6 +114,10 @@ impl CrashLog {
                 ExitCause::Watchdog,
                 "the watchdog ended it, because it computed without blocking".to_owned(),
             ),
+            (None, Exit::Deadlocked) => (
+                ExitCause::Watchdog,
+                "the watchdog ended it, because its threads waited for each other".to_owned(),
+            ),
             (None, Exit::Status(_)) => return None,
         };
         if let Some(intended) = report.intended_cause() {

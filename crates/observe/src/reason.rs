@@ -486,7 +486,7 @@ pub enum ExitCause {
     Assertion,
     /// A server binary died of a signal, such as SIGSEGV.
     Signal,
-    /// The watchdog ended a server binary that used processor time without ever blocking.
+    /// The watchdog ended a server binary that used processor time without ever blocking, or was deadlocked.
     Watchdog,
     /// A command told a server binary to crash, such as DEBUG SEGFAULT.
     DebugCommand,

@@ -294,7 +294,7 @@ pub fn exit(why: ExitCause) -> &'static str {
         }
         ExitCause::Assertion => "an assertion failed",
         ExitCause::Signal => "a signal killed it",
-        ExitCause::Watchdog => "rcsim's watchdog killed it, because it kept computing without ever blocking",
+        ExitCause::Watchdog => "rcsim's watchdog killed it, because it hung",
         ExitCause::DebugCommand => "a DEBUG command told it to crash",
         ExitCause::UnusablePort => "it cannot listen with its `port` and `cluster-port`",
         ExitCause::ErrorStatus => "it exited with an error; its log has the cause",

@@ -6,6 +6,7 @@
 
 mod address;
 mod call;
+mod deadlock;
 mod descriptors;
 mod dispatch;
 mod files;
@@ -25,6 +26,7 @@ use rcsim_binary::{Clock, Input, Launch, LoopStep, Output, SocketId};
 
 use call::Stores;
 pub(super) use call::{Call, Calls};
+use deadlock::SleepsInARow;
 use descriptors::OpenFiles;
 use inodes::Inodes;
 use machine::Machine;
@@ -38,6 +40,7 @@ pub(super) struct Kernel {
     machine: Machine,
     processes: ProcessTable,
     threads: Threads,
+    sleeps: SleepsInARow,
     open_files: OpenFiles,
     inodes: Inodes,
     network: Network,
@@ -58,6 +61,7 @@ impl Kernel {
             machine,
             processes: ProcessTable::new(server_id, open_files.standard_descriptors()),
             threads: Threads::new(server_id, program),
+            sleeps: SleepsInARow::default(),
             open_files,
             inodes: Inodes::default(),
             network: Network::new(launch.ip, launch.tuning),

@@ -162,6 +162,9 @@ impl State {
         }
         loop {
             let turn = self.kernel.next_turn()?;
+            if turn.is_none() {
+                self.kernel.end_if_deadlocked();
+            }
             while let Some(slot) = self.kernel.take_ended_slot() {
                 self.processes.kill(slot);
             }

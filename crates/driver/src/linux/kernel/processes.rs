@@ -184,7 +184,7 @@ impl Kernel {
         let status = match exit {
             Exit::Status(status) => status << 8,
             Exit::Signal(signal) => signal,
-            Exit::Spinning => libc::SIGKILL,
+            Exit::Spinning | Exit::Deadlocked => libc::SIGKILL,
         };
         self.processes.ended_slots.push(slot);
         if let Some(parent) = self.processes.slot_of(parent_id) {

@@ -112,6 +112,18 @@ impl Thread {
         }
     }
 
+    pub(super) fn is_allocator(&self) -> bool {
+        self.name == ALLOCATOR_THREAD
+    }
+
+    /// What it is blocked on, and until when.
+    pub(super) fn blocker(&self) -> Option<(Blocker, Option<u64>)> {
+        match self.state {
+            State::Blocked(blocker, until) => Some((blocker, until)),
+            _ => None,
+        }
+    }
+
     fn finish_call(&mut self, result: i64) {
         (self.state, self.deadline, self.answer, self.written) = (State::Ready(result), None, None, 0);
     }
@@ -245,6 +257,7 @@ impl Kernel {
     /// Executes a call of the thread that has run last.
     pub(in crate::linux) fn execute(&mut self, call: &Call<'_>) -> Result<(), BinaryError> {
         self.threads.calls_at_this_instant += 1;
+        self.count_sleeps(call);
         if call.predicted != CallHeader::WAITS {
             return self.execute_predicted(call);
         }
@@ -385,7 +398,7 @@ impl Kernel {
     /// The state of the server when [`Kernel::next_turn`] has found nothing to run.
     pub(in crate::linux) fn wait(&self) -> Wait {
         let wake_times = self.threads.iter().filter_map(|thread| match thread.state {
-            State::Blocked(_, Some(_)) if thread.name == ALLOCATOR_THREAD => None,
+            State::Blocked(_, Some(_)) if thread.is_allocator() => None,
             State::Blocked(_, until) => until,
             State::Delayed(until) => Some(until),
             _ => None,

@@ -160,6 +160,28 @@ fn the_watchdog_ends_a_spinning_program_and_keeps_its_last_words() {
 }
 
 #[test]
+fn the_watchdog_ends_a_deadlock_but_no_long_wait() {
+    let definitions = r#"
+        pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+        volatile int is_done;
+        pthread_t thread;
+        void *needs_lock(void *_) { pthread_mutex_lock(&lock); is_done = 1; return 0; }
+        void *takes_long(void *_) { sleep(30); is_done = 1; return 0; }"#;
+    let end =
+        |body: &str| finish(start(definitions, &format!("pthread_mutex_lock(&lock); {body} return 0;"))).1;
+    for wait in ["pthread_join(thread, 0);", "while (!is_done) usleep(1000);"] {
+        let with = |work: &str| end(&format!("pthread_create(&thread, 0, {work}, 0); {wait}"));
+        assert_eq!(with("needs_lock"), Some(Exit::Deadlocked), "{wait}");
+        assert_eq!(with("takes_long"), Some(Exit::Status(0)), "{wait}");
+    }
+    let delay_per_key =
+        r#"for (int key = 0; key < 20000; key++) { usleep(1000); if (key % 1000 == 0) puts(""); }"#;
+    for wait in ["sleep(30);", "while (ms() < 5000) usleep(100);", delay_per_key] {
+        assert_eq!(end(wait), Some(Exit::Status(0)), "{wait}");
+    }
+}
+
+#[test]
 fn loops_that_never_block_see_time_pass() {
     let body = r#"
         struct epoll_event event;
