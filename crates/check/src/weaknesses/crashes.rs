@@ -134,9 +134,9 @@ fn watched_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<
     assertion("== server.current_client->slot", "isWatchedKeyExpired", violation, scene)
 }
 
+/// The function that subtracts is a mere tail call, so a build with `-O2` or more has only the frame of its one caller.
 fn select_without_replicas(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let caller = "clusterSlotStatsDecrNetworkBytesOutForReplication";
-    assertion("network_bytes_out >= (uint64_t)llabs(len)", caller, violation, scene)
+    assertion("network_bytes_out >= (uint64_t)llabs(len)", "replicationFeedReplicas", violation, scene)
 }
 
 fn lingering_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -330,12 +330,11 @@ mod tests {
 
     #[test]
     fn x_53_x_56_x_59_and_x_62_explain_only_their_own_assertion_caller_and_release() {
-        let statistics = "clusterSlotStatsDecrNetworkBytesOutForReplication";
         for (id, condition, caller, [affected, fixed]) in [
             (
                 "X-53",
                 "network_bytes_out >= (uint64_t)llabs(len)",
-                statistics,
+                "replicationFeedReplicas",
                 ["Valkey 8.0.1", "Valkey 8.1.1"],
             ),
             ("X-56", "expireMeta.trash == 0", "hsetexCommand", ["Redis 8.6.2", "Redis 8.8.0"]),
@@ -357,6 +356,21 @@ mod tests {
                 known(affected, condition, "f"),
             ];
             assert_eq!(others, [None; 3], "{id}");
+        }
+    }
+
+    #[test]
+    fn x_53_is_recognised_with_and_without_optimisation_but_not_for_another_subtraction() {
+        let subtraction = "+0x1 clusterSlotStatsDecrNetworkBytesOutForReplication";
+        for (top, callers, expected) in [
+            (subtraction, "replicationFeedReplicas +0x2 afterCommand", Some("X-53")),
+            ("+0x1", "replicationFeedReplicas +0x2 afterCommand", Some("X-53")),
+            (subtraction, "delCommand call", None),
+            ("+0x1", "delCommand call", None),
+        ] {
+            let signature = "assertion 'network_bytes_out >= (uint64_t)llabs(len)'";
+            let report = report(signature, &format!("{top} {callers}"));
+            assert_eq!(crash(server("Valkey 8.0.1"), report), expected, "{top} {callers}");
         }
     }
 
