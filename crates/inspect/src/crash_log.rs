@@ -1,7 +1,7 @@
 //! Reads the crash report in a server's log, and names the cause of the crash.
 //!
-//! Only the lines with the cause and the stack of the crashed thread are kept. The rest of a report has the arguments of
-//! clients, the settings and raw memory, which may contain passwords.
+//! Only the lines with the cause, one counter and the stack of the crashed thread are kept. The rest of a report has the
+//! arguments of clients, the settings and raw memory, which may contain passwords.
 
 use rcsim_binary::{Exit, STACK_OVERFLOW};
 use rcsim_observe::CrashReport;
@@ -26,6 +26,9 @@ const SIGSEGV: i32 = 11;
 
 /// Valkey logs this, and then at most so many further lines, before a crash whose stack has no names (X-55).
 const ABORTED_SYNC: (&str, u8) = ("Aborting dual channel sync. Main channel psync result", 3);
+
+/// An assertion, and the field of INFO that counts the snapshot channels which can make it fail (X-54).
+const KEPT_CHANNELS: (&str, &str) = ("listLength(server.replicas) == 0", "replicas_waiting_psync:");
 
 /// The crash report of one process, as far as it has been written.
 #[derive(Clone, Debug, Default)]
@@ -139,7 +142,7 @@ impl ParsedReport {
         match self.section {
             Section::Cause => self.read_cause(text),
             Section::CrashedThread | Section::OtherFrames => self.read_stack(text),
-            Section::Dumps => {}
+            Section::Dumps => self.read_dump(text.trim_end()),
         }
     }
 
@@ -158,6 +161,14 @@ impl ParsedReport {
             // Servers that list all threads mark the crashed one with a star.
             let is_crashed = text == "Backtrace:" || text.ends_with(" *");
             self.section = if is_crashed { Section::CrashedThread } else { Section::OtherFrames };
+        }
+    }
+
+    fn read_dump(&mut self, text: &str) {
+        let (assertion, field) = KEPT_CHANNELS;
+        let count = text.strip_prefix(field).and_then(|count| count.parse::<u64>().ok());
+        if count.is_some_and(|count| count > 0) && self.lines.iter().any(|line| line.contains(assertion)) {
+            self.lines.push(text.to_owned());
         }
     }
 
@@ -338,6 +349,20 @@ mod tests {
         log.read_line(&LogLine { role: b'C', text: "==> rdb.c:1 'x' is not true" });
         assert_eq!(log.finish(Exit::Status(0)), None);
         assert_eq!(log.finish(Exit::Spinning).map(|(cause, _)| cause), Some(ExitCause::Watchdog));
+    }
+
+    #[test]
+    fn kept_snapshot_channels_belong_only_to_the_cause_of_their_assertion() {
+        let (assertion, field) = KEPT_CHANNELS;
+        for (condition, count, lines) in
+            [(assertion, "1\r", 2), (assertion, "0", 1), (assertion, "secret", 1), ("a == b", "1", 1)]
+        {
+            let cause = format!("# ==> replication.c:150 '{condition}' is not true");
+            let counter = format!("{field}{count}");
+            let log = [START, cause.as_str(), "------ INFO OUTPUT ------", counter.as_str()];
+            let report = finish(&log, Exit::Signal(SIGABRT)).and_then(|(_, report)| report);
+            assert_eq!(report.expect("a crash").lines.len(), lines, "{condition} {count}");
+        }
     }
 
     #[test]

@@ -60,7 +60,8 @@ pub(super) const DETECTORS: &[Detector] = &[
         "X-54",
         &["S21"],
         "the server still had a replica when it freed its backlog at the end of a full sync, and was demoted after it had \
-         served one; for two minutes after that one began",
+         served one; for two minutes after that one began, or after time 0 if the server has run since the warm-up and \
+         its crash report counts a kept snapshot channel",
         lingering_channel,
     ),
     weakness(
@@ -141,10 +142,17 @@ fn select_without_replicas(violation: &Violation, scene: Scene<'_>) -> Option<Ma
 
 fn lingering_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     assertion("listLength(server.replicas) == 0", "readSyncBulkPayload", violation, scene)?;
-    let mut life = scene.records(violation.places[0]).take_while(|it| it.event.kind() != EventKind::Started);
-    life.find(|it| matches!(it.event, Event::Reconfigured { was_master: true, .. }))?;
-    let sync = life.find(|it| it.event.kind() == EventKind::FullResync)?;
-    Some(Mark::of(sync).until(sync.at_ns + LINGERING_NS))
+    let place = violation.places[0];
+    let mut life = scene.records(place).take_while(|it| it.event.kind() != EventKind::Started);
+    let demotion = life.find(|it| matches!(it.event, Event::Reconfigured { was_master: true, .. }))?;
+    if let Some(sync) = life.find(|it| it.event.kind() == EventKind::FullResync) {
+        return Some(Mark::of(sync).until(sync.at_ns + LINGERING_NS));
+    }
+    // A sync of the warm-up has no record. The crash report has this line only if the server still keeps a channel.
+    let report = scene.world.crash_report(place)?;
+    let is_it = scene.last_of(place, &[EventKind::Started]).is_none()
+        && report.lines.iter().any(|line| line.starts_with("replicas_waiting_psync:"));
+    is_it.then(|| Mark::of(demotion).until(LINGERING_NS))
 }
 
 /// The functions of this crash have no exported names.
@@ -392,6 +400,24 @@ mod tests {
                 crash(bench, report("assertion 'listLength(server.replicas) == 0'", caller)),
                 expected
             );
+        }
+    }
+
+    #[test]
+    fn x_54_explains_a_channel_of_the_warm_up_only_if_the_first_process_reports_it_soon() {
+        for (is_reported, restarts, wait_s, expected) in [
+            (true, false, 20, Some("X-54")),
+            (false, false, 20, None),
+            (true, true, 20, None),
+            (true, false, 130, None),
+        ] {
+            let mut bench = CheckBench::of_version(3, 0, Version::Valkey81);
+            restarts.then(|| bench.restart(0));
+            bench.event(0, demoted(1));
+            bench.advance(wait_s * SECOND);
+            let mut report = report("assertion 'listLength(server.replicas) == 0'", "readSyncBulkPayload");
+            report.lines.extend(is_reported.then(|| "replicas_waiting_psync:1".to_owned()));
+            assert_eq!(crash(bench, report), expected, "{is_reported} {restarts} {wait_s}");
         }
     }
 
