@@ -301,6 +301,24 @@ case $bug in
     sleep 1
     judge 1 'ASSERTION FAILED ===' 1
     ;;
+  X-65)
+    options=(--cluster-allow-replica-migration no)
+    start_cluster 2
+    # Node 1 keeps only slot 5061, which has the key bar. Node 2 has the higher epoch.
+    for node in 1 2; do cli "$node" CLUSTER DELSLOTSRANGE 0 5060 5062 16383 >/dev/null; done
+    cli 2 CLUSTER ADDSLOTSRANGE 0 5060 5062 16383 >/dev/null
+    has_bar() { [ "$(cli 1 SET bar old)" = OK ]; }
+    wait_until has_bar
+    cli 2 CLUSTER SETSLOT 5061 NODE "$(cli 2 CLUSTER MYID)" >/dev/null
+    is_moved() { ! owns_bar 1; }
+    wait_until is_moved
+    sleep 2
+    is_master 1
+    keys=$(cli 1 DBSIZE)
+    echo "keys on the master without slots: $keys"
+    if [ "$keys" = 1 ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   unknown-master)
     start_cluster 2
     for node in 1 2; do cli "$node" CLUSTER DELSLOTS 0 >/dev/null; done

@@ -568,6 +568,16 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
     Bug {
+        id: "X-65",
+        title: "A Valkey 8.0 master that loses its last slots to another shard keeps their keys",
+        presence: Presence::Later,
+        cured: "Valkey 8.1.1 does not have it",
+        upstream: "valkey #1285",
+        breaks: &["S12"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
+    Bug {
         id: "H-5",
         title: "A stale candidate gets votes while slots have no owner",
         presence: Presence::Suspected,

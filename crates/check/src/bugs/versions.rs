@@ -16,6 +16,7 @@ const SEEN_IN: &[(&str, &[(&str, &str)])] = &[
     ("X-57", &[("Valkey", "8.0"), ("Valkey", "8.1")]),
     ("X-62", &[("Valkey", "8.0")]),
     ("X-64", &[("Valkey", "8.0")]),
+    ("X-65", &[("Valkey", "8.0")]),
 ];
 
 impl Bug {

@@ -247,6 +247,13 @@ pub(super) const DETECTORS: &[Detector] = &[
          had changed its slot map; its shard has not owned the slot since",
         |it, scene| trace(it, scene, stray_keys::promoted_as_sub_replica),
     ),
+    weakness(
+        "X-65",
+        &["S12"],
+        "the slot was among the last that a claim took from a master with `cluster-allow-replica-migration no`, which \
+         has not changed its role, restarted or owned a slot since",
+        stray_keys::kept_by_emptied_master,
+    ),
     exemption(
         "reassigned-slot",
         &["S12"],

@@ -346,6 +346,22 @@ fn promotion_by_message(place: Place, me: NodeIx, scene: Scene<'_>) -> Option<(&
     was_named_successor(place, me, promotion.at_ns, scene).then_some((promotion, master))
 }
 
+/// Valkey 8.0 deletes nothing at the claim that takes a master's last slots, even if it stays a master (DV-22).
+pub(super) fn kept_by_emptied_master(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let keys: &StrayKeys = violation.detail()?;
+    let view = scene.running(keys.holder)?;
+    let me = view.me();
+    let loss = keys.history.own_moves(me).next().filter(|it| it.loser.is_some() && it.is_by_packet())?;
+    let has_changed = scene.records_since(keys.holder, loss.at_ns).any(|record| match record.event {
+        Event::SlotsMoved { from, to, .. } => record.at_ns > loss.at_ns && [from, to].contains(&Some(me)),
+        Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. } => true,
+        _ => false,
+    });
+    let is_emptied = view.peer(me)?.slots.is_empty();
+    (is_emptied && !has_changed && !view.settings().cluster_allow_replica_migration)
+        .then(|| Mark::of(&loss.record).for_slots(keys.history.slots.clone()))
+}
+
 /// DELSLOTS leaves the keys, and a later claim deletes only those of a slot that the node still owns (SO-11).
 pub(super) fn deleted_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     fn deleted(data: &DataSet, keys: &StrayKeys) -> Option<Mark> {

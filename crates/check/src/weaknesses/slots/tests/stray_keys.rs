@@ -1,5 +1,7 @@
 //! Tests of the weaknesses that leave keys on a node without their slot.
 
+use rcsim_protocol::Series;
+
 use super::*;
 
 #[test]
@@ -69,6 +71,31 @@ fn dv_8_a_binary_whose_demotion_was_undone_at_once_keeps_the_keys_of_the_new_own
     let told = |events: &dyn Fn(&mut Story)| tell(Version::Redis8, 0, "S12", events);
     assert_eq!(told(&|it| _ = loses(it, 0)), "?", "the message names another node");
     assert_eq!(told(&|it| _ = loses(it, 1).restarts(1)), "?");
+}
+
+#[test]
+fn dv_22_an_emptied_master_of_valkey_8_0_keeps_only_the_keys_of_its_last_slots() {
+    // Node 0 runs this release without replica migration, and loses all its slots to node 1.
+    fn loses<'a>(it: &'a mut Story, release: &str, cause: BindCause) -> &'a mut Story {
+        it.view(0).series = Some(Series::of_server("Valkey", release));
+        it.view(0).settings.cluster_allow_replica_migration = false;
+        it.restarts(0).view(0).move_slots(0, 1, Epoch(9));
+        it.moves(0, (0, 1), (1, 9), cause).has_key(0)
+    }
+    for cause in [Claim, Update] {
+        explains_in(Version::Valkey81, "X-65", &["S12"], &|it| _ = loses(it, "8.0.1", cause));
+    }
+    let told = |events: &dyn Fn(&mut Story)| tell(Version::Valkey81, 0, "S12", events);
+    assert_eq!(told(&|it| _ = loses(it, "8.1.1", Claim)), "?");
+    assert_eq!(told(&|it| _ = loses(it, "8.0.1", Command)), "?", "SETSLOT gives no slot with keys away");
+    assert_eq!(told(&|it| _ = loses(it, "8.0.1", Claim).restarts(0)), "?", "a start deletes them (DV-15)");
+    assert_eq!(told(&|it| _ = loses(it, "8.0.1", Claim).believes_of(7, 0, 0)), "?", "it has a slot left");
+    let last = || slots_moved(moved_slots([7]), (0, 1), (1, 9), Claim, false);
+    assert_eq!(told(&|it| _ = loses(it, "8.0.1", Claim).at(0, last())), "?", "another slot was its last");
+    let migrates = |it: &mut Story| {
+        loses(it, "8.0.1", Claim).view(0).settings.cluster_allow_replica_migration = true;
+    };
+    assert_eq!(told(&migrates), "?", "it had to become a replica");
 }
 
 #[test]
