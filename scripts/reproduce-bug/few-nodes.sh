@@ -319,6 +319,27 @@ case $bug in
     if [ "$keys" = 1 ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  X-66)
+    start_cluster 1
+    for node in 2 3; do start "$node"; done
+    meet() { cli "$1" CLUSTER MEET 127.0.0.1 "700$2" >/dev/null && wait_until knows "$1" "$2" && sleep 4; }
+    epoch() { cli "$1" CLUSTER NODES | awk '/myself/ { print $7 }'; }
+    if [[ $(cli 2 CLUSTER MYID) > $(cli 3 CLUSTER MYID) ]]; then replica=2 rival=3; else replica=3 rival=2; fi
+    if has_info 1 valkey_version; then cli "$replica" CLUSTER SET-CONFIG-EPOCH 2 >/dev/null && meet "$replica" "$rival"; fi
+    meet "$replica" 1
+    attach "$replica" 1
+    sleep 4
+    meet "$rival" 1
+    wait_until knows "$rival" "$replica"
+    if has_info 1 valkey_version; then send "$replica" 'SHUTDOWN NOSAVE' && sleep 1 && start "$replica"; fi
+    sleep 4
+    [ "$(cli "$replica" CLUSTER RESET SOFT)" = OK ]
+    meet "$replica" "$rival"
+    sleep 10
+    echo "config epochs of the two empty masters: $(epoch 2) and $(epoch 3)"
+    if [ "$(epoch 2)" = "$(epoch 3)" ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   unknown-master)
     start_cluster 2
     for node in 1 2; do cli "$node" CLUSTER DELSLOTS 0 >/dev/null; done

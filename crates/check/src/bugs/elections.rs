@@ -184,6 +184,18 @@ pub(super) const ALL: &[Bug] = &[
         shown: Demonstration::By("regressions/EP-09-an-old-message-lowers-an-epoch"),
     },
     Bug {
+        id: "X-66",
+        title: "A replica that is reset keeps sharing its config epoch with another master",
+        presence: Presence::Yes,
+        cured: "none is known; in Valkey, the replica must also have restarted",
+        upstream: "",
+        breaks: &["L9"],
+        finds: &[],
+        shown: Demonstration::Not(
+            "it depends on the order of two node IDs; docs/bugs-found.md has the steps",
+        ),
+    },
+    Bug {
         id: "FD-01",
         title: "Failure reports of masters without slots count towards FAIL",
         presence: Presence::Yes,

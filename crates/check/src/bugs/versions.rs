@@ -39,6 +39,7 @@ impl Bug {
             "EP-09" | "X-61" => {
                 only_if(version.has(Change::SuccessorIsKnown) && !version.has(Change::StaleRolesAreIgnored))
             }
+            "X-66" => lessened_by(Change::EpochsComeFromMasters),
             "FD-01" => fixed_by(Change::ReportsComeFromVoters),
             "FD-02" => lessened_by(Change::OnlyVoterFailsAlone),
             "SL-01" => lessened_by(Change::MovedSlotsAreClaimed),

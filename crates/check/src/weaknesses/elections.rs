@@ -128,6 +128,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         split::pong_from_the_future,
     ),
     weakness(
+        "X-66",
+        &["L9"],
+        "CLUSTER RESET or REPLICATE NO ONE made a replica a master with the shared epoch, and each rival with a smaller ID \
+         still lists a higher one for it; until either takes a new epoch",
+        split::reset_replica,
+    ),
+    weakness(
         "EP-09",
         &["L9"],
         "a master fell back from a higher epoch to the shared one, and a rival still lists the higher one",

@@ -2,10 +2,10 @@
 
 use rcsim_observe::reason::{BindCause, EpochCause, PromotionCause};
 use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
-use rcsim_protocol::Slot;
+use rcsim_protocol::{Change, Slot};
 
 use crate::facts::failure_flags::longest_relay_ns;
-use crate::facts::past_events::jump_ns;
+use crate::facts::past_events::{is_end, jump_ns};
 use crate::facts::quorum::reaches_own_majority;
 use crate::safety::double_service::Standoff;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
@@ -90,6 +90,33 @@ pub(super) fn pong_from_the_future(violation: &Violation, scene: Scene<'_>) -> O
         journal.since(0).find(|it| jump_ns(it) != 0 && [Some(leader), Some(split.lower)].contains(&it.place));
     let cause = jump.or_else(|| split.origin())?;
     Some(Mark::of(cause).touching(split.lower).at_fault(split.lower, scene.now_ns).sized(size_ns))
+}
+
+/// Of two masters, only the one with the smaller ID acts, and only if it has recorded the shared epoch for the other (EP-6).
+/// Every pair must be stuck in this way.
+pub(super) fn reset_replica(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let shared = violation.epoch?;
+    let masters = || violation.places.iter().filter_map(|place| Some((*place, scene.running(*place)?)));
+    let mut mark = None;
+    for (place, master) in masters() {
+        let id = scene.world.id(master.me());
+        for (_, rival) in masters().filter(|(_, it)| scene.world.id(it.me()) < id) {
+            let reset = scene.last_of(place, &[EventKind::Promoted])?;
+            let Event::Promoted { cause: PromotionCause::Reset | PromotionCause::LeftMaster, epoch, .. } =
+                reset.event
+            else {
+                return None;
+            };
+            // A replica announces its master's epoch (DV-7), and loses its own at a restart (EP-8).
+            let may_differ = !rival.series().has(Change::EpochsComeFromMasters)
+                || scene.records_until(place, reset.at_ns).any(|it| is_end(&it.event));
+            if epoch != shared || !may_differ || rival.peer(master.me())?.config_epoch <= shared {
+                return None;
+            }
+            mark = Some(Mark::of(reset));
+        }
+    }
+    mark
 }
 
 /// A simulated node has no event for the fall, so the cause is the epoch that it lost. A rival that remembers this epoch sees no
