@@ -16,7 +16,7 @@ const EITHER: &[&str] = &["yes", "no"];
 /// Settings that change how a server does its work, but neither the result nor the time that it takes.
 const NEUTRAL: &[Tunable] = &[
     ("aof-timestamp-enabled", &["yes"]),
-    // The manifest has to quote these names. Valkey 8.1.1 would not start with a `"` in one (valkey-io/valkey#2036).
+    // The manifest has to quote these names.
     ("appendfilename", &["append only.aof", "'append' only'.aof"]),
     ("cluster-slot-stats-enabled", &["yes"]),
     ("enable-debug-assert", &["yes"]),
@@ -78,7 +78,7 @@ const AWKWARD: &[Tunable] = &[
     ("latency-tracking-info-percentiles", &["", "0.001 100"]),
     ("maxmemory-clients", &["10%", "5368709121"]),
     ("notify-keyspace-events", &["Kg$", "AKEmn"]),
-    ("proc-title-template", &["{title} \"a\" #b"]),
+    ("proc-title-template", &["{title} 'a #b"]),
     ("save", &["", "900 1 800 2"]),
     ("shutdown-on-sigterm", &["nosave now", "save force"]),
     ("slowlog-log-slower-than", &["-1", "9223372036854775807"]),
@@ -148,6 +148,14 @@ fn is_usable(setup: &Setup, name: &str, value: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Valkey 8.1.1 does not escape them in its manifest and its redis.conf, and then cannot start (valkey-io/valkey#2036).
+    #[test]
+    fn no_value_has_a_double_quote_or_a_backslash() {
+        for (name, values) in [NEUTRAL, METHODS, PASSING, AWKWARD].concat() {
+            assert!(!values.concat().contains(['"', '\\']), "{name}");
+        }
+    }
 
     /// A misspelt name or value would silently never be drawn. Plans must also have values as a file's reader stores them.
     #[test]
