@@ -392,6 +392,14 @@ case $bug in
     done
     finish 'not seen' 1
     ;;
+  tied-sort)
+    start_pair
+    send 1 "ZADD z $(seq 40 | xargs)" 'SORT z BY w* ALPHA STORE d'
+    wait_until has_info 2 db0:keys=2
+    for node in 1 2; do echo "the list on node $node: $(cli "$node" LRANGE d 0 -1 | xargs)"; done
+    if [ "$(cli 1 LRANGE d 0 -1)" != "$(cli 2 LRANGE d 0 -1)" ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   dropped-pending)
     options=(--cluster-enabled no --appendonly yes --aof-use-rdb-preamble no)
     start 1

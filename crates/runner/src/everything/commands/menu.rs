@@ -196,7 +196,7 @@ pub(super) fn is_among(words: &[String], commands: &[&str]) -> bool {
     commands.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
 }
 
-/// Whether these words are a write whose result depends on how a node has laid out a sorted set in memory.
+/// Whether these words are a write whose result depends on how a node has laid out a set or a sorted set in memory.
 fn writes_by_layout(words: &[String], release: Release) -> bool {
     // With unequal scores, the search for the first bound depends on random levels (`lex-range`). `-` and `+` need none.
     let is_searched = |bound: &str| bound.starts_with(['(', '[']);
@@ -207,6 +207,12 @@ fn writes_by_layout(words: &[String], release: Release) -> bool {
                 rest.windows(2).any(|pair| pair[0] == "LIMIT" && pair[1].starts_with('-'));
             (has_negative_offset && WITH_NEGATIVE_OFFSETS.contains(release))
                 || (is_searched(first.as_str()) && rest.iter().any(|word| word == "BYLEX"))
+        }
+        // Members with equal weights keep the order of a hash table (`tied-sort`). Only ALPHA breaks no ties. A list is
+        // safe, but a key's name does not tell what it holds by now.
+        [name, _, rest @ ..] if name == "SORT" => {
+            rest.windows(2).any(|pair| pair[0] == "BY" && pair[1].contains('*'))
+                && is_among(rest, &["ALPHA STORE"])
         }
         _ => false,
     }

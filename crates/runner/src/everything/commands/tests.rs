@@ -282,6 +282,21 @@ fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
 }
 
 #[test]
+fn a_sort_is_stored_only_if_all_nodes_break_its_ties_alike() {
+    for (line, expected) in [
+        ("SORT a BY w* ALPHA STORE b", true),
+        ("SORT a BY h*->1 LIMIT 1 3 DESC ALPHA STORE a", true),
+        ("SORT a BY w* ALPHA", false),
+        ("SORT a BY w* STORE b", false),
+        ("SORT a BY nosort GET w* ALPHA STORE b", false),
+        ("SORT a GET w* ALPHA STORE b", false),
+    ] {
+        let words = Vec::from_iter(line.split(' ').map(str::to_owned));
+        assert_eq!(menu::is_known_to_damage(&words, release()), expected, "{line}");
+    }
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_plan_that_reloads_an_aof_of_commands_never_deletes_pending_entries() {
     let table = table_of(vec![
