@@ -1,4 +1,4 @@
-//! Bugs that concern acknowledged writes, replication and files.
+//! Bugs that concern keys, acknowledged writes, replication and files.
 
 use super::{Bug, Demonstration, Presence};
 
@@ -165,5 +165,15 @@ pub(super) const ALL: &[Bug] = &[
         breaks: &["L11"],
         finds: &["BT-7", "L11"],
         shown: Demonstration::By("regressions/BT-7-keys-of-a-given-slot-come-back"),
+    },
+    Bug {
+        id: "X-70",
+        title: "ZRANGESTORE onto its own source can crash a server that tracks the memory of keys",
+        presence: Presence::Later,
+        cured: "none is known: switch the memory tracking off",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
 ];

@@ -103,6 +103,12 @@ pub(super) const DETECTORS: &[Detector] = &[
          successor as its replica; until either changes its role in that node's table",
         successor_listed_as_replica,
     ),
+    weakness(
+        "X-70",
+        &["S21"],
+        "the server died of a signal while ZRANGESTORE measured the memory of its source",
+        freed_source,
+    ),
 ];
 
 /// A master keeps the snapshot channel of a replica for 60 s after it has closed, and a sync may take as long again.
@@ -218,6 +224,16 @@ fn successor_listed_as_replica(violation: &Violation, scene: Scene<'_>) -> Optio
         && change.at_ns >= demotion.at_ns
         && role.event.kind() == EventKind::Promoted;
     is_it.then(|| Mark::of(change))
+}
+
+/// The report has no arguments, so the evidence is the stack. The destination is measured further down, where it is set
+/// or deleted. A build may have inlined `kvobjAllocSize` or `zrangeGenericCommand`.
+fn freed_source(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let report = scene.world.crash_report(violation.places[0])?;
+    let command = report.stack.iter().position(|name| name == "zrangestoreCommand")?;
+    let callee = report.stack[..command].iter().rfind(|name| name.as_str() != "zrangeGenericCommand")?;
+    let is_it = matches!(callee.as_str(), "kvobjAllocSize" | "zsetAllocSize");
+    exit(ExitCause::Signal, violation, scene).filter(|_| is_it)
 }
 
 /// The master of a node in the table of the last process at a place, with the record of that change. The table ends with
@@ -510,6 +526,23 @@ mod tests {
             (vec![follows(), (1, demoted(0)), old()], "the message is true"),
         ] {
             assert_eq!(known(release, cycle, &events), None, "{why}");
+        }
+    }
+
+    #[test]
+    fn x_70_explains_only_a_crash_in_which_zrangestore_measures_its_source() {
+        let whole = "zsetAllocSize kvobjAllocSize zrangeGenericCommand zrangestoreCommand call";
+        for (release, stack, expected) in [
+            ("Redis 8.6.2", whole, Some("X-70")),
+            ("Redis 8.8.0", whole, Some("X-70")),
+            ("Redis 8.0.2", whole, None),
+            ("Redis 8.8.0", "+0x17 kvobjAllocSize zrangestoreCommand", Some("X-70")),
+            ("Redis 8.8.0", "zsetAllocSize zrangeGenericCommand zrangestoreCommand", Some("X-70")),
+            ("Redis 8.8.0", "zsetAllocSize kvobjAllocSize zrangeGenericCommand zrangeCommand", None),
+            ("Redis 8.8.0", "kvobjAllocSize dbGenericDelete zrangeGenericCommand zrangestoreCommand", None),
+            ("Redis 8.8.0", "zrangeGenericCommand zrangestoreCommand", None),
+        ] {
+            assert_eq!(crash(server(release), report("SIGSEGV", stack)), expected, "{release} {stack}");
         }
     }
 
