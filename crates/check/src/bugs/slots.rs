@@ -205,4 +205,14 @@ pub(super) const ALL: &[Bug] = &[
         finds: &[],
         shown: Demonstration::By("regressions/CL-04-one-slot-takes-the-cluster-down"),
     },
+    Bug {
+        id: "X-68",
+        title: "A transaction crashes a server if it ends a subscription to a shard channel of another slot",
+        presence: Presence::Later,
+        cured: "Redis 8.8.0 and Valkey 9.0.3 do not have it",
+        upstream: "valkey #2137; redis #15085, #15094",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
 ];
