@@ -69,6 +69,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         divergence::flushed_keys,
     ),
     weakness(
+        "X-61",
+        &["S14", "S28"],
+        "the keys differ, or a command has missed its key, on a server binary before Redis 8.4 that an old message has \
+         made a master while it replicates, so that it expires keys itself; until it changes its role or restarts",
+        divergence::expired_by_replicating_master,
+    ),
+    weakness(
         "X-60",
         &["S28"],
         "the replica has found an inline command in its stream, and has not begun an atomic slot import that its master \

@@ -1,6 +1,6 @@
 //! Why replicas form a cycle (S18), follow the wrong node (L6), or migrate wrongly (L8).
 
-use rcsim_observe::reason::{BindCause, CannotFailover, Departure, ReconfigureCause};
+use rcsim_observe::reason::{BindCause, CannotFailover, Departure, PromotionCause, ReconfigureCause};
 use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
@@ -266,9 +266,33 @@ fn has_other_shard_id((home, heir): (Place, NodeIx), owner: NodeIx, loss: &Recor
         || [place, home].into_iter().chain(scene.world.place_of(owner)).any(lacked_ids)
 }
 
+/// The event at which an old message made a node a master that goes on replicating, and the master that it follows
+/// (DV-8, DV-71). `None` if it has changed its role or restarted since.
+pub(super) fn replicating_master(place: Place, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
+    let me = scene.running(place)?.me();
+    let (promotion, master) =
+        promotion_by_message(place, me, scene).or_else(|| undone_demotion(place, scene))?;
+    let has_restarted =
+        scene.records_since(place, promotion.at_ns).any(|it| matches!(it.event, Event::Started { .. }));
+    (!has_restarted).then_some((promotion, master))
+}
+
+/// A node's last change of role and its master until then, if a demoted master's message has promoted it without slots.
+fn promotion_by_message(place: Place, me: NodeIx, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
+    let mut roles = scene.records(place).filter(|it| {
+        matches!(it.event, Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. })
+    });
+    let promotion = roles.next()?;
+    let Event::Promoted { cause: PromotionCause::Update, slots: 0, .. } = promotion.event else {
+        return None;
+    };
+    let Event::Reconfigured { master, .. } = roles.next()?.event else { return None };
+    was_named_successor(place, me, promotion.at_ns, scene).then_some((promotion, master))
+}
+
 /// The loss of a master's last slot and the new owner, if an old message has undone the demotion at once (DV-8). A binary
 /// shows only the net change of an iteration, so there is no event for either change of role.
-pub(super) fn undone_demotion(place: Place, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
+fn undone_demotion(place: Place, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
     let view = scene.running(place).filter(|view| view.is_binary())?;
     let me = view.me();
     let loss = scene.newest(place, |event| match *event {
@@ -282,7 +306,7 @@ pub(super) fn undone_demotion(place: Place, scene: Scene<'_>) -> Option<(&Record
 }
 
 /// Whether a node learned at this time that a master had become its replica.
-pub(super) fn was_named_successor(place: Place, me: NodeIx, at_ns: u64, scene: Scene<'_>) -> bool {
+fn was_named_successor(place: Place, me: NodeIx, at_ns: u64, scene: Scene<'_>) -> bool {
     scene.records(place).filter(|it| it.at_ns == at_ns).any(
         |it| matches!(it.event, Event::RoleSeen { master: Some(named), was_master: true, .. } if named == me),
     )

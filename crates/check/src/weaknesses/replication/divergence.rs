@@ -11,10 +11,13 @@ use crate::facts::past_events::has_flushed_data;
 use crate::ledger::LostWrite;
 use crate::safety::equal_data::Difference;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
+use crate::weaknesses::roles::replicating_master;
 
 const UNREADABLE_PAYLOAD: &str = "DUMP payload version";
-/// Parts of the errors that a missing or a surplus key causes.
-const ERRORS_OF_KEYS: [&str; 5] = ["BUSYKEY", "WRONGTYPE", "NOGROUP", "no such key", "key to exist"];
+/// Parts of the errors that a missing key causes.
+const ERRORS_OF_MISSING_KEYS: [&str; 3] = ["NOGROUP", "no such key", "key to exist"];
+/// Parts of the errors that a surplus key causes.
+const ERRORS_OF_SURPLUS_KEYS: [&str; 2] = ["BUSYKEY", "WRONGTYPE"];
 /// Parts of the errors that a value causes which the replica has kept and its master has lost.
 const ERRORS_OF_OLD_VALUES: [&str; 7] = [
     "BUSYGROUP",
@@ -90,6 +93,30 @@ pub(super) fn flushed_keys(violation: &Violation, scene: Scene<'_>) -> Option<Ma
     find_cause(violation, scene, &|record| has_flushed_data(record, scene.world).then(|| Mark::of(record)))
 }
 
+/// The expiry timer goes by the role in the cluster (RP-32), so a master that still replicates deletes keys before its
+/// own master does. No event names these keys. Simulated nodes keep them, and so do releases that hide the slots of
+/// other shards (DV-120).
+pub(super) fn expired_by_replicating_master(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let promotion = |place: Place, at_ns: u64| {
+        let (record, _) = replicating_master(place, scene)?;
+        let view = scene.running(place)?;
+        let expires_keys = view.is_binary() && !view.series().has(Change::ForeignSlotsLookEmpty);
+        (expires_keys && record.at_ns <= at_ns).then(|| Mark::of(record))
+    };
+    let first = *violation.places.first()?;
+    if let Some(Event::ReplicationError { error, .. }) =
+        violation.detail::<Record>().map(|record| &record.event)
+    {
+        return promotion(first, scene.now_ns).filter(|_| is_caused_by_missing_key(error));
+    }
+    let first_ns = match violation.detail::<Difference>()? {
+        Difference::InSlot => scene.now_ns,
+        Difference::Somewhere(at_ns) => *at_ns,
+        Difference::OutsideSlots => return None,
+    };
+    promotion(first, first_ns).or_else(|| promotion(*violation.places.get(1)?, scene.now_ns))
+}
+
 /// EV-8.
 pub(super) fn out_of_memory(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let shortage = |record: &Record| {
@@ -163,6 +190,10 @@ fn started_import(record: &Record) -> Option<&SlotSet> {
     }
 }
 
+fn is_caused_by_missing_key(error: &str) -> bool {
+    ERRORS_OF_MISSING_KEYS.iter().any(|part| error.contains(part))
+}
+
 /// Whether a command has failed because of a value that the replica has, and not because it is malformed.
 fn is_caused_by_old_value(command: &str, error: &str) -> bool {
     ERRORS_OF_OLD_VALUES.iter().any(|part| error.contains(part))
@@ -181,7 +212,8 @@ fn find_cause(
         (Some(Difference::Somewhere(at_ns)), _) => *at_ns,
         (_, Some(Event::ReplicationError { command, error, .. })) => {
             needs_loss_of_master = is_caused_by_old_value(command, error);
-            let is_caused_by_key = ERRORS_OF_KEYS.iter().any(|part| error.contains(part));
+            let is_caused_by_key = is_caused_by_missing_key(error)
+                || ERRORS_OF_SURPLUS_KEYS.iter().any(|part| error.contains(part));
             (needs_loss_of_master || is_caused_by_key).then_some(scene.now_ns)?
         }
         (None, _) if violation.slot.is_none() => return None,
@@ -442,6 +474,46 @@ mod tests {
         assert_eq!(bench.known("S28"), [Some("EL-04"), None]);
         sync(&mut bench, 3);
         assert_eq!(differ(&mut bench, [3, 0], &[Slot::FIRST]), [Some("EL-04"), None]);
+    }
+
+    #[test]
+    fn rp_32_a_binary_that_an_old_message_has_promoted_expires_keys_before_its_master() {
+        // Node 3 follows node 0. Then node 2 announces that it replicates `named`.
+        fn promote(version: Version, is_binary: bool, named: u32) -> CheckBench {
+            let mut bench = CheckBench::of_version(3, 3, version);
+            bench.world.places[3].node.is_binary = is_binary;
+            bench.event(3, demoted(0));
+            bench.advance(MS);
+            let (cause, old_master) = (PromotionCause::Update, Some(node(0)));
+            let promotion = Event::Promoted { cause, old_master, epoch: Epoch(2), slots: 0 };
+            bench.turn(Some(Place(3)), vec![promotion, role_seen(2, Some(named))]);
+            bench.advance(MS);
+            bench
+        }
+        let affected = || promote(Version::Redis74, true, 3);
+        let explain = |mut bench: CheckBench, places| differ(&mut bench, places, &[Slot::FIRST]);
+        assert_eq!(explain(affected(), [3, 0]), [Some("X-61")]);
+        assert_eq!(explain(affected(), [0, 3]), [Some("X-61")]);
+        assert_eq!(explain(affected(), [4, 1]), [None], "other nodes differ");
+        assert_eq!(explain(promote(Version::Redis74, true, 0), [3, 0]), [None], "another node is named");
+        assert_eq!(explain(promote(Version::Redis74, false, 3), [3, 0]), [None], "it is simulated");
+        assert_eq!(explain(promote(Version::Redis8, true, 3), [3, 0]), [None], "it skips the slot");
+        for end in [demoted(0), Event::Started { node: node(3), fresh: false }] {
+            let mut bench = affected();
+            bench.event(3, end);
+            assert_eq!(explain(bench, [3, 0]), [None]);
+        }
+        for (text, expected) in [("ERR no such key", Some("X-61")), ("BUSYKEY", None)] {
+            let mut bench = affected();
+            bench.event(3, error(text));
+            assert_eq!(bench.known("S28"), [expected]);
+        }
+        let (mut bench, stream, offset) = (affected(), ReplicationId([7; 5]), Offset(9));
+        for (place, data) in [(0, DataDigest(1)), (3, DataDigest(2))] {
+            bench.world.places[place as usize].node.data = Some(DataPoint { stream, offset, data });
+            bench.event(place, Event::StreamMark { stream, offset, data });
+        }
+        assert_eq!(bench.known("S14"), [None], "their functions differ");
     }
 
     #[test]

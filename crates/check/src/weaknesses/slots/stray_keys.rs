@@ -15,7 +15,7 @@ use crate::facts::past_events::is_end;
 use crate::facts::slot_history::{Move, is_claim};
 use crate::safety::key_placement::{Handover, StrayKeys};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
-use crate::weaknesses::roles::{undone_demotion, was_named_successor};
+use crate::weaknesses::roles::replicating_master;
 
 pub(super) const FROM_ANOTHER_SHARD: &str = "a replica moved to another shard, and was promoted with these keys before it \
     had synchronised there; the shard has not owned the slot since";
@@ -323,27 +323,11 @@ pub(super) fn split_shard(it: &Inheritance<'_>) -> Option<Mark> {
 pub(super) fn promoted_by_old_message(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let keys: &StrayKeys = violation.detail()?;
     let me = scene.running(keys.holder)?.me();
-    let (promotion, master) =
-        promotion_by_message(keys.holder, me, scene).or_else(|| undone_demotion(keys.holder, scene))?;
+    let (promotion, master) = replicating_master(keys.holder, scene)?;
     let last = keys.history.moves_at(keys.holder).find(|it| it.at_ns <= promotion.at_ns)?;
     let has_owned_since = keys.history.own_moves(me).any(|it| it.at_ns > promotion.at_ns);
-    let has_restarted =
-        scene.records_since(keys.holder, promotion.at_ns).any(|it| matches!(it.event, Event::Started { .. }));
-    (last.to == Some(master) && !has_owned_since && !has_restarted)
+    (last.to == Some(master) && !has_owned_since)
         .then(|| Mark::of(promotion).for_slots(keys.history.slots.clone()))
-}
-
-/// A node's last change of role and its master until then, if a demoted master's message has promoted it without slots.
-fn promotion_by_message(place: Place, me: NodeIx, scene: Scene<'_>) -> Option<(&Record, NodeIx)> {
-    let mut roles = scene.records(place).filter(|it| {
-        matches!(it.event, Event::Promoted { .. } | Event::Reconfigured { .. } | Event::Started { .. })
-    });
-    let promotion = roles.next()?;
-    let Event::Promoted { cause: PromotionCause::Update, slots: 0, .. } = promotion.event else {
-        return None;
-    };
-    let Event::Reconfigured { master, .. } = roles.next()?.event else { return None };
-    was_named_successor(place, me, promotion.at_ns, scene).then_some((promotion, master))
 }
 
 /// Valkey 8.0 deletes nothing at the claim that takes a master's last slots, even if it stays a master (DV-22).
