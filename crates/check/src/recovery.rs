@@ -116,7 +116,7 @@ impl Invariant for Recovery {
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
-        // CONFIG SET has no event of its own, and the settings are gone with the process.
+        // CONFIG SET has no event of its own, and the settings of a simulated node are gone with its process.
         if let Event::FaultStarted { .. }
         | Event::FaultEnded { .. }
         | Event::ProgramAsked { .. }

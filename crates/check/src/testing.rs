@@ -402,6 +402,10 @@ impl WorldView for FakeWorld {
         let found = &self.places[place.index()];
         matches!(found.process, Process::Running | Process::Paused).then_some(&found.node as &dyn NodeView)
     }
+    fn last_settings(&self, place: Place) -> Option<&Settings> {
+        let view = &self.places[place.index()].node;
+        (view.is_binary || self.node(place).is_some()).then_some(&view.settings)
+    }
     fn crash_report(&self, place: Place) -> Option<&CrashReport> {
         self.places[place.index()].crash_report.as_ref()
     }

@@ -77,6 +77,11 @@ pub trait WorldView {
     fn stalled_until_ns(&self, place: Place) -> u64;
     /// The node, even if it is paused; `None` without a process.
     fn node(&self, place: Place) -> Option<&dyn NodeView>;
+    /// The settings of the node. Those of a server binary that has ended remain until the next process boots: it executes
+    /// a CONFIG SET after the timeline entry is over, and may die before any event shows the change.
+    fn last_settings(&self, place: Place) -> Option<&Settings> {
+        self.node(place).map(|node| node.settings())
+    }
     /// The crash report of the last process that ended there; `None` unless that was a binary that crashed.
     fn crash_report(&self, _place: Place) -> Option<&CrashReport> {
         None

@@ -176,3 +176,16 @@ fn binary_session_explains_the_loss_of_a_key_that_it_deletes_unless_it_is_not_fo
         }
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_killed_after_its_aof_was_switched_off_may_lose_the_later_writes() {
+    let keys = r#""cluster": { "masters": 1, "replicas": 0,
+            "settings": { "cluster-node-timeout": "2s", "appendonly": "yes", "appendfsync": "always" } },
+        "clients": [ { "name": "c1", "rate": "10/s" } ], "until": "8s",
+        "timeline": [ { "at": "2s", "command": { "node": "n1", "argv": ["CONFIG", "SET", "appendonly", "no"] } },
+            { "at": "4s", "crash": "n1" }, { "at": "4100ms", "restart": "n1" } ]"#;
+    for run in runs(keys) {
+        assert_eq!(finding_ids(&run), [""; 0]);
+    }
+}

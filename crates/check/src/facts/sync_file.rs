@@ -1,6 +1,7 @@
 //! Whether `rdb-del-sync-files` lets a master delete its snapshot (CF-40). No event shows the deletion itself.
 
 use rcsim_observe::{Event, NodeView};
+use rcsim_protocol::Settings;
 
 /// The RDB file of one process, as far as full syncs concern it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,8 +24,7 @@ impl SyncFile {
         self.may_be_deleted
     }
 
-    pub(crate) fn read_settings(&mut self, node: &dyn NodeView) {
-        let settings = node.settings();
+    pub(crate) fn read_settings(&mut self, settings: &Settings) {
         self.is_unwanted = settings.rdb_del_sync_files && settings.save.is_empty() && !settings.appendonly;
         self.is_diskless = settings.repl_diskless_sync;
         self.may_be_deleted |= self.is_unwanted && self.is_for_sync;

@@ -145,8 +145,8 @@ impl Disk {
 
     /// Reads the settings again. After a change of `appendonly`, the file is complete only after its next rewrite.
     pub(super) fn read_settings(&mut self, place: Place, world: &dyn WorldView) {
-        let Some(node) = world.node(place) else { return };
-        self.sync_file.read_settings(node);
+        let Some(settings) = world.last_settings(place) else { return };
+        self.sync_file.read_settings(settings);
         let new = policy(place, world);
         if new.is_some() != self.policy.is_some() {
             (self.logs_since_ns, self.between_policies_ns) = (None, None);
@@ -233,7 +233,7 @@ fn delayed_ns(place: Place, at_ns: u64, faults: &DiskFaults) -> u64 {
 }
 
 fn policy(place: Place, world: &dyn WorldView) -> Option<AppendFsync> {
-    let settings = world.node(place)?.settings();
+    let settings = world.last_settings(place)?;
     // A child process suspends the fsync, and no event says when there is one (AO-9).
     let policy = if settings.no_appendfsync_on_rewrite { AppendFsync::No } else { settings.appendfsync };
     settings.appendonly.then_some(policy)

@@ -123,9 +123,11 @@ impl Life {
     }
 
     pub(super) fn read_settings(&mut self, scene: Scene<'_>) {
-        let Some(node) = scene.world.node(self.place).filter(|_| self.ended_ns == u64::MAX) else { return };
-        self.sync_file.read_settings(node);
-        let settings = node.settings();
+        let Some(settings) = scene.world.last_settings(self.place).filter(|_| self.ended_ns == u64::MAX)
+        else {
+            return;
+        };
+        self.sync_file.read_settings(settings);
         self.has_base &= settings.appendonly;
         let logging = match settings.appendfsync {
             _ if !self.has_base => Logging::Off,

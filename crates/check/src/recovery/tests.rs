@@ -150,6 +150,23 @@ fn ao_9_a_weaker_policy_frees_the_disk_only_of_later_writes() {
 }
 
 #[test]
+fn ao_14_a_binary_that_switches_its_log_off_without_an_event_still_owes_the_earlier_writes() {
+    for (is_switched_off, value, fails) in [(true, "1 ", false), (true, "", true), (false, "1 ", true)] {
+        let mut bench = CheckBench::logging(Always);
+        bench.world.places[0].node.is_binary = true;
+        bench.append([1]);
+        bench.at_second(2).world_event(Event::FaultStarted { fault: 0 });
+        bench.world_event(Event::FaultEnded { fault: 0 });
+        bench.world.places[0].node.settings.appendonly = !is_switched_off;
+        bench.append([3]);
+        bench.at_second(10).crash(0);
+        bench.world.places[0].node.settings.appendonly = true;
+        bench.load(value, 0);
+        assert_eq!(bench.known("S17").contains(&None), fails, "{is_switched_off} {value}");
+    }
+}
+
+#[test]
 fn ao_14_nothing_is_promised_before_the_rewrite_after_a_full_sync_or_of_a_new_disk() {
     for (is_rewritten, emptied, fails) in [(false, 0, false), (true, 0, true), (true, 1, false)] {
         let mut bench = CheckBench::logging(Always);

@@ -52,6 +52,9 @@ impl<'a> HostHandle<'a> {
     fn drop_process(&mut self) {
         let blocked_since = self.process.get().and_then(|process| process.blocked_since());
         self.cx.machine.long_blocks.note(blocked_since, self.cx.schedule.now());
+        if let HostProcess::Binary(binary) = &*self.process {
+            self.cx.machine.final_settings = Some(Box::new(binary.current_settings().clone()));
+        }
         *self.process = HostProcess::None;
     }
 
@@ -210,6 +213,7 @@ impl<'a> HostHandle<'a> {
         }
         self.cx.machine.state = ProcessState::Down;
         self.cx.machine.crash_report = None;
+        self.cx.machine.final_settings = None;
         self.update_ips_in_nodes_conf();
         let process = match self.cx.io.binaries.binary_of(self.cx.place()).cloned() {
             Some(binary) => HostedBinary::boot(&*binary, &mut self.cx).map(HostProcess::Binary),

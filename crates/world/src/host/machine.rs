@@ -67,6 +67,8 @@ pub(crate) struct Machine {
     pub(super) config_volume: Option<Box<ConfigVolume>>,
     /// The report of a binary that has crashed, until the next process boots.
     pub(super) crash_report: Option<Box<CrashReport>>,
+    /// The settings with which a binary has ended, until the next process boots.
+    pub(super) final_settings: Option<Box<Settings>>,
 }
 
 /// The life cycle of a host's server process.
@@ -157,6 +159,7 @@ impl Machine {
             probe_logins: Vec::new(),
             config_volume: None,
             crash_report: None,
+            final_settings: None,
         }
     }
 
@@ -208,6 +211,10 @@ impl Machine {
 
     pub(crate) fn crash_report(&self) -> Option<&CrashReport> {
         self.crash_report.as_deref()
+    }
+
+    pub(crate) fn final_settings(&self) -> Option<&Settings> {
+        self.final_settings.as_deref()
     }
 
     /// The end of the last stall; `now` if the process has been blocked long enough to count as stalled.

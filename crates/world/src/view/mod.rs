@@ -22,7 +22,7 @@ use rcsim_observe::{
     CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue,
     WorldView,
 };
-use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx};
+use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings};
 
 pub use self::binaries::BinariesView;
 use crate::clients::Clients;
@@ -99,6 +99,10 @@ impl WorldView for At<'_> {
 
     fn node(&self, place: Place) -> Option<&dyn NodeView> {
         self.hosts[place].node()
+    }
+
+    fn last_settings(&self, place: Place) -> Option<&Settings> {
+        self.hosts[place].node().map(|node| node.settings()).or(self.machine(place).final_settings())
     }
 
     fn crash_report(&self, place: Place) -> Option<&CrashReport> {

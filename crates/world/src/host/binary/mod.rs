@@ -39,7 +39,7 @@ use rcsim_engine::{Nanos, Span};
 use rcsim_inspect::{CommandKeys, InspectedServer, Start, Step};
 use rcsim_node::ConnectionId;
 use rcsim_observe::{Event, NodeView, StoredValue};
-use rcsim_protocol::{Command, Series};
+use rcsim_protocol::{Command, Series, Settings};
 use rcsim_scenario::ConfigFile;
 
 use super::config_volume::ConfigVolume;
@@ -345,6 +345,11 @@ impl HostedBinary {
             }
         }
         Ok(None)
+    }
+
+    /// The settings of the server, with the changes of CONFIG SET.
+    pub(super) fn current_settings(&self) -> &Settings {
+        self.server.current_settings()
     }
 
     fn answer_of_disk(&mut self, progress: DiskProgress, cx: &mut HostContext<'_>) -> Option<Input> {
