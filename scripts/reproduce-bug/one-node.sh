@@ -2,6 +2,26 @@
 # Cases that need a single node, and none of the helpers in few-nodes.sh.
 
 case $bug in
+  X-69)
+    if [[ $("$server" --version) == Valkey* ]]; then options=(--enable-debug-assert yes); fi # Redis lacks the setting.
+    start 1
+    cli 1 CLUSTER ADDSLOTSRANGE 0 16383 >/dev/null
+    has_a() { [ "$(cli 1 SET a 1)" = OK ]; }
+    has_run() { [[ $(cli 1 INFO commandstats) == *"cmdstat_$1:"* ]]; }
+    wait_until has_a
+    {
+      echo 'WATCH a'
+      wait_until has_run watch
+      printf '%s\n' MULTI 'SET b 1' FLUSHALL EXEC | cli 1 >/dev/null 2>&1 || true
+      printf '%s\n' MULTI 'SET a 2' EXEC
+    } | cli 1 >/dev/null 2>&1 || true
+    sleep 1
+    if [ "$(cli 1 GET a 2>&1 || true)" = 2 ] && has_run flushall; then
+      echo 'EXEC has run although its watched key had been flushed'
+      finish seen 0
+    fi
+    judge 1 'ASSERTION FAILED ===' 1
+    ;;
   X-70)
     # A server without this setting does not measure its keys.
     options=(--cluster-enabled no --key-memory-histograms yes)

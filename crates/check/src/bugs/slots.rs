@@ -215,4 +215,14 @@ pub(super) const ALL: &[Bug] = &[
         finds: &[],
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
+    Bug {
+        id: "X-69",
+        title: "FLUSHALL in a transaction looks for a watched key in the slot of the transaction",
+        presence: Presence::Later,
+        cured: "valkey #4380, not tested",
+        upstream: "valkey #4344, #4380",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
 ];

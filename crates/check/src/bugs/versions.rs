@@ -77,7 +77,7 @@ impl Bug {
             "X-38" => only_if(version.has(Change::SavesWaitForTurnEnd)),
             // The model never has these, so the changes only name the releases that do.
             "X-51" => fixed_by(Change::FailedMastersRank),
-            "X-52" | "X-55" | "X-59" => only_if(version.has(Change::SetslotReplicatesFirst)),
+            "X-52" | "X-55" | "X-59" | "X-69" => only_if(version.has(Change::SetslotReplicatesFirst)),
             "X-63" => only_if(version.has(Change::ShardIds)),
             "X-60" => only_if(version.has(Change::SlotsMoveWhole)),
             "X-58" => only_if(version.has(Change::ConfigIsReplaced)),

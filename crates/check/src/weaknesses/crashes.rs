@@ -111,6 +111,12 @@ pub(super) const DETECTORS: &[Detector] = &[
         channel_in_other_slot,
     ),
     weakness(
+        "X-69",
+        &["S21"],
+        "the server failed the assertion on a key's slot while a flush in a transaction looked for the watched keys",
+        flushed_key_in_other_slot,
+    ),
+    weakness(
         "X-70",
         &["S21"],
         "the server died of a signal while ZRANGESTORE measured the memory of its source",
@@ -186,6 +192,12 @@ fn repeated_field(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 
 fn awaited_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     assertion("== server.current_client->slot", "scanDatabaseForDeletedKeys", violation, scene)
+}
+
+/// A flush that is sent on its own has no slot, so there the same assertion would be another bug.
+fn flushed_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let below = |caller: &str| assertion("== server.current_client->slot", caller, violation, scene);
+    below("touchAllWatchedKeysInDb").and(below("execCommand"))
 }
 
 fn listed_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {

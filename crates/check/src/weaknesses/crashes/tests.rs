@@ -105,6 +105,23 @@ fn x_53_x_56_x_59_and_x_62_explain_only_their_own_assertion_caller_and_release()
 }
 
 #[test]
+fn x_69_explains_only_the_lookup_of_watched_keys_by_a_flush_in_a_transaction() {
+    let slot = "assertion '(int)keyHashSlot(key, (int)sdslen(key)) == server.current_client->slot'";
+    let whole = "getKeySlot dbFind touchAllWatchedKeysInDb signalFlushedDb flushdbCommand call execCommand";
+    for (release, signature, stack, expected) in [
+        ("Valkey 8.0.1", slot, whole, Some("X-69")),
+        ("Valkey 9.0.3", slot, whole, Some("X-69")),
+        ("Valkey 9.1.0", slot, "+0x17 touchAllWatchedKeysInDb call execCommand", Some("X-69")),
+        ("Redis 8.8.0", slot, whole, None),
+        ("Valkey 9.0.3", "assertion 'a'", whole, None),
+        ("Valkey 9.0.3", slot, "dbFind touchAllWatchedKeysInDb flushdbCommand call processCommand", None),
+        ("Valkey 9.0.3", slot, "dbFind signalFlushedDb flushdbCommand call execCommand", None),
+    ] {
+        assert_eq!(crash(server(release), report(signature, stack)), expected, "{release} {stack}");
+    }
+}
+
+#[test]
 fn x_53_is_recognised_with_and_without_optimisation_but_not_for_another_subtraction() {
     let subtraction = "+0x1 clusterSlotStatsDecrNetworkBytesOutForReplication";
     for (top, callers, expected) in [
