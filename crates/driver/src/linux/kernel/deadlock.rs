@@ -23,7 +23,10 @@ pub(super) struct SleepsInARow {
 impl Kernel {
     /// Notes a call of the current thread.
     pub(super) fn count_sleeps(&mut self, call: &Call<'_>) {
-        match (self.threads.current().task(), call.number) {
+        let thread = self.threads.current();
+        match (thread.task(), call.number) {
+            // Its calls depend on the heap, which queries change.
+            _ if thread.is_allocator() => {}
             (Task::Child, _) | (_, request::COMPUTE) => {}
             (Task::MainThread, libc::SYS_nanosleep | libc::SYS_clock_nanosleep) => {
                 self.sleeps.count = self.sleeps.count.saturating_add(1);
@@ -42,11 +45,10 @@ impl Kernel {
     fn is_deadlocked(&self) -> bool {
         let is_polling =
             self.sleeps.count >= POLLING_SLEEPS && self.now() - self.sleeps.since_ns >= POLLING_NS;
-        let mut threads =
-            self.threads.iter().filter(|it| it.task() != Task::Child && !it.is_allocator()).peekable();
+        let mut threads = self.threads.iter().filter(|it| it.task() != Task::Child).peekable();
         threads.peek().is_some()
             && threads.all(|thread| match thread.blocker() {
-                Some((Blocker::Futex(..), None)) => true,
+                Some((Blocker::Futex(..), until)) => until.is_none() || thread.is_allocator(),
                 Some((Blocker::Sleep, _)) => is_polling && thread.task() == Task::MainThread,
                 _ => false,
             })
