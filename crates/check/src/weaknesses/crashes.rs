@@ -226,6 +226,10 @@ fn channel_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark
 fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     exit(ExitCause::Watchdog, violation, scene)?;
     let place = violation.places[0];
+    scene
+        .world
+        .crash_report(place)
+        .filter(|report| report.signature.contains("computed without blocking"))?;
     scene.all_running().filter(|(other, _)| *other != place).find_map(|(other, replica)| {
         let start = scene.last_of(other, &[EventKind::Started])?;
         if scene.now_ns > start.at_ns + scene.facts.timing.node_timeout_ns || !scene.connected(place, other) {

@@ -131,7 +131,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         "X-66",
         &["L9"],
         "CLUSTER RESET or REPLICATE NO ONE made a replica a master with the shared epoch, and each rival with a smaller ID \
-         still lists a higher one for it; until either takes a new epoch",
+         still lists a higher one for it; until either takes a new epoch. In Valkey, only epoch 0 after a restart",
         split::reset_replica,
     ),
     weakness(

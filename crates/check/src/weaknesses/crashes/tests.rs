@@ -8,6 +8,8 @@ use super::*;
 use crate::testing::*;
 
 /// A cluster whose first node runs a release such as `Redis 8.0.2`.
+const ENDLESS_LOOP: &str = "it computed without blocking";
+
 fn server(release: &str) -> CheckBench {
     let (product, release) = release.split_once(' ').expect("two words");
     let series = Series::of_server(product, release);
@@ -201,7 +203,7 @@ fn x_63_explains_a_hang_only_while_a_new_replica_leads_into_a_cycle() {
         bench.world.places[2].node.follow(node(2), node(0));
         bench.restart(2);
         bench.advance(wait_s * SECOND);
-        bench.world.places[0].crash_report = Some(CrashReport::new("it has ended"));
+        bench.world.places[0].crash_report = Some(CrashReport::new(ENDLESS_LOOP));
         bench.event(0, Event::Exited { why });
         bench.known("S21")
     };
@@ -216,8 +218,13 @@ fn x_63_explains_a_hang_only_while_a_new_replica_leads_into_a_cycle() {
 }
 
 #[test]
-fn x_63_explains_no_hang_if_the_replica_is_cut_off_or_a_member_of_the_cycle_is_forgotten() {
-    for (is_cut_off, forgotten, expected) in [(false, 50, Some("X-63")), (true, 50, None), (false, 1, None)] {
+fn x_63_explains_no_deadlock_and_no_hang_if_the_replica_is_cut_off_or_a_member_of_the_cycle_is_forgotten() {
+    for (signature, is_cut_off, forgotten, expected) in [
+        (ENDLESS_LOOP, false, 50, Some("X-63")),
+        ("its threads waited for each other", false, 50, None),
+        (ENDLESS_LOOP, true, 50, None),
+        (ENDLESS_LOOP, false, 1, None),
+    ] {
         let mut bench = server("Valkey 8.0.1");
         bench.event(0, demoted(1));
         bench.event(0, role_seen(1, Some(0)));
@@ -228,9 +235,9 @@ fn x_63_explains_no_hang_if_the_replica_is_cut_off_or_a_member_of_the_cycle_is_f
         bench.world.places[2].node.follow(node(2), node(0));
         bench.restart(2);
         bench.advance(SECOND);
-        bench.world.places[0].crash_report = Some(CrashReport::new("it has ended"));
+        bench.world.places[0].crash_report = Some(CrashReport::new(signature));
         bench.event(0, Event::Exited { why: ExitCause::Watchdog });
-        assert_eq!(bench.known("S21"), [expected], "{is_cut_off} {forgotten}");
+        assert_eq!(bench.known("S21"), [expected], "{signature} {is_cut_off} {forgotten}");
     }
 }
 

@@ -2,7 +2,7 @@
 
 use rcsim_observe::reason::{BindCause, EpochCause, PromotionCause};
 use rcsim_observe::{Event, EventKind, NodeView, Place, Record};
-use rcsim_protocol::{Change, Slot};
+use rcsim_protocol::{Change, Epoch, Slot};
 
 use crate::facts::failure_flags::longest_relay_ns;
 use crate::facts::past_events::{is_end, jump_ns};
@@ -109,7 +109,7 @@ pub(super) fn reset_replica(violation: &Violation, scene: Scene<'_>) -> Option<M
             };
             // A replica announces its master's epoch (DV-7), and loses its own at a restart (EP-8).
             let may_differ = !rival.series().has(Change::EpochsComeFromMasters)
-                || scene.records_until(place, reset.at_ns).any(|it| is_end(&it.event));
+                || shared == Epoch(0) && scene.records_until(place, reset.at_ns).any(|it| is_end(&it.event));
             if epoch != shared || !may_differ || rival.peer(master.me())?.config_epoch <= shared {
                 return None;
             }

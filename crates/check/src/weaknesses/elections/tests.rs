@@ -284,27 +284,30 @@ fn a_fallen_epoch_explains_a_collision_that_the_rival_cannot_see() {
 #[test]
 fn ep_6_a_reset_replica_explains_a_collision_that_the_smaller_id_cannot_see() {
     use PromotionCause::{LeftMaster, Reset, Takeover};
-    // Nodes 0 and 1 share epoch 1, and node 0 has the smaller ID. One was promoted, and the other lists an epoch for it.
-    for (version, has_restarted, place, cause, epoch, listed, expected) in [
-        (Version::Redis70, false, 1, Reset, 1, 9, "X-66"),
-        (Version::Redis70, false, 1, Reset, 1, 1, "?"),
-        (Version::Redis70, false, 0, Reset, 1, 9, "?"),
-        (Version::Redis70, false, 1, Reset, 9, 9, "?"),
-        (Version::Redis70, false, 1, Takeover, 1, 9, "?"),
-        (Version::Valkey91, false, 1, Reset, 1, 9, "?"),
-        (Version::Valkey91, true, 1, Reset, 1, 9, "X-66"),
-        (Version::Valkey91, true, 1, LeftMaster, 1, 9, "X-66"),
+    // Nodes 0 and 1 share an epoch, and node 0 has the smaller ID. One was promoted, and the other lists an epoch for it.
+    for (version, has_restarted, shared, place, cause, epoch, listed, expected) in [
+        (Version::Redis70, false, 1, 1, Reset, 1, 9, "X-66"),
+        (Version::Redis70, false, 1, 1, Reset, 1, 1, "?"),
+        (Version::Redis70, false, 1, 0, Reset, 1, 9, "?"),
+        (Version::Redis70, false, 1, 1, Reset, 9, 9, "?"),
+        (Version::Redis70, false, 1, 1, Takeover, 1, 9, "?"),
+        (Version::Valkey91, false, 0, 1, Reset, 0, 9, "?"),
+        (Version::Valkey91, true, 1, 1, Reset, 1, 9, "?"),
+        (Version::Valkey91, true, 0, 1, Reset, 0, 9, "X-66"),
+        (Version::Valkey91, true, 0, 1, LeftMaster, 0, 9, "X-66"),
     ] {
         let mut bench = CheckBench::of_version(3, 0, version);
         if has_restarted {
             bench.crash(place);
             bench.restart(place);
         }
-        bench.world.places[1].node.set_config_epoch(Epoch(1));
+        for sharer in 0..2 {
+            bench.world.places[sharer].node.set_config_epoch(Epoch(shared));
+        }
         bench.world.places[1 - place as usize].node.set_epoch(node(place), Epoch(listed));
         bench.event(place, promoted(cause, 2, epoch));
         bench.advance(120 * SECOND);
-        assert_eq!(bench.outcome("L9"), expected, "{version} {place} {cause:?} {epoch} {listed}");
+        assert_eq!(bench.outcome("L9"), expected, "{version} {shared} {place} {cause:?} {epoch} {listed}");
     }
 }
 
