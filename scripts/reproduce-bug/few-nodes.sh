@@ -200,13 +200,6 @@ case $bug in
     sleep 1
     judge 1 'ASSERTION FAILED ===' 1
     ;;
-  X-68)
-    start_cluster 1
-    exec 3<>/dev/tcp/127.0.0.1/7001
-    cat <<<$'HELLO 3\nSSUBSCRIBE a\nMULTI\nSET b 1\nSUNSUBSCRIBE\nEXEC' >&3
-    sleep 1
-    judge 1 'ASSERTION FAILED ===\|crashed by signal' 1
-    ;;
   randomkey-hang)
     options=(--cluster-enabled no)
     start 1

@@ -1,14 +1,26 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # The variables are shared with set-up.sh.
 # Cases that need a single node, and none of the helpers in few-nodes.sh.
 
+has_a() { [ "$(cli 1 SET a 1)" = OK ]; }
+
+start_with_all_slots() {
+  start 1
+  cli 1 CLUSTER ADDSLOTSRANGE 0 16383 >/dev/null
+  wait_until has_a
+}
+
 case $bug in
+  X-68)
+    start_with_all_slots
+    exec 3<>/dev/tcp/127.0.0.1/7001
+    cat <<<$'HELLO 3\nSSUBSCRIBE a\nMULTI\nSET b 1\nSUNSUBSCRIBE\nEXEC' >&3
+    sleep 1
+    judge 1 'ASSERTION FAILED ===\|crashed by signal' 1
+    ;;
   X-69)
     if [[ $("$server" --version) == Valkey* ]]; then options=(--enable-debug-assert yes); fi # Redis lacks the setting.
-    start 1
-    cli 1 CLUSTER ADDSLOTSRANGE 0 16383 >/dev/null
-    has_a() { [ "$(cli 1 SET a 1)" = OK ]; }
+    start_with_all_slots
     has_run() { [[ $(cli 1 INFO commandstats) == *"cmdstat_$1:"* ]]; }
-    wait_until has_a
     {
       echo 'WATCH a'
       wait_until has_run watch
