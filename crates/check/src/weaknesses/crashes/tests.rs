@@ -7,9 +7,9 @@ use rcsim_protocol::{Series, Version};
 use super::*;
 use crate::testing::*;
 
-/// A cluster whose first node runs a release such as `Redis 8.0.2`.
 const ENDLESS_LOOP: &str = "it computed without blocking";
 
+/// A cluster whose first node runs a release such as `Redis 8.0.2`.
 fn server(release: &str) -> CheckBench {
     let (product, release) = release.split_once(' ').expect("two words");
     let series = Series::of_server(product, release);
