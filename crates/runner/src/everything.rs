@@ -22,7 +22,7 @@
 //! | [`shifts`], [`audit`] | episodes that fill a run with commands and small faults, and the check at their end |
 //! | [`admin`], [`tunables`] | single commands of an operator, and the settings that plans vary |
 //! | [`slips`], [`ambushes`] | additions to any episode: a mistake in its commands, and a fault on one of its messages |
-//! | [`own_meet`] | takes the steps of one bug of Redis out of a plan for binaries |
+//! | [`own_meet`], [`unlogged_buffer`] | each keeps a plan for binaries from one bug of real servers |
 
 mod actions;
 mod admin;
@@ -48,6 +48,7 @@ mod slot_moves;
 mod tests;
 mod themes;
 mod tunables;
+mod unlogged_buffer;
 
 use rcsim_protocol::settings::Release;
 use rcsim_scenario::Scenario;
@@ -85,5 +86,8 @@ fn draw_in_theme(
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());
+    if let Some(release) = release.filter(|_| !setup.is_given(unlogged_buffer::PREAMBLE)) {
+        unlogged_buffer::avoid(&mut drawn, release);
+    }
     (setup, drawn)
 }
