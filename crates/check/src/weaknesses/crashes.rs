@@ -159,18 +159,25 @@ fn select_without_replicas(violation: &Violation, scene: Scene<'_>) -> Option<Ma
     assertion("network_bytes_out >= (uint64_t)llabs(len)", "replicationFeedReplicas", violation, scene)
 }
 
+/// A build may split off the body of `readSyncBulkPayload`, which then has no name. The other callers have one.
 fn lingering_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    assertion("listLength(server.replicas) == 0", "readSyncBulkPayload", violation, scene)?;
     let place = violation.places[0];
+    let report = scene.world.crash_report(place)?;
+    // The crash report has this line only if the server still keeps a channel.
+    let keeps_channel = report.lines.iter().any(|line| line.starts_with("replicas_waiting_psync:"));
+    let names: Vec<&str> = report.stack.iter().map(String::as_str).filter(|name| !is_unnamed(name)).collect();
+    let caller = match names[..] {
+        ["freeReplicationBacklog", next, ..] if keeps_channel && next.starts_with("ae") => next,
+        _ => "readSyncBulkPayload",
+    };
+    assertion("listLength(server.replicas) == 0", caller, violation, scene)?;
     let mut life = scene.records(place).take_while(|it| it.event.kind() != EventKind::Started);
     let demotion = life.find(|it| matches!(it.event, Event::Reconfigured { was_master: true, .. }))?;
     if let Some(sync) = life.find(|it| it.event.kind() == EventKind::FullResync) {
         return Some(Mark::of(sync).until(sync.at_ns + LINGERING_NS));
     }
-    // A sync of the warm-up has no record. The crash report has this line only if the server still keeps a channel.
-    let report = scene.world.crash_report(place)?;
-    let is_it = scene.last_of(place, &[EventKind::Started]).is_none()
-        && report.lines.iter().any(|line| line.starts_with("replicas_waiting_psync:"));
+    // A sync of the warm-up has no record.
+    let is_it = keeps_channel && scene.last_of(place, &[EventKind::Started]).is_none();
     is_it.then(|| Mark::of(demotion).until(LINGERING_NS))
 }
 

@@ -175,6 +175,25 @@ fn x_54_explains_a_channel_of_the_warm_up_only_if_the_first_process_reports_it_s
 }
 
 #[test]
+fn x_54_explains_a_caller_without_a_name_only_in_a_handler_and_with_a_reported_channel() {
+    for (is_reported, stack, expected) in [
+        (true, "freeReplicationBacklog +0x1 +0x2 +0x3 aeMain main", Some("X-54")),
+        (false, "freeReplicationBacklog +0x1 +0x2 +0x3 aeMain main", None),
+        (true, "freeReplicationBacklog replicationCron +0x1 aeMain main", None),
+        (true, "freeReplicationBacklog +0x1 call +0x2 aeMain main", None),
+        (true, "+0x1 +0x2 aeMain main", None),
+    ] {
+        let mut bench = server("Valkey 8.1.1");
+        bench.event(0, Event::FullResync { offset: Offset(1) });
+        bench.event(0, demoted(1));
+        bench.advance(5 * SECOND);
+        let mut report = report("assertion 'listLength(server.replicas) == 0'", stack);
+        report.lines.extend(is_reported.then(|| "replicas_waiting_psync:1".to_owned()));
+        assert_eq!(crash(bench, report), expected, "{is_reported} {stack}");
+    }
+}
+
+#[test]
 fn x_55_explains_a_signal_only_in_the_handler_that_has_just_aborted_a_dual_channel_sync() {
     for (is_logged, wait_ns, stack, expected) in [
         (true, 1, "+0x1 +0x2 aeMain", Some("X-55")),
