@@ -56,8 +56,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-57",
         &["S15", "S21"],
-        "the server refused its nodes.conf or died of SIGSEGV in loading it, and the file gives a replica another shard ID \
-         than its master",
+        "the server refused its nodes.conf or died of SIGSEGV or SIGABRT in loading it, and the file gives a replica \
+         another shard ID than its master",
         stale_shard_id,
     ),
     weakness(
@@ -144,7 +144,11 @@ fn stale_shard_id(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let place = violation.places[0];
     let has_failed = match violation.invariant.id {
         "S15" => is_unreadable(violation),
-        _ => scene.world.crash_report(place)?.signature == "SIGSEGV in clusterLoadConfig",
+        // Valkey 8.1 panics over the file and aborts, unless it dies of SIGSEGV while it writes the report.
+        _ => matches!(
+            scene.world.crash_report(place)?.signature.as_str(),
+            "SIGSEGV in clusterLoadConfig" | "SIGABRT in clusterLoadConfig"
+        ),
     };
     // A file that rcsim cannot parse either has another flaw.
     let file =

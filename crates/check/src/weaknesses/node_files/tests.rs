@@ -274,10 +274,18 @@ fn x_57_explains_a_failed_load_only_of_a_sound_file_with_two_shard_ids_in_one_sh
              {master} 10.0.0.1:6379@16379,,shard-id={shard} myself,master - 0 0 1 connected\n{rest}"
         ));
         bench.event(0, UNREADABLE);
-        for signature in ["SIGSEGV in clusterLoadConfig", "SIGSEGV in clusterInit"] {
+        for signature in [
+            "SIGSEGV in clusterLoadConfig",
+            "SIGABRT in clusterLoadConfig",
+            "SIGSEGV in clusterInit",
+            "SIGABRT in clusterInit",
+        ] {
             bench.world.places[0].crash_report = Some(CrashReport::new(signature));
             bench.event(0, Event::Exited { why: ExitCause::Signal });
         }
-        assert_eq!((bench.known("S15"), bench.known("S21")), (vec![expected], vec![expected, None]));
+        assert_eq!(
+            (bench.known("S15"), bench.known("S21")),
+            (vec![expected], vec![expected, expected, None, None])
+        );
     }
 }
