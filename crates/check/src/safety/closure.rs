@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Arrival, Departure};
-use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
-use rcsim_protocol::{Change, NodeIx};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, PeerView, Place, Record};
+use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S16",
@@ -158,7 +158,8 @@ impl Closure {
 
     fn judge_gossip(&self, place: Place, node: NodeIx, scene: Scene<'_>, findings: &mut dyn Findings) {
         let name = scene.name(node);
-        let banned = self.bans.get(&(place, node)).is_some_and(|end| end.is_ahead(place, node, scene));
+        let banned = self.bans.get(&(place, node)).is_some_and(|end| end.is_ahead(place, node, scene))
+            && !came_with_snapshot(place, node, scene);
         let stranger = scene.facts.identity(place).is_some_and(|me| self.root(me) != self.root(node));
         let objection = match (banned, stranger) {
             (true, _) => format!("added {name}, although CLUSTER FORGET still bans that node"),
@@ -171,6 +172,18 @@ impl Closure {
         let places = scene.places_of([node]).into_iter().chain([place]).collect();
         findings.report(scene, Violation::new(&DESCRIPTION, places, text));
     }
+}
+
+/// Whether a replica made this entry for an open slot in its master's snapshot, which ignores bans (DV-104). A server
+/// binary shows that like gossip, but gossip would have given the entry a role.
+fn came_with_snapshot(place: Place, node: NodeIx, scene: Scene<'_>) -> bool {
+    let Some(view) = scene.world.node(place) else { return false };
+    let has_no_role =
+        |seen: PeerView| !seen.flags.any(NodeFlags::MASTER) && !seen.flags.any(NodeFlags::SLAVE);
+    view.is_binary()
+        && view.series().has(Change::SnapshotsHaveOpenSlots)
+        && view.peer(node).is_some_and(has_no_role)
+        && view.migrating().into_iter().chain(view.importing()).any(|(_, other)| other == node)
 }
 
 /// The clock of a place, in ms since the start of the run.
@@ -235,6 +248,24 @@ mod tests {
             }
             hears_of(&mut bench, 0, node(2));
             assert_eq!(bench.broken("S16"), expected, "{after_s}");
+        }
+    }
+
+    #[test]
+    fn dv_104_an_open_slot_in_a_snapshot_adds_a_banned_node_without_a_role() {
+        for (version, flags, partner, expected) in [
+            (Version::Valkey81, NodeFlags::NONE, 2, 0),
+            (Version::Valkey81, NodeFlags::MASTER, 2, 1),
+            (Version::Valkey81, NodeFlags::NONE, 1, 1),
+            (Version::Redis8, NodeFlags::NONE, 2, 1),
+        ] {
+            let mut bench = CheckBench::of_version(3, 1, version);
+            let replica = bench.run_binary(3);
+            replica.peer_mut(node(2)).flags = flags;
+            replica.migrating.insert(Slot::FIRST, node(partner));
+            bench.event(3, Event::NodeRemoved { node: node(2), why: Departure::Forget });
+            hears_of(&mut bench, 3, node(2));
+            assert_eq!(bench.broken("S16"), expected, "{version:?} {flags:?} {partner}");
         }
     }
 
