@@ -38,6 +38,7 @@ pub(crate) struct FakeNode {
     /// Set for a release that is not the one which its version models.
     pub(crate) series: Option<Series>,
     pub(crate) is_binary: bool,
+    pub(crate) has_expired_keys: bool,
     pub(crate) blind_spots: Vec<BlindSpot>,
     pub(crate) guessed: Option<EventKind>,
     pub(crate) current_epoch: Epoch,
@@ -143,6 +144,9 @@ impl NodeView for FakeNode {
     }
     fn is_binary(&self) -> bool {
         self.is_binary
+    }
+    fn has_expired_keys(&self) -> bool {
+        self.has_expired_keys
     }
     fn blind_spots(&self) -> Vec<BlindSpot> {
         self.blind_spots.clone()
@@ -343,6 +347,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         version: Version::default(),
         series: None,
         is_binary: false,
+        has_expired_keys: false,
         blind_spots: Vec::new(),
         guessed: None,
         state_ok: true,

@@ -227,7 +227,9 @@ impl Failure {
             let (at, condition) = assertion.strip_suffix("' is not true")?.split_once(" '")?;
             return Some(Failure::Assertion { condition: condition.to_owned(), at: file_and_line(at) });
         }
-        let (message, at) = text.strip_prefix("Guru Meditation: ")?.rsplit_once(" #")?;
+        // A message that quotes a line of a file has its place on the next line, which is not read.
+        let panic = text.strip_prefix("Guru Meditation: ")?;
+        let (message, at) = panic.rsplit_once(" #").unwrap_or((panic, "an unknown line"));
         Some(Failure::Panic { message: message.to_owned(), at: file_and_line(at) })
     }
 
@@ -340,6 +342,18 @@ mod tests {
         let lines = [START, "# Guru Meditation: bad length 4711 #rdb.c:9"];
         let report = finish(&lines, Exit::Status(1)).and_then(|(_, report)| report);
         assert_eq!(report.expect("a crash").signature, "panic 'bad length #' at rdb.c:9");
+    }
+
+    #[test]
+    fn nc_8_a_panic_that_quotes_a_whole_line_of_nodes_conf_is_no_bug() {
+        let panic = "# Guru Meditation: corrupted cluster config file \"abc";
+        let end = |function: &str| {
+            let frame = format!("server({function}+0x1)[0x10]");
+            let lines = [START, panic, "\". #cluster_legacy.c:818", "------ STACK TRACE ------", &frame];
+            finish(&lines, Exit::Signal(SIGABRT)).map(|(cause, _)| cause)
+        };
+        assert_eq!(end("clusterLoadConfig"), Some(ExitCause::ConfigCorrupt));
+        assert_eq!(end("clusterCron"), Some(ExitCause::Assertion));
     }
 
     #[test]

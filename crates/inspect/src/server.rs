@@ -3,6 +3,7 @@
 mod view;
 
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
+use rcsim_observe::binaries::UnsavedChange;
 use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
 use rcsim_protocol::settings::LogLevel;
 use rcsim_protocol::{Command, Registry, Series, Settings};
@@ -117,6 +118,11 @@ impl InspectedServer {
         let wait = self.process.run(clock, &mut self.outputs)?;
         self.inspectors.inspect(&*self.process, (clock, wait), &mut self.outputs, registry, steps);
         Ok(wait)
+    }
+
+    /// The changes of the node table that the server has failed to save since the last call.
+    pub fn take_unsaved_changes(&mut self) -> Vec<UnsavedChange> {
+        self.inspectors.cluster.take_unsaved_changes()
     }
 
     /// The node's view of the cluster; `None` until the server has read or created its node table.

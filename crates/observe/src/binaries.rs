@@ -25,6 +25,8 @@ pub struct BinaryReport {
     /// How often a binary left writes to its AOF without an fsync: for longer than `appendfsync` allows, when it closed
     /// the file, or when it shut down. A file counts once until its next fsync.
     pub missed_fsyncs: u64,
+    /// The changes of a binary's node table that it did not write to nodes.conf within 300 ms, in order of time.
+    pub unsaved_changes: Vec<UnsavedChange>,
 }
 
 impl BinaryReport {
@@ -32,6 +34,22 @@ impl BinaryReport {
     pub fn is_empty(&self) -> bool {
         self.binaries.is_empty()
     }
+}
+
+/// The part of a node table in which nodes.conf is outdated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum UnsavedChange {
+    /// The set of known nodes.
+    Members,
+    /// A node's address, or a field beside it, such as its hostname or shard ID.
+    Addresses,
+    /// A node's master, or its flags other than PFAIL.
+    Roles,
+    /// A node's config epoch.
+    Epochs,
+    /// A node's slots, or the open slots.
+    Slots,
 }
 
 /// A binary, and the nodes that ran it.

@@ -189,6 +189,10 @@ pub trait NodeView {
     fn is_binary(&self) -> bool {
         false
     }
+    /// Whether this process of a binary has deleted a key or a hash field because it had expired, by its own statistics.
+    fn has_expired_keys(&self) -> bool {
+        false
+    }
     /// The events and facts that cannot be observed on this process. The list may grow while the process runs.
     fn blind_spots(&self) -> Vec<BlindSpot> {
         Vec::new()

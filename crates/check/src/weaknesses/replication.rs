@@ -72,7 +72,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         "X-61",
         &["S14", "S28"],
         "the keys differ, or a command has missed its key, on a server binary before Redis 8.4 that an old message has \
-         made a master while it replicates, so that it expires keys itself; until it changes its role or restarts",
+         made a master while it replicates, and that has expired keys itself; until it changes its role or restarts",
         divergence::expired_by_replicating_master,
     ),
     weakness(

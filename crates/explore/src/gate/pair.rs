@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::mark::{Kind, Mark, Shown, Side};
 use super::replies::ReplyComparison;
-use super::setbacks::MISSED_FSYNCS;
+use super::setbacks;
 
 /// The runs of both builds with one plan and one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -77,11 +77,10 @@ impl Pair {
 
     /// Whether the mark is a setback that may be the price of something that only the other build suffers, as the full sync
     /// after a failover that the other build did not manage. A run that was cut short had no time for setbacks either.
-    /// Missed fsyncs pay for nothing: unchanged servers have them too, and no other setback is the price of an fsync.
     fn is_trade(&self, side: Side, mark: &Mark) -> bool {
         let other = self.of(side.other());
         let is_harm = |own: &&Mark| matches!(own.kind, Kind::Loss | Kind::Damage | Kind::Inconclusive);
-        let relative = other.relative_marks().filter(|own| own.name != MISSED_FSYNCS);
+        let relative = other.relative_marks().filter(|own| setbacks::may_cost(&own.name, &mark.name));
         let mut harms = other.marks.keys().filter(is_harm).cloned().chain(relative);
         mark.kind == Kind::Setback && harms.any(|own| self.has_alone(side.other(), &own))
     }
@@ -194,12 +193,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn missed_fsyncs_of_the_base_pay_for_no_setback_of_the_patch() {
+    fn a_setback_of_the_base_excuses_only_what_can_be_the_price_of_avoiding_it() {
         let with = |name: &str| Shown { setbacks: [(name.to_owned(), 1)].into(), ..Shown::default() };
-        let full_syncs = Mark::new(Kind::Setback, "full syncs");
-        for (of_base, expected) in [(MISSED_FSYNCS, true), ("exits of a server", false)] {
-            let pair = Pair::new(with("full syncs"), with(of_base));
-            assert_eq!(pair.accuses(Side::Patched, &full_syncs), expected, "{of_base}");
+        for (of_patched, of_base, is_accused) in [
+            ("full syncs", "late or missing fsyncs of the AOF", true),
+            ("full syncs", "changes of slots that nodes.conf missed", true),
+            ("full syncs", "exits of a server", false),
+            ("broken replication links", "full syncs", false),
+            ("broken replication links", "manual failovers that timed out", false),
+            ("manual failovers that timed out", "broken replication links", true),
+        ] {
+            let (pair, mark) =
+                (Pair::new(with(of_patched), with(of_base)), Mark::new(Kind::Setback, of_patched));
+            assert_eq!(pair.accuses(Side::Patched, &mark), is_accused, "{of_patched}, {of_base}");
         }
     }
 

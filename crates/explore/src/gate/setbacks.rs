@@ -3,19 +3,34 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::binaries::Exchange;
-use rcsim_observe::{BinaryReport, Summary};
+use rcsim_observe::binaries::{Exchange, UnsavedChange};
+use rcsim_observe::{BinaryReport, Impact, Summary};
 use rcsim_protocol::Reply;
 
 use crate::compare::RunFigures;
 
-pub(super) const MISSED_FSYNCS: &str = "late or missing fsyncs of the AOF";
+const MISSED_FSYNCS: &str = "late or missing fsyncs of the AOF";
+const FULL_SYNCS: &str = "full syncs";
+const FAILED_SYNCS: &str = "full syncs that failed";
+const BROKEN_LINKS: &str = "broken replication links";
+const DOWNTIME: &str = "milliseconds in which slots were down";
 const LOST_WRITES: &str = "lost writes";
 const UNSERVED: &str = "requests that were not served";
 
 /// One incident adds many lost writes or unserved requests. They count as more only if they exceed one and a half times the
 /// other build's by this.
 const BULK_MARGIN: u64 = 10;
+/// The same for the downtime, in ms. Election delays alone vary by half a second.
+const DOWNTIME_MARGIN_MS: u64 = 1_000;
+
+/// Each kind counts by itself, because unchanged servers leave some kinds unsaved in most runs.
+const UNSAVED: [(UnsavedChange, &str); 5] = [
+    (UnsavedChange::Members, "changes of members that nodes.conf missed"),
+    (UnsavedChange::Addresses, "changes of addresses that nodes.conf missed"),
+    (UnsavedChange::Roles, "changes of roles or flags that nodes.conf missed"),
+    (UnsavedChange::Epochs, "changes of epochs that nodes.conf missed"),
+    (UnsavedChange::Slots, "changes of slots that nodes.conf missed"),
+];
 
 /// The setbacks that a run has had, by their names in reports and in the files of a gate.
 pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) -> BTreeMap<String, u64> {
@@ -25,24 +40,48 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) 
     };
     let commands = |fits: fn(&Exchange) -> bool| report.exchanges.iter().filter(|it| fits(it)).count() as u64;
     let counts = [
-        ("full syncs", events("full-resync")),
-        ("broken replication links", events("replication-down")),
+        (FULL_SYNCS, events("full-resync")),
+        (FAILED_SYNCS, events("sync-aborted")),
+        (BROKEN_LINKS, events("replication-down")),
         ("failovers without a fault", figures.needless),
         ("manual failovers that timed out", events("manual-failover-timed-out")),
         ("exits of a server", events("exited")),
         ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
+        ("failed migrations", events("migrate-failed") + events("slot-migration-failed")),
         (MISSED_FSYNCS, report.missed_fsyncs),
         ("MISCONF errors", commands(has_met_disk_error)),
         ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
         (LOST_WRITES, figures.lost),
         (UNSERVED, run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum()),
+        (DOWNTIME, Impact::of(run).down_ns().unwrap_or(0) / 1_000_000),
     ];
-    counts.into_iter().filter(|(_, count)| *count > 0).map(|(name, count)| (name.to_owned(), count)).collect()
+    let unsaved = UNSAVED
+        .map(|(kind, name)| (name, report.unsaved_changes.iter().filter(|it| **it == kind).count() as u64));
+    counts
+        .into_iter()
+        .chain(unsaved)
+        .filter(|(_, count)| *count > 0)
+        .map(|(name, count)| (name.to_owned(), count))
+        .collect()
 }
 
 /// Whether `own` setbacks of this name are clearly more than `other`.
 pub(super) fn are_more(name: &str, own: u64, other: u64) -> bool {
-    own > if [LOST_WRITES, UNSERVED].contains(&name) { other + other / 2 + BULK_MARGIN } else { other }
+    own > match name {
+        LOST_WRITES | UNSERVED => other + other / 2 + BULK_MARGIN,
+        DOWNTIME => other + other / 2 + DOWNTIME_MARGIN_MS,
+        _ => other,
+    }
+}
+
+/// Whether a build may rightly have more of `price` because it has less of `avoided`.
+///
+/// A failover that succeeds costs links and syncs, so to have fewer of those justifies no other kind of setback. A missed
+/// write to the disk justifies none at all: unchanged servers have them too, and no setback is the price of a save.
+pub(super) fn may_cost(avoided: &str, price: &str) -> bool {
+    let is_of_replication = |name| [FULL_SYNCS, FAILED_SYNCS, BROKEN_LINKS].contains(&name);
+    let is_missed_write = avoided == MISSED_FSYNCS || UNSAVED.iter().any(|(_, name)| *name == avoided);
+    !is_missed_write && (is_of_replication(price) || !is_of_replication(avoided))
 }
 
 fn has_met_disk_error(exchange: &Exchange) -> bool {

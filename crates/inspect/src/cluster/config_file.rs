@@ -115,6 +115,11 @@ impl ConfigFile {
         self.saved.as_ref().unwrap_or(&self.loaded)
     }
 
+    /// The text that the server saved last; `None` before its first save, and during a save.
+    pub(super) fn settled_text(&self) -> Option<&[u8]> {
+        self.saved.as_deref().filter(|_| self.open.is_none() && self.awaited.is_none())
+    }
+
     /// The text of the current save, while the server waits for its write.
     pub(super) fn text_being_written(&self) -> Option<&[u8]> {
         let save = self.open.as_ref().filter(|_| matches!(self.awaited, Some((_, Awaited::Write))))?;

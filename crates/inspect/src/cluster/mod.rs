@@ -27,9 +27,11 @@ mod statement;
 mod table;
 #[cfg(test)]
 mod tests;
+mod unsaved;
 mod votes;
 
 use rcsim_binary::{Exit, Input, Output, Query, Wait};
+use rcsim_observe::binaries::UnsavedChange;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{BlindSpot, CandidacyView, Event, EventKind, PeerView};
 use rcsim_protocol::settings::LogLevel;
@@ -46,6 +48,7 @@ use protocol::{Protocol, Run};
 use refresh::Refresh;
 use statement::Statement;
 pub(crate) use table::NodeTable;
+use unsaved::UnsavedChanges;
 
 /// Follows the cluster protocol in one server process.
 #[derive(Clone, Debug, Default)]
@@ -55,6 +58,7 @@ pub(crate) struct ClusterInspector {
     /// `None` until the server listens on its bus port.
     table: Option<NodeTable>,
     refresh: Refresh,
+    unsaved: UnsavedChanges,
     protocol: Protocol,
     /// The observations of the current run.
     observations: Vec<Observation>,
@@ -165,8 +169,13 @@ impl ClusterInspector {
         if wait.is_polling {
             self.has_polled = true;
             self.commands.clear();
+            self.unsaved.check(self.config_file.settled_text(), cx.clock.monotonic_ns);
         }
         self.sink.events.drain(..)
+    }
+
+    pub(crate) fn take_unsaved_changes(&mut self) -> Vec<UnsavedChange> {
+        self.unsaved.take_new()
     }
 
     /// The cause of an exit that was not a crash.
@@ -208,7 +217,11 @@ impl ClusterInspector {
 
     /// Asks the server for its table. If the server cannot answer, each write of nodes.conf serves as an answer.
     fn read_table(&mut self, wait: Wait, cx: &mut Context<'_>) -> Option<NodeTable> {
-        let answer = cx.process.query(Query::NodeTable).and_then(|text| NodeTable::parse(&text, cx.registry));
+        let answer = cx.process.query(Query::NodeTable).and_then(|text| {
+            let table = NodeTable::parse(&text, cx.registry)?;
+            self.unsaved.note_table(text, cx.clock.monotonic_ns);
+            Some(table)
+        });
         // A server that has not reached its event loop may answer later.
         self.lacks_table_query |= answer.is_none() && wait.is_polling;
         let table =

@@ -122,7 +122,7 @@ impl WriteCount {
 pub(super) struct RemovalCounts {
     pub(super) evicted_keys: u64,
     pub(super) expired_keys: u64,
-    expired_fields: u64,
+    pub(super) expired_fields: u64,
 }
 
 impl RemovalCounts {

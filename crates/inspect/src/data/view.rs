@@ -6,6 +6,7 @@ use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, Fact, StoredVal
 use rcsim_protocol::{Offset, Slot, key_slot};
 
 use super::DataInspector;
+use super::info::RemovalCounts;
 
 impl DataInspector {
     pub(crate) fn is_loading(&self, process: &dyn BinaryProcess) -> bool {
@@ -58,6 +59,10 @@ impl DataInspector {
     pub(crate) fn has_fewer_good_replicas(&self, needed: i64, process: &dyn BinaryProcess) -> Option<bool> {
         let info = self.startup.is_none().then(|| self.state.replication(process))??;
         Some(info.good_replicas.is_some_and(|good| good < needed))
+    }
+
+    pub(crate) fn has_expired_keys(process: &dyn BinaryProcess) -> bool {
+        RemovalCounts::query(process).is_some_and(|counts| counts.expired_keys + counts.expired_fields > 0)
     }
 
     pub(crate) fn master_heard_ms(&self) -> Option<i64> {

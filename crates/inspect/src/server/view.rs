@@ -6,6 +6,7 @@ use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Series, Settings, Slot, Slot
 
 use super::InspectedServer;
 use crate::cluster::NodeTable;
+use crate::data::DataInspector;
 
 impl InspectedServer {
     fn node_table(&self) -> &NodeTable {
@@ -37,6 +38,10 @@ impl NodeView for InspectedServer {
 
     fn is_binary(&self) -> bool {
         true
+    }
+
+    fn has_expired_keys(&self) -> bool {
+        DataInspector::has_expired_keys(self.process())
     }
 
     fn blind_spots(&self) -> Vec<BlindSpot> {

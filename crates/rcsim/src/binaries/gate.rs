@@ -176,7 +176,10 @@ impl Gate {
         let report = GateReport {
             definition,
             gated,
-            of_change: &|change, side| command(&[&change.file_name()], side),
+            of_change: &|change, side| match change.mark.is_impossible_reply() {
+                true => self.command_of_pair(change),
+                false => command(&[&change.file_name()], side),
+            },
             of_seed: &|seed, side| {
                 let words = ["rcsim", "plan", "SCENARIO", "--seed", &seed.to_string()].map(str::to_owned);
                 let plan =
@@ -187,6 +190,16 @@ impl Gate {
             again: String::new(),
         };
         report.human(Some(Interest::Story), &Plain)
+    }
+
+    /// The command that repeats a change which only a gate looks for.
+    fn command_of_pair(&self, change: &gate::Change) -> String {
+        // Shrinking may have changed the seed.
+        let seed = change.scenario().and_then(|it| it.seed).unwrap_or(change.run_seed).to_string();
+        let words =
+            ["rcsim", "explore", &change.file_name(), "--seed", &seed, "--seeds", "1"].map(str::to_owned);
+        let base = self.base.option_values.iter().flat_map(|value| ["--baseline".to_owned(), value.clone()]);
+        shell::command(&words.into_iter().chain(self.patched.to_options()).chain(base).collect::<Vec<_>>())
     }
 }
 

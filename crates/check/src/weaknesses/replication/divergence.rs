@@ -94,14 +94,14 @@ pub(super) fn flushed_keys(violation: &Violation, scene: Scene<'_>) -> Option<Ma
 }
 
 /// The expiry timer goes by the role in the cluster (RP-32), so a master that still replicates deletes keys before its
-/// own master does. No event names these keys. Simulated nodes keep them, and so do releases that hide the slots of
-/// other shards (DV-120).
+/// own master does. Its statistics count these keys, but nothing names them. Simulated nodes keep them, and so do
+/// releases that hide the slots of other shards (DV-120).
 pub(super) fn expired_by_replicating_master(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let promotion = |place: Place, at_ns: u64| {
         let (record, _) = replicating_master(place, scene)?;
         let view = scene.running(place)?;
-        let expires_keys = view.is_binary() && !view.series().has(Change::ForeignSlotsLookEmpty);
-        (expires_keys && record.at_ns <= at_ns).then(|| Mark::of(record))
+        let may_expire_keys = !view.series().has(Change::ForeignSlotsLookEmpty) && record.at_ns <= at_ns;
+        (may_expire_keys && view.has_expired_keys()).then(|| Mark::of(record))
     };
     let first = *violation.places.first()?;
     if let Some(Event::ReplicationError { error, .. }) =
@@ -479,9 +479,10 @@ mod tests {
     #[test]
     fn rp_32_a_binary_that_an_old_message_has_promoted_expires_keys_before_its_master() {
         // Node 3 follows node 0. Then node 2 announces that it replicates `named`.
-        fn promote(version: Version, is_binary: bool, named: u32) -> CheckBench {
+        fn promote(version: Version, has_expired_keys: bool, named: u32) -> CheckBench {
             let mut bench = CheckBench::of_version(3, 3, version);
-            bench.world.places[3].node.is_binary = is_binary;
+            bench.world.places[3].node.is_binary = true;
+            bench.world.places[3].node.has_expired_keys = has_expired_keys;
             bench.event(3, demoted(0));
             bench.advance(MS);
             let (cause, old_master) = (PromotionCause::Update, Some(node(0)));
@@ -496,7 +497,7 @@ mod tests {
         assert_eq!(explain(affected(), [0, 3]), [Some("X-61")]);
         assert_eq!(explain(affected(), [4, 1]), [None], "other nodes differ");
         assert_eq!(explain(promote(Version::Redis74, true, 0), [3, 0]), [None], "another node is named");
-        assert_eq!(explain(promote(Version::Redis74, false, 3), [3, 0]), [None], "it is simulated");
+        assert_eq!(explain(promote(Version::Redis74, false, 3), [3, 0]), [None], "no key has expired");
         assert_eq!(explain(promote(Version::Redis8, true, 3), [3, 0]), [None], "it skips the slot");
         for end in [demoted(0), Event::Started { node: node(3), fresh: false }] {
             let mut bench = affected();

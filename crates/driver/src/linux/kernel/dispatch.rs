@@ -25,14 +25,16 @@ impl Kernel {
             .unwrap_or_else(|| Err(refuse(call.number)))
     }
 
-    /// Executes a call of a query. A call that could change the run, such as the log line of a failed assertion, ends
-    /// the query instead.
+    /// Executes a call of a query. A call that could change the run, such as the start of a crash report, ends the
+    /// query instead.
     pub(in crate::linux) fn execute_for_query(&mut self, call: &Call<'_>) -> i64 {
         self.threads.enter_query();
         let outcome = match call.number {
             SYS_getpid | SYS_gettid | SYS_clock_gettime | SYS_getpeername | SYS_getsockname => {
                 Some(self.dispatch(call))
             }
+            // A query that ended here would keep the lock of the stream, and no other thread could log again.
+            SYS_write if is_ordinary_log_line(call) => Some(Ok(call.inputs[0].len() as i64)),
             // The allocator may wake its thread, and would later wait for a wake-up that was lost.
             SYS_futex if call.int(1) & !FUTEX_PRIVATE_FLAG == FUTEX_WAKE => Some(self.dispatch(call)),
             _ => self.machine.answer(call, &mut self.stores),
@@ -190,6 +192,11 @@ impl Kernel {
             _ => return None,
         })
     }
+}
+
+fn is_ordinary_log_line(call: &Call<'_>) -> bool {
+    [STDOUT_FILENO, STDERR_FILENO].contains(&call.int(0))
+        && !String::from_utf8_lossy(call.inputs[0]).contains("BUG REPORT START")
 }
 
 fn refuse(number: i64) -> Stop {

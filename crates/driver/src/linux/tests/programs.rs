@@ -448,9 +448,9 @@ fn a_replay_continues_from_the_same_state() {
 }
 
 #[test]
-fn a_query_that_crashes_logs_or_lacks_its_function_has_no_answer_and_does_no_harm() {
+fn a_query_that_crashes_fails_an_assertion_or_lacks_its_function_has_no_answer_and_does_no_harm() {
     let definitions = "char *clusterGenNodesDescription(void) { return *(char *volatile *)0; } void sdsfree(void) {} \
- int isPausedActions(void) { for (;;) write(1, \"assertion failed\", 16); }";
+ int isPausedActions(void) { for (;;) write(1, \"BUG REPORT START\", 16); }";
     let body = r#"struct epoll_event event; epoll_wait(epoll_create1(0), &event, 1, 1000); puts("alive");"#;
     let mut hosts = start_with(&compile(definitions, body, &["-rdynamic"]).0, launch(0, ""));
     hosts.run_for(0).unwrap();
@@ -460,6 +460,20 @@ fn a_query_that_crashes_logs_or_lacks_its_function_has_no_answer_and_does_no_har
         [None, None, None]
     );
     assert_eq!(finish(hosts), succeeded("alive\n"));
+}
+
+#[test]
+fn a_query_that_logs_has_its_answer_and_leaves_the_log_to_other_threads() {
+    let definitions = r#"
+        int isPausedActions(void) { puts("asked"); return 1; }
+        void *logs(void *_) { sleep(1); puts("background"); return 0; }"#;
+    let body = "pthread_t thread; pthread_create(&thread, 0, logs, 0); struct epoll_event event; \
+                epoll_wait(epoll_create1(0), &event, 1, 500); pthread_join(thread, 0);";
+    let mut hosts = start_with(&compile(definitions, body, &["-rdynamic"]).0, launch(0, ""));
+    hosts.run_for(0).unwrap();
+    let answer = hosts.all[0].process.query(Query::WritesPaused);
+    assert_eq!(finish(hosts), succeeded("background\n"));
+    assert!(answer.is_some());
 }
 
 #[test]

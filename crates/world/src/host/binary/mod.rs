@@ -367,6 +367,7 @@ impl HostedBinary {
         if wait.is_polling {
             self.end_blocking_call(cx);
             self.disk_requests.check_aof(self.server.current_settings(), cx);
+            cx.io.binaries.add_unsaved_changes(self.server.take_unsaved_changes());
         } else {
             self.blocked_since.get_or_insert(cx.now());
         }
