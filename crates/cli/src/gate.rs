@@ -67,7 +67,7 @@ pub(crate) fn finish(
         let is_shrunk = change.reproducer.as_ref().is_some_and(|it| it.runs > 0);
         let file = path.as_deref().map(|path| Folder::change_path(path, change));
         let file = file.or_else(|| is_shrunk.then(|| change.file_name().into()));
-        if change.mark.is_impossible_reply() {
+        if change.mark.needs_a_gate() {
             let seeds = (change.seed, change.run_seed);
             return reproduction::of_pair(definition, builds, seeds, change.scenario(), file.as_deref());
         }

@@ -3,7 +3,7 @@
 mod view;
 
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
-use rcsim_observe::binaries::UnsavedChange;
+use rcsim_observe::binaries::OmissionKind;
 use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
 use rcsim_protocol::settings::LogLevel;
 use rcsim_protocol::{Command, Registry, Series, Settings};
@@ -120,9 +120,10 @@ impl InspectedServer {
         Ok(wait)
     }
 
-    /// The changes of the node table that the server has failed to save since the last call.
-    pub fn take_unsaved_changes(&mut self) -> Vec<UnsavedChange> {
-        self.inspectors.cluster.take_unsaved_changes()
+    /// The changes whose save or broadcast has become overdue, each with a clause about the server. Call it after each
+    /// run that ends with the server waiting in its event loop.
+    pub fn check_omissions(&mut self) -> Vec<(OmissionKind, String)> {
+        self.inspectors.cluster.check_omissions()
     }
 
     /// The node's view of the cluster; `None` until the server has read or created its node table.

@@ -25,8 +25,8 @@ pub struct BinaryReport {
     /// How often a binary left writes to its AOF without an fsync: for longer than `appendfsync` allows, when it closed
     /// the file, or when it shut down. A file counts once until its next fsync.
     pub missed_fsyncs: u64,
-    /// The changes of a binary's node table that it did not write to nodes.conf within 300 ms, in order of time.
-    pub unsaved_changes: Vec<UnsavedChange>,
+    /// The changes that a binary did not save or announce in time, in order of time. Unchanged servers have some too.
+    pub omissions: Vec<Omission>,
 }
 
 impl BinaryReport {
@@ -36,20 +36,45 @@ impl BinaryReport {
     }
 }
 
-/// The part of a node table in which nodes.conf is outdated.
+/// A change that a binary did not write to nodes.conf within 300 ms, or did not tell its peers within 10 ms.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Omission {
+    /// The node's name in the scenario.
+    pub node: String,
+    /// The virtual time at which it was noticed, in ns.
+    pub at_ns: u64,
+    /// What has changed, and what the node omitted.
+    pub kind: OmissionKind,
+    /// The details, as a clause that follows the node's name.
+    pub text: String,
+}
+
+impl Omission {
+    /// Creates the entry.
+    pub fn new(node: String, at_ns: u64, kind: OmissionKind, text: String) -> Omission {
+        Omission { node, at_ns, kind, text }
+    }
+}
+
+/// The kinds of [`Omission`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum UnsavedChange {
-    /// The set of known nodes.
-    Members,
-    /// A node's address, or a field beside it, such as its hostname or shard ID.
-    Addresses,
-    /// A node's master, or its flags other than PFAIL.
-    Roles,
-    /// A node's config epoch.
-    Epochs,
-    /// A node's slots, or the open slots.
-    Slots,
+pub enum OmissionKind {
+    /// nodes.conf has another set of nodes than the node table.
+    UnsavedMember,
+    /// It has a node's old address, or an old field beside it, such as the hostname or the shard ID.
+    UnsavedAddress,
+    /// It has a node's old master, or old flags other than PFAIL.
+    UnsavedRole,
+    /// It has a node's old config epoch.
+    UnsavedEpoch,
+    /// It has a node's old slots, or the old open slots.
+    UnsavedSlots,
+    /// The node has changed its role or its master without a broadcast.
+    UnannouncedRole,
+    /// A master has changed its config epoch without a broadcast.
+    UnannouncedEpoch,
 }
 
 /// A binary, and the nodes that ran it.

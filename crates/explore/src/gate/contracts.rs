@@ -104,7 +104,7 @@ mod tests {
             exchange.reply = Some((0, reply));
             exchange
         }));
-        assert!(breaches(&exchanges).all(|(mark, _)| mark.is_impossible_reply()));
+        assert!(breaches(&exchanges).all(|(mark, _)| mark.needs_a_gate()));
         Vec::from_iter(breaches(&exchanges).map(|(_, text)| text))
     }
 

@@ -117,9 +117,9 @@ impl Mark {
         }
     }
 
-    /// Whether it is a reply that no patch can mean. Only a gate looks for those, so a single run passes with one.
-    pub fn is_impossible_reply(&self) -> bool {
-        contracts::NAMES.contains(&self.name.as_str())
+    /// Whether the report of a single run does not show it: an impossible reply, or an omission.
+    pub fn needs_a_gate(&self) -> bool {
+        contracts::NAMES.contains(&self.name.as_str()) || setbacks::is_omission(&self.name)
     }
 
     /// Whether it is a finding that cannot say where the data differ.
@@ -272,6 +272,8 @@ pub(super) struct Shown {
     pub(super) outage_us: u64,
     /// The number of each setback that it has had.
     pub(super) setbacks: BTreeMap<String, u64>,
+    /// The missing saves and broadcasts among them. A pair drops those that both runs have.
+    pub(super) omissions: Vec<setbacks::Described>,
     /// Why the run has no result: a binary cannot be simulated, or rcsim panicked.
     pub(super) error: Option<String>,
     /// Its commands and replies, until [`Pair::new`](super::Pair::new) has compared them.
@@ -292,6 +294,7 @@ impl Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             setbacks: setbacks::count(run, &figures, report),
+            omissions: setbacks::describe_omissions(report),
             exchanges: std::mem::take(&mut report.exchanges),
             ..Shown::default()
         }
@@ -376,7 +379,7 @@ impl Shown {
 
     pub(super) fn to_json(&self) -> Value {
         let marks: Vec<Value> = self.marks.iter().map(|(mark, text)| json!([mark.to_json(), text])).collect();
-        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "setbacks": self.setbacks, "error": self.error })
+        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "setbacks": self.setbacks, "omissions": self.omissions, "error": self.error })
     }
 
     pub(super) fn from_json(value: &Value) -> Option<Shown> {
@@ -393,6 +396,7 @@ impl Shown {
                 .flatten()
                 .map(count)
                 .collect::<Option<_>>()?,
+            omissions: serde_json::from_value(value["omissions"].clone()).unwrap_or_default(),
             error: value["error"].as_str().map(str::to_owned),
             exchanges: Vec::new(),
         })

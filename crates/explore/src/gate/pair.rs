@@ -4,11 +4,12 @@ use std::fmt;
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
+use rcsim_report::time::stamp;
 use serde_json::{Value, json};
 
 use super::mark::{Kind, Mark, Shown, Side};
 use super::replies::ReplyComparison;
-use super::setbacks;
+use super::setbacks::{self, DOWNTIME};
 
 /// The runs of both builds with one plan and one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,6 +22,11 @@ pub struct Pair {
 impl Pair {
     pub(super) fn new(mut patched: Shown, mut base: Shown) -> Pair {
         let [of_patched, of_base] = [&mut patched, &mut base].map(|run| std::mem::take(&mut run.exchanges));
+        setbacks::drop_shared(&mut patched.omissions, &mut base.omissions);
+        if [&patched, &base].iter().any(|run| !run.setbacks.contains_key(DOWNTIME)) {
+            patched.setbacks.remove(DOWNTIME);
+            base.setbacks.remove(DOWNTIME);
+        }
         Pair { patched, base, replies: ReplyComparison::of(&of_patched, &of_base) }
     }
 
@@ -123,7 +129,10 @@ impl Pair {
             ),
             Kind::Setback => {
                 let [patched, base] = Side::BOTH.map(|side| self.of(side).count_of(mark));
-                format!("{}: {patched} with the patch, {base} with the base", mark.name)
+                let first = self.of(side).omissions.iter().find(|(name, ..)| *name == mark.name);
+                let first = first.map(|(_, text, at_ns)| format!("; at {}, {text}", stamp(*at_ns, 2)));
+                let first = first.unwrap_or_default();
+                format!("{}: {patched} with the patch, {base} with the base{first}", mark.name)
             }
             _ => self.of(side).marks.get(mark).cloned().unwrap_or_default(),
         }
@@ -206,6 +215,38 @@ mod tests {
             let (pair, mark) =
                 (Pair::new(with(of_patched), with(of_base)), Mark::new(Kind::Setback, of_patched));
             assert_eq!(pair.accuses(Side::Patched, &mark), is_accused, "{of_patched}, {of_base}");
+        }
+    }
+
+    #[test]
+    fn the_example_of_an_omission_is_the_first_that_the_other_run_lacks_even_after_a_resume() {
+        let name = "changes of role without a broadcast";
+        let with = |texts: &[&str], at_ns| Shown {
+            setbacks: [(name.to_owned(), texts.len() as u64)].into(),
+            omissions: texts.iter().map(|text| (name.to_owned(), (*text).to_owned(), at_ns)).collect(),
+            ..Shown::default()
+        };
+        let pair = Pair::new(with(&["shared", "new", "later"], 0), with(&["shared"], 7));
+        let example = pair.example(Side::Patched, &Mark::new(Kind::Setback, name));
+        assert_eq!(example, format!("{name}: 3 with the patch, 1 with the base; at T+00.000s, new"));
+        assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+    }
+
+    #[test]
+    fn downtime_counts_beyond_its_margin_and_only_if_both_runs_know_theirs() {
+        let with = |ms: Option<u64>| Shown {
+            setbacks: ms.map(|ms| (DOWNTIME.to_owned(), ms)).into_iter().collect(),
+            ..Shown::default()
+        };
+        for (of_base, is_accused) in
+            [(Some(0), true), (Some(1_999), true), (Some(2_000), false), (None, false)]
+        {
+            let pair = Pair::new(with(Some(4_000)), with(of_base));
+            assert_eq!(
+                pair.accuses(Side::Patched, &Mark::new(Kind::Setback, DOWNTIME)),
+                is_accused,
+                "{of_base:?}"
+            );
         }
     }
 

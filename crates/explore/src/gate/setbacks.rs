@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::binaries::{Exchange, UnsavedChange};
+use rcsim_observe::binaries::{Exchange, Omission, OmissionKind};
 use rcsim_observe::{BinaryReport, Impact, Summary};
 use rcsim_protocol::Reply;
 
@@ -13,7 +13,8 @@ const MISSED_FSYNCS: &str = "late or missing fsyncs of the AOF";
 const FULL_SYNCS: &str = "full syncs";
 const FAILED_SYNCS: &str = "full syncs that failed";
 const BROKEN_LINKS: &str = "broken replication links";
-const DOWNTIME: &str = "milliseconds in which slots were down";
+/// A run lacks this entry only if its downtime cannot be told.
+pub(super) const DOWNTIME: &str = "milliseconds in which slots were down";
 const LOST_WRITES: &str = "lost writes";
 const UNSERVED: &str = "requests that were not served";
 
@@ -23,13 +24,15 @@ const BULK_MARGIN: u64 = 10;
 /// The same for the downtime, in ms. Election delays alone vary by half a second.
 const DOWNTIME_MARGIN_MS: u64 = 1_000;
 
-/// Each kind counts by itself, because unchanged servers leave some kinds unsaved in most runs.
-const UNSAVED: [(UnsavedChange, &str); 5] = [
-    (UnsavedChange::Members, "changes of members that nodes.conf missed"),
-    (UnsavedChange::Addresses, "changes of addresses that nodes.conf missed"),
-    (UnsavedChange::Roles, "changes of roles or flags that nodes.conf missed"),
-    (UnsavedChange::Epochs, "changes of epochs that nodes.conf missed"),
-    (UnsavedChange::Slots, "changes of slots that nodes.conf missed"),
+/// Each kind counts by itself, so that one which unchanged servers often have does not hide the others.
+const OMISSIONS: [(OmissionKind, &str); 7] = [
+    (OmissionKind::UnsavedMember, "changes of members that nodes.conf missed"),
+    (OmissionKind::UnsavedAddress, "changes of addresses that nodes.conf missed"),
+    (OmissionKind::UnsavedRole, "changes of roles or flags that nodes.conf missed"),
+    (OmissionKind::UnsavedEpoch, "changes of epochs that nodes.conf missed"),
+    (OmissionKind::UnsavedSlots, "changes of slots that nodes.conf missed"),
+    (OmissionKind::UnannouncedRole, "changes of role without a broadcast"),
+    (OmissionKind::UnannouncedEpoch, "changes of epoch without a broadcast"),
 ];
 
 /// The setbacks that a run has had, by their names in reports and in the files of a gate.
@@ -53,16 +56,36 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) 
         ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
         (LOST_WRITES, figures.lost),
         (UNSERVED, run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum()),
-        (DOWNTIME, Impact::of(run).down_ns().unwrap_or(0) / 1_000_000),
     ];
-    let unsaved = UNSAVED
-        .map(|(kind, name)| (name, report.unsaved_changes.iter().filter(|it| **it == kind).count() as u64));
-    counts
-        .into_iter()
-        .chain(unsaved)
-        .filter(|(_, count)| *count > 0)
-        .map(|(name, count)| (name.to_owned(), count))
-        .collect()
+    let omissions = OMISSIONS
+        .map(|(kind, name)| (name, report.omissions.iter().filter(|it| it.kind == kind).count() as u64));
+    let counts = counts.into_iter().chain(omissions).filter(|(_, count)| *count > 0);
+    let downtime = Impact::of(run).down_ns().map(|ns| (DOWNTIME, ns / 1_000_000));
+    counts.chain(downtime).map(|(name, count)| (name.to_owned(), count)).collect()
+}
+
+/// An omission, as the name of its setback, a sentence, and its time in ns.
+pub(super) type Described = (String, String, u64);
+
+pub(super) fn describe_omissions(report: &BinaryReport) -> Vec<Described> {
+    let describe = |it: &Omission| {
+        let (_, name) = OMISSIONS.iter().find(|(kind, _)| *kind == it.kind)?;
+        Some(((*name).to_owned(), format!("{} {}", it.node, it.text), it.at_ns))
+    };
+    report.omissions.iter().filter_map(describe).collect()
+}
+
+/// Removes the omissions that both runs have, at whatever time.
+pub(super) fn drop_shared(one: &mut Vec<Described>, other: &mut Vec<Described>) {
+    one.retain(|(name, text, _)| {
+        let twin = other.iter().position(|it| (&it.0, &it.1) == (name, text));
+        twin.map(|index| other.remove(index)).is_none()
+    });
+}
+
+/// Whether the setback is a missing fsync, save or broadcast.
+pub(super) fn is_omission(name: &str) -> bool {
+    name == MISSED_FSYNCS || OMISSIONS.iter().any(|(_, it)| *it == name)
 }
 
 /// Whether `own` setbacks of this name are clearly more than `other`.
@@ -76,12 +99,11 @@ pub(super) fn are_more(name: &str, own: u64, other: u64) -> bool {
 
 /// Whether a build may rightly have more of `price` because it has less of `avoided`.
 ///
-/// A failover that succeeds costs links and syncs, so to have fewer of those justifies no other kind of setback. A missed
-/// write to the disk justifies none at all: unchanged servers have them too, and no setback is the price of a save.
+/// A failover that succeeds costs links and syncs, so to have fewer of those justifies no other kind of setback. Fewer
+/// omissions justify none at all: unchanged servers have them too, and no setback is the price of a save or a broadcast.
 pub(super) fn may_cost(avoided: &str, price: &str) -> bool {
     let is_of_replication = |name| [FULL_SYNCS, FAILED_SYNCS, BROKEN_LINKS].contains(&name);
-    let is_missed_write = avoided == MISSED_FSYNCS || UNSAVED.iter().any(|(_, name)| *name == avoided);
-    !is_missed_write && (is_of_replication(price) || !is_of_replication(avoided))
+    !is_omission(avoided) && (is_of_replication(price) || !is_of_replication(avoided))
 }
 
 fn has_met_disk_error(exchange: &Exchange) -> bool {

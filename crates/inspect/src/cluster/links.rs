@@ -82,6 +82,11 @@ impl Links {
         self.outbound.contains_key(&node)
     }
 
+    /// Whether the link to a node is established, and takes further bytes at once.
+    pub(super) fn can_send_to(&self, node: NodeIx) -> bool {
+        self.outbound.get(&node).is_some_and(|(_, is_up)| *is_up) && !self.filled.contains_key(&node)
+    }
+
     /// The nodes that owe a PONG, each with the Unix ms since when.
     pub(super) fn unanswered(&self) -> impl Iterator<Item = (NodeIx, i64)> {
         self.unanswered_since.iter().map(|(node, since_ms)| (*node, *since_ms))

@@ -27,11 +27,12 @@ mod statement;
 mod table;
 #[cfg(test)]
 mod tests;
+mod unannounced;
 mod unsaved;
 mod votes;
 
 use rcsim_binary::{Exit, Input, Output, Query, Wait};
-use rcsim_observe::binaries::UnsavedChange;
+use rcsim_observe::binaries::OmissionKind;
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{BlindSpot, CandidacyView, Event, EventKind, PeerView};
 use rcsim_protocol::settings::LogLevel;
@@ -48,6 +49,7 @@ use protocol::{Protocol, Run};
 use refresh::Refresh;
 use statement::Statement;
 pub(crate) use table::NodeTable;
+use unannounced::Announcements;
 use unsaved::UnsavedChanges;
 
 /// Follows the cluster protocol in one server process.
@@ -59,6 +61,7 @@ pub(crate) struct ClusterInspector {
     table: Option<NodeTable>,
     refresh: Refresh,
     unsaved: UnsavedChanges,
+    announcements: Announcements,
     protocol: Protocol,
     /// The observations of the current run.
     observations: Vec<Observation>,
@@ -169,13 +172,17 @@ impl ClusterInspector {
         if wait.is_polling {
             self.has_polled = true;
             self.commands.clear();
-            self.unsaved.check(self.config_file.settled_text(), cx.clock.monotonic_ns);
         }
         self.sink.events.drain(..)
     }
 
-    pub(crate) fn take_unsaved_changes(&mut self) -> Vec<UnsavedChange> {
-        self.unsaved.take_new()
+    /// See [`InspectedServer::check_omissions`](crate::InspectedServer::check_omissions).
+    pub(crate) fn check_omissions(&mut self) -> Vec<(OmissionKind, String)> {
+        let mut omissions = self.unsaved.check(self.config_file.settled_text(), self.last_run_ns);
+        if let Some(table) = &self.table {
+            omissions.extend(self.announcements.check(table, &self.protocol.links, self.last_run_ns));
+        }
+        omissions
     }
 
     /// The cause of an exit that was not a crash.
@@ -219,7 +226,7 @@ impl ClusterInspector {
     fn read_table(&mut self, wait: Wait, cx: &mut Context<'_>) -> Option<NodeTable> {
         let answer = cx.process.query(Query::NodeTable).and_then(|text| {
             let table = NodeTable::parse(&text, cx.registry)?;
-            self.unsaved.note_table(text, cx.clock.monotonic_ns);
+            self.unsaved.note_table(&text, cx.clock.monotonic_ns);
             Some(table)
         });
         // A server that has not reached its event loop may answer later.
@@ -262,6 +269,7 @@ impl ClusterInspector {
             if let Observation::Read(packet) | Observation::Sent(packet) = &mut self.observations[index] {
                 packet.peer = peer;
             }
+            self.announcements.observe(&self.observations[index]);
         }
         let run = Run {
             process: cx.process,

@@ -176,7 +176,7 @@ impl Gate {
         let report = GateReport {
             definition,
             gated,
-            of_change: &|change, side| match change.mark.is_impossible_reply() {
+            of_change: &|change, side| match change.mark.needs_a_gate() {
                 true => self.command_of_pair(change),
                 false => command(&[&change.file_name()], side),
             },

@@ -7,11 +7,13 @@ chained_masters() { for id in $(echo "$1" | grep slave | cut -d ' ' -f 3); do ec
 tables() {
   rows=$(ask CLUSTER NODES | sed s/myself,// | cut -d ' ' -f 2,4,5,8- | sort -u)
   for id in $(chained_masters "$rows" | sort -u); do rows=$(echo "$rows" | sed -E "s/(slave[^ ]* $id) [0-9]+/\1/" | sort -u); done
+  for id in $replicating; do rows=$(echo "$rows" | sed -E "s/($id master[^ ]* -|slave[^ ]* $id) [0-9]+/\1/" | sort -u); done
   echo "$rows"
 }
 master_nodes() { ask INFO replication | grep role:master | cut -d ' ' -f 1; }
 # A master without slots can still replicate, and INFO then calls it a replica until it restarts (X-61).
-cluster_masters() { (master_nodes; ask CLUSTER NODES | grep 'myself,master.*connected$' | cut -d ' ' -f 1) | sort -u; }
+empty_masters() { ask CLUSTER NODES | grep 'myself,master.*connected$' | cut -d ' ' -f 1; }
+cluster_masters() { (master_nodes; empty_masters) | sort -u; }
 functions() { redis-cli -h $1 FUNCTION LIST WITHCODE | grep -o 'return [0-9]*' | sort; }
 data() { echo $(redis-cli -h $1 DEBUG DIGEST) $(functions $1); }
 field() { redis-cli -h $1 INFO replication persistence | tr -d '\r' | grep ^$2: | cut -d : -f 2; }
@@ -117,6 +119,8 @@ state() {
 }
 # A write of a paused client can still be in flight, because TCP repeats it seconds after a partition has ended.
 ask CLIENT KILL TYPE normal > /dev/null
+# The message that has promoted such a master has also lowered its config epoch, which other nodes do not follow (EP-09).
+replicating=$(for node in $(empty_masters); do test "$(field $node role)" != slave || redis-cli -h $node CLUSTER MYID; done)
 settle "after the repairs"
 counted=$(test -n "$wrong" || test -z "$shutdown" || for node in $(cluster_masters); do echo $node $(counts $node); done)
 mixed=$(echo "$counted" | grep -v ' 0$' | cut -d ' ' -f 1)

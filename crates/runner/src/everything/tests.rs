@@ -414,8 +414,6 @@ fn audited_replicating_master(prelude: &str, shutdown: &str) -> String {
         command("1s", "n1", "SET k 1"),
         command("20s", "n2", "CLUSTER FAILOVER TAKEOVER"),
         command("22s", "n3", "CLUSTER FAILOVER TAKEOVER"),
-        // The message has also lowered the epoch of n2, so the node tables would differ (EP-09).
-        command("26s", "n2", "CLUSTER BUMPEPOCH"),
     ]
     .join(", ");
     let text = format!(
@@ -443,14 +441,16 @@ fn the_audit_lets_a_restart_empty_a_master_without_slots_that_still_replicates_d
 
 #[test]
 #[ignore = "slow"]
-fn the_audit_notices_wrong_keys_and_lost_functions_of_a_master_that_still_replicates_dv_8() {
+fn the_audit_notices_wrong_keys_functions_and_other_epochs_beside_a_master_that_still_replicates_dv_8() {
     let wrong_keys = with_wrong_reply("-h n2 DEBUG DIGEST", "s/^/1/");
+    let wrong_epoch = with_wrong_reply("-h n1 CLUSTER NODES", "s/ [0-9]* connected 0-/ 77 connected 0-/");
     // Only n3 saves the function.
     let library = r#"$(printf '#!lua name=l\nredis.register_function("f", function() return 1 end)')"#;
     let load = format!("redis-cli -h n3 FUNCTION LOAD \"{library}\" > /dev/null\n");
     let unsaved = format!("{load}redis-cli -h n3 SAVE > /dev/null\n");
     for (prelude, shutdown, expected) in [
         (wrong_keys, "SAVE NOW", "n2 has other keys or functions than its master"),
+        (wrong_epoch, "SAVE NOW", "the node tables differ"),
         (unsaved, "NOSAVE NOW", "the restart has changed: n2 has the own data"),
     ] {
         let output = audited_replicating_master(&prelude, shutdown);

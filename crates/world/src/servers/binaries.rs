@@ -5,7 +5,7 @@ use std::sync::Arc;
 use rcsim_binary::{Binary, BinaryError, Exit, Identity};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
-use rcsim_observe::binaries::{BinaryReport, Exchange, NodeFiles, UnsavedChange, UsedBinary};
+use rcsim_observe::binaries::{BinaryReport, Exchange, NodeFiles, Omission, OmissionKind, UsedBinary};
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Settings, Version};
 use rcsim_scenario::{ConfigFile, Scenario};
@@ -34,7 +34,7 @@ pub(crate) struct Binaries {
     notes: Vec<String>,
     exchanges: Vec<Exchange>,
     missed_fsyncs: u64,
-    unsaved_changes: Vec<UnsavedChange>,
+    omissions: Vec<Omission>,
     /// The first fatal error.
     error: Option<ServerError>,
 }
@@ -186,9 +186,9 @@ impl Binaries {
         self.missed_fsyncs += count;
     }
 
-    /// Adds to [`BinaryReport::unsaved_changes`].
-    pub(crate) fn add_unsaved_changes(&mut self, changes: Vec<UnsavedChange>) {
-        self.unsaved_changes.extend(changes);
+    /// Adds to [`BinaryReport::omissions`].
+    pub(crate) fn note_omission(&mut self, place: Place, at: Nanos, (kind, text): (OmissionKind, String)) {
+        self.omissions.push(Omission::new(self.nodes[place.index()].name.clone(), at.0, kind, text));
     }
 
     /// Notes that a node has started a process of its binary.
@@ -284,7 +284,7 @@ impl Binaries {
         (report.binaries, report.notes) = (self.used_binaries.clone(), self.notes.clone());
         report.exchanges.clone_from(&self.exchanges);
         report.missed_fsyncs = self.missed_fsyncs;
-        report.unsaved_changes.clone_from(&self.unsaved_changes);
+        report.omissions.clone_from(&self.omissions);
         for (place, node) in (0..).map(Place).zip(&self.nodes) {
             if self.servers.keeps_files && self.used_binaries.iter().any(|used| used.places.contains(&place))
             {

@@ -467,12 +467,17 @@ fn a_query_that_logs_has_its_answer_and_leaves_the_log_to_other_threads() {
     let definitions = r#"
         int isPausedActions(void) { puts("asked"); return 1; }
         void *logs(void *_) { sleep(1); puts("background"); return 0; }"#;
-    let body = "pthread_t thread; pthread_create(&thread, 0, logs, 0); struct epoll_event event; \
-                epoll_wait(epoll_create1(0), &event, 1, 500); pthread_join(thread, 0);";
+    let body = r#"
+        pthread_t thread;
+        struct epoll_event event;
+        puts("ready");
+        pthread_create(&thread, 0, logs, 0);
+        epoll_wait(epoll_create1(0), &event, 1, 500);
+        pthread_join(thread, 0);"#;
     let mut hosts = start_with(&compile(definitions, body, &["-rdynamic"]).0, launch(0, ""));
     hosts.run_for(0).unwrap();
     let answer = hosts.all[0].process.query(Query::WritesPaused);
-    assert_eq!(finish(hosts), succeeded("background\n"));
+    assert_eq!(finish(hosts), succeeded("ready\nbackground\n"));
     assert!(answer.is_some());
 }
 

@@ -2,6 +2,7 @@
 
 use rcsim_binary::Exit;
 use rcsim_observe::Fact;
+use rcsim_observe::binaries::OmissionKind;
 use rcsim_observe::reason::ExitCause;
 
 use super::*;
@@ -94,4 +95,29 @@ fn with_an_unknown_log_the_state_comes_from_headers_and_the_view_says_so() {
     assert_eq!(bench.connect(A).send(A, &pong).run(), [Event::LinkUp { peer: A }, Event::StateOk]);
     assert_eq!(needed.map(|it| bench.is_blind_to(it)), [true, true]);
     assert_eq!(needed.map(|it| Bench::member(B).is_blind_to(it)), [false, false]);
+}
+
+#[test]
+fn dv_44_a_new_epoch_or_role_must_reach_every_peer_that_is_not_suspected() {
+    for (lines, told, expected) in [
+        (&["B master - 9 100-199"][..], &[A, C, D][..], None),
+        (&["B master - 9 100-199"], &[A, C], Some(OmissionKind::UnannouncedEpoch)),
+        (&["B master - 9 100-199", "D slave,fail? A 1"], &[A, C], None),
+        (&["B slave A 1"], &[], Some(OmissionKind::UnannouncedRole)),
+        (&[], &[], None),
+    ] {
+        let mut bench = Bench::member(B);
+        let tell = |bench: &mut Bench, peers: &[NodeIx]| {
+            let heartbeat = bench.heartbeat(B, &[]);
+            peers.iter().for_each(|peer| _ = bench.send(*peer, &heartbeat));
+            bench.run();
+            assert_eq!(bench.server.check_omissions(), []);
+        };
+        tell(&mut bench, &[A, C, D]);
+        bench.set(lines).command("CLUSTER BUMPEPOCH");
+        tell(&mut bench, told);
+        bench.wait(10).run();
+        let kinds = Vec::from_iter(bench.server.check_omissions().into_iter().map(|(kind, _)| kind));
+        assert_eq!(kinds, Vec::from_iter(expected), "{lines:?} {told:?}");
+    }
 }

@@ -367,7 +367,12 @@ impl HostedBinary {
         if wait.is_polling {
             self.end_blocking_call(cx);
             self.disk_requests.check_aof(self.server.current_settings(), cx);
-            cx.io.binaries.add_unsaved_changes(self.server.take_unsaved_changes());
+            // A slowed server waits between the iteration that queues a broadcast and the one that sends it.
+            if cx.machine.slow_loops.is_empty() {
+                for omission in self.server.check_omissions() {
+                    cx.io.binaries.note_omission(cx.place(), cx.now(), omission);
+                }
+            }
         } else {
             self.blocked_since.get_or_insert(cx.now());
         }
