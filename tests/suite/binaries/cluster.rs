@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use rcsim::binaries::{self, Servers};
 use rcsim::prelude::*;
+use rcsim_observe::binaries::OmissionKind;
+use rcsim_protocol::Change;
 
 use super::binaries;
 
@@ -54,4 +56,20 @@ fn binary_shows_the_events_of_an_operator_s_commands() {
         "manual-failover-requested manual-failover-paused manual-failover-offset manual-failover-caught-up
         manual-failover-ended promoted identity-changed node-removed id-mismatch node-added handshake-completed",
     );
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_saves_a_new_epoch_and_omits_its_broadcast_only_in_older_releases_dv_44() {
+    let text = r#"{ "name": "x", "cluster": { "masters": 3, "replicas": 0 }, "until": "6s",
+        "timeline": [{ "at": "3s", "command": { "node": "n1", "argv": ["CLUSTER", "BUMPEPOCH"] } }] }"#;
+    for path in binaries() {
+        let servers = Servers::all(&path).unwrap();
+        let report =
+            binaries::run(&rcsim::parse(text).unwrap(), &Options::seeded(1), &servers).unwrap().binaries;
+        let is_silent = !report.binaries[0].judged_as.has(Change::RolesAreAnnounced);
+        let expected = is_silent.then_some(("n1", OmissionKind::UnannouncedEpoch));
+        let omissions = Vec::from_iter(report.omissions.iter().map(|it| (it.node.as_str(), it.kind)));
+        assert_eq!(omissions, Vec::from_iter(expected), "{}", path.display());
+    }
 }
