@@ -219,6 +219,23 @@ mod tests {
     }
 
     #[test]
+    fn downtime_and_failures_of_the_base_excuse_a_setback_but_no_loss_and_no_finding() {
+        let with = |counts: [(&str, u64); 2]| Shown {
+            setbacks: counts.map(|(name, count)| (name.to_owned(), count)).into(),
+            ..Shown::default()
+        };
+        let harms = [Mark::new(Kind::Loss, "unknown"), Mark::new(Kind::Finding, "S14: a")];
+        for name in [DOWNTIME, "failed migrations", "full syncs that failed"] {
+            let (patched, base) =
+                (with([(DOWNTIME, 0), ("full syncs", 1)]), with([(DOWNTIME, 0), (name, 5_000)]));
+            let marks = harms.clone().map(|mark| (mark, String::new())).into();
+            let pair = Pair::new(Shown { marks, ..patched }, base);
+            assert!(!pair.accuses(Side::Patched, &Mark::new(Kind::Setback, "full syncs")), "{name}");
+            assert!(harms.iter().all(|harm| pair.accuses(Side::Patched, harm)), "{name}");
+        }
+    }
+
+    #[test]
     fn the_example_of_an_omission_is_the_first_that_the_other_run_lacks_even_after_a_resume() {
         let name = "changes of role without a broadcast";
         let with = |texts: &[&str], at_ns| Shown {
