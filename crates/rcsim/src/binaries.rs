@@ -107,6 +107,22 @@ impl Servers {
     pub(crate) fn to_options(&self) -> Vec<String> {
         self.option_values.iter().flat_map(|value| ["--server".to_owned(), value.clone()]).collect()
     }
+
+    /// The same for a scenario that may have been shrunk. The command refuses a binary for a node that is gone.
+    fn to_options_for(&self, scenario: &Scenario) -> Vec<String> {
+        let left = scenario.node_names();
+        let is_for_a_lost_node = |value: &&String| {
+            self.nodes.iter().any(|node| !left.contains(node) && value.starts_with(&format!("{node}=")))
+        };
+        let values = self.option_values.iter().filter(|value| !is_for_a_lost_node(value));
+        values.flat_map(|value| ["--server".to_owned(), value.clone()]).collect()
+    }
+
+    /// The path of the binary, if [`Servers::all`] was the only choice.
+    fn only_path(&self) -> Option<&str> {
+        let is_for_all = self.records.iter().all(|record| record.nodes.is_none());
+        self.option_values.first().filter(|_| is_for_all).map(String::as_str)
+    }
 }
 
 /// A run with server binaries cannot start, or cannot continue.

@@ -168,23 +168,27 @@ impl Gate {
     }
 
     fn report(&self, definition: &SweepDefinition, gated: &Gated) -> String {
-        let command = |words: &[&str], side| {
+        let command = |words: &[&str], side, scenario: &Scenario| {
             let servers = if side == Side::Patched { &self.patched } else { &self.base };
             let words = ["rcsim", "run"].iter().chain(words).map(ToString::to_string);
-            shell::command(&words.chain(servers.to_options()).collect::<Vec<_>>())
+            shell::command(&words.chain(servers.to_options_for(scenario)).collect::<Vec<_>>())
         };
         let report = GateReport {
             definition,
             gated,
-            of_change: &|change, side| match change.mark.needs_a_gate() {
-                true => self.command_of_pair(change),
-                false => command(&[&change.file_name()], side),
+            of_change: &|change, side| {
+                let (file, scenario) = (change.file_name(), change.scenario().unwrap_or(&self.scenario));
+                match change.mark.needs_a_gate() {
+                    // Shrinking may have changed the seed.
+                    true => self.command_of_pair(&file, scenario.seed.unwrap_or(change.run_seed)),
+                    false => command(&[&file], side, scenario),
+                }
             },
             of_seed: &|seed, side| {
                 let words = ["rcsim", "plan", "SCENARIO", "--seed", &seed.to_string()].map(str::to_owned);
                 let plan =
                     shell::command(&words.into_iter().chain(self.patched.to_options()).collect::<Vec<_>>());
-                format!("{plan} | {}", command(&["-", "--seed", &seed.to_string()], side))
+                format!("{plan} | {}", command(&["-", "--seed", &seed.to_string()], side, &self.scenario))
             },
             has_files: false,
             again: String::new(),
@@ -192,14 +196,27 @@ impl Gate {
         report.human(Some(Interest::Story), &Plain)
     }
 
-    /// The command that repeats a change which only a gate looks for.
-    fn command_of_pair(&self, change: &gate::Change) -> String {
-        // Shrinking may have changed the seed.
-        let seed = change.scenario().and_then(|it| it.seed).unwrap_or(change.run_seed).to_string();
-        let words =
-            ["rcsim", "explore", &change.file_name(), "--seed", &seed, "--seeds", "1"].map(str::to_owned);
-        let base = self.base.option_values.iter().flat_map(|value| ["--baseline".to_owned(), value.clone()]);
-        shell::command(&words.into_iter().chain(self.patched.to_options()).chain(base).collect::<Vec<_>>())
+    /// The command that repeats a change which only a gate looks for. `--baseline` cannot name the model or single
+    /// nodes, and fills the nodes that `--server` leaves out, so other choices get a comment instead.
+    fn command_of_pair(&self, file: &str, seed: u64) -> String {
+        let Some((patched, base)) = self.patched.only_path().zip(self.base.only_path()) else {
+            return format!("# run this Gate with the scenario {file} and the seeds {seed}..={seed}");
+        };
+        let seed = seed.to_string();
+        let words = [
+            "rcsim",
+            "explore",
+            file,
+            "--server",
+            patched,
+            "--baseline",
+            base,
+            "--seed",
+            &seed,
+            "--seeds",
+            "1",
+        ];
+        shell::command(&words.map(str::to_owned))
     }
 }
 
@@ -230,12 +247,39 @@ mod tests {
         assert!(matches!(gate.seeds(RangeInclusive::new(2, 1)).run(), Err(Error::Unsupported(_))));
     }
 
+    fn real_server() -> std::path::PathBuf {
+        let paths =
+            std::env::var_os("RCSIM_BINARIES").expect("set RCSIM_BINARIES to the paths of server binaries");
+        std::env::split_paths(&paths).next().expect("a path")
+    }
+
+    #[test]
+    #[ignore = "needs server binaries"]
+    fn binary_options_are_printed_only_where_the_command_would_take_them() {
+        let path = real_server();
+        let all = Servers::all(&path).expect("a server");
+        let mixed = all.clone().node("n2", &path).expect("a server");
+        let command = |patched, base| Gate::new(&scenario(), patched, base).command_of_pair("a.json", 7);
+        let shown = std::path::Path::new(".").join(&path).display().to_string();
+        assert_eq!(
+            command(&all, &all),
+            format!("rcsim explore a.json --server {shown} --baseline {shown} --seed 7 --seeds 1")
+        );
+        let model = Servers::default();
+        for (patched, base) in [(&all, &model), (&model, &all), (&mixed, &all), (&all, &mixed)] {
+            assert_eq!(
+                command(patched, base),
+                "# run this Gate with the scenario a.json and the seeds 7..=7"
+            );
+        }
+        assert_eq!(mixed.to_options_for(&scenario()), all.to_options(), "the scenario has no n2");
+        assert_eq!(mixed.to_options_for(&Scenario::named("six nodes")), mixed.to_options());
+    }
+
     #[test]
     #[ignore = "needs server binaries"]
     fn binary_as_the_base_of_the_model_gives_a_regression_with_its_scenario() {
-        let paths =
-            std::env::var_os("RCSIM_BINARIES").expect("set RCSIM_BINARIES to the paths of server binaries");
-        let base = Servers::all(std::env::split_paths(&paths).next().expect("a path")).expect("a server");
+        let base = Servers::all(real_server()).expect("a server");
         let gate = Gate::new(&scenario(), &Servers::default(), &base).seeds(5..=5).shrink_runs(0);
         let outcome = gate.run().expect("both run");
         assert_eq!((outcome.verdict, outcome.regressions.len()), (Verdict::Violated, 1), "{outcome}");
