@@ -7,7 +7,9 @@
 //! | `pair` | how the two runs of a pair differ |
 //! | `builds` | makes one run on one of the two builds |
 //! | `replies` | the first reply in which the two runs of a pair differ |
+//! | `counters` | the fields of INFO that are compared |
 //! | `contracts` | replies that are wrong in any build |
+//! | `timeouts` | blocking commands that were never answered |
 //! | `setbacks` | what is compared by its number, such as full syncs |
 //! | `suspects` | which differences get a trial |
 //! | `trial` | the sequential test with further seeds of one plan |
@@ -24,6 +26,7 @@
 mod builds;
 mod conclusion;
 mod contracts;
+mod counters;
 mod evidence;
 pub(crate) mod frequency;
 mod human;
@@ -37,6 +40,7 @@ mod setbacks;
 mod suspects;
 #[cfg(test)]
 mod tests;
+mod timeouts;
 mod trial;
 
 use std::time::Duration;

@@ -22,6 +22,8 @@ pub struct BinaryReport {
     pub files: Vec<NodeFiles>,
     /// The commands of `command` entries with their replies, in the order of sending. Only a gate keeps them.
     pub exchanges: Vec<Exchange>,
+    /// The node and the time in ns of each reply that came on such a connection while no command was waiting for one.
+    pub surplus_replies: Vec<(String, u64)>,
     /// How often a binary left writes to its AOF without an fsync: for longer than `appendfsync` allows, when it closed
     /// the file, or when it shut down. A file counts once until its next fsync.
     pub missed_fsyncs: u64,
@@ -134,7 +136,7 @@ impl NodeFiles {
 pub struct Exchange {
     /// The node's name in the scenario.
     pub node: String,
-    /// The number of the connection in the node's process.
+    /// The number of the connection, which no other connection of the run has.
     pub connection: u32,
     /// The virtual time at which the command was sent, in ns.
     pub sent_ns: u64,

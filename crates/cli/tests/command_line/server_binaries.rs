@@ -49,6 +49,18 @@ impl Workplace {
         Workplace(folder)
     }
 
+    /// Creates `./patched`, a copy of the binary in which a text is replaced.
+    fn patch<const LENGTH: usize>(&self, old: &[u8; LENGTH], new: &[u8; LENGTH]) {
+        let mut bytes = fs::read(self.0.join(SERVER)).expect("the binary is there");
+        let places: Vec<usize> = (0..bytes.len()).filter(|at| bytes[*at..].starts_with(old)).collect();
+        places.iter().for_each(|at| bytes[*at..][..LENGTH].copy_from_slice(new));
+        // A child writes the executable: a file that this process has open would be inherited by other tests' children.
+        fs::write(self.0.join("bytes"), bytes).expect("a scratch file");
+        let install =
+            std::process::Command::new("install").args(["bytes", "patched"]).current_dir(&self.0).status();
+        assert!(install.expect("install runs").success());
+    }
+
     /// Runs a command line as a shell would split it.
     fn run(&self, line: &str) -> CommandOutput {
         self.command(line).output().expect("the command starts").into()
@@ -257,15 +269,7 @@ fn binary_seed_has_random_commands_and_is_one_run_for_plan_run_and_explore() {
 #[ignore = "needs server binaries"]
 fn binary_gate_passes_an_unchanged_build_and_confirms_and_shrinks_what_a_patch_adds() {
     let place = Workplace::new("gate");
-    let (old, new) = (b"unknown command '", b"unheard command '");
-    let mut bytes = fs::read(place.0.join(SERVER)).expect("the binary is there");
-    let places: Vec<usize> = (0..bytes.len()).filter(|at| bytes[*at..].starts_with(old)).collect();
-    places.iter().for_each(|at| bytes[*at..][..new.len()].copy_from_slice(new));
-    // A child writes the executable: a file that this process has open would be inherited by other tests' children.
-    fs::write(place.0.join("bytes"), bytes).expect("a scratch file");
-    let install =
-        std::process::Command::new("install").args(["bytes", "patched"]).current_dir(&place.0).status();
-    assert!(install.expect("install runs").success());
+    place.patch(b"unknown command '", b"unheard command '");
     let scenario = WRONG_REPLY
         .replace(r#"["ECHO", "no"] }, "reply": "yes""#, r#"["NO"] }, "reply": { "error": "ERR unknown" }"#);
     fs::write(place.0.join("word.json"), scenario).expect("a scratch file");
@@ -288,4 +292,37 @@ fn binary_gate_passes_an_unchanged_build_and_confirms_and_shrinks_what_a_patch_a
         "{without_base:?}"
     );
     assert_eq!(place.json("rcsim merge found --out whole")["gate"]["regressions"][0]["kind"], "expectation");
+}
+
+/// The "patch" splits the reply to PING in two.
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_gate_fails_on_a_reply_without_a_command_but_not_on_published_messages() {
+    let place = Workplace::new("surplus");
+    place.patch(b"+PONG\r\n", b"+\r\n+A\r\n");
+    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "timeline": [
+        { "at": "100ms", "command": { "node": "n1", "argv": ["session:a", "SUBSCRIBE c"] } },
+        { "at": "500ms", "command": { "node": "n1", "argv": ["session:b", "PUBLISH c m", "PING"] } }] }"#;
+    fs::write(place.0.join("ping.json"), scenario).expect("a scratch file");
+    let ended =
+        place.run("rcsim explore ping.json --server ./patched --baseline SERVER --seeds 1 --shrink-runs 0");
+    let expected = "replies without a command: 1 with the patch, 0 with the base; at T+00.500s, n1 sent";
+    let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
+    assert!(ended.code == 1 && text.contains(expected), "{ended:?}");
+}
+
+/// Both commands lose their connection in a crash. Each is the first of its process, and has the same socket number.
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_gate_counts_an_unanswered_command_even_after_one_of_an_earlier_process() {
+    let place = Workplace::new("unanswered");
+    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "10s", "timeline": [
+        { "at": "100ms", "command": { "node": "n1", "argv": ["session:a", "BLPOP k 0"] } },
+        { "at": "200ms", "crash": "n1", "for": "10ms" },
+        { "at": "4s", "command": { "node": "n1", "argv": ["session:b", "BLPOP k 2"] } },
+        { "at": "5s", "crash": "n1", "for": "10ms" }] }"#;
+    fs::write(place.0.join("wait.json"), scenario).expect("a scratch file");
+    let ended = place.run("rcsim explore wait.json --server SERVER --baseline SERVER --seeds 1 --out found");
+    let count = r#""blocking commands with a timeout that got no reply":1"#;
+    assert!(ended.code == 0 && place.read("found/results.jsonl").contains(count), "{ended:?}");
 }

@@ -24,7 +24,7 @@ pub struct Conclusion {
     pub ended: RunConclusion,
     /// The number of pairs in which both runs have a result.
     pub compared: u64,
-    /// The number of those with equal fingerprints and no changed reply.
+    /// The number of those with equal fingerprints, marks and setbacks, and no changed reply.
     pub identical: u64,
     /// The number of those that neither build passed.
     pub failing_on_both: u64,

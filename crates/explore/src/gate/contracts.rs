@@ -81,7 +81,7 @@ fn wrong_type(exchange: &Exchange, _: &[Exchange]) -> Option<String> {
     (!fits).then(|| format!("{} returned the wrong type", name.to_ascii_uppercase().escape_ascii()))
 }
 
-/// The earlier commands with the same connection number, the latest first. A restarted server reuses the numbers.
+/// The earlier commands on the same connection, the latest first.
 fn on_connection<'a>(last: &'a Exchange, earlier: &'a [Exchange]) -> impl Iterator<Item = &'a Exchange> {
     earlier.iter().rev().filter(move |it| it.connection == last.connection && it.node == last.node)
 }

@@ -117,9 +117,9 @@ impl Mark {
         }
     }
 
-    /// Whether the report of a single run does not show it: an impossible reply, or an omission.
+    /// Whether the report of a single run does not show it: an impossible, missing or surplus reply, or an omission.
     pub fn needs_a_gate(&self) -> bool {
-        contracts::NAMES.contains(&self.name.as_str()) || setbacks::is_omission(&self.name)
+        contracts::NAMES.contains(&self.name.as_str()) || setbacks::is_lapse(&self.name)
     }
 
     /// Whether it is a finding that cannot say where the data differ.
@@ -272,7 +272,7 @@ pub(super) struct Shown {
     pub(super) outage_us: u64,
     /// The number of each setback that it has had.
     pub(super) setbacks: BTreeMap<String, u64>,
-    /// The missing saves and broadcasts among them. A pair drops those that both runs have.
+    /// The missing saves and broadcasts among them, and the missing and surplus replies. A pair drops those that both runs have.
     pub(super) omissions: Vec<setbacks::Described>,
     /// Why the run has no result: a binary cannot be simulated, or rcsim panicked.
     pub(super) error: Option<String>,
@@ -294,7 +294,7 @@ impl Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             setbacks: setbacks::count(run, &figures, report),
-            omissions: setbacks::describe_omissions(report),
+            omissions: setbacks::describe_lapses(run, report),
             exchanges: std::mem::take(&mut report.exchanges),
             ..Shown::default()
         }

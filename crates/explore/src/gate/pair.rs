@@ -42,9 +42,13 @@ impl Pair {
         self.patched.error.is_none() && self.base.error.is_none()
     }
 
-    /// A fingerprint leaves out the replies to `command` entries.
+    /// A fingerprint leaves out the replies to `command` entries, from which some marks and setbacks come.
     pub(super) fn is_identical(&self) -> bool {
-        self.patched.fingerprint == self.base.fingerprint && self.replies.changed.is_none()
+        let Pair { patched, base, replies } = self;
+        patched.fingerprint == base.fingerprint
+            && replies.changed.is_none()
+            && patched.setbacks == base.setbacks
+            && patched.marks.keys().eq(base.marks.keys())
     }
 
     /// Whether at least one of the runs has a verdict.
@@ -207,6 +211,8 @@ mod tests {
         for (of_patched, of_base, is_accused) in [
             ("full syncs", "late or missing fsyncs of the AOF", true),
             ("full syncs", "changes of slots that nodes.conf missed", true),
+            ("full syncs", "blocking commands with a timeout that got no reply", true),
+            ("full syncs", "replies without a command", true),
             ("full syncs", "exits of a server", false),
             ("broken replication links", "full syncs", false),
             ("broken replication links", "manual failovers that timed out", false),
@@ -264,6 +270,16 @@ mod tests {
                 is_accused,
                 "{of_base:?}"
             );
+        }
+    }
+
+    #[test]
+    fn runs_with_one_fingerprint_are_not_identical_if_their_marks_or_setbacks_differ() {
+        let setbacks = [("replies without a command".to_owned(), 1)].into();
+        let marks = [(Mark::new(Kind::Finding, "reply-type"), String::new())].into();
+        for run in [Shown { setbacks, ..Shown::default() }, Shown { marks, ..Shown::default() }] {
+            assert!(Pair::new(run.clone(), run.clone()).is_identical());
+            assert!(!Pair::new(run, Shown::default()).is_identical());
         }
     }
 

@@ -10,6 +10,8 @@ use rcsim_protocol::{Command, Reply};
 use rcsim_report::escape::in_line;
 use serde_json::{Value, json};
 
+use super::counters;
+
 /// The time within which one of the builds must have replied, in ns. A later reply may depend on what happened after the
 /// runs diverged.
 const PROMPT_NS: u64 = 10_000_000;
@@ -26,12 +28,6 @@ const PRIVATE: &str =
     "acl auth command commandlog config debug hello info latency lolwut memory migrate slowlog";
 /// The subcommands of CLIENT, CLUSTER and FUNCTION of that kind.
 const PRIVATE_SUBCOMMANDS: &str = "info links list slot-stats stats";
-
-/// The fields of INFO that are compared all the same, because they depend only on what the server has done. They show
-/// a change that no save point would notice, and clients, subscriptions or children that are left behind.
-const COUNTERS: &str = "rdb_changes_since_last_save rdb_bgsave_in_progress aof_rewrite_in_progress \
-    aof_rewrite_scheduled connected_clients blocked_clients tracking_clients pubsub_clients watching_clients \
-    clients_in_timeout_table total_watched_keys total_blocking_keys";
 
 /// The commands whose result is random. A patch that only takes one more random number changes it.
 const RANDOM: &str = "hrandfield randomkey spop srandmember zrandmember";
@@ -226,17 +222,14 @@ fn difference(replies: [Option<&Reply>; 2], is_private: bool) -> Option<[String;
     })))
 }
 
-/// The first of the [`COUNTERS`] that both replies to INFO have with different values, as its two lines.
-fn changed_counter(one: &Exchange, other: &Exchange) -> Option<[String; 2]> {
-    if !one.command.is(0, "info") {
+/// The first field in which two replies to INFO or CLUSTER INFO differ, although these commands are private.
+fn changed_counter(patched: &Exchange, base: &Exchange) -> Option<[String; 2]> {
+    if !counters::has_counters(&patched.command) {
         return None;
     }
-    let texts = [reply_of(one)?.to_string(), reply_of(other)?.to_string()];
-    COUNTERS.split(' ').find_map(|name| {
-        let is_field = |line: &&str| line.split(':').next() == Some(name);
-        let lines = [texts[0].lines().find(is_field)?, texts[1].lines().find(is_field)?];
-        (lines[0] != lines[1]).then(|| lines.map(shortened))
-    })
+    let [patched, base] = [patched, base].map(|it| reply_of(it).filter(|reply| !reply.is_error()));
+    let texts = counters::first_change(&patched?.to_string(), &base?.to_string())?;
+    Some(texts.map(|text| shortened(&text)))
 }
 
 /// The part of an error that clients act on: all of a redirection, and the code of any other.
@@ -372,17 +365,11 @@ mod tests {
     }
 
     #[test]
-    fn of_info_only_the_counters_that_both_builds_have_are_compared() {
-        let info = |lines: &str| Reply::bulk(lines.replace(' ', "\r\n"));
-        let base = info("used_memory:1 rdb_changes_since_last_save:7 loading:0");
-        let uncounted = info("used_memory:2 rdb_changes_since_last_save:6 loading:0");
-        assert_eq!(
-            told_of_one("INFO all", uncounted.clone(), base.clone()).as_deref(),
-            Some("INFO / rdb_changes_since_last_save:6 / rdb_changes_since_last_save:7")
-        );
-        assert_eq!(told_of_one("CONFIG GET x", uncounted, base.clone()), None);
-        let newer = info("used_memory:2 rdb_changes_since_last_save:7 pubsub_clients:1");
-        assert_eq!(told_of_one("INFO all", newer, base), None);
+    fn counters_are_compared_only_in_replies_to_info_and_cluster_info() {
+        let told_of = |line| told_of_one(line, Reply::bulk("sent:6"), Reply::bulk("sent:7"));
+        assert_eq!(told_of("INFO all").as_deref(), Some("INFO / sent:6 / sent:7"));
+        assert_eq!(told_of("cluster info").as_deref(), Some("CLUSTER INFO / sent:6 / sent:7"));
+        assert_eq!(told_of("CONFIG GET x"), None);
     }
 
     #[test]

@@ -7,9 +7,12 @@ use rcsim_observe::binaries::{Exchange, Omission, OmissionKind};
 use rcsim_observe::{BinaryReport, Impact, Summary};
 use rcsim_protocol::Reply;
 
+use super::timeouts::missed_timeouts;
 use crate::compare::RunFigures;
 
 const MISSED_FSYNCS: &str = "late or missing fsyncs of the AOF";
+const MISSED_TIMEOUTS: &str = "blocking commands with a timeout that got no reply";
+const SURPLUS_REPLIES: &str = "replies without a command";
 const FULL_SYNCS: &str = "full syncs";
 const FAILED_SYNCS: &str = "full syncs that failed";
 const BROKEN_LINKS: &str = "broken replication links";
@@ -54,6 +57,8 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) 
         (MISSED_FSYNCS, report.missed_fsyncs),
         ("MISCONF errors", commands(has_met_disk_error)),
         ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
+        (MISSED_TIMEOUTS, missed_timeouts(&report.exchanges, run.sim_ns).len() as u64),
+        (SURPLUS_REPLIES, report.surplus_replies.len() as u64),
         (LOST_WRITES, figures.lost),
         (UNSERVED, run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum()),
     ];
@@ -64,18 +69,29 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) 
     counts.chain(downtime).map(|(name, count)| (name.to_owned(), count)).collect()
 }
 
-/// An omission, as the name of its setback, a sentence, and its time in ns.
+/// A [lapse](is_lapse), as the name of its setback, a sentence, and its time in ns.
 pub(super) type Described = (String, String, u64);
 
-pub(super) fn describe_omissions(report: &BinaryReport) -> Vec<Described> {
+pub(super) fn describe_lapses(run: &Summary, report: &BinaryReport) -> Vec<Described> {
     let describe = |it: &Omission| {
         let (_, name) = OMISSIONS.iter().find(|(kind, _)| *kind == it.kind)?;
         Some(((*name).to_owned(), format!("{} {}", it.node, it.text), it.at_ns))
     };
-    report.omissions.iter().filter_map(describe).collect()
+    let timeouts = missed_timeouts(&report.exchanges, run.sim_ns).into_iter().map(|it| {
+        let name = it.command.name().to_ascii_uppercase();
+        (MISSED_TIMEOUTS.to_owned(), format!("{} got the {}", it.node, name.escape_ascii()), it.sent_ns)
+    });
+    let surplus = report.surplus_replies.iter().map(|(node, at_ns)| {
+        (
+            SURPLUS_REPLIES.to_owned(),
+            format!("{node} sent a reply although it had answered every command"),
+            *at_ns,
+        )
+    });
+    report.omissions.iter().filter_map(describe).chain(timeouts).chain(surplus).collect()
 }
 
-/// Removes the omissions that both runs have, at whatever time.
+/// Removes the lapses that both runs have, at whatever time.
 pub(super) fn drop_shared(one: &mut Vec<Described>, other: &mut Vec<Described>) {
     one.retain(|(name, text, _)| {
         let twin = other.iter().position(|it| (&it.0, &it.1) == (name, text));
@@ -83,9 +99,10 @@ pub(super) fn drop_shared(one: &mut Vec<Described>, other: &mut Vec<Described>) 
     });
 }
 
-/// Whether the setback is a missing fsync, save or broadcast.
-pub(super) fn is_omission(name: &str) -> bool {
-    name == MISSED_FSYNCS || OMISSIONS.iter().any(|(_, it)| *it == name)
+/// Whether the setback is a missing fsync, save, broadcast or reply, or a surplus reply. Only a gate looks for these.
+pub(super) fn is_lapse(name: &str) -> bool {
+    [MISSED_FSYNCS, MISSED_TIMEOUTS, SURPLUS_REPLIES].contains(&name)
+        || OMISSIONS.iter().any(|(_, it)| *it == name)
 }
 
 /// Whether `own` setbacks of this name are clearly more than `other`.
@@ -100,10 +117,10 @@ pub(super) fn are_more(name: &str, own: u64, other: u64) -> bool {
 /// Whether a build may rightly have more of `price` because it has less of `avoided`.
 ///
 /// A failover that succeeds costs links and syncs, so to have fewer of those justifies no other kind of setback. Fewer
-/// omissions justify none at all: unchanged servers have them too, and no setback is the price of a save or a broadcast.
+/// lapses justify none at all: unchanged servers have them too, and no setback is the price of a save or a reply.
 pub(super) fn may_cost(avoided: &str, price: &str) -> bool {
     let is_of_replication = |name| [FULL_SYNCS, FAILED_SYNCS, BROKEN_LINKS].contains(&name);
-    !is_omission(avoided) && (is_of_replication(price) || !is_of_replication(avoided))
+    !is_lapse(avoided) && (is_of_replication(price) || !is_of_replication(avoided))
 }
 
 fn has_met_disk_error(exchange: &Exchange) -> bool {

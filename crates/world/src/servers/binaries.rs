@@ -33,6 +33,7 @@ pub(crate) struct Binaries {
     used_binaries: Vec<UsedBinary>,
     notes: Vec<String>,
     exchanges: Vec<Exchange>,
+    surplus_replies: Vec<(String, u64)>,
     missed_fsyncs: u64,
     omissions: Vec<Omission>,
     /// The first fatal error.
@@ -181,6 +182,11 @@ impl Binaries {
         self.servers.keeps_exchanges.then_some(&mut self.exchanges)
     }
 
+    /// Adds to [`BinaryReport::surplus_replies`].
+    pub(crate) fn note_surplus_reply(&mut self, place: Place, at: Nanos) {
+        self.surplus_replies.push((self.nodes[place.index()].name.clone(), at.0));
+    }
+
     /// Adds to [`BinaryReport::missed_fsyncs`].
     pub(crate) fn count_missed_fsyncs(&mut self, count: u64) {
         self.missed_fsyncs += count;
@@ -283,6 +289,7 @@ impl Binaries {
         let mut report = BinaryReport::default();
         (report.binaries, report.notes) = (self.used_binaries.clone(), self.notes.clone());
         report.exchanges.clone_from(&self.exchanges);
+        report.surplus_replies.clone_from(&self.surplus_replies);
         report.missed_fsyncs = self.missed_fsyncs;
         report.omissions.clone_from(&self.omissions);
         for (place, node) in (0..).map(Place).zip(&self.nodes) {

@@ -15,6 +15,8 @@ pub(super) struct OpenExchanges(BTreeMap<SocketId, Waiting>);
 
 #[derive(Clone, Debug, Default)]
 struct Waiting {
+    /// The index of the connection's first exchange. The number of its socket would come again after a restart.
+    number: Option<u32>,
     /// Indexes into the run's exchanges, the oldest first.
     indexes: VecDeque<usize>,
     /// Whether the connection's later commands are left out.
@@ -23,7 +25,9 @@ struct Waiting {
 
 impl OpenExchanges {
     pub(super) fn note_commands(&mut self, socket: SocketId, commands: &[Command], cx: &mut HostContext<'_>) {
-        let (SocketId::Accepted(connection), Some(_)) = (socket, cx.io.binaries.exchanges()) else { return };
+        if cx.io.binaries.exchanges().is_none() {
+            return;
+        }
         let node = cx.io.directory.name(host_of(cx.place())).to_owned();
         let (now_ns, history) = (cx.now().0, cx.schedule.fingerprint().finish().0);
         let (waiting, Some(exchanges)) = (self.0.entry(socket).or_default(), cx.io.binaries.exchanges())
@@ -33,6 +37,7 @@ impl OpenExchanges {
         for command in commands {
             waiting.is_unpaired |= ends_pairing(command);
             if !waiting.is_unpaired {
+                let connection = *waiting.number.get_or_insert(exchanges.len() as u32);
                 waiting.indexes.push_back(exchanges.len());
                 exchanges.push(Exchange::new(node.clone(), connection, now_ns, history, command.clone()));
             }
@@ -40,12 +45,14 @@ impl OpenExchanges {
     }
 
     pub(super) fn note_reply(&mut self, socket: SocketId, reply: &Reply, cx: &mut HostContext<'_>) {
-        let now_ns = cx.now().0;
-        if !matches!(reply, Reply::Push(_))
-            && let Some(index) = self.0.get_mut(&socket).and_then(|waiting| waiting.indexes.pop_front())
-            && let Some(exchanges) = cx.io.binaries.exchanges()
-        {
-            exchanges[index].reply = Some((now_ns, reply.clone()));
+        let Some(waiting) = self.0.get_mut(&socket).filter(|_| !matches!(reply, Reply::Push(_))) else {
+            return;
+        };
+        let (place, now) = (cx.place(), cx.now());
+        match waiting.indexes.pop_front().zip(cx.io.binaries.exchanges()) {
+            Some((index, exchanges)) => exchanges[index].reply = Some((now.0, reply.clone())),
+            None if waiting.is_unpaired => {}
+            None => cx.io.binaries.note_surplus_reply(place, now),
         }
     }
 }
