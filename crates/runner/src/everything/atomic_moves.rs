@@ -4,6 +4,7 @@ use rcsim_protocol::{Change, Version};
 use rcsim_scenario::Action;
 
 use super::actions::{Interruption, LinkFault, host, isolate, partition, pause, stop};
+use super::admin;
 use super::script::Script;
 
 /// The commands for atomic slot migration. Neither family understands the other's.
@@ -22,7 +23,7 @@ impl Dialect {
     }
 }
 
-/// An atomic migration of one busy slot, or of both.
+/// An atomic migration of one busy slot, or of both. With binaries, it may take many further ranges along.
 struct AtomicMove {
     first: usize,
     last: usize,
@@ -49,10 +50,20 @@ impl AtomicMove {
     fn start(&self, script: &mut Script<'_, '_>) {
         let ([first, last], target) =
             ([self.first, self.last].map(|it| script.setup.busy.number(it)), &self.target);
-        let ranges = match last - first {
+        let mut ranges = match last - first {
             0 | 1 => format!("{first} {last}"),
             _ => format!("{first} {first} {last} {last}"),
         };
+        if script.setup.has_binaries() && script.roles.busy_shards[self.first] == 0 && script.dice.one_in(3) {
+            // Requests mostly take different slots, because an earlier one may have moved its own.
+            let (count, skipped) =
+                (script.dice.on_log_scale(1, 60), 120 * (script.entry_count() as u64 % 20));
+            for slot in
+                script.setup.busy.idle_slots_of_owner().skip(skipped as usize).step_by(2).take(count as usize)
+            {
+                ranges += &format!(" {slot} {slot}");
+            }
+        }
         if script.setup.atomic_dialect == Some(Dialect::Valkey) {
             let line = format!("CLUSTER MIGRATESLOTS SLOTSRANGE {ranges} NODE id-of:{target}");
             script.command(&format!("master-of:{first}"), &line);
@@ -117,6 +128,10 @@ pub(super) fn planned(script: &mut Script<'_, '_>) {
 /// A migration over a slow link, with up to three mishaps during its few round trips.
 pub(super) fn disturbed(script: &mut Script<'_, '_>) {
     let (planned, latency_ms) = (AtomicMove::draw(script), script.dice.on_log_scale(10, 500));
+    // The snapshot then exceeds the pipe from the forked child, which is still writing when something goes wrong.
+    if script.setup.has_binaries() && script.dice.one_in(4) {
+        admin::write_ballast(script, 100);
+    }
     script.add_for(LinkFault::delay(latency_ms).between(&planned.source, &planned.target), 16 * latency_ms);
     planned.start(script);
     let mishaps = script.dice.between(1, 3);
@@ -157,5 +172,16 @@ mod tests {
             };
             assert_eq!(["n1", "n2"].map(|end| sent.contains(&takeover(end))), expected);
         }
+    }
+
+    #[test]
+    fn with_binaries_some_migrations_have_many_ranges() {
+        let start: fn(&mut Script<'_, '_>) = |script| AtomicMove::draw(script).start(script);
+        let most_words = |release| {
+            let plans = repeated(Version::Valkey91, release, ATOMIC_THEMES[0].1, start);
+            plans.iter().flat_map(commands).map(|(_, line)| line.split(' ').count()).max()
+        };
+        assert!(most_words(Some(Release::Valkey91)) > Some(80));
+        assert!(most_words(None) < Some(10));
     }
 }

@@ -54,6 +54,11 @@ impl BusySlots {
         format!("master-of:{}", self.number(0))
     }
 
+    /// Some thousand further slots that `n1` has at first, with up to five masters; none if the busy slots are alone.
+    pub(super) fn idle_slots_of_owner(&self) -> std::ops::Range<u16> {
+        if self.are_alone { 0..0 } else { 100..3000 }
+    }
+
     /// Whether `redis-cli --cluster reshard` takes these slots first.
     pub(super) fn are_lowest_of_owner(&self) -> bool {
         self.are_alone || self.pair == LOWEST

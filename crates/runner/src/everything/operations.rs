@@ -127,7 +127,7 @@ pub(super) fn add_first_replicas(script: &mut Script<'_, '_>) {
     }
 }
 
-/// A replica is removed properly, or only some nodes forget it.
+/// A replica is removed properly, or only some nodes forget it. With binaries, a master is sometimes reset instead.
 pub(super) fn remove_node(script: &mut Script<'_, '_>) {
     let node = script.replica();
     let member = script.peer_of(&node);
@@ -137,6 +137,8 @@ pub(super) fn remove_node(script: &mut Script<'_, '_>) {
         2 => script.command("all", &format!("CLUSTER FORGET id-of:{node}")),
         _ => {
             let kind = script.dice.pick(&["SOFT", "HARD"]);
+            let node =
+                if script.setup.has_binaries() && script.dice.one_in(2) { script.master() } else { node };
             script.command(&node, &format!("CLUSTER RESET {kind}"));
         }
     }

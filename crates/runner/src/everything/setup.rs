@@ -10,7 +10,7 @@ use rcsim_scenario::{
 use super::atomic_moves::Dialect;
 use super::busy_slots::BusySlots;
 use super::dice::{Dice, ms};
-use super::themes::{ATOMIC_THEMES, BINARY_SHIFTS, Sequence, THEMES, Theme};
+use super::themes::{ATOMIC_THEMES, BINARY_EMPHASIS, BINARY_SHIFTS, Sequence, THEMES, Theme};
 use super::tunables;
 
 /// Settings, how rarely each is changed (once in so many scenarios), and its values.
@@ -100,7 +100,9 @@ impl Setup {
         let atomic_dialect = Dialect::shared_by(if versions.is_empty() { &only_version } else { &versions });
         let atomic_themes = if atomic_dialect.is_some() { ATOMIC_THEMES } else { &[] };
         let mut themes = [THEMES, atomic_themes].concat();
-        themes.extend(BINARY_SHIFTS.iter().filter(|_| binary_release.is_some()));
+        if binary_release.is_some() {
+            themes.extend([BINARY_SHIFTS, BINARY_EMPHASIS, atomic_themes].concat());
+        }
         let is_standard = template.cluster.settings.is_empty() && versions.is_empty();
         themes.retain(|(_, theme)| is_standard || !theme.needs_standard_setup);
         let theme = theme.unwrap_or_else(|| dice.pick_weighted(&themes));

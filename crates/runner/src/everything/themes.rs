@@ -447,6 +447,10 @@ const RECKLESS_SHIFT: Theme = Theme {
 pub(super) const BINARY_SHIFTS: &[(usize, &Theme)] =
     &[(15, &SYNC_SHIFT), (11, &TIDY_SHIFT), (7, &RECKLESS_SHIFT)];
 
+/// Further weights in plans for binaries, where the atomic themes also count twice. Real servers have had many more fixes
+/// in these parts than the weights for the model would suggest.
+pub(super) const BINARY_EMPHASIS: &[(usize, &Theme)] = &[(4, &MEMBERSHIP)];
+
 const ATOMIC_MOVES: Theme = Theme {
     name: "atomic slot migration",
     shapes: &[(3, 1), (3, 1), (3, 1), (3, 0)],

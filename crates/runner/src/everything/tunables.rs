@@ -107,6 +107,10 @@ pub(super) fn draw_initial(
     if varies_methods && dice.one_in(4) {
         settings.extend([(DUAL_CHANNEL, "yes"), ("repl-diskless-sync", "yes")]);
     }
+    // Work that is meant for some runs of the cron then falls into every run. Shifts are timed for the usual rate.
+    if varies_methods && !setup.theme.is_shift && setup.timeout_ms >= 2000 && dice.one_in(6) {
+        settings.push(("hz", "1"));
+    }
     if dice.one_in(4) && LOGIN.iter().all(|(name, _)| !setup.is_given(name)) {
         settings.extend(LOGIN);
     }

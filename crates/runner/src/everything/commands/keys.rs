@@ -94,6 +94,12 @@ impl Key {
         busy.key(self.slot, format_args!("{}{}", GROUPS[self.kind as usize].1, self.number))
     }
 
+    /// A command that gives this TTL to the first two fields of a hash, under either name that [`Key::fill`] uses.
+    pub(super) fn expire_fields(self, busy: BusySlots, ttl_ms: u64) -> String {
+        let call = format!(r#"redis.call("HPEXPIRE",KEYS[1],{ttl_ms},"FIELDS",1,f)"#);
+        format!(r#"EVAL 'for _,f in ipairs({{"1","2","m1","m2"}}) do {call} end' 1 {}"#, self.name(busy))
+    }
+
     /// The commands that create the key anew. A script keeps them short, however many elements it adds.
     pub(super) fn fill(self, busy: BusySlots, may_be_large: bool, dice: &mut Dice<'_>) -> Vec<String> {
         let (count, width) = match may_be_large && dice.one_in(4) {

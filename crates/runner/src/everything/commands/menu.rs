@@ -21,7 +21,7 @@ const LEFT_OUT: [&str; 4] = [
 
 /// Commands, some with an option, by which unchanged servers damage their data (`docs/bugs-found.md`). No event tells
 /// such damage from a new bug, so it could not be named as a known weakness.
-const DAMAGING: [&str; 2] = ["BITFIELD FAIL", "MSETEX"];
+const DAMAGING: [&str; 4] = ["BITFIELD FAIL", "MSETEX", "MINID ~ ACKED", "MINID ~ DELREF"];
 
 /// The commands that delete stream entries, and those that make them pending. An AOF without an RDB preamble loses a
 /// pending entry that was deleted (`dropped-pending`), so a scenario that reloads such a file leaves out one of the lists.
@@ -75,6 +75,8 @@ pub(super) struct Menu<'a> {
     pub(super) avoids_randomkey: bool,
     /// Whether active expiry is switched off, so that expired keys and fields stay.
     pub(super) keeps_expired: bool,
+    /// Whether the fields of hashes get TTLs when the keys are filled, and in place of a key's short TTL.
+    pub(super) expires_fields: bool,
     /// Further commands, some with an option, that are replaced by PING in this scenario.
     pub(super) avoided: &'static [&'static str],
     /// The release of the servers.
@@ -93,7 +95,9 @@ impl<'a> Menu<'a> {
         let shutdown = table.0.iter().find(|command| command.name == "shutdown");
         let flushes_async =
             matches!(release, Release::Redis74 | Release::Redis80 | Release::Redis86 | Release::Redis88);
+        let has_field_ttls = table.0.iter().any(|command| command.name == "hpexpire");
         let mut menu = Menu {
+            expires_fields: has_field_ttls && kinds.contains(&Kind::Hash) && !dice.one_in(3),
             kinds,
             shutdown,
             flushes_async,
@@ -161,9 +165,9 @@ impl<'a> Menu<'a> {
     }
 
     /// Whether this command gets only one field. No event tells the damage of `expired-field` from a new bug. Active
-    /// expiry soon repairs it, so the runs that have it still test several fields.
+    /// expiry soon repairs it, so the runs that have it and few expired fields still test several fields.
     pub(super) fn needs_single_field(&self, command: &Syntax) -> bool {
-        self.keeps_expired
+        (self.keeps_expired || self.expires_fields)
             && Releases::since(Release::Valkey90).contains(self.release)
             && command.is_in(PROPAGATING_EXPIRED_FIELDS)
     }

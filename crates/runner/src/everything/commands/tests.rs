@@ -264,6 +264,20 @@ fn pfmerge_is_drawn_only_with_a_source() {
 }
 
 #[test]
+fn a_stream_is_not_trimmed_approximately_by_id_if_single_entries_would_go() {
+    for (line, expected) in [
+        ("XTRIM s MINID ~ 4 ACKED", true),
+        ("XADD s DELREF MINID ~ 4 * a 1", true),
+        ("XTRIM s MINID ~ 4 KEEPREF", false),
+        ("XTRIM s MINID = 4 ACKED", false),
+        ("XTRIM s MAXLEN ~ 4 DELREF", false),
+    ] {
+        let words = Vec::from_iter(line.split(' ').map(str::to_owned));
+        assert_eq!(menu::is_known_to_damage(&words, Release::Redis88), expected, "{line}");
+    }
+}
+
+#[test]
 fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
     for (line, expected) in [
         ("ZREMRANGEBYLEX a (m3 +", true),
@@ -351,6 +365,22 @@ fn hdel_gets_a_single_field_only_on_valkey_9_without_active_expiry() {
     assert!(!has_several(Release::Valkey91, true));
     assert!(has_several(Release::Valkey91, false));
     assert!(has_several(Release::Redis88, true));
+}
+
+#[test]
+fn fields_get_ttls_only_if_the_server_has_them_and_then_valkey_9_deletes_one_at_a_time() {
+    let plans = |name: &str| {
+        let fields =
+            || vec![parameter("name key type key", ""), parameter("name field type string", "multiple")];
+        let rows = vec![("hdel", "hash", "write", fields()), (name, "hash", "write", fields())];
+        let table = table_of([rows, vec![("ping", "connection", "", Vec::new())]].concat());
+        let sent = (1..=60).map(|seed| lines(&drawn_from(&table, Release::Valkey91, seed)));
+        Vec::from_iter(sent.filter(|sent| sent.iter().any(|line| line.contains(r#"call("HPEXPIRE""#))))
+    };
+    assert!(plans("hget").is_empty());
+    let sent = plans("hpexpire").concat();
+    let words = sent.iter().filter(|line| line.starts_with("HDEL ")).map(|line| line.split(' ').count());
+    assert_eq!(words.max(), Some(3));
 }
 
 #[test]

@@ -188,11 +188,14 @@ impl<'a, 'd> Traffic<'a, 'd> {
         self.send(when, &self.owner(slot), "setup", lines);
     }
 
-    /// Gives a key a short TTL, and uses it when that has just run out, before the server's cron can notice.
+    /// Gives a key or its fields a short TTL, and uses it when that has just run out, before the server's cron can notice.
     fn meet_expired_key(&mut self, when: &When, node: &str, name: &str) {
         let (key, ttl_ms) = (self.writer.focus, self.writer.dice.on_log_scale(1, 1000));
         let mut lines = if self.writer.dice.one_in(2) { self.fill(key) } else { Vec::new() };
-        lines.push(format!("PEXPIRE {} {ttl_ms}", key.name(self.setup.busy)));
+        lines.push(match self.picks_fields_of(key) {
+            true => key.expire_fields(self.setup.busy, ttl_ms),
+            false => format!("PEXPIRE {} {ttl_ms}", key.name(self.setup.busy)),
+        });
         self.send(when, &self.owner(key.slot), name, lines);
         let lines = self.writer.work();
         self.send(&later(when, ttl_ms + 2), node, name, lines);
@@ -204,7 +207,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
         let (now_ms, digest) = (self.writer.now_ms, "DEBUG DIGEST".to_owned());
         let shard = self.owner(0);
         for node in [shard.clone(), format!("replicas-of:{shard}")] {
-            let lines = vec![digest.clone(), "INFO clients persistence".to_owned()];
+            let info = "INFO clients persistence stats replication commandstats errorstats keyspace";
+            let lines = vec![digest.clone(), info.to_owned(), "CLUSTER INFO".to_owned()];
             self.send(&When::At(ms(now_ms)), &node, "check", lines);
         }
         if oracle == Oracle::Reload {
@@ -254,7 +258,16 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     fn fill(&mut self, key: Key) -> Vec<String> {
-        key.fill(self.setup.busy, self.has_large_keys, self.writer.dice)
+        let mut lines = key.fill(self.setup.busy, self.has_large_keys, self.writer.dice);
+        if self.picks_fields_of(key) {
+            lines.push(key.expire_fields(self.setup.busy, self.writer.dice.on_log_scale(50, 60_000)));
+        }
+        lines
+    }
+
+    /// Whether the next TTL is for some fields of this key.
+    fn picks_fields_of(&mut self, key: Key) -> bool {
+        self.writer.menu.expires_fields && key.kind == Kind::Hash && !self.writer.dice.one_in(3)
     }
 
     fn delay(&mut self) -> Span {
