@@ -98,7 +98,9 @@ pub(crate) fn run(
         Err(Stop::Adapter(error)) => error.last_words.clone(),
         _ => process.take_error_lines(),
     };
-    error_lines.iter().for_each(|line| log.tell(format!("  stderr: {line}")));
+    // The tasks of an earlier test's client can print their errors much later, for example when they are collected.
+    let source = if is_reused { "stderr, perhaps of an earlier test" } else { "stderr" };
+    error_lines.iter().for_each(|line| log.tell(format!("  {source}: {line}")));
     match ending {
         Ok(()) | Err(Stop::GivenUp) => {}
         Err(Stop::Interrupted) => return Ok(None),
@@ -191,9 +193,10 @@ impl Trial<'_> {
         match self.trouble_at_start()? {
             None => self.session.log.end_step(),
             Some(trouble) if steps.is_some() || self.test.is_baseline() || self.session.has_met_fault => {
-                self.session
-                    .log
-                    .find(Finding::failure(self.main_check(), format!("at its start, {trouble}")));
+                self.session.log.find(Finding::failure(
+                    self.main_check(),
+                    format!("the client never gets to work: {trouble}"),
+                ));
                 return Err(Stop::GivenUp);
             }
             Some(trouble) => return Err(Stop::Obstacle(format!("before any fault, {trouble}"))),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use rcsim_gateway::NodeActivity;
+use rcsim_protocol::key_slot;
 use serde_json::json;
 
 use super::data::{LARGE_INTEGERS, TAGS, UNUSUAL_KEYS};
@@ -23,6 +24,8 @@ const CALM_ROUNDS: usize = 4;
 const CALM_OVERHEAD: u64 = 3;
 /// Enough to notice a client that chooses the node at random.
 const READS_PER_KEY: u64 = 8;
+
+const NO_REPLICA_READS: &str = "the client sends no read to a replica; if it cannot, remove `replica-reads` from the adapter's workloads";
 
 /// What came of reading a key several times. The first redirect may teach the client where the slot is.
 enum Reads {
@@ -179,7 +182,7 @@ impl Trial<'_> {
                 self.session.log.find(Finding::failure(Check::RightReplies, text));
             }
             Workload::ReplicaReads if self.test.is_baseline() && reads_of_replicas == 0 => {
-                return Err(Stop::Obstacle("the client sends no read to a replica".to_owned()));
+                return Err(Stop::Obstacle(NO_REPLICA_READS.to_owned()));
             }
             _ => {}
         }
@@ -233,7 +236,9 @@ fn judge_unusual_key(key: &str, reads: &Reads) -> Option<Finding> {
     let (text, is_failure) = match reads {
         Reads::Answered { redirects: 0 | 1 } => return None,
         Reads::Answered { redirects } => {
-            let cause = format!("{READS_PER_KEY} reads of the key \"{key}\" cause {redirects} MOVED");
+            let slot = key_slot(key.as_bytes());
+            let cause =
+                format!("{READS_PER_KEY} reads of the key \"{key}\" in slot {slot} cause {redirects} MOVED");
             (format!("{cause}, unlike those of a plain key"), true)
         }
         // A library may refuse a key.

@@ -6,9 +6,11 @@ use crate::adapter::{shortened, text};
 use crate::{Check, Finding};
 
 /// The exceptions with which Python, JavaScript, Ruby, Java and .NET report a mistake in the code.
-const MISTAKES: [&str; 15] = [
+const MISTAKES: [&str; 17] = [
+    "AssertionError",
     "AttributeError",
     "IndexError",
+    "InvalidStateError",
     "KeyError",
     "NameError",
     "NoMethodError",
@@ -66,6 +68,8 @@ mod tests {
         for error in [
             "AttributeError: 'NoneType' object has no attribute 'host'",
             "KeyError('127.0.0.1:7000')",
+            "AssertionError: ",
+            "asyncio.InvalidStateError: invalid state",
             "java.lang.NullPointerException",
             "RuntimeError: dictionary changed size during iteration",
         ] {
