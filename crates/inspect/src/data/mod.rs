@@ -188,6 +188,7 @@ impl DataInspector {
         match &mut self.startup {
             Some(startup) => startup.read_log(line.text),
             None => {
+                self.state.snapshots.read_log(line.text);
                 self.master_link.read_log(line.text);
                 self.replicas.read_log(line.text);
                 self.saving.read_log(line.text, cx);

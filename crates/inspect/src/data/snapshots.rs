@@ -19,7 +19,8 @@ pub(super) type Obstacle = &'static str;
 const NO_SNAPSHOT: Obstacle = "the server cannot write a snapshot for rcsim";
 const UNREADABLE: Obstacle = "the server's snapshot has a format or a data type that rcsim cannot read";
 
-/// The counters of which at least one changes with the keys, unless the server loads a data set or saves in FLUSHALL.
+/// The counters of which at least one changes with the keys, unless the server loads a data set, saves in FLUSHALL
+/// or begins to trim slots.
 type Counters = (KeyTotals, WriteCount, RemovalCounts);
 
 /// The keys in a snapshot.
@@ -79,6 +80,16 @@ impl Snapshots {
     /// Notes that the keys may have changed without a change of the counters.
     pub(super) fn distrust_counters(&mut self) {
         self.previous = None;
+    }
+
+    /// Redis may trim slots key by key, but leaves all their keys out of snapshots from the start (DV-130). No counter
+    /// shows that start, or that a cancellation has brought the keys back.
+    pub(super) fn read_log(&mut self, text: &str) {
+        if text.starts_with("Active trim scheduled") || text.starts_with("Cancelling all active trim") {
+            // An earlier output of this run may already have reused the previous snapshot.
+            self.current.take();
+            self.distrust_counters();
+        }
     }
 
     fn take(&self, process: &dyn BinaryProcess) -> Result<Snapshot, Obstacle> {

@@ -72,6 +72,21 @@ fn a_snapshot_is_not_kept_if_a_save_has_set_the_number_of_changes_back() {
 }
 
 #[test]
+fn a_snapshot_is_not_kept_when_a_trim_hides_keys_that_still_count_dv_130() {
+    let mut bench = master_with_keys(&[]);
+    let has_key = |bench: &Bench| bench.data.stored_value(&bench.process, b"a").is_some();
+    assert!(has_key(&bench));
+    let empty = FakeProcess::default().rdb();
+    bench.run_with(
+        |process| process.snapshot = Some(empty),
+        &[log("Active trim scheduled for slots: 0-16383")],
+    );
+    assert!(!has_key(&bench));
+    bench.run_with(|process| process.snapshot = None, &[log("Cancelling all active trim jobs")]);
+    assert!(has_key(&bench));
+}
+
+#[test]
 fn an_unreadable_snapshot_is_a_blind_spot_and_no_empty_data_set() {
     let mut bench = master_with_keys(&[]);
     bench.process.snapshot = Some(b"REDIS0099\x63\x01a".to_vec());
