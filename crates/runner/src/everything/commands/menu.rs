@@ -164,6 +164,14 @@ impl<'a> Menu<'a> {
         (!self.drastic.is_empty()).then(|| dice.pick(&self.drastic))
     }
 
+    /// Whether these words remove the TTL of fields in a run of Redis that has many. A replica that gets them after that
+    /// TTL has ended keeps it (`late-persist`), and no event tells that from a new bug.
+    pub(super) fn may_persist_late(&self, words: &[String]) -> bool {
+        self.expires_fields
+            && !Releases::VALKEY.contains(self.release)
+            && is_among(words, &["HPERSIST", "HGETEX PERSIST"])
+    }
+
     /// Whether this command gets only one field. No event tells the damage of `expired-field` from a new bug. Active
     /// expiry soon repairs it, so the runs that have it and few expired fields still test several fields.
     pub(super) fn needs_single_field(&self, command: &Syntax) -> bool {

@@ -384,6 +384,20 @@ fn fields_get_ttls_only_if_the_server_has_them_and_then_valkey_9_deletes_one_at_
 }
 
 #[test]
+fn hpersist_is_left_out_only_on_redis_in_runs_with_many_field_ttls() {
+    let rows = ["hpersist", "hpexpire"].map(|name| (name, "hash", "write", Vec::new()));
+    let table = table_of([rows.to_vec(), vec![("ping", "connection", "", Vec::new())]].concat());
+    let persists = |release: Release, has_ttls: bool| {
+        (1..=60).map(|seed| lines(&drawn_from(&table, release, seed))).any(|sent| {
+            sent.iter().any(|line| line.contains(r#"call("HPEXPIRE""#)) == has_ttls
+                && sent.iter().any(|line| line == "HPERSIST")
+        })
+    };
+    assert!(!persists(Release::Redis88, true));
+    assert!(persists(Release::Redis88, false) && persists(Release::Valkey91, true));
+}
+
+#[test]
 fn a_reply_without_commands_is_no_table() {
     assert!(CommandTable::read(&Reply::err("unknown subcommand"), &Reply::Null).is_none());
 }

@@ -1,0 +1,36 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # The variables are shared with set-up.sh.
+# Cases in which a command has another effect on a replica. They need no cluster mode.
+
+options=(--cluster-enabled no)
+for node in 1 2; do start "$node"; done
+cli 2 REPLICAOF 127.0.0.1 7001 >/dev/null
+wait_until is_synced 2
+
+case $bug in
+  late-persist)
+    cli 1 HSET h a 1 b 2 >/dev/null
+    cli 1 HEXPIRE h 2 FIELDS 1 a >/dev/null
+    wait_until has_info 2 db0:keys=1
+    kill -STOP "${pids[2]}"
+    [ "$(cli 1 HPERSIST h FIELDS 1 a)" = 1 ]
+    cli 1 SET last 1 >/dev/null
+    sleep 3
+    kill -CONT "${pids[2]}"
+    wait_until has_info 2 db0:keys=2
+    for node in 1 2; do echo "the field on node $node: $(cli "$node" HGET h a)"; done
+    if [ "$(cli 1 HGET h a)" != "$(cli 2 HGET h a)" ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+  approximate-trim)
+    for key in ACKED DELREF; do
+      for id in 1 2 3 4 5; do cli 1 XADD "$key" "$id" f v >/dev/null; done
+      cli 1 XTRIM "$key" MINID '~' 4 "$key" >/dev/null
+    done
+    cli 1 SET last 1 >/dev/null
+    wait_until has_info 2 db0:keys=3
+    lengths() { echo "$(cli "$1" XLEN ACKED) $(cli "$1" XLEN DELREF)"; }
+    for node in 1 2; do echo "entries on node $node after ACKED and DELREF: $(lengths "$node")"; done
+    if [ "$(lengths 1)" != "$(lengths 2)" ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
+esac
