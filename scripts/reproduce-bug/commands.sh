@@ -21,6 +21,19 @@ case $bug in
     if [ "$(cli 1 HGET h a)" != "$(cli 2 HGET h a)" ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  copied-field)
+    cli 1 DEBUG SET-ACTIVE-EXPIRE 0 >/dev/null
+    cli 1 HSET h a 1 b 2 >/dev/null
+    cli 1 HPEXPIRE h 500 FIELDS 1 a >/dev/null
+    sleep 1
+    cli 1 COPY h copy >/dev/null
+    cli 1 DEBUG SET-ACTIVE-EXPIRE 1 >/dev/null
+    sleep 2
+    wait_until has_info 2 db0:keys=2
+    for node in 1 2; do echo "the length of the copy on node $node: $(cli "$node" HLEN copy)"; done
+    if [ "$(cli 1 HLEN copy)" != "$(cli 2 HLEN copy)" ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   approximate-trim)
     for key in ACKED DELREF; do
       for id in 1 2 3 4 5; do cli 1 XADD "$key" "$id" f v >/dev/null; done

@@ -1,5 +1,6 @@
 //! Episodes in which the servers move the busy slots by themselves (DV-24).
 
+use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Change, Version};
 use rcsim_scenario::Action;
 
@@ -54,7 +55,9 @@ impl AtomicMove {
             0 | 1 => format!("{first} {last}"),
             _ => format!("{first} {first} {last} {last}"),
         };
-        if script.setup.has_binaries() && script.roles.busy_shards[self.first] == 0 && script.dice.one_in(3) {
+        // A long request corrupts the heap of Valkey 9.0.3 (valkey-io/valkey#3283), which then crashes anywhere.
+        let takes_many = script.setup.has_binaries() && script.setup.release() != Release::Valkey90;
+        if takes_many && script.roles.busy_shards[self.first] == 0 && script.dice.one_in(3) {
             // Requests mostly take different slots, because an earlier one may have moved its own.
             let (count, skipped) =
                 (script.dice.on_log_scale(1, 60), 120 * (script.entry_count() as u64 % 20));
@@ -148,8 +151,6 @@ pub(super) fn disturbed(script: &mut Script<'_, '_>) {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_protocol::settings::Release;
-
     use super::*;
     use crate::everything::tests::{commands, repeated};
     use crate::everything::themes::ATOMIC_THEMES;
@@ -182,6 +183,6 @@ mod tests {
             plans.iter().flat_map(commands).map(|(_, line)| line.split(' ').count()).max()
         };
         assert!(most_words(Some(Release::Valkey91)) > Some(80));
-        assert!(most_words(None) < Some(10));
+        assert!(most_words(None) < Some(10) && most_words(Some(Release::Valkey90)) < Some(10));
     }
 }

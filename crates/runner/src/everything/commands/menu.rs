@@ -164,12 +164,12 @@ impl<'a> Menu<'a> {
         (!self.drastic.is_empty()).then(|| dice.pick(&self.drastic))
     }
 
-    /// Whether these words remove the TTL of fields in a run of Redis that has many. A replica that gets them after that
-    /// TTL has ended keeps it (`late-persist`), and no event tells that from a new bug.
-    pub(super) fn may_persist_late(&self, words: &[String]) -> bool {
+    /// Whether the run has many field TTLs, and a replica applies these words differently once one has ended
+    /// (`copied-field`, `late-persist`). No event tells that from a new bug.
+    pub(super) fn mishandles_expired_field(&self, words: &[String]) -> bool {
+        let is_valkey = Releases::VALKEY.contains(self.release);
         self.expires_fields
-            && !Releases::VALKEY.contains(self.release)
-            && is_among(words, &["HPERSIST", "HGETEX PERSIST"])
+            && is_among(words, if is_valkey { &["COPY"] } else { &["HPERSIST", "HGETEX PERSIST"] })
     }
 
     /// Whether this command gets only one field. No event tells the damage of `expired-field` from a new bug. Active

@@ -384,17 +384,18 @@ fn fields_get_ttls_only_if_the_server_has_them_and_then_valkey_9_deletes_one_at_
 }
 
 #[test]
-fn hpersist_is_left_out_only_on_redis_in_runs_with_many_field_ttls() {
-    let rows = ["hpersist", "hpexpire"].map(|name| (name, "hash", "write", Vec::new()));
+fn with_many_field_ttls_redis_gets_no_hpersist_and_valkey_no_copy() {
+    let rows = ["hpersist", "hpexpire", "copy"].map(|name| (name, "hash", "write", Vec::new()));
     let table = table_of([rows.to_vec(), vec![("ping", "connection", "", Vec::new())]].concat());
-    let persists = |release: Release, has_ttls: bool| {
-        (1..=60).map(|seed| lines(&drawn_from(&table, release, seed))).any(|sent| {
-            sent.iter().any(|line| line.contains(r#"call("HPEXPIRE""#)) == has_ttls
-                && sent.iter().any(|line| line == "HPERSIST")
-        })
-    };
-    assert!(!persists(Release::Redis88, true));
-    assert!(persists(Release::Redis88, false) && persists(Release::Valkey91, true));
+    for (release, expected) in [(Release::Redis88, [false, true]), (Release::Valkey91, [true, false])] {
+        let (with_ttls, others): (Vec<_>, Vec<_>) = (1..=60)
+            .map(|seed| lines(&drawn_from(&table, release, seed)))
+            .partition(|sent| sent.iter().any(|line| line.contains(r#"call("HPEXPIRE""#)));
+        let sends = |plans: &[Vec<String>]| {
+            ["HPERSIST", "COPY"].map(|name| plans.iter().flatten().any(|it| it == name))
+        };
+        assert_eq!([sends(&with_ttls), sends(&others)], [expected, [true, true]]);
+    }
 }
 
 #[test]

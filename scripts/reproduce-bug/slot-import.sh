@@ -1,0 +1,24 @@
+# shellcheck shell=bash disable=SC2034,SC2154 # The variables are shared with set-up.sh.
+# Cases in which a replica syncs with a master that is importing a slot.
+
+is_importing() { [[ $(cli "$1" CLUSTER GETSLOTMIGRATIONS) == *IMPORT* ]]; }
+
+case $bug in
+  swapped-import)
+    options=(--repl-diskless-load swapdb)
+    for node in 1 2 3; do start "$node"; done
+    cli 1 CLUSTER ADDSLOTSRANGE 0 16382 >/dev/null
+    cli 2 CLUSTER ADDSLOTS 16383 >/dev/null
+    for node in 2 3; do cli 1 CLUSTER MEET 127.0.0.1 "700$node" >/dev/null; done
+    wait_until attach 3 1
+    wait_until has_replica 1
+    cli 1 SET bar 1 >/dev/null
+    wait_until has_info 3 db0:keys=1
+    cli 1 DEBUG SLOTMIGRATION PREVENT-PAUSE 1 >/dev/null # Stands in for a large slot.
+    wait_until migrate_bar 2
+    wait_until is_importing 2
+    wait_until attach 3 2
+    sleep 5
+    judge 3 'ASSERTION FAILED' 1
+    ;;
+esac
