@@ -55,7 +55,7 @@ impl AtomicMove {
             0 | 1 => format!("{first} {last}"),
             _ => format!("{first} {first} {last} {last}"),
         };
-        // A long request corrupts the heap of Valkey 9.0.3 (valkey-io/valkey#3283), which then crashes anywhere.
+        // Valkey 9.0.3 can crash long after such a request, probably from a corrupt heap (valkey-io/valkey#3283).
         let takes_many = script.setup.has_binaries() && script.setup.release() != Release::Valkey90;
         if takes_many && script.roles.busy_shards[self.first] == 0 && script.dice.one_in(3) {
             // Requests mostly take different slots, because an earlier one may have moved its own.
