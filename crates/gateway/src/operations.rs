@@ -12,6 +12,8 @@ use crate::order::Goal;
 
 /// The terminal on which these operations run, one after the other.
 const TERMINAL: &str = "operator";
+/// An empty argument in the order `send`.
+pub(crate) const EMPTY_WORD: &str = "''";
 /// A replica gives up a manual failover after 5 s (MF-2).
 const FAILOVER_LIMIT: Span = Span::from_secs(6);
 
@@ -22,6 +24,8 @@ impl Gateway {
         Some(match (words.first()?.to_ascii_lowercase().as_str(), &words[1..]) {
             ("failover", [node, mode @ ..]) if mode.len() <= 1 => self.fail_over(node, mode.first().copied()),
             ("failover", _) => usage("failover <node> [force|takeover]"),
+            ("send", [nodes, words @ ..]) if !words.is_empty() => self.send_as_operator(nodes, words),
+            ("send", _) => usage("send <node>[,<node>…] <command>"),
             ("reshard", [from, to, count]) => self.reshard(from, to, count),
             ("reshard", _) => usage("reshard <from node> <to node> <number of slots>"),
             ("move-slot", [slot, to]) => self.move_slot(slot, to, false),
@@ -66,11 +70,31 @@ impl Gateway {
         }
         self.timed_orders.note_fault(&self.simulation);
         let words = ["CLUSTER", "FAILOVER"].into_iter().chain(mode);
+        // A node's console works in any partition, but has no password.
+        let replica = self.endpoint(&node)?;
+        if !replica.password.is_empty() {
+            let job = Job::FailOver { replica, words: words.map(str::to_owned).collect() };
+            return Ok(Started::until_end_of(self.start_job(&format!("failover {node}"), job), 0));
+        }
         match self.simulation.command(&node, words).map_err(|error| error.to_string())? {
             Some(Reply::Error(why)) => Err(format!("{node} refuses the failover: {why}")),
             Some(_) => Ok(Started::until(Goal::Event(EventKind::Promoted.name()), FAILOVER_LIMIT)),
             None => Err(format!("{node} does not answer")),
         }
+    }
+
+    /// Sends a command to those of the targets that run, each with its password.
+    fn send_as_operator(&mut self, targets: &str, words: &[&str]) -> Result<Started, String> {
+        let mut places = self.places_of(&targets.split(',').collect::<Vec<_>>())?;
+        places.retain(|place| self.simulation.look().process(*place) == Process::Running);
+        if places.is_empty() {
+            return Err(format!("{targets} selects no running node"));
+        }
+        let nodes = places.into_iter().map(|place| self.endpoint_of(place)).collect::<Result<_, _>>()?;
+        // The story shows the title, and an argument may be a password.
+        let title = format!("send {targets} {}", words[0]);
+        let words = words.iter().map(|word| if *word == EMPTY_WORD { "" } else { word }.to_owned()).collect();
+        Ok(Started::until_end_of(self.start_job(&title, Job::Send { nodes, words }), 0))
     }
 
     fn reshard(&mut self, from: &str, to: &str, count: &str) -> Result<Started, String> {

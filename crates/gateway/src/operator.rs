@@ -26,6 +26,10 @@ pub(crate) struct Endpoint {
 /// Something for the operator to do.
 #[derive(Clone, Debug)]
 pub(crate) enum Job {
+    /// Sends a command to each node in turn, until one refuses it.
+    Send { nodes: Vec<Endpoint>, words: Vec<String> },
+    /// Sends CLUSTER FAILOVER in these words to a replica, and waits until it is a master.
+    FailOver { replica: Endpoint, words: Vec<String> },
     /// Moves a slot with its keys, or stops after half of them.
     MoveSlot { slot: Slot, from: Endpoint, to: Endpoint, stops_halfway: bool },
     /// Introduces empty nodes to the `members` and to each other. Each comes with the name of its master, if any.
@@ -47,6 +51,20 @@ impl Job {
 
     async fn run(self, shell: &Shell) -> Result<(), String> {
         match self {
+            Job::Send { nodes, words } => {
+                for mut node in Session::open_all(shell, nodes).await? {
+                    node.send(Command::new(&words)).await?;
+                }
+                Ok(())
+            }
+            Job::FailOver { replica, words } => {
+                let (mut node, mut wait) = (Session::open(shell, replica).await?, Wait::new(shell));
+                node.send(Command::new(&words)).await?;
+                while !node.text(&["INFO", "replication"]).await?.contains("role:master") {
+                    wait.pause(&format!("{} has not been promoted", node.node.name)).await?;
+                }
+                Ok(())
+            }
             Job::MoveSlot { slot, from, to, stops_halfway } => {
                 let (mut source, mut target) =
                     (Session::open(shell, from).await?, Session::open(shell, to).await?);

@@ -14,6 +14,7 @@ const HELP: &[&str] = &[
     "cut from <node> to <node>: drops the packets in this direction only; heal ends the cut.",
     "reboot <node> …: stops the nodes that are running, then starts all given nodes.",
     "failover <node> [force|takeover]: promotes this replica, or a replica of this master.",
+    "send <node>[,<node>…] <command>: sends a command to these nodes, with their password.",
     "reshard <from> <to> <number of slots>, move-slot <slot> <to>: move slots with their keys.",
     "move-slot <slot> <to> half: stops when half of the keys have moved; without half it finishes the move.",
     "add-node [replica-of <node>], add-shard: add an empty master, a replica, or both, and return the new name.",

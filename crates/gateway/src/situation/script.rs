@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::{Service, Step, Symptom};
 use crate::Gateway;
+use crate::operations::EMPTY_WORD;
 
 /// The slots that a new shard gets, so that it stays a master when the key's slot moves on.
 const SLOTS_OF_NEW_SHARD: u16 = 5;
@@ -174,6 +175,12 @@ impl Script {
     /// Sends a command to these nodes, which are separated by blanks.
     pub(super) fn command(&self, nodes: &str, argv: &[&str]) -> String {
         let nodes: Vec<&str> = nodes.split(' ').collect();
+        // A `command` entry would get NOAUTH, and the step would do nothing.
+        if !self.settings.requirepass.is_empty() {
+            let words: Vec<&str> =
+                argv.iter().map(|it| if it.is_empty() { EMPTY_WORD } else { it }).collect();
+            return format!("send {} {}", nodes.join(","), words.join(" "));
+        }
         json!({ "command": { "node": nodes, "argv": argv } }).to_string()
     }
 

@@ -43,6 +43,27 @@ fn all_situations_can_follow_each_other_and_lose_no_data() {
 }
 
 #[test]
+fn failovers_and_commands_take_effect_in_a_cluster_with_a_password_which_stays_secret() {
+    let mut scenario = default_cluster();
+    scenario
+        .cluster
+        .settings
+        .extend(["requirepass", "masterauth"].map(|it| (it.to_owned(), "sesame".to_owned())));
+    let mut gateway = gateway(&scenario);
+    gateway.order("until replicas-attached").expect("it has replicas");
+    let steps = gateway.steps(Situation::named("node-reset").expect("a situation"), "b").expect("it applies");
+    for order in &steps[0].orders {
+        gateway.order(order).unwrap_or_else(|why| panic!("{why}"));
+    }
+    let nodes = gateway.simulation().nodes();
+    let (reset, promoted) = (&nodes[0], &nodes[3]);
+    assert!(reset.role == "master" && reset.slots.is_empty() && !promoted.slots.is_empty(), "{nodes:?}");
+    assert!(!format!("{steps:?} {:?}", gateway.story()).contains("sesame"));
+    let refusal = gateway.order("send n2,n3 CONFIG SET maxclients ''").expect_err("it needs a number");
+    assert!(refusal.to_string().contains("n2 replies: ERR"), "{refusal}");
+}
+
+#[test]
 fn a_cluster_without_replicas_has_no_failover() {
     let mut scenario = default_cluster();
     scenario.cluster.replicas = 0;
