@@ -46,10 +46,11 @@ pub(crate) fn test_client(
     let expected = arguments.write_expected.as_deref().map(Destination::open_new).transpose()?;
     let (results, servers) = match &arguments.server {
         None => {
-            let open =
-                |first, pace| Gateway::open_at(&scenario, seed, first, pace).map_err(|it| it.to_string());
+            let open = |scenario: &Scenario, first, pace| {
+                Gateway::open_at(scenario, seed, first, pace).map_err(|it| it.to_string())
+            };
             (
-                run(arguments, &open, terminal)?,
+                run(arguments, &scenario, &open, terminal)?,
                 format!("rcsim's model of {}", scenario.cluster.version.name()),
             )
         }
@@ -104,12 +105,15 @@ fn run_with_binary(
     let start = Arc::new(move |scenario: &Scenario, seed| {
         Simulation::from_scenario_with(scenario, seed, &all).map_err(|error| error.to_string())
     });
-    let open = |first, pace| Gateway::open_with(scenario, seed, first, pace, start.clone());
-    Ok((run(arguments, &open, terminal)?, format!("the binary of {} {}", identity.product, identity.release)))
+    let open =
+        |scenario: &Scenario, first, pace| Gateway::open_with(scenario, seed, first, pace, start.clone());
+    let results = run(arguments, scenario, &open, terminal)?;
+    Ok((results, format!("the binary of {} {}", identity.product, identity.release)))
 }
 
 fn run(
     arguments: &TestClientArguments,
+    scenario: &Scenario,
     open: OpenCluster<'_>,
     terminal: &Terminal,
 ) -> Result<Results, CommandError> {
@@ -122,7 +126,7 @@ fn run(
     let expected = arguments.expect.as_deref().map(expected_failures).transpose()?.unwrap_or_default();
     // What is wrong with the cluster would be in the way of every test.
     let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
-    open(any_port, Pace::times(1)).map_err(|error| CommandError::from_lines(&error))?;
+    open(scenario, any_port, Pace::times(1)).map_err(|error| CommandError::from_lines(&error))?;
     raise_file_limit();
     let spinner = Spinner::new("the adapter starts", terminal);
     let progress = |done: usize, all: usize| spinner.update(format!("{done} of {all} tests"));
@@ -130,16 +134,16 @@ fn run(
     let jobs =
         arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
     let (command, stop) = (&arguments.command, interrupt::flag());
-    Suite { command, open, selection, expected, limit, jobs, stop, progress: &progress }.run().map_err(
-        |error| {
+    Suite { command, scenario, open, selection, expected, limit, jobs, stop, progress: &progress }
+        .run()
+        .map_err(|error| {
             let last_words =
                 if let SuiteError::Adapter(error) = &error { error.last_words.clone() } else { Vec::new() };
             CommandError::Detailed(
                 error.to_string(),
                 last_words.iter().map(|line| format!("  {line}")).collect(),
             )
-        },
-    )
+        })
 }
 
 fn selection(arguments: &TestClientArguments) -> Selection {

@@ -30,14 +30,16 @@ const deliver = (channel, message) => write({ channel, message });
 
 /** @type {Record<string, (request: any) => unknown>} */
 const operations = {
-  connect({ seeds, timeout_ms, replicas }) {
-    const redisOptions = { connectTimeout: timeout_ms, commandTimeout: timeout_ms };
+  connect({ seeds, timeout_ms, replicas, password }) {
+    const redisOptions = { connectTimeout: timeout_ms, commandTimeout: timeout_ms, password };
     const common = { redisOptions, slotsRefreshTimeout: timeout_ms, scaleReads: replicas ? "slave" : "master" };
     create = (options) => new Cluster(seeds, { ...common, ...options }).on("error", console.error);
     client = create().on("message", deliver);
+    client.on("pmessage", (/** @type {string[]} */ ...words) => deliver(words[1], words[2]));
   },
   close: () => client.disconnect(),
   command: ({ args }) => call(client, args),
+  call: ({ args }) => client.call(...args),
   // A pipeline of ioredis goes to one node, so each hash tag gets its own.
   /** @param {{commands: string[][]}} request */
   async pipeline({ commands }) {
@@ -65,6 +67,9 @@ const operations = {
     return keys;
   },
   subscribe: async ({ channel }) => void (await client.subscribe(channel)),
+  psubscribe: async ({ channel }) => void (await client.psubscribe(channel)),
+  unsubscribe: async ({ channel }) => void (await client.unsubscribe(channel)),
+  sunsubscribe: async ({ channel }) => void (await client.sunsubscribe(channel)),
   async ssubscribe({ channel }) {
     // Only a new client can take this option. Subscriptions come before all other requests.
     if (!client.options.shardedSubscribers) {
@@ -76,10 +81,11 @@ const operations = {
 };
 
 const workloads = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"];
+workloads.push("raw-commands", "password", "pub-sub", "patterns", "unsubscribes");
 write({
   client: "ioredis",
   version,
-  workloads: [...workloads, "pub-sub", ...(hasShardedSubscribers ? ["sharded-pub-sub"] : [])],
+  workloads: [...workloads, ...(hasShardedSubscribers ? ["sharded-pub-sub", "sharded-unsubscribes"] : [])],
   options: "shardedSubscribers for SSUBSCRIBE",
   resends: true, // see autoResendUnfulfilledCommands and retryDelayOnFailover in its README
   advice: {

@@ -43,11 +43,11 @@ const define = (text) =>
 
 /** @type {Record<string, (request: any) => unknown>} */
 const operations = {
-  /** @param {{seeds: {host: string, port: number}[], timeout_ms: number, replicas: boolean}} request */
-  async connect({ seeds, timeout_ms, replicas }) {
+  /** @param {{seeds: {host: string, port: number}[], timeout_ms: number, replicas: boolean, password?: string}} request */
+  async connect({ seeds, timeout_ms, replicas, password }) {
     options = {
       rootNodes: seeds.map(({ host, port }) => ({ url: `redis://${host}:${port}` })),
-      defaults: { socket: { connectTimeout: timeout_ms } },
+      defaults: { socket: { connectTimeout: timeout_ms }, password },
       // Releases without rejectInFlight have no timeout for a command that has been sent.
       commandOptions: { timeout: timeout_ms, rejectInFlight: true },
       useReplicas: replicas,
@@ -60,6 +60,7 @@ const operations = {
       await (cluster.destroy ?? cluster.disconnect).call(cluster);
   },
   command: ({ args }) => call(client, args),
+  call: ({ key, args }) => client.sendCommand(key ?? undefined, false, args),
   // The library pipelines the commands of one tick.
   /** @param {{commands: string[][]}} request */
   pipeline: ({ commands }) =>
@@ -86,16 +87,20 @@ const operations = {
   },
   subscribe: async ({ channel }) => void (await client.subscribe(channel, deliver)),
   ssubscribe: async ({ channel }) => void (await client.sSubscribe(channel, deliver)),
+  psubscribe: async ({ channel }) => void (await client.pSubscribe(channel, deliver)),
+  unsubscribe: async ({ channel }) => void (await client.unsubscribe(channel)),
+  sunsubscribe: async ({ channel }) => void (await client.sUnsubscribe(channel)),
 };
 
 // Early releases have no pub/sub in a cluster. This client never connects.
 const hasPubSub = "sSubscribe" in createCluster({ rootNodes: [] });
 const workloads = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"];
+const pubSub = ["pub-sub", "sharded-pub-sub", "patterns", "unsubscribes", "sharded-unsubscribes"];
 const refresh = "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0)";
 write({
   client: "node-redis",
   version,
-  workloads: [...workloads, ...(hasPubSub ? ["pub-sub", "sharded-pub-sub"] : [])],
+  workloads: [...workloads, "raw-commands", "password", ...(hasPubSub ? pubSub : [])],
   options: "rejectInFlight",
   advice: {
     recovers: refresh,

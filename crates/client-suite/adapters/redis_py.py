@@ -4,20 +4,25 @@ Install: pip install redis
 Run:     rcsim test-client -- python redis_py.py
 """
 
+import contextlib
 import json
 import sys
 import threading
+import time
 from collections.abc import Callable
 from typing import Any
 
 import redis
 from redis import cluster
 
-HAS = {"scripts": "register_script", "transactions": "transaction"}
+HAS = {"scripts": "register_script", "transactions": "transaction", "watches": "transaction"}
 WORKLOADS = ["commands", "replica-reads", "pipelines", "blocking-reads", "pub-sub"]
 WORKLOADS += [workload for workload, method in HAS.items() if hasattr(cluster.RedisCluster, method)]
-WORKLOADS += ["sharded-pub-sub"] if hasattr(cluster.ClusterPubSub, "get_sharded_message") else []
+WORKLOADS += (
+    ["sharded-pub-sub", "sharded-unsubscribes"] if hasattr(cluster.ClusterPubSub, "get_sharded_message") else []
+)
 WORKLOADS += [] if redis.__version__.startswith("4.1.") else ["scans"]
+WORKLOADS += ["multi-key", "raw-commands", "password", "patterns", "unsubscribes"]
 ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
     "healthy-shards": "require_full_coverage=False",
@@ -32,6 +37,7 @@ class Session:
     def __init__(self, request: dict[str, Any]) -> None:
         timeout = request["timeout_ms"] / 1000
         options = {"socket_timeout": timeout, "socket_connect_timeout": timeout, "decode_responses": True}
+        options["password"] = request.get("password")
         if request["replicas"] and hasattr(cluster, "LoadBalancingStrategy"):
             options["load_balancing_strategy"] = cluster.LoadBalancingStrategy.ROUND_ROBIN_REPLICAS
         elif request["replicas"]:
@@ -52,6 +58,13 @@ class Session:
                 for args in request["commands"]:
                     call(pipeline, args)
                 return pipeline.execute(raise_on_error=False)
+        if op == "watch":
+            return self._watch(request)
+        if op == "call":
+            target = None if request["key"] else self.client.DEFAULT_NODE
+            return self.client.execute_command(*request["args"], target_nodes=target)
+        if op == "mget":
+            return self.client.mget_nonatomic(request["keys"])
         if op == "script":
             return self.client.register_script(request["script"])(keys=[request["key"]], args=[request["arg"]])
         if op == "blpop":
@@ -68,9 +81,22 @@ class Session:
             call(pubsub, [op, request["channel"]])
             if self.pubsub is None:
                 self.pubsub = pubsub
-                poll = pubsub.get_message if op == "subscribe" else pubsub.get_sharded_message
+                poll = pubsub.get_sharded_message if op == "ssubscribe" else pubsub.get_message
                 threading.Thread(target=self._listen, args=[poll], daemon=True).start()
         return None
+
+    def _watch(self, request: dict[str, Any]) -> Any:
+        value = None
+        with contextlib.suppress(redis.WatchError), self.client.pipeline(transaction=True) as pipeline:
+            pipeline.watch(request["key"])
+            value = pipeline.get(request["key"])
+            time.sleep(request["pause_ms"] / 1000)
+            if request["commands"]:
+                pipeline.multi()
+                for args in request["commands"]:
+                    call(pipeline, args)
+                return [value, pipeline.execute()]
+        return [value, None]
 
     def _listen(self, poll: Callable[[], Any]) -> None:
         pause = 0.2  # an application subscribes to all its channels first; some releases depend on that
@@ -82,7 +108,7 @@ class Session:
             except Exception as error:
                 print(repr(error), file=sys.stderr)
             pause = 0 if message else 0.02
-            if message and message["type"] in ("message", "smessage"):
+            if message and message["type"] in ("message", "smessage", "pmessage"):
                 write({"channel": message["channel"], "message": message["data"]})
 
 

@@ -13,8 +13,10 @@ import redis
 import redis.asyncio.cluster
 
 library: Any = redis.asyncio.cluster  # its signatures differ between releases
-NEEDS = {"pipelines": "pipeline", "transactions": "transaction", "pub-sub": "pubsub", "sharded-pub-sub": "pubsub"}
+NEEDS = {"pipelines": "pipeline", "transactions": "transaction"}
+NEEDS |= dict.fromkeys(["pub-sub", "sharded-pub-sub", "patterns", "unsubscribes", "sharded-unsubscribes"], "pubsub")
 WORKLOADS = ["commands", "replica-reads", "scripts", "blocking-reads", "scans"]
+WORKLOADS += ["multi-key", "raw-commands", "cancellations", "password"]
 WORKLOADS += [workload for workload, method in NEEDS.items() if hasattr(library.RedisCluster, method)]
 ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
@@ -33,8 +35,9 @@ class Adapter:
 
     async def answer(self, request: dict[str, Any]) -> None:
         """Performs a request, and writes its result or error."""
+        limit = request["cancel_ms"] / 1000 if "cancel_ms" in request else None
         try:
-            write({"id": request["id"], "result": await self._perform(request["op"], request)})
+            write({"id": request["id"], "result": await asyncio.wait_for(self._perform(request["op"], request), limit)})
         except Exception as error:
             write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
 
@@ -46,6 +49,11 @@ class Adapter:
             for args in request["commands"]:
                 call(pipeline, args)
             return await pipeline.execute(raise_on_error=False)
+        if op == "call":
+            target = None if request["key"] else self.client.DEFAULT_NODE
+            return await self.client.execute_command(*request["args"], target_nodes=target)
+        if op == "mget":
+            return await self.client.mget_nonatomic(request["keys"])
         if op == "script":
             return await self.client.register_script(request["script"])(keys=[request["key"]], args=[request["arg"]])
         if op == "blpop":
@@ -62,13 +70,14 @@ class Adapter:
         else:
             self.pubsub = self.pubsub or self.client.pubsub()
             await call(self.pubsub, [op, request["channel"]])
-            poll = self.pubsub.get_message if op == "subscribe" else self.pubsub.get_sharded_message
+            poll = self.pubsub.get_sharded_message if op == "ssubscribe" else self.pubsub.get_message
             self.listener = self.listener or asyncio.create_task(listen(poll))
         return None
 
     async def _connect(self, request: dict[str, Any]) -> None:
         timeout = request["timeout_ms"] / 1000
         options = {"socket_timeout": timeout, "socket_connect_timeout": timeout, "decode_responses": True}
+        options["password"] = request.get("password")
         if request["replicas"] and hasattr(library, "LoadBalancingStrategy"):
             options["load_balancing_strategy"] = library.LoadBalancingStrategy.ROUND_ROBIN_REPLICAS
         elif request["replicas"]:
@@ -86,7 +95,7 @@ async def listen(poll: Any) -> None:
             message = await poll(timeout=0.1)
         except Exception as error:
             print(repr(error), file=sys.stderr)
-        if message and message["type"] in ("message", "smessage"):
+        if message and message["type"] in ("message", "smessage", "pmessage"):
             write({"channel": message["channel"], "message": message["data"]})
         await asyncio.sleep(0 if message else 0.02)
 

@@ -15,6 +15,7 @@ from typing import Any
 glide: Any = importlib.import_module("glide")  # its names and signatures differ between releases
 WORKLOADS = ["commands", "replica-reads", "transactions", "scripts", "blocking-reads", "scans"]
 WORKLOADS += ["pub-sub", "sharded-pub-sub"] + (["pipelines"] if hasattr(glide, "ClusterBatch") else [])
+WORKLOADS += ["multi-key", "raw-commands", "cancellations", "password"]
 ADVICE = {
     "recovers": "periodic_checks=PeriodicChecksManualInterval(1)",
     "redirects": "BatchRetryStrategy(retry_server_error=True) for batches",
@@ -41,6 +42,10 @@ async def perform(op: str, request: dict[str, Any]) -> Any:
         for args in request["commands"]:
             call(batch, args)
         return await (clients[0].exec(batch, raise_on_error=False) if has_batches else clients[0].exec(batch))
+    if op == "call":
+        return await clients[0].custom_command(request["args"])
+    if op == "mget":
+        return await clients[0].mget(request["keys"])
     if op == "script":
         script = glide.Script(request["script"])
         return await clients[0].invoke_script(script, keys=[request["key"]], args=[request["arg"]])
@@ -56,6 +61,7 @@ async def perform(op: str, request: dict[str, Any]) -> Any:
         options["addresses"] = [glide.NodeAddress(seed["host"], seed["port"]) for seed in request["seeds"]]
         options["read_from"] = glide.ReadFrom.PREFER_REPLICA if request["replicas"] else glide.ReadFrom.PRIMARY
         options["request_timeout"] = request["timeout_ms"]
+        options["credentials"] = glide.ServerCredentials(request["password"]) if "password" in request else None
         if hasattr(glide, "AdvancedGlideClusterClientConfiguration"):
             options["advanced_config"] = glide.AdvancedGlideClusterClientConfiguration(request["timeout_ms"])
         await connect({})
@@ -88,8 +94,9 @@ def write(line: dict[str, Any]) -> None:
 
 async def answer(request: dict[str, Any]) -> None:
     """Performs a request, and writes its result or error."""
+    limit = request["cancel_ms"] / 1000 if "cancel_ms" in request else None
     try:
-        write({"id": request["id"], "result": await perform(request["op"], request)})
+        write({"id": request["id"], "result": await asyncio.wait_for(perform(request["op"], request), limit)})
     except Exception as error:
         write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
 

@@ -14,8 +14,9 @@ import valkey
 from valkey import cluster
 
 WORKLOADS = ["commands", "replica-reads", "pipelines", "scripts", "blocking-reads", "scans"]
-WORKLOADS += ["pub-sub", "sharded-pub-sub"]
+WORKLOADS += ["pub-sub", "sharded-pub-sub", "sharded-unsubscribes"]
 WORKLOADS += ["transactions"] if hasattr(cluster.ValkeyCluster, "transaction") else []
+WORKLOADS += ["multi-key", "raw-commands", "password", "patterns", "unsubscribes"]
 ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
     "healthy-shards": "require_full_coverage=False",
@@ -30,6 +31,7 @@ class Session:
     def __init__(self, request: dict[str, Any]) -> None:
         timeout = request["timeout_ms"] / 1000
         options = {"socket_timeout": timeout, "socket_connect_timeout": timeout, "decode_responses": True}
+        options["password"] = request.get("password")
         library: Any = cluster  # its signatures differ between releases
         seeds = [library.ClusterNode(seed["host"], seed["port"]) for seed in request["seeds"]]
         self.client = library.ValkeyCluster(startup_nodes=seeds, read_from_replicas=request["replicas"], **options)
@@ -46,6 +48,11 @@ class Session:
                 for args in request["commands"]:
                     call(pipeline, args)
                 return pipeline.execute(raise_on_error=False)
+        if op == "call":
+            target = None if request["key"] else self.client.DEFAULT_NODE
+            return self.client.execute_command(*request["args"], target_nodes=target)
+        if op == "mget":
+            return self.client.mget_nonatomic(request["keys"])
         if op == "script":
             return self.client.register_script(request["script"])(keys=[request["key"]], args=[request["arg"]])
         if op == "blpop":
@@ -62,7 +69,7 @@ class Session:
             call(pubsub, [op, request["channel"]])
             if self.pubsub is None:
                 self.pubsub = pubsub
-                poll = pubsub.get_message if op == "subscribe" else pubsub.get_sharded_message
+                poll = pubsub.get_sharded_message if op == "ssubscribe" else pubsub.get_message
                 threading.Thread(target=self._listen, args=[poll], daemon=True).start()
         return None
 
@@ -76,7 +83,7 @@ class Session:
             except Exception as error:
                 print(repr(error), file=sys.stderr)
             pause = 0 if message else 0.02
-            if message and message["type"] in ("message", "smessage"):
+            if message and message["type"] in ("message", "smessage", "pmessage"):
                 write({"channel": message["channel"], "message": message["data"]})
 
 

@@ -235,7 +235,9 @@ impl Greeting {
         let mut workloads = workloads.collect::<Result<BTreeSet<_>, _>>()?;
         // These need nothing more of an adapter.
         if workloads.contains(&Workload::Commands) {
-            let mixed = workloads.iter().any(|it| it.subscribes()).then_some(Workload::Mixed);
+            let subscribes =
+                [Workload::PubSub, Workload::ShardedPubSub].iter().any(|it| workloads.contains(it));
+            let mixed = subscribes.then_some(Workload::Mixed);
             workloads.extend([Workload::Varied, Workload::NewClients].into_iter().chain(mixed));
         }
         let advice = fields["advice"].as_object().into_iter().flatten().map(|(check, advice)| {

@@ -22,6 +22,7 @@
 
 mod adapter;
 mod baseline;
+mod default_tests;
 mod expected;
 mod finding;
 pub mod report;

@@ -132,14 +132,14 @@ impl Report<'_> {
     }
 
     /// Each situation with the index of its test in each column. Random combinations share no rows, so they have none.
-    fn rows(&self) -> Vec<(String, Vec<Option<usize>>)> {
-        let (columns, mut rows) = (self.columns(), Vec::<(String, Vec<Option<usize>>)>::new());
+    fn rows(&self, columns: &[Workload]) -> Vec<(String, Vec<Option<usize>>)> {
+        let mut rows = Vec::<(String, Vec<Option<usize>>)>::new();
         for (index, result) in self.results.tests.iter().enumerate().filter(|(_, it)| it.seed.is_none()) {
+            let Some(column) = columns.iter().position(|it| *it == result.test.workload) else { continue };
             let name = result.test.situation_name();
             if rows.last().is_none_or(|(last, _)| *last != name) {
                 rows.push((name, vec![None; columns.len()]));
             }
-            let column = columns.iter().position(|it| *it == result.test.workload).expect("it has a test");
             rows.last_mut().expect("its row").1[column] = Some(index);
         }
         rows

@@ -7,10 +7,12 @@ use std::time::Duration;
 
 use rcsim_engine::Streams;
 use rcsim_gateway::Situation;
+use rcsim_scenario::Scenario;
 use thiserror::Error;
 
 use crate::adapter::Adapter;
 use crate::baseline::known_leak;
+use crate::default_tests::runs_by_default;
 use crate::trial::{self, Conditions};
 use crate::{
     AdapterError, Check, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload,
@@ -28,7 +30,9 @@ const NO_TEST: &str = "no chosen situation applies to a chosen workload; leave o
 pub struct Suite<'a> {
     /// The adapter's program and its arguments.
     pub command: &'a [String],
-    /// Opens the cluster of each trial.
+    /// The cluster of each trial.
+    pub scenario: &'a Scenario,
+    /// Opens it.
     pub open: OpenCluster<'a>,
     /// The tests to run.
     pub selection: Selection,
@@ -86,8 +90,13 @@ impl Suite<'_> {
         let (adapter, greeting) = Adapter::start(self.command, self.stop)?;
         let tests = self.selection.tests(&greeting, &self.expected).map_err(SuiteError::Selection)?;
         let (unreported, chosen) = (lacking_baselines(&tests, &self.expected), tests.len());
-        let conditions =
-            Conditions { open: self.open, greeting: &greeting, limit: self.limit, stop: self.stop };
+        let conditions = Conditions {
+            scenario: self.scenario,
+            open: self.open,
+            greeting: &greeting,
+            limit: self.limit,
+            stop: self.stop,
+        };
         let idle_adapters = Mutex::new(vec![adapter]);
         let mut run = Run {
             suite: self,
@@ -161,24 +170,9 @@ impl Selection {
         let table = rows.iter().flat_map(|situations| {
             workloads.iter().map(|workload| Test { situations: situations.clone(), workload: *workload })
         });
-        let is_wanted = |test: &Test| !self.situations.is_empty() || !repeats_another(test);
+        let is_wanted = |test: &Test| !self.situations.is_empty() || runs_by_default(test);
         let fits = |test: &Test| test.situations.iter().all(|it| test.workload.meets(it, available));
         table.filter(|test| fits(test) && is_wanted(test)).collect()
-    }
-}
-
-/// Whether a test adds too little to run unless its situation is chosen. To a client, `forced-failover` looks like
-/// `takeover`. And `only-seed-dies` is `master-crashes` with other seeds, which all kinds of request use alike.
-/// `slow-moves-disconnect` adds a race to `slow-slot-moves`, which the other workloads would only meet again.
-fn repeats_another(test: &Test) -> bool {
-    let is_plain = test.workload == Workload::Commands;
-    match test.situation_name().as_str() {
-        "forced-failover" => !is_plain,
-        "only-seed-dies" => !is_plain && !test.workload.subscribes(),
-        "slow-moves-disconnect" => {
-            !is_plain && !matches!(test.workload, Workload::Pipelines | Workload::Mixed)
-        }
-        _ => false,
     }
 }
 
@@ -381,8 +375,8 @@ mod tests {
         let selection = Selection { situations, ..Selection::default() };
         let mut available: Vec<Workload> = Workload::all().collect();
         let workloads: Vec<Workload> = selection.table(&available).iter().map(|it| it.workload).collect();
-        assert_eq!(workloads, [Workload::ShardedPubSub, Workload::Mixed]);
-        available.retain(|it| *it != Workload::ShardedPubSub);
+        assert_eq!(workloads, [Workload::ShardedPubSub, Workload::Mixed, Workload::ShardedUnsubscribes]);
+        available.retain(|it| !it.name().starts_with("sharded"));
         assert!(selection.table(&available).is_empty());
     }
 

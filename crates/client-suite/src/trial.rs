@@ -2,10 +2,13 @@
 //!
 //! The client's time is real. The cluster's is too, except while a step's orders run: a failover takes no time at all.
 
+mod answer;
+mod channels;
 mod client;
 mod cluster;
 mod data;
 mod ending;
+mod lane;
 mod leak;
 mod load;
 mod log;
@@ -13,6 +16,7 @@ mod mistake;
 mod progress;
 mod recovery;
 mod request;
+mod routing;
 mod session;
 mod traffic;
 
@@ -21,17 +25,20 @@ use std::time::{Duration, Instant};
 
 pub use cluster::{OpenCluster, default_cluster};
 use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
+use rcsim_scenario::Scenario;
 
-use crate::adapter::{Adapter, shortened};
+use crate::adapter::Adapter;
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
+use channels::Change;
 use client::Client;
 use cluster::Cluster;
 use data::TAGS;
+use lane::Lane;
 use load::Load;
 use log::seconds;
 use recovery::Recovery;
 use session::{Session, Stop};
-use traffic::{Lane, Rules, Traffic};
+use traffic::{Rules, Traffic};
 
 /// A fault that closes connections is kept this long. A silent one is kept for the client's timeout and then for
 /// `SILENCE`, so that a request times out, and then an attempt to connect.
@@ -43,7 +50,7 @@ const LONG_OUTAGE: Duration = Duration::from_secs(5);
 const HEALTHY_LIMIT: Duration = Duration::from_secs(4);
 /// What may be the beginning of a storm gets this much more time, because a busy machine slows a tight loop down.
 const STORM_TIME: Duration = Duration::from_secs(2);
-/// The lanes run this long before a step, so that blocking reads are blocked.
+/// The lanes run this long before a step, so that blocking reads are blocked, and keys are watched.
 const BEFORE_STEP: Duration = Duration::from_millis(40);
 /// An old client gets this long to notice a change, so that it is closed while it fetches the map or reconnects.
 const LAST_MOMENT: Duration = Duration::from_millis(40);
@@ -53,6 +60,7 @@ const UNTIL_IDLE: Duration = Duration::from_millis(200);
 /// What all trials share.
 #[derive(Clone, Copy)]
 pub(crate) struct Conditions<'a> {
+    pub(crate) scenario: &'a Scenario,
     pub(crate) open: OpenCluster<'a>,
     pub(crate) greeting: &'a Greeting,
     /// The time in which a client must work again. A third of it earns a remark.
@@ -68,7 +76,7 @@ pub(crate) fn run(
     conditions: Conditions<'_>,
     known_leak: u64,
 ) -> Result<Option<TestResult>, AdapterError> {
-    let cluster = match Cluster::open(conditions.open, test.workload) {
+    let cluster = match Cluster::open(conditions.scenario, conditions.open, test.workload) {
         Ok(cluster) => cluster,
         Err(why) => return Ok(Some(TestResult::not_judged(test.clone(), why))),
     };
@@ -85,6 +93,7 @@ pub(crate) fn run(
         is_pristine: true,
         is_deaf: false,
         client: Client::default(),
+        open_change: None,
         usual_connections: None,
         known_leak,
         left_open: 0,
@@ -139,6 +148,8 @@ struct Trial<'a> {
     /// Whether a subscriber is left on a silent connection.
     is_deaf: bool,
     client: Client,
+    /// A change of the subscriptions that has no answer yet.
+    open_change: Option<Change>,
     /// The most connections to one node when the client first worked.
     usual_connections: Option<u64>,
     /// The most connections to one node that outlived `close`: in the baseline test, and in this trial.
@@ -183,10 +194,11 @@ impl Trial<'_> {
         if let Some(first) = &first {
             self.session.log.tell(first.says.clone());
             self.session.give(&first.orders)?;
+            let open_slot = (first.symptom == Symptom::OpenSlot).then_some(self.target);
+            self.session.traffic.set_rules(Rules { open_slot, ..Rules::default() });
         }
         self.session.log.tell("the client starts".to_owned());
-        let replicas = self.test.workload == Workload::ReplicaReads;
-        self.client = Client::new(&seeds, self.session.traffic.timeout(), replicas);
+        self.client = Client::new(&seeds, self.session.traffic.timeout(), self.test.workload);
         if first.is_some_and(|first| first.service == Service::None) {
             return self.client.start_during_fault(&mut self.session).map(|()| steps);
         }
@@ -230,13 +242,14 @@ impl Trial<'_> {
     /// has begun.
     fn aim(&mut self, is_calm: bool) -> Result<(), Stop> {
         let cluster = &self.session.cluster;
-        let subscribed = cluster.activity().into_iter().find(|node| load::count([node], "SUBSCRIBE") > 0);
+        let command = if self.test.workload == Workload::Patterns { "PSUBSCRIBE" } else { "SUBSCRIBE" };
+        let subscribed = cluster.activity().into_iter().find(|node| load::count([node], command) > 0);
         let Some(node) = subscribed.map(|it| it.node) else { return Ok(()) };
         let master = cluster.shard_of(&node);
         let is_there = |tag: &&str| cluster.master_of(tag).as_ref() == Some(&master);
         self.target = TAGS.into_iter().find(is_there).unwrap_or(self.target);
         // In `mixed`, the commands would meet this failover, which is no part of the situation.
-        let only_subscribes = self.test.workload == Workload::PubSub;
+        let only_subscribes = self.test.workload.subscribes() && self.test.workload != Workload::Mixed;
         if node != master && is_calm && only_subscribes && !self.test.is_baseline() {
             self.session.log.tell(format!("{node}, on which the client has subscribed, becomes master"));
             self.session.give(&[format!("failover {node}"), "until replicas-attached".to_owned()])?;
@@ -248,7 +261,7 @@ impl Trial<'_> {
 
     /// `spared` are the tags of the other shards.
     fn take_step(&mut self, step: &Step, spared: &[&str]) -> Result<(), Stop> {
-        if self.test.workload == Workload::BlockingReads {
+        if matches!(self.test.workload, Workload::BlockingReads | Workload::Watches) {
             self.session.pass(BEFORE_STEP)?;
         }
         let was_idle = self.rest_before(step)?;
@@ -260,15 +273,18 @@ impl Trial<'_> {
             is_pristine: self.is_pristine,
             open_slot,
             was_idle,
+            only_tag: (step.symptom == Symptom::Idle).then_some(self.target),
         });
         let (start, load, requests) = (Instant::now(), self.load(), self.session.traffic.requests);
         self.session.log.tell(step.says.clone());
         self.session.give(&step.orders)?;
         if was_idle {
-            self.session.log.tell(format!("  the client is idle for {}", seconds(OUTAGE)));
-            self.session.is_busy = false;
-            self.session.pass(OUTAGE)?;
-            self.session.is_busy = true;
+            self.session.stay_idle(OUTAGE)?;
+        } else if step.symptom == Symptom::Idle {
+            self.session.stay_idle(self.session.traffic.timeout() + SILENCE)?;
+        }
+        if self.test.workload.unsubscribes() {
+            self.change_channel()?;
         }
         self.client.update_leftovers(&self.session);
         self.session.traffic.start_count();
@@ -385,7 +401,7 @@ impl Trial<'_> {
             self.session.pass(storm_time)?;
         }
         // All classic subscriptions may share the connection that was hit.
-        if step.service != Service::Partial || self.session.traffic.is_classic {
+        if step.service != Service::Partial || self.session.traffic.has_classic_channels() {
             return Ok(());
         }
         let is_spared = |lane: &&Lane| lane.tags.iter().all(|tag| spared.contains(tag));
@@ -401,7 +417,7 @@ impl Trial<'_> {
         let is_concurrent = self.conditions.greeting.is_concurrent;
         let stuck: Vec<&Lane> = self.session.traffic.lanes.iter().filter(is_stuck).collect();
         let blamed = stuck.iter().find(|lane| lane.progress.still_fails(is_concurrent));
-        let lasting = blamed.map(|lane| self.trouble(lane, limit));
+        let lasting = blamed.map(|lane| lane.trouble(limit));
         let later_error = stuck.iter().find_map(|lane| lane.progress.last_error.clone());
         let is_failure = lasting.is_some();
         if let Some(trouble) = lasting.or(early_error).or(later_error) {
@@ -414,25 +430,13 @@ impl Trial<'_> {
     /// Waits until all lanes work; otherwise returns the trouble of one that does not.
     fn trouble_within(&mut self, limit: Duration) -> Result<Option<String>, Stop> {
         self.session.wait(limit, &|session| session.traffic.lanes.iter().all(Lane::works))?;
-        let trouble = self
-            .session
-            .traffic
-            .lanes
-            .iter()
-            .find(|lane| !lane.works())
-            .map(|lane| self.trouble(lane, limit));
+        let trouble =
+            self.session.traffic.lanes.iter().find(|lane| !lane.works()).map(|lane| lane.trouble(limit));
         if trouble.is_none() && self.usual_connections.is_none() {
             self.usual_connections =
                 Some(self.client.leftovers().most_others(&self.session.cluster.activity()));
         }
         Ok(trouble)
-    }
-
-    fn trouble(&self, lane: &Lane, limit: Duration) -> String {
-        match self.test.workload.subscribes() {
-            true => format!("no messages arrive on {}", shortened(&lane.channel)),
-            false => lane.trouble(limit),
-        }
     }
 
     fn main_check(&self) -> Check {

@@ -30,10 +30,26 @@ pub enum Workload {
     Varied,
     /// Single reads and writes, with a new client after each step.
     NewClients,
+    /// Transactions after WATCH, some of whose keys another client changes.
+    Watches,
+    /// MGET across slots, which the library has to split.
+    MultiKey,
+    /// Commands without a key, or with one that is not their first argument.
+    RawCommands,
+    /// Commands and pipelines, of which the application cancels some.
+    Cancellations,
+    /// Single reads and writes in a cluster with `requirepass`.
+    Password,
+    /// PSUBSCRIBE.
+    Patterns,
+    /// SUBSCRIBE and UNSUBSCRIBE, also in the middle of a fault.
+    Unsubscribes,
+    /// The same with shard channels.
+    ShardedUnsubscribes,
 }
 
 /// Each with its name, and with the heading of its column.
-const NAMES: [(Workload, &str, &str); 12] = [
+const NAMES: [(Workload, &str, &str); 20] = [
     (Workload::Commands, "commands", "cmd"),
     (Workload::Pipelines, "pipelines", "pipe"),
     (Workload::Transactions, "transactions", "tx"),
@@ -46,6 +62,14 @@ const NAMES: [(Workload, &str, &str); 12] = [
     (Workload::Mixed, "mixed", "mix"),
     (Workload::Varied, "varied", "var"),
     (Workload::NewClients, "new-clients", "new"),
+    (Workload::Watches, "watches", "watch"),
+    (Workload::MultiKey, "multi-key", "mget"),
+    (Workload::RawCommands, "raw-commands", "raw"),
+    (Workload::Cancellations, "cancellations", "cancel"),
+    (Workload::Password, "password", "auth"),
+    (Workload::Patterns, "patterns", "psub"),
+    (Workload::Unsubscribes, "unsubscribes", "unsub"),
+    (Workload::ShardedUnsubscribes, "sharded-unsubscribes", "sunsub"),
 ];
 
 impl Workload {
@@ -80,7 +104,21 @@ impl Workload {
     }
 
     pub(crate) fn subscribes(self) -> bool {
-        matches!(self, Workload::PubSub | Workload::ShardedPubSub | Workload::Mixed)
+        self.unsubscribes()
+            || matches!(
+                self,
+                Workload::PubSub | Workload::ShardedPubSub | Workload::Mixed | Workload::Patterns
+            )
+    }
+
+    pub(crate) fn unsubscribes(self) -> bool {
+        matches!(self, Workload::Unsubscribes | Workload::ShardedUnsubscribes)
+    }
+
+    /// Whether its channels are shard channels, with an adapter that has the `available` workloads.
+    pub(crate) fn has_shard_channels(self, available: &[Workload]) -> bool {
+        matches!(self, Workload::ShardedPubSub | Workload::ShardedUnsubscribes)
+            || (self == Workload::Mixed && available.contains(&Workload::ShardedPubSub))
     }
 
     /// Whether one client makes requests that each go to the node of a key, and are answered at once.
@@ -100,12 +138,13 @@ impl Workload {
             // A second BLPOP looks like the first, so it would not show that it was sent again.
             Needs::Writes => matches!(
                 self,
-                Workload::Commands | Workload::Pipelines | Workload::Transactions | Workload::Scripts
+                Workload::Commands
+                    | Workload::Pipelines
+                    | Workload::Transactions
+                    | Workload::Scripts
+                    | Workload::Watches
             ),
-            Needs::ShardChannels => {
-                matches!(self, Workload::ShardedPubSub | Workload::Mixed)
-                    && available.contains(&Workload::ShardedPubSub)
-            }
+            Needs::ShardChannels => self.has_shard_channels(available),
             _ => true,
         }
     }

@@ -114,6 +114,8 @@ pub enum Symptom {
     NoConnect,
     /// Connections are closed while they are not in use, as by a server's `timeout`.
     IdleClose,
+    /// Nothing, but the client is to stay unused for longer than its timeout, and then to use only the key's slot.
+    Idle,
 }
 
 impl Situation {

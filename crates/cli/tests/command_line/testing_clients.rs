@@ -103,6 +103,16 @@ fn reference_client_with_a_closed_connection_in_its_pool_gets_only_a_remark() {
 
 #[test]
 #[ignore = "needs Python, and real time"]
+fn reference_client_with_wrong_key_positions_gets_only_a_remark() {
+    let _alone = run_alone();
+    let options = "--situation healthy --workload raw-commands";
+    let output = with_defect(options, "first-argument-is-key");
+    assert!(output.code == 0 && output.stdout.contains("`BITOP OR key key` is first sent to"), "{output:?}");
+    assert!(!suite(options, &REFERENCE).stdout.contains("BITOP"));
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
 fn reference_client_with_a_defect_has_its_combination_shrunk_to_the_cause() {
     let _alone = run_alone();
     let options = "--seeds 3 --situation lost-reply,takeover --workload scripts --format json";

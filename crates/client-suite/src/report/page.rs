@@ -50,7 +50,7 @@ impl Report<'_> {
     fn html_table(&self) -> String {
         let cell =
             |index: &Option<usize>| match index.map(|index| (index, self.results.tests[index].outcome())) {
-                None => "<td title=\"does not apply\">-</td>".to_owned(),
+                None => "<td title=\"not run\">-</td>".to_owned(),
                 Some((_, Outcome::Passed)) => "<td class=\"passed\">ok</td>".to_owned(),
                 Some((index, outcome)) => {
                     let (name, word) = (outcome.name(), outcome.cell());
@@ -61,7 +61,7 @@ impl Report<'_> {
             format!("<tr><th>{name}</th>{}</tr>\n", cells.iter().map(cell).collect::<String>())
         };
         let headings: String = self.columns().iter().map(|it| format!("<th>{}</th>", it.name())).collect();
-        match self.rows().into_iter().map(row).collect::<String>() {
+        match self.rows(&self.columns()).into_iter().map(row).collect::<String>() {
             rows if rows.is_empty() => rows,
             rows => format!(
                 "<div class=\"wide\"><table><thead><tr><th>situation</th>{headings}</tr></thead>\n<tbody>\n{rows}</tbody></table></div>\n"

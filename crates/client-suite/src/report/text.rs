@@ -7,6 +7,7 @@ use rcsim_report::table::{Align, table_within};
 use rcsim_report::{Interest, Paint, Style, wrap};
 
 use super::{Report, Verdict, some_of, story, title};
+use crate::default_tests::is_narrow;
 use crate::{Check, Finding, Outcome, TestResult, Workload};
 
 /// With more failures than this, their stories are left to the commands that repeat them.
@@ -15,7 +16,7 @@ const LEGEND: [(&str, &str); 4] = [
     ("note", "passed with a remark"),
     ("xfail", "failed as expected"),
     ("?", "not judged"),
-    ("-", "does not apply"),
+    ("-", "not run"),
 ];
 
 /// Lines that are wrapped as they are added.
@@ -48,26 +49,32 @@ impl Report<'_> {
         let options =
             self.results.greeting.options.as_ref().map_or(String::new(), |it| format!(" with {it}"));
         page.add(0, &format!("{}{options}, on {}", self.client(), self.servers));
-        let cell = |index: &Option<usize>| index.map_or("-", |it| self.results.tests[it].outcome().cell());
-        let row = |(name, cells): (String, Vec<_>)| {
-            [name].into_iter().chain(cells.iter().map(|it| cell(it).to_owned())).collect()
-        };
-        let headings = ["situation"].into_iter().chain(self.columns().into_iter().map(Workload::heading));
-        let rows: Vec<Vec<String>> = [headings.map(str::to_owned).collect()]
-            .into_iter()
-            .chain(self.rows().into_iter().map(row))
-            .collect();
-        if rows.len() > 1 {
+        let (narrow, wide): (Vec<_>, Vec<_>) = self.columns().into_iter().partition(|it| is_narrow(*it));
+        let tables = [wide, narrow].map(|columns| self.cells(&columns));
+        for rows in tables.iter().filter(|rows| rows.len() > 1) {
             page.gap();
             let failed = page.paint.paint(Style::Bad, Outcome::Failed.cell());
-            let lines = table_within(&rows, &vec![Align::Left; rows[0].len()], page.width);
+            let lines = table_within(rows, &vec![Align::Left; rows[0].len()], page.width);
             page.lines.extend(lines.iter().map(|line| line.replace(Outcome::Failed.cell(), &failed)));
         }
-        let used = LEGEND.iter().filter(|(cell, _)| rows.iter().flatten().any(|it| it == cell));
+        let used = LEGEND.iter().filter(|(cell, _)| tables.iter().flatten().flatten().any(|it| it == cell));
         let legend: Vec<String> = used.map(|(cell, meaning)| format!("{cell}: {meaning}")).collect();
         if !legend.is_empty() {
             page.add_styled(Style::Dim, &legend.join("; "));
         }
+    }
+
+    /// The headings and the rows of a table with these columns.
+    fn cells(&self, columns: &[Workload]) -> Vec<Vec<String>> {
+        let cell = |index: &Option<usize>| index.map_or("-", |it| self.results.tests[it].outcome().cell());
+        let row = |(name, cells): (String, Vec<_>)| {
+            [name].into_iter().chain(cells.iter().map(|it| cell(it).to_owned())).collect()
+        };
+        let headings = ["situation"].into_iter().chain(columns.iter().map(|it| it.heading()));
+        [headings.map(str::to_owned).collect()]
+            .into_iter()
+            .chain(self.rows(columns).into_iter().map(row))
+            .collect()
     }
 
     fn add_stories(&self, page: &mut Page<'_>, level: Interest) {

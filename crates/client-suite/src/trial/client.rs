@@ -6,10 +6,11 @@ use rcsim_gateway::NodeActivity;
 use serde_json::{Value, json};
 
 use super::OUTAGE;
+use super::data::PASSWORD;
 use super::leak::Leftovers;
 use super::log::seconds;
 use super::session::{Session, Stop};
-use crate::{Check, Finding};
+use crate::{Check, Finding, Workload};
 
 /// During a fault, requests and `connect` are waited for this long. They may take until it ends.
 const PATIENCE: Duration = Duration::from_secs(1);
@@ -42,10 +43,14 @@ enum State {
 
 impl Client {
     /// A client that is yet to be created with these settings.
-    pub(super) fn new(seeds: &Value, timeout: Duration, replicas: bool) -> Client {
+    pub(super) fn new(seeds: &Value, timeout: Duration, workload: Workload) -> Client {
+        let replicas = workload == Workload::ReplicaReads;
         let timeout_ms = timeout.as_millis() as u64;
-        let connect =
+        let mut connect =
             json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });
+        if workload == Workload::Password {
+            connect["password"] = PASSWORD.into();
+        }
         Client { connect, ..Client::default() }
     }
 

@@ -10,11 +10,14 @@ use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Scenario, SlotRef, State, Target};
 use serde_json::{Value, json};
 
-use super::data::{TAGS, UNUSUAL_ENTRIES, stored_keys, unusual_entry, value_of};
+use super::data::{PASSWORD, TAGS, UNUSUAL_ENTRIES, stored_keys, unusual_entry, value_of};
 use crate::Workload;
 
+/// The virtual time for a reply to the suite itself.
+const REPLY_LIMIT_MS: u64 = 5_000;
+
 /// Opens a cluster at free ports of this address, with the model or with server binaries.
-pub type OpenCluster<'a> = &'a (dyn Fn(SocketAddr, Pace) -> Result<Gateway, String> + Sync);
+pub type OpenCluster<'a> = &'a (dyn Fn(&Scenario, SocketAddr, Pace) -> Result<Gateway, String> + Sync);
 
 /// Three shards that keep their data through a restart. The node timeout is longer than a trial keeps any fault, so a
 /// failover happens only when a step waits for it.
@@ -33,14 +36,28 @@ pub(super) struct Cluster {
     host: ExternalClient,
     /// The host's connections to nodes, with the commands that wait until they are established.
     connections: BTreeMap<u32, (String, Option<Vec<Command>>)>,
+    /// What each of them sends first.
+    handshake: Vec<Command>,
 }
 
 impl Cluster {
-    pub(super) fn open(open: OpenCluster<'_>, workload: Workload) -> Result<Cluster, String> {
+    pub(super) fn open(
+        scenario: &Scenario,
+        open: OpenCluster<'_>,
+        workload: Workload,
+    ) -> Result<Cluster, String> {
+        let (mut scenario, mut handshake) = (scenario.clone(), Vec::new());
+        if workload == Workload::Password {
+            handshake.push(Command::new(["AUTH", PASSWORD]));
+            let settings = ["requirepass", "masterauth"].map(|name| (name.to_owned(), PASSWORD.to_owned()));
+            scenario.cluster.settings.retain(|(name, _)| settings.iter().all(|(it, _)| it != name));
+            scenario.cluster.settings.extend(settings);
+        }
         // By the machine's date, BLPOP does not time out when a step lets virtual time pass.
-        let mut gateway = open((Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date())?;
+        let mut gateway =
+            open(&scenario, (Ipv4Addr::LOCALHOST, 0).into(), Pace::times(1).with_machine_date())?;
         let host = gateway.simulation_mut().add_external_client("suite");
-        let mut cluster = Cluster { gateway, host, connections: BTreeMap::new() };
+        let mut cluster = Cluster { gateway, host, connections: BTreeMap::new(), handshake };
         cluster.order("until cluster-ok")?;
         cluster.order("until replicas-attached")?;
         for tag in TAGS {
@@ -51,9 +68,10 @@ impl Cluster {
             let unusual = unusual.filter_map(|(key, value)| Some([key, value?])).flatten();
             let argv: Vec<String> = ["MSET".to_owned()].into_iter().chain(pairs).chain(unusual).collect();
             let node = cluster.master_of(tag).ok_or(format!("no master serves {tag}"))?;
-            match cluster.gateway.simulation_mut().command(&node, argv) {
-                Ok(Some(reply)) if !reply.is_error() => {}
-                other => return Err(format!("{node} does not store the suite's keys: {other:?}")),
+            match cluster.ask(&node, Command::new(argv)) {
+                Some(reply) if !reply.is_error() => {}
+                Some(error) => return Err(format!("{node} does not store the suite's keys: {error}")),
+                None => return Err(format!("{node} does not answer the suite")),
             }
         }
         cluster.order("advance 2s")?;
@@ -72,8 +90,8 @@ impl Cluster {
     pub(super) fn values(&mut self, tag: &str, keys: Vec<String>) -> Vec<String> {
         let Some(master) = self.master_of(tag) else { return Vec::new() };
         let text = |value: &Reply| if let Reply::Bulk(_) = value { value.to_string() } else { String::new() };
-        match self.gateway.simulation_mut().command(&master, ["MGET".to_owned()].into_iter().chain(keys)) {
-            Ok(Some(Reply::Array(values))) => values.iter().map(text).collect(),
+        match self.ask(&master, Command::new(["MGET".to_owned()].into_iter().chain(keys))) {
+            Some(Reply::Array(values)) => values.iter().map(text).collect(),
             _ => Vec::new(),
         }
     }
@@ -138,6 +156,29 @@ impl Cluster {
         }
     }
 
+    /// Sends a command from the suite's own host, and lets virtual time pass until its reply.
+    fn ask(&mut self, node: &str, command: Command) -> Option<Reply> {
+        // The events of other connections would get lost here.
+        self.reconnect();
+        let (commands, mut replies) = ([self.handshake.clone(), vec![command]].concat(), Vec::new());
+        let simulation = self.gateway.simulation_mut();
+        let (connection, end) =
+            (simulation.open(self.host, node).ok()?, simulation.now().as_millis() + REPLY_LIMIT_MS);
+        while replies.len() < commands.len() && simulation.now().as_millis() < end && simulation.step() {
+            for received in
+                simulation.received(self.host).into_iter().filter(|it| it.connection() == connection)
+            {
+                match received {
+                    Received::Opened(_) => simulation.send_pipeline(self.host, connection, commands.clone()),
+                    Received::Reply(_, reply) => replies.push(reply),
+                    Received::Refused(_) | Received::Closed(_) => return None,
+                }
+            }
+        }
+        simulation.close_connection(self.host, connection);
+        replies.into_iter().nth(self.handshake.len())
+    }
+
     /// Closes the host's connections, which a fault may have silenced.
     pub(super) fn reconnect(&mut self) {
         for connection in std::mem::take(&mut self.connections).into_keys() {
@@ -154,7 +195,13 @@ impl Cluster {
                 Received::Opened(connection) => {
                     let waiting =
                         self.connections.get_mut(&connection).and_then(|(_, waiting)| waiting.take());
-                    waiting.into_iter().for_each(|it| simulation.send_pipeline(self.host, connection, it));
+                    if let Some(commands) = waiting {
+                        simulation.send_pipeline(
+                            self.host,
+                            connection,
+                            [self.handshake.clone(), commands].concat(),
+                        );
+                    }
                 }
                 Received::Refused(connection) | Received::Closed(connection) => {
                     self.connections.remove(&connection);

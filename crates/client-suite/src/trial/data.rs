@@ -1,4 +1,4 @@
-//! The keys that a trial uses.
+//! The keys and the password that a trial uses.
 
 /// Hash tags. In the default cluster the first and the last are different slots of n1, and the others belong to n2 and n3.
 pub(super) const TAGS: [&str; 4] = ["{b}", "{c}", "{a}", "{f}"];
@@ -6,6 +6,9 @@ pub(super) const TAGS: [&str; 4] = ["{b}", "{c}", "{a}", "{f}"];
 const STORED_KEYS_PER_TAG: u64 = 4;
 /// The pattern of the stored keys, and of no others.
 pub(super) const STORED_PATTERN: &str = "*:stored:*";
+
+/// Its punctuation breaks a client that builds a URL for each node without escaping it.
+pub(super) const PASSWORD: &str = "p@ss:w/rd+%41";
 
 /// A key that exists from the start and never changes. Any number selects one.
 pub(super) fn stored_key(tag: &str, number: u64) -> String {

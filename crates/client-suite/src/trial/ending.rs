@@ -3,15 +3,14 @@
 use std::time::Duration;
 
 use rcsim_gateway::NodeActivity;
-use rcsim_protocol::key_slot;
-use serde_json::json;
 
-use super::data::{LARGE_INTEGERS, TAGS, UNUSUAL_KEYS};
+use super::answer::Answer;
+use super::data::{LARGE_INTEGERS, TAGS};
+use super::lane::{Lane, Role};
 use super::leak::Leftovers;
 use super::log::seconds;
-use super::request::{Answer, Request, names_redirect};
+use super::request::Request;
 use super::session::{Session, Stop};
-use super::traffic::Lane;
 use super::{STORM_TIME, Trial, load};
 use crate::adapter::shortened;
 use crate::baseline::excused;
@@ -22,19 +21,15 @@ const CLOSING_TIME: Duration = Duration::from_secs(2);
 /// A healthy cluster is watched this many times for overhead that does not end, and this much of it counts.
 const CALM_ROUNDS: usize = 4;
 const CALM_OVERHEAD: u64 = 3;
-/// Enough to notice a client that chooses the node at random.
-const READS_PER_KEY: u64 = 8;
 
 const NO_REPLICA_READS: &str = "the client sends no read to a replica; if it cannot, remove `replica-reads` from the adapter's workloads";
 
-/// What came of reading a key several times. The first redirect may teach the client where the slot is.
-enum Reads {
-    Answered { redirects: u64 },
-    Failed(String),
-}
-
 impl Trial<'_> {
     pub(super) fn end(&mut self) -> Result<(), Stop> {
+        self.session.traffic.stop_cancelling();
+        if !self.await_change(self.conditions.limit)? {
+            return Err(self.give_up_waiting());
+        }
         if let Some(finding) = self.lasting_flaw()? {
             self.session.log.find(finding);
             self.check_futile_refreshes()?;
@@ -44,15 +39,25 @@ impl Trial<'_> {
         if self.test.workload.subscribes() {
             self.subscribe_late()?;
         }
-        if self.test.workload == Workload::Varied && self.test.is_baseline() {
-            self.check_slots_of_keys()?;
-            self.check_large_integers()?;
+        match self.test.workload {
+            workload if workload.unsubscribes() => self.leave_and_return()?,
+            _ if !self.test.is_baseline() => {}
+            Workload::Varied => {
+                self.check_slots_of_keys()?;
+                self.check_large_integers()?;
+            }
+            Workload::RawCommands => self.check_keys_of_commands()?,
+            // Many libraries open a subscriber's connection in another way.
+            Workload::Password if self.conditions.greeting.workloads.contains(&Workload::PubSub) => {
+                self.subscribe_late()?;
+            }
+            _ => {}
         }
         self.close_client()
     }
 
-    /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
-    fn lasting_flaw(&mut self) -> Result<Option<Finding>, Stop> {
+    /// Looks for what does not end although the cluster is whole: overhead, and doubled, dropped or unwanted messages.
+    pub(super) fn lasting_flaw(&mut self) -> Result<Option<Finding>, Stop> {
         let mut lasting = None;
         for _ in 0..CALM_ROUNDS {
             let before = self.load();
@@ -65,7 +70,12 @@ impl Trial<'_> {
             let channel = |is_it: fn(&&Lane) -> bool| {
                 self.session.traffic.lanes.iter().find(is_it).map(|lane| shortened(&lane.channel))
             };
-            lasting = Some(if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
+            let unwanted = channel(|lane| lane.role == Role::Unsubscribed && lane.progress.successes > 0);
+            lasting = Some(if let Some(channel) = unwanted {
+                let text =
+                    format!("messages keep arriving on {channel}, from which the client has unsubscribed");
+                Finding::failure(Check::Subscriptions, text)
+            } else if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
                 Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
             } else if let Some(channel) = channel(|lane| lane.progress.has_gap) {
                 Finding::failure(
@@ -95,55 +105,6 @@ impl Trial<'_> {
         Ok(())
     }
 
-    /// A client that has repaired its old subscriptions may still be unable to add one.
-    fn subscribe_late(&mut self) -> Result<(), Stop> {
-        let (request, limit) = (self.session.traffic.add_channel(self.target), self.conditions.limit);
-        self.session.log.tell("the client subscribes to another channel".to_owned());
-        self.rest()?;
-        let mut trouble = self.session.call(request.clone(), limit)?;
-        // The first attempt may have met a connection that an earlier fault has closed.
-        if trouble.is_some() && !self.is_pristine && self.session.adapter.is_idle() {
-            trouble = self.session.call(request, limit)?;
-        }
-        self.session.is_busy = true;
-        self.session.traffic.start_count();
-        let Some(trouble) = trouble.map_or_else(|| self.trouble_within(limit), |it| Ok(Some(it)))? else {
-            return Ok(());
-        };
-        self.session
-            .log
-            .find(Finding::failure(Check::Subscriptions, format!("with a new channel, {trouble}")));
-        Err(Stop::GivenUp)
-    }
-
-    /// A client that computes a wrong slot gets its replies all the same, but only by way of a redirect each time.
-    fn check_slots_of_keys(&mut self) -> Result<(), Stop> {
-        self.rest()?;
-        if let Some(finding) = unfit_plain_key(&self.read_key(TAGS[0])?) {
-            self.session.log.find(finding);
-            return Ok(());
-        }
-        for key in UNUSUAL_KEYS {
-            let reads = self.read_key(key)?;
-            judge_unusual_key(key, &reads).into_iter().for_each(|finding| self.session.log.find(finding));
-        }
-        Ok(())
-    }
-
-    fn read_key(&mut self, key: &str) -> Result<Reads, Stop> {
-        let (before, request) = (self.load(), json!({ "op": "command", "key": key, "args": ["GET", key] }));
-        for _ in 0..READS_PER_KEY {
-            if let Some(trouble) = self.session.call(request.clone(), self.conditions.limit)? {
-                if self.session.adapter.is_idle() {
-                    return Ok(Reads::Failed(trouble));
-                }
-                self.session.log.find(Finding::failure(Check::Redirects, with_key(key, &trouble)));
-                return Err(Stop::GivenUp);
-            }
-        }
-        Ok(Reads::Answered { redirects: self.load().since(&before).errors("MOVED") })
-    }
-
     /// The lanes do not use such integers, because twice as much is more than many languages can count.
     fn check_large_integers(&mut self) -> Result<(), Stop> {
         for integer in LARGE_INTEGERS {
@@ -161,11 +122,11 @@ impl Trial<'_> {
     }
 
     /// Stops the lanes, and waits for their requests.
-    fn rest(&mut self) -> Result<(), Stop> {
+    pub(super) fn rest(&mut self) -> Result<(), Stop> {
         if self.session.rest(self.conditions.limit)? { Ok(()) } else { Err(self.give_up_waiting()) }
     }
 
-    fn give_up_waiting(&mut self) -> Stop {
+    pub(super) fn give_up_waiting(&mut self) -> Stop {
         let limit = seconds(self.conditions.limit);
         let text = format!("on a healthy cluster, a request has had no answer for {limit}");
         self.session.log.find(Finding::failure(Check::Recovers, text));
@@ -220,33 +181,6 @@ impl Trial<'_> {
     }
 }
 
-/// Unusual keys show nothing unless a plain key reaches its node directly. That is a remark and no obstacle, because a
-/// client need not keep a map at all, and the other checks of the workload still apply.
-fn unfit_plain_key(reads: &Reads) -> Option<Finding> {
-    let why = match reads {
-        Reads::Answered { redirects: 0 | 1 } => return None,
-        Reads::Answered { redirects } => format!("{READS_PER_KEY} reads cause {redirects} MOVED"),
-        Reads::Failed(trouble) => format!("the {trouble}"),
-    };
-    let text = format!("unusual keys were not judged, because even with a plain key, {why}");
-    Some(Finding::remark(Check::Redirects, text))
-}
-
-fn judge_unusual_key(key: &str, reads: &Reads) -> Option<Finding> {
-    let (text, is_failure) = match reads {
-        Reads::Answered { redirects: 0 | 1 } => return None,
-        Reads::Answered { redirects } => {
-            let slot = key_slot(key.as_bytes());
-            let cause =
-                format!("{READS_PER_KEY} reads of the key \"{key}\" in slot {slot} cause {redirects} MOVED");
-            (format!("{cause}, unlike those of a plain key"), true)
-        }
-        // A library may refuse a key.
-        Reads::Failed(trouble) => (with_key(key, trouble), names_redirect(trouble)),
-    };
-    Some(Finding { check: Check::Redirects, is_failure, text })
-}
-
 /// `stored` is what the key holds afterwards.
 fn judge_large_integer(integer: u64, stored: &str, answer: Answer) -> Option<Finding> {
     // On a busy machine, a client may have sent the command again after a timeout.
@@ -266,23 +200,11 @@ fn judge_large_integer(integer: u64, stored: &str, answer: Answer) -> Option<Fin
     })
 }
 
-fn with_key(key: &str, trouble: &str) -> String {
-    format!("with the key \"{key}\", the {trouble}")
-}
-
 #[cfg(test)]
 mod tests {
-    use super::*;
+    use serde_json::json;
 
-    #[test]
-    fn a_plain_key_that_is_redirected_or_fails_leaves_the_unusual_keys_not_judged_and_says_so() {
-        let failed = Reads::Failed("command fails: timed out".to_owned());
-        for (reads, why) in [(Reads::Answered { redirects: 2 }, "2 MOVED"), (failed, "timed out")] {
-            let Finding { is_failure, text, .. } = unfit_plain_key(&reads).expect("a remark");
-            assert!(!is_failure && text.contains("not judged") && text.ends_with(why), "{text}");
-        }
-        assert_eq!(unfit_plain_key(&Reads::Answered { redirects: 1 }), None);
-    }
+    use super::*;
 
     #[test]
     fn a_large_integer_must_be_exact_unless_it_is_refused_or_was_added_twice() {
@@ -297,13 +219,5 @@ mod tests {
         assert_eq!(weight(integer, Ok(json!(2 * integer))), Some(true));
         assert_eq!(weight(2 * integer, Ok(json!(2 * integer + 2))), Some(false));
         assert_eq!(weight(integer, Err("out of range".to_owned())), Some(false));
-    }
-
-    #[test]
-    fn an_unusual_key_may_be_refused_but_not_keep_being_redirected() {
-        let weight = |reads| judge_unusual_key("{}{b}", &reads).map(|finding| finding.is_failure);
-        assert_eq!([1, 2].map(|redirects| weight(Reads::Answered { redirects })), [None, Some(true)]);
-        let errors = ["command fails: invalid key", "command fails: MOVED 0 127.0.0.1:7001"];
-        assert_eq!(errors.map(|it| weight(Reads::Failed(it.to_owned()))), [Some(false), Some(true)]);
     }
 }

@@ -36,10 +36,10 @@ pub(super) fn in_answer(title: &str, result: &Result<Value, String>) -> Option<F
     Some(Finding::failure(Check::CleanErrors, text))
 }
 
-/// The same for a request that belongs to no lane. Such a `command` tries an unusual key or a large integer, which a
-/// library may refuse with TypeError. And `close` can race with the adapter's own loop that reads messages.
+/// The same for a request that belongs to no lane. Such a `command` or `call` tries an unusual key, integer or
+/// command, which a library may refuse with TypeError. And `close` can race with the adapter's own loop for messages.
 pub(super) fn in_call(operation: &str, result: &Result<Value, String>) -> Option<Finding> {
-    if matches!(operation, "command" | "close") { None } else { in_answer(operation, result) }
+    if matches!(operation, "command" | "call" | "close") { None } else { in_answer(operation, result) }
 }
 
 fn mistake_in(reply: &Value) -> Option<String> {

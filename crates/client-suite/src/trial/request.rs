@@ -1,19 +1,30 @@
-//! The requests of each workload, and whether an answer is theirs.
+//! The requests of each workload.
 //!
 //! A stored value names its key, and a write adds a number of its own to a new key. So a reply shows whose it is, and how
 //! often a write was executed.
 
+use std::time::Duration;
+
+use rcsim_protocol::Command;
 use serde_json::{Value, json};
 
-use super::data::{SMALL_ENTRIES, STORED_PATTERN, TAGS, stored_key, stored_keys, unusual_entry, value_of};
+use super::answer::{Answer, Expected, names_redirect};
+use super::data::{SMALL_ENTRIES, STORED_PATTERN, TAGS, stored_key, unusual_entry, value_of};
 use crate::Workload;
-use crate::adapter::{shortened, text};
 
 /// Added to each increment, so that a multiple of one is never another.
 const LEAST_INCREMENT: u64 = 1_000_000_000;
 const SCRIPT: &str = "return redis.call('INCRBY', KEYS[1], ARGV[1])";
 /// The timeout of BLPOP. Some libraries only take whole seconds.
 pub(super) const BLOCK_SECONDS: u64 = 1;
+/// BLPOP gets its element after this time, and again whenever it has passed, because a fault may lose a push.
+const PUSH_DELAY: Duration = Duration::from_millis(60);
+/// The application computes this long between reading a watched key and MULTI. The suite sets the key halfway through.
+const WATCH_PAUSE_MS: u64 = 50;
+/// The application gives up before a command is sent, or during one of the first two round trips of a slow network.
+const CANCEL_AFTER_MS: [u64; 5] = [0, 1, 3, 15, 45];
+/// More than the 16 KiB of many clients' write buffers.
+const LARGE_WRITE_BYTES: usize = 20_000;
 
 /// A request for the adapter.
 #[derive(Debug)]
@@ -24,47 +35,26 @@ pub(super) struct Request {
     expected: Expected,
 }
 
-#[derive(Debug)]
-enum Expected {
-    Value(String),
-    /// The same, or nothing: a replica does not redirect for a key that its master has moved away.
-    ValueOfReplica(String),
-    Nothing,
-    /// An error reply. A library may end the whole request with it.
-    Refusal,
-    Increment(u64),
-    List(Vec<Expected>),
-    /// The element that the suite pushes to this key, or nothing after the timeout.
-    Element(String),
-    /// The stored keys.
-    Scan,
-}
-
-/// What an answer shows. Of the parts of a list, the last variant counts.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Answer {
-    Right,
-    /// Nothing, or an error that was asked for. That is allowed, but no success.
-    Empty,
-    /// A scan lacks keys with these tags.
-    Incomplete(Vec<&'static str>),
-    Error(String),
-    /// A write was executed this many times.
-    Repeated(u64),
-    Wrong(String),
+/// What another client does while a request is open.
+pub(super) struct Interference {
+    pub(super) command: Command,
+    pub(super) delay: Duration,
+    pub(super) repeats: bool,
 }
 
 impl Request {
-    /// The request with the number `id`, which is the `turn`th on these tags. Only pipelines and scans have several tags.
+    /// The request with the number `id`, which is the `turn`th on these tags. Most workloads have only one tag.
     pub(super) fn new(workload: Workload, tags: &[&str], id: u64, turn: u64) -> Request {
         let (tag, increment) = (tags[0], LEAST_INCREMENT + id);
         let key = new_key(tag, id);
         let request = |title: &str, fields, expected| Request { fields, title: title.to_owned(), expected };
         match workload {
-            Workload::Commands | Workload::Mixed | Workload::NewClients => match turn % 2 {
-                1 => command(write(tag, id)),
-                _ => command(read(tag, turn / 2, Expected::Value)),
-            },
+            Workload::Commands | Workload::Mixed | Workload::NewClients | Workload::Password => {
+                match turn % 2 {
+                    1 => command(write(tag, id)),
+                    _ => command(read(tag, turn / 2, Expected::Value)),
+                }
+            }
             Workload::ReplicaReads => command(read(tag, turn, Expected::ValueOfReplica)),
             // Only a command with a key can tell a client that its slot has moved.
             Workload::Scans if tags.len() == 1 || turn.is_multiple_of(2) => {
@@ -93,9 +83,10 @@ impl Request {
                 let fields = json!({ "op": "blpop", "key": key, "seconds": BLOCK_SECONDS });
                 request(&format!("BLPOP on {tag}"), fields, Expected::Element(key))
             }
-            Workload::PubSub | Workload::ShardedPubSub | Workload::Varied => {
-                unreachable!("it has no requests of its own")
-            }
+            Workload::Watches => watch(tag, id, turn),
+            Workload::MultiKey => multi_get(tags, id, turn),
+            Workload::RawCommands => raw_command(tags, id, turn),
+            _ => unreachable!("{workload:?} has no requests of its own"),
         }
     }
 
@@ -112,6 +103,12 @@ impl Request {
                 };
                 pipeline(tags, rotated(tags, turn).flat_map(commands))
             }
+            Workload::Transactions if is_refused => {
+                let (commands, expected): (Vec<_>, _) =
+                    [refused_write(tags[0]), read(tags[0], 0, Expected::Value)].into_iter().unzip();
+                let fields = json!({ "op": "transaction", "key": commands[0][1], "commands": commands });
+                Request { fields, expected: Expected::List(expected), ..Request::new(kind, tags, id, turn) }
+            }
             _ => Request::new(kind, tags, id, turn),
         }
     }
@@ -121,17 +118,36 @@ impl Request {
         command((vec!["INCRBY".to_owned(), key.to_owned(), by.to_string()], Expected::Increment(by)))
     }
 
-    /// The list on which it blocks.
-    pub(super) fn awaited_key(&self) -> Option<&str> {
-        if let Expected::Element(key) = &self.expected { Some(key) } else { None }
+    /// The same request, but the application gives it up after a moment. Any number selects that.
+    pub(super) fn cancelled(mut self, number: u64) -> Request {
+        self.fields["cancel_ms"] = CANCEL_AFTER_MS[number as usize % CANCEL_AFTER_MS.len()].into();
+        self
+    }
+
+    pub(super) fn interference(&self) -> Option<Interference> {
+        let (name, key, delay, repeats) = match &self.expected {
+            Expected::Element(key) => ("RPUSH", key, PUSH_DELAY, true),
+            // In a half-moved slot, a second SET could put the key on both shards.
+            Expected::Unchanged(key) => ("SET", key, Duration::from_millis(WATCH_PAUSE_MS / 2), false),
+            _ => return None,
+        };
+        Some(Interference { command: Command::new([name, key, &value_of(key)]), delay, repeats })
     }
 
     pub(super) fn judge(&self, result: Result<Value, String>) -> Answer {
         match result {
-            Ok(reply) => self.expected.compare(&reply),
+            Ok(reply) => match self.expected.compare(&reply) {
+                Answer::Error(_) if self.is_cancelled() => Answer::Empty,
+                answer => answer,
+            },
+            Err(_) if self.is_cancelled() => Answer::Empty,
             Err(error) if self.expected.has_refusal() && !names_redirect(&error) => Answer::Empty,
             Err(error) => Answer::Error(error),
         }
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.fields.get("cancel_ms").is_some()
     }
 }
 
@@ -145,71 +161,56 @@ pub(super) fn judge_new_value(id: u64, value: &str) -> Answer {
     Expected::Increment(LEAST_INCREMENT + id).compare(&value.into())
 }
 
-/// Whether an error text speaks of MOVED or ASK, also as in `MovedError`.
-pub(super) fn names_redirect(error: &str) -> bool {
-    let mut words = error.split(|letter: char| !letter.is_ascii_alphabetic()).map(str::to_ascii_lowercase);
-    words.any(|word| ["moved", "movederror", "ask", "askerror"].contains(&word.as_str()))
+/// Every second one has a conflict, and half of those are abandoned. A WATCH that such a one leaves on its connection
+/// aborts a later transaction.
+fn watch(tag: &str, id: u64, turn: u64) -> Request {
+    let (key, (write, written)) = (new_key(tag, id), write(tag, id));
+    let (commands, pause_ms, expected) = match turn % 4 {
+        0 => (json!([["GET", key]]), WATCH_PAUSE_MS, Expected::Unchanged(key.clone())),
+        2 => (json!([]), WATCH_PAUSE_MS, Expected::Unchanged(key.clone())),
+        _ => (json!([write]), 0, Expected::Committed(vec![written])),
+    };
+    let fields = json!({ "op": "watch", "key": key, "pause_ms": pause_ms, "commands": commands });
+    Request { fields, title: format!("a watched transaction on {tag}"), expected }
 }
 
-impl Expected {
-    fn has_refusal(&self) -> bool {
-        match self {
-            Expected::List(parts) => parts.iter().any(Expected::has_refusal),
-            _ => matches!(self, Expected::Refusal),
-        }
-    }
-
-    fn compare(&self, reply: &Value) -> Answer {
-        let is_asked_for =
-            |error: &Value| matches!(self, Expected::Refusal) && !names_redirect(&error.to_string());
-        if let Some(error) = reply.get("error").filter(|error| !is_asked_for(error)) {
-            return Answer::Error(shortened(&text(error).unwrap_or_else(|| error.to_string())));
-        }
-        let wrong =
-            |right: &str| Answer::Wrong(format!("{} instead of {right}", shortened(&reply.to_string())));
-        let (word, list) = (text(reply), reply.as_array());
-        match self {
-            Expected::ValueOfReplica(_) | Expected::Element(_) if reply.is_null() => Answer::Empty,
-            Expected::Nothing if reply.is_null() => Answer::Right,
-            Expected::Nothing => wrong("null"),
-            Expected::Refusal if reply.get("error").is_some() => Answer::Right,
-            Expected::Refusal => wrong("an error"),
-            Expected::Value(value) | Expected::ValueOfReplica(value) => match word.as_ref() == Some(value) {
-                true => Answer::Right,
-                false => wrong(&shortened(&json!(value).to_string())),
-            },
-            Expected::Increment(increment) => match word.and_then(|word| word.parse::<u64>().ok()) {
-                Some(sum) if sum == *increment => Answer::Right,
-                Some(sum) if sum > 0 && sum % increment == 0 => Answer::Repeated(sum / increment),
-                _ => wrong(&increment.to_string()),
-            },
-            Expected::List(parts) => match list.filter(|list| list.len() == parts.len()) {
-                Some(list) => parts
-                    .iter()
-                    .zip(list)
-                    .map(|(part, reply)| part.compare(reply))
-                    .max()
-                    .unwrap_or(Answer::Right),
-                None => wrong(&format!("a list of {} replies", parts.len())),
-            },
-            Expected::Element(key) => match json!([key, value_of(key)]) {
-                right if *reply == right => Answer::Right,
-                right => wrong(&right.to_string()),
-            },
-            Expected::Scan => {
-                list.and_then(|keys| compare_scan(keys)).unwrap_or_else(|| wrong("the stored keys"))
-            }
-        }
-    }
+/// The keys of a slot are not next to each other, one is missing, and one is repeated. The slot that moves gets only the
+/// repeated one, because two keys would get TRYAGAIN, which a client may pass on.
+fn multi_get(tags: &[&str], id: u64, turn: u64) -> Request {
+    let stored = |tag| (stored_key(tag, turn), Expected::Value(value_of(&stored_key(tag, turn))));
+    // Some libraries take a hash tag in the first key for a promise that all keys share it.
+    let untagged = (tags.len() > 1).then(|| ("untagged".to_owned(), Expected::Nothing));
+    let missing = tags.iter().filter(|tag| **tag != TAGS[0]).map(|tag| (new_key(tag, id), Expected::Nothing));
+    let (keys, values): (Vec<_>, _) = untagged
+        .into_iter()
+        .chain(rotated(tags, turn).map(stored))
+        .chain(missing)
+        .chain([stored(tags[0])])
+        .unzip();
+    let title = format!("MGET on {}", tags.join(" "));
+    Request { fields: json!({ "op": "mget", "keys": keys }), title, expected: Expected::List(values) }
 }
 
-/// `None` if there is a key that does not match. SCAN may return a key twice.
-fn compare_scan(keys: &[Value]) -> Option<Answer> {
-    let stored: Vec<Value> = TAGS.into_iter().flat_map(stored_keys).map(Value::from).collect();
-    let lacks = |tag: &&str| stored_keys(tag).any(|key| !keys.contains(&key.into()));
-    let lacking: Vec<&str> = TAGS.into_iter().filter(lacks).collect();
-    let answer = if lacking.is_empty() { Answer::Right } else { Answer::Incomplete(lacking) };
-    keys.iter().all(|key| stored.contains(key)).then_some(answer)
+/// A command without a key may go to any shard, so only a lane with all tags has those. It also has the only large
+/// request, which keeps the adapter's pipe from filling up.
+fn raw_command(tags: &[&str], id: u64, turn: u64) -> Request {
+    let (key, increment, text) = (new_key(tags[0], id), LEAST_INCREMENT + id, format!("text {id}"));
+    let (key, args, expected) = match if tags.len() > 1 { turn % 4 } else { 0 } {
+        0 => (
+            Some(&key),
+            json!(["EVAL", SCRIPT, "1", key, increment.to_string()]),
+            Expected::Increment(increment),
+        ),
+        1 => (None, json!(["ECHO", text]), Expected::Value(text)),
+        2 => {
+            let args = json!(["APPEND", key, "x".repeat(LARGE_WRITE_BYTES)]);
+            (Some(&key), args, Expected::Increment(LARGE_WRITE_BYTES as u64))
+        }
+        _ => (None, json!(["EVAL", "return ARGV[1]", "0", text]), Expected::Value(text)),
+    };
+    let place = key.map_or("without a key".to_owned(), |_| format!("on {}", tags[0]));
+    let title = format!("{} {place}", args[0].as_str().unwrap_or_default());
+    Request { fields: json!({ "op": "call", "key": key, "args": args }), title, expected }
 }
 
 fn read(tag: &str, turn: u64, expected: fn(String) -> Expected) -> (Vec<String>, Expected) {
@@ -256,6 +257,7 @@ fn command((words, expected): (Vec<String>, Expected)) -> Request {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::trial::data::stored_keys;
 
     fn answer(workload: Workload, tags: &[&str], reply: Value) -> Answer {
         Request::new(workload, tags, 7, 1).judge(Ok(reply))
@@ -292,6 +294,29 @@ mod tests {
         for replies in [json!([1_000_000_003, error, null]), json!([error, 1_000_000_003, ""])] {
             assert!(matches!(of(Ok(replies.clone())), Answer::Wrong(_)), "{replies}");
         }
+    }
+
+    #[test]
+    fn a_watched_transaction_is_aborted_or_sees_the_value_that_was_read() {
+        let of = |turn, reply| Request::new(Workload::Watches, &["{b}"], 7, turn).judge(Ok(reply));
+        let value = "value of {b}:new:7";
+        for reply in [json!([null, null]), json!([null, [null]]), json!([value, [value]])] {
+            assert_eq!(of(0, reply.clone()), Answer::Empty, "{reply}");
+        }
+        for reply in [json!([null, [value]]), json!([value, [null]]), json!(["OK", null]), json!(null)] {
+            assert!(matches!(of(0, reply.clone()), Answer::Wrong(_)), "{reply}");
+        }
+        assert_eq!(of(1, json!([null, [1_000_000_007]])), Answer::Right);
+        assert_eq!(of(1, json!([null, null])), Answer::Aborted);
+        assert_eq!(of(1, json!(["1000000007", [2_000_000_014]])), Answer::Repeated(2));
+    }
+
+    #[test]
+    fn a_cancelled_request_may_end_with_any_error_but_not_with_the_reply_of_another() {
+        let of = |result| Request::new(Workload::Pipelines, &["{b}"], 7, 1).cancelled(0).judge(result);
+        assert_eq!(of(Err("cancelled".to_owned())), Answer::Empty);
+        assert_eq!(of(Ok(json!([1_000_000_007, { "error": "cancelled" }]))), Answer::Empty);
+        assert!(matches!(of(Ok(json!([1_000_000_006, { "error": "cancelled" }]))), Answer::Wrong(_)));
     }
 
     #[test]

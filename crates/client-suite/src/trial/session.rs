@@ -109,6 +109,15 @@ impl<'a> Session<'a> {
         self.wait(limit, &|session| session.adapter.is_idle())
     }
 
+    /// Leaves the client unused for this long.
+    pub(super) fn stay_idle(&mut self, time: Duration) -> Result<(), Stop> {
+        self.log.tell(format!("  the client is idle for {}", seconds(time)));
+        let was_busy = std::mem::replace(&mut self.is_busy, false);
+        self.pass(time)?;
+        self.is_busy = was_busy;
+        Ok(())
+    }
+
     /// Gives orders. The cluster serves the client meanwhile, but no lane begins a request.
     pub(super) fn give(&mut self, orders: &[String]) -> Result<(), Stop> {
         self.has_met_fault |= !orders.is_empty();
@@ -130,7 +139,7 @@ impl<'a> Session<'a> {
         if self.is_busy {
             self.traffic.send_due(self.log.now(), self.adapter, &mut self.cluster);
         }
-        self.traffic.push_due(self.log.now(), &mut self.cluster);
+        self.traffic.interfere(self.log.now(), &mut self.cluster);
         self.cluster.turn(TICK).map_err(Stop::Obstacle)?;
         self.log.tick();
         let output = self.adapter.take_output();

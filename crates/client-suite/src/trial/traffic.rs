@@ -1,7 +1,4 @@
-//! Keeps the client busy, and judges each answer and message.
-//!
-//! The traffic has four to six *lanes*, like threads of an application. Each makes one request after the other on the keys of
-//! a hash tag, or follows a channel on which the suite publishes.
+//! Keeps the client busy with the lanes of a workload, and judges each answer and message.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -9,19 +6,19 @@ use std::time::{Duration, Instant};
 use rcsim_protocol::Command;
 use serde_json::{Value, json};
 
+use super::answer::{Answer, names_redirect};
 use super::cluster::Cluster;
-use super::data::{TAGS, value_of};
+use super::data::TAGS;
+use super::lane::{Lane, Pending, Role};
 use super::log::Log;
 use super::mistake;
 use super::progress::Progress;
-use super::request::{Answer, BLOCK_SECONDS, Request, judge_new_value, names_redirect, new_key};
+use super::request::{BLOCK_SECONDS, Interference, Request, judge_new_value, new_key};
 use crate::adapter::{Adapter, shortened};
 use crate::{Check, Finding, Greeting, Workload};
 
 /// A lane begins a request, or has a message published, at most this often.
 const PAUSE: Duration = Duration::from_millis(25);
-/// BLPOP gets its element after this time, and again whenever it has passed.
-const PUSH_DELAY: Duration = Duration::from_millis(60);
 /// The client's timeout, beyond the time for which a request blocks.
 const TIMEOUT: Duration = Duration::from_millis(500);
 /// An event loop starts its timers from the time at which its turn began, so they can fire a little early.
@@ -41,48 +38,19 @@ pub(super) struct Rules {
     /// The step only closed connections, a while before any request. An application with little traffic meets that at each
     /// request, if its servers have a `timeout`.
     pub(super) was_idle: bool,
-}
-
-/// One thread of the application.
-#[derive(Debug)]
-pub(super) struct Lane {
-    role: Role,
-    pub(super) channel: String,
-    pub(super) tags: Vec<&'static str>,
-    pub(super) progress: Progress,
-    pending: Option<Pending>,
-    due: Duration,
-    turn: u64,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Role {
-    Requests,
-    Channel,
-    /// Requests beside subscriptions. Their recovery is judged in a workload of its own.
-    Background,
-}
-
-#[derive(Debug)]
-struct Pending {
-    id: u64,
-    request: Request,
-    sent: Instant,
-    /// The count in which it began.
-    count: u32,
-    /// Whether all steps since then were seamless.
-    is_seamless: bool,
-    push_at: Duration,
+    /// Only the lanes with this tag have traffic.
+    pub(super) only_tag: Option<&'static str>,
 }
 
 /// The lanes of a workload.
 #[derive(Debug)]
 pub(super) struct Traffic {
     workload: Workload,
-    /// The kinds of request that the workload `varied` makes in turn.
+    /// The kinds of request that the workloads `varied` and `cancellations` make in turn.
     kinds: Vec<Workload>,
-    /// Whether it has classic subscriptions.
-    pub(super) is_classic: bool,
+    /// Whether its channels are shard channels.
+    is_sharded: bool,
+    is_cancelling: bool,
     is_concurrent: bool,
     resends: bool,
     pub(super) lanes: Vec<Lane>,
@@ -118,15 +86,26 @@ impl Traffic {
                 .collect(),
             _ => lanes(if workload.subscribes() { Role::Channel } else { Role::Requests }, &TAGS),
         };
-        if matches!(workload, Workload::Pipelines | Workload::Scans | Workload::Varied) {
+        if matches!(
+            workload,
+            Workload::Pipelines
+                | Workload::Scans
+                | Workload::Varied
+                | Workload::MultiKey
+                | Workload::RawCommands
+                | Workload::Cancellations
+        ) {
             lanes[0].tags = TAGS.to_vec();
         }
-        let has_shard_channels = greeting.workloads.contains(&Workload::ShardedPubSub);
-        let kinds = [Workload::Commands, Workload::Pipelines, Workload::Transactions, Workload::Scripts];
+        let mut kinds = vec![Workload::Commands, Workload::Pipelines];
+        if workload == Workload::Varied {
+            kinds.extend([Workload::Transactions, Workload::Scripts]);
+        }
         let has = |kind: &Workload| *kind == Workload::Commands || greeting.workloads.contains(kind);
         Traffic {
             kinds: kinds.into_iter().filter(has).collect(),
-            is_classic: workload == Workload::PubSub || (workload == Workload::Mixed && !has_shard_channels),
+            is_sharded: workload.has_shard_channels(&greeting.workloads),
+            is_cancelling: true,
             workload,
             is_concurrent: greeting.is_concurrent,
             resends: greeting.resends,
@@ -168,32 +147,50 @@ impl Traffic {
         TIMEOUT + Duration::from_secs(if blocks { BLOCK_SECONDS } else { 0 })
     }
 
-    /// The requests with which the client subscribes to its channels.
+    pub(super) fn has_classic_channels(&self) -> bool {
+        self.workload.subscribes() && !self.is_sharded
+    }
+
+    /// The indexes of the lanes to whose channels the client has subscribed, or is about to.
+    pub(super) fn channels(&self) -> Vec<usize> {
+        (0..self.lanes.len()).filter(|lane| self.lanes[*lane].role == Role::Channel).collect()
+    }
+
+    /// The requests with which the client subscribes to them.
     pub(super) fn subscriptions(&self) -> Vec<Value> {
-        self.lanes
-            .iter()
-            .filter(|lane| lane.role == Role::Channel)
-            .map(|lane| self.subscription(lane))
-            .collect()
+        self.channels().into_iter().map(|lane| self.channel_request("subscribe", lane)).collect()
     }
 
-    /// Adds another channel with this tag, and returns the request that subscribes to it.
-    pub(super) fn add_channel(&mut self, tag: &'static str) -> Value {
-        let lane = Lane { channel: format!("{tag}:late"), ..Lane::new(Role::Channel, tag) };
-        let request = self.subscription(&lane);
-        self.lanes.push(lane);
-        request
+    /// Adds a lane for a new channel with this tag, and returns its index.
+    pub(super) fn add_channel(&mut self, tag: &'static str) -> usize {
+        let index = self.lanes.len();
+        self.lanes.push(Lane { channel: format!("{tag}:late:{index}"), ..Lane::new(Role::Unsure, tag) });
+        index
     }
 
-    fn subscription(&self, lane: &Lane) -> Value {
-        json!({ "op": if self.is_classic { "subscribe" } else { "ssubscribe" }, "channel": lane.channel })
+    /// `verb` is `subscribe` or `unsubscribe`.
+    pub(super) fn channel_request(&self, verb: &str, lane: usize) -> Value {
+        let (prefix, wildcard) = match self.workload {
+            Workload::Patterns => ("p", "*"),
+            _ => (if self.is_sharded { "s" } else { "" }, ""),
+        };
+        json!({ "op": format!("{prefix}{verb}"), "channel": format!("{}{wildcard}", self.lanes[lane].channel) })
+    }
+
+    /// To close the connection of a cancelled request is right, so a client can only calm down without them.
+    pub(super) fn stop_cancelling(&mut self) {
+        self.is_cancelling = false;
     }
 
     /// The rules for a step that is about to begin.
     pub(super) fn set_rules(&mut self, rules: Rules) {
         self.rules = rules;
-        let pending = self.lanes.iter_mut().filter_map(|lane| lane.pending.as_mut());
-        pending.for_each(|pending| pending.is_seamless &= rules.is_seamless);
+        // A WATCH cannot move to another node, so a request that is open during a step may fail.
+        let can_follow = rules.is_seamless && self.workload != Workload::Watches;
+        for lane in &mut self.lanes {
+            lane.is_quiet = rules.only_tag.is_some_and(|tag| !lane.tags.contains(&tag));
+            lane.pending.iter_mut().for_each(|pending| pending.is_seamless &= can_follow);
+        }
     }
 
     /// From now on the progress is that of new requests and messages.
@@ -210,45 +207,50 @@ impl Traffic {
         order.sort_by_key(|index| self.lanes[*index].due);
         for index in order {
             let lane = &mut self.lanes[index];
-            if lane.pending.is_some() || lane.due > now {
+            if lane.pending.is_some() || lane.due > now || lane.is_quiet || lane.role == Role::Unsure {
                 continue;
             }
-            if lane.role == Role::Channel {
+            if matches!(lane.role, Role::Channel | Role::Unsubscribed) {
                 lane.due = now + PAUSE;
                 self.publish(index, adapter.next_number(), cluster);
             } else if self.is_concurrent || adapter.is_idle() {
                 let id = adapter.next_number();
-                let request = match self.workload {
-                    Workload::Varied => {
-                        let kind = self.kinds[(lane.turn as usize + index) % self.kinds.len()];
-                        Request::varied(
-                            kind,
-                            &lane.tags,
-                            id,
-                            lane.turn / self.kinds.len() as u64 + index as u64,
-                        )
-                    }
-                    workload => Request::new(workload, &lane.tags, id, lane.turn),
-                };
+                let (request, lane) = (self.next_request(index, id), &mut self.lanes[index]);
                 lane.due = now + PAUSE;
                 adapter.send(id, request.fields.clone());
-                let (count, is_seamless, push_at) = (self.count, self.rules.is_seamless, now + PUSH_DELAY);
+                let (count, is_seamless) = (self.count, self.rules.is_seamless);
+                let interfere_at = request.interference().map(|it| now + it.delay);
                 lane.pending =
-                    Some(Pending { id, request, sent: Instant::now(), count, is_seamless, push_at });
+                    Some(Pending { id, request, sent: Instant::now(), count, is_seamless, interfere_at });
                 (lane.turn, self.requests) = (lane.turn + 1, self.requests + 1);
             }
         }
     }
 
-    /// Gives blocked requests their element. A push may be lost in a fault, so it is repeated.
-    pub(super) fn push_due(&mut self, now: Duration, cluster: &mut Cluster) {
+    fn next_request(&self, index: usize, id: u64) -> Request {
+        let Lane { tags, turn, .. } = &self.lanes[index];
+        let kind = self.kinds[(*turn as usize + index) % self.kinds.len()];
+        let round = turn / self.kinds.len() as u64 + index as u64;
+        match self.workload {
+            Workload::Varied => Request::varied(kind, tags, id, round),
+            // Three shares no factor with the number of kinds or of delays, so all combinations occur.
+            Workload::Cancellations if self.is_cancelling && turn.is_multiple_of(3) => {
+                Request::new(kind, tags, id, round).cancelled(turn + index as u64)
+            }
+            Workload::Cancellations => Request::new(kind, tags, id, round),
+            workload => Request::new(workload, tags, id, *turn),
+        }
+    }
+
+    /// Gives blocked requests their element, and changes watched keys.
+    pub(super) fn interfere(&mut self, now: Duration, cluster: &mut Cluster) {
         for pending in self.lanes.iter_mut().filter_map(|lane| lane.pending.as_mut()) {
-            if let Some(key) = pending.request.awaited_key().filter(|_| pending.push_at <= now) {
-                cluster.send_to_masters(&[
-                    Command::new(["ASKING"]),
-                    Command::new(["RPUSH", key, &value_of(key)]),
-                ]);
-                pending.push_at = now + PUSH_DELAY;
+            let due = pending.interfere_at.filter(|at| *at <= now);
+            if let Some(Interference { command, delay, repeats }) =
+                due.and_then(|_| pending.request.interference())
+            {
+                cluster.send_to_masters(&[Command::new(["ASKING"]), command]);
+                pending.interfere_at = repeats.then_some(now + delay);
             }
         }
     }
@@ -271,6 +273,9 @@ impl Traffic {
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
         let error = match &answer {
             Answer::Error(error) => Some(error.clone()),
+            Answer::Aborted => {
+                Some("it is aborted without a conflict, perhaps by an earlier WATCH".to_owned())
+            }
             Answer::Incomplete(tags) if tags.iter().any(|tag| Some(*tag) != self.rules.open_slot) => {
                 Some(format!("it ends without an error, but lacks keys of {}", tags.join(" ")))
             }
@@ -383,7 +388,7 @@ impl Traffic {
     fn publish(&mut self, lane: usize, number: u64, cluster: &mut Cluster) {
         let channel = self.lanes[lane].channel.clone();
         let message = format!("{channel} #{number}");
-        if !self.is_classic {
+        if self.is_sharded {
             cluster.send_to_masters(&[Command::new(["SPUBLISH", &channel, &message])]);
         } else if let Some(master) = cluster.master_of(self.publisher_tag) {
             cluster.send(&master, &[Command::new(["PUBLISH", &channel, &message])]);
@@ -393,169 +398,5 @@ impl Traffic {
     }
 }
 
-impl Lane {
-    fn new(role: Role, tag: &'static str) -> Lane {
-        Lane {
-            role,
-            channel: format!("{tag}:news"),
-            tags: vec![tag],
-            progress: Progress::default(),
-            pending: None,
-            due: Duration::ZERO,
-            turn: 0,
-        }
-    }
-
-    pub(super) fn works(&self) -> bool {
-        self.role == Role::Background || self.progress.has_streak()
-    }
-
-    /// Why a lane of requests does not work.
-    pub(super) fn trouble(&self, limit: Duration) -> String {
-        let stuck = self.pending.as_ref().filter(|pending| pending.sent.elapsed() > limit / 2);
-        match (stuck, &self.progress.last_error) {
-            (Some(Pending { request, sent, .. }), _) => {
-                format!("{} has had no answer for {}", request.title, super::log::seconds(sent.elapsed()))
-            }
-            (None, Some(error)) => error.clone(),
-            (None, None) => {
-                format!("only {} requests on {} got a value", self.progress.successes, self.tags.join(" "))
-            }
-        }
-    }
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::trial::progress::STREAK;
-
-    fn weight(resends: bool, is_pristine: bool, answer: Answer, is_seamless: bool) -> Option<bool> {
-        let line =
-            format!(r#"{{"client": "c", "version": "1", "workloads": ["commands"], "resends": {resends}}}"#);
-        let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(&line).expect("a greeting"));
-        traffic.set_rules(Rules { is_pristine, ..Rules::default() });
-        traffic.finding("GET", answer, is_seamless).map(|finding| finding.is_failure)
-    }
-
-    #[test]
-    fn announcing_resends_excuses_a_repeated_write_only_if_a_reply_may_have_been_lost() {
-        assert_eq!(weight(true, false, Answer::Repeated(2), false), Some(false));
-        assert_eq!(weight(true, false, Answer::Repeated(2), true), Some(true));
-        assert_eq!(weight(false, false, Answer::Repeated(2), false), Some(true));
-    }
-
-    #[test]
-    fn messages_show_gaps_duplicates_and_wrong_channels() {
-        let after = |messages: &[&str]| {
-            let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
-            let (mut traffic, mut log) =
-                (Traffic::new(Workload::PubSub, &greeting.expect("a greeting")), Log::new());
-            traffic.published = [((0, 1), 0), ((1, 2), 0), ((0, 3), 0)].into();
-            for message in messages {
-                traffic.note_message("{b}:news", message, &mut log).expect("no obstacle");
-            }
-            let progress = &traffic.lanes[0].progress;
-            (progress.has_gap, progress.duplicates, log.finish().1.len())
-        };
-        assert_eq!(after(&["{b}:news #1", "{b}:news #3"]), (false, 0, 0));
-        assert_eq!(after(&["{b}:news #3"]), (true, 0, 0));
-        assert_eq!(after(&["{b}:news #1", "{b}:news #1"]), (false, 1, 0));
-        assert_eq!(after(&["{c}:news #2"]), (false, 0, 1));
-    }
-
-    #[test]
-    fn a_message_of_the_previous_test_is_an_obstacle_once_all_lanes_work_and_any_other_stray_one_fails() {
-        let outcome = |working: usize, channel: &str, message: &str| {
-            let greeting = Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["pub-sub"]}"#);
-            let late = vec!["{b}:news #6".to_owned(), "{b}:late #7".to_owned()];
-            let mut traffic = Traffic::new(Workload::PubSub, &greeting.expect("a greeting")).after(7, late);
-            let mut log = Log::new();
-            for (lane, tag) in TAGS.into_iter().enumerate().take(working) {
-                for number in 10..10 + u64::from(STREAK) {
-                    traffic.published.insert((lane, number), 0);
-                    let (channel, message) = (format!("{tag}:news"), format!("{tag}:news #{number}"));
-                    traffic.note_message(&channel, &message, &mut log).expect("no obstacle");
-                }
-            }
-            traffic.start_count();
-            let is_obstacle = traffic.note_message(channel, message, &mut log).is_err();
-            match (log.finish().1.is_empty(), is_obstacle) {
-                (false, _) => "failure",
-                (true, true) => "obstacle",
-                (true, false) => "ignored",
-            }
-        };
-        for (channel, message) in [("{b}:news", "{b}:news #6"), ("{b}:late", "{b}:late #7")] {
-            let outcomes = [0, 3, 4].map(|working| outcome(working, channel, message));
-            assert_eq!(outcomes, ["ignored", "ignored", "obstacle"]);
-        }
-        for working in [0, 4] {
-            assert_eq!(outcome(working, "{b}:news", "{b}:news #5"), "failure", "not of the previous test");
-            assert_eq!(outcome(working, "{b}:late", "{b}:late #8"), "failure", "of no test");
-            assert_eq!(outcome(working, "{c}:news", "{b}:news #6"), "failure", "on another channel");
-        }
-    }
-
-    #[test]
-    fn an_earlier_fault_excuses_a_dead_connection_but_no_redirect() {
-        let error = |text: &str| Answer::Error(text.to_owned());
-        assert_eq!(weight(false, true, error("connection closed"), true), Some(true));
-        assert_eq!(weight(false, false, error("connection to a removed node; task ended"), true), None);
-        assert_eq!(weight(false, false, error("MovedError: 3300 127.0.0.1:7001"), true), Some(true));
-        assert_eq!(weight(false, true, error("MOVED 3300 127.0.0.1:7001"), false), None);
-    }
-
-    /// The checks that fail if a write in a seamless step ends with this result after so many milliseconds.
-    fn failures_after(milliseconds: u64, result: Result<Value, String>) -> Vec<Check> {
-        let rules = Rules { is_seamless: true, is_pristine: true, ..Rules::default() };
-        let findings = findings_under(rules, milliseconds, result);
-        findings.iter().filter(|it| it.is_failure).map(|it| it.check).collect()
-    }
-
-    fn findings_under(rules: Rules, milliseconds: u64, result: Result<Value, String>) -> Vec<Finding> {
-        let line = r#"{"client": "c", "version": "1", "workloads": ["commands"], "resends": true}"#;
-        let mut traffic = Traffic::new(Workload::Commands, &Greeting::parse(line).expect("a greeting"));
-        traffic.set_rules(rules);
-        let is_seamless = rules.is_seamless;
-        let (request, sent, mut log) =
-            (Request::new(Workload::Commands, &["{b}"], 7, 1), Instant::now(), Log::new());
-        traffic.lanes[0].pending =
-            Some(Pending { id: 7, request, sent, count: 0, is_seamless, push_at: Duration::ZERO });
-        traffic.note_answer(7, result, sent + Duration::from_millis(milliseconds), &mut log);
-        log.finish().1
-    }
-
-    #[test]
-    fn an_error_after_an_idle_close_is_a_remark_unless_it_may_be_a_timeout() {
-        let found = |was_idle: bool, milliseconds: u64| -> Vec<(Check, bool)> {
-            let rules = Rules { was_idle, ..Rules::default() };
-            let findings = findings_under(rules, milliseconds, Err("closed".to_owned()));
-            findings.iter().map(|it| (it.check, it.is_failure)).collect()
-        };
-        assert_eq!(found(true, 479), [(Check::Reconnects, false)]);
-        assert!(found(true, 480).is_empty() && found(false, 0).is_empty());
-    }
-
-    #[test]
-    fn a_request_may_have_timed_out_20_ms_before_its_timeout_but_no_earlier() {
-        let (error, resent) = (Err("timed out".to_owned()), Ok(json!(2_000_000_014)));
-        for (result, check) in [(error, Check::Redirects), (resent, Check::RunsOnce)] {
-            assert!(failures_after(480, result.clone()).is_empty(), "{result:?}");
-            assert_eq!(failures_after(479, result), [check]);
-        }
-    }
-
-    #[test]
-    fn neither_an_excuse_nor_another_failure_hides_a_mistake_in_the_code() {
-        let error = || Err("IndexError: list index out of range".to_owned());
-        assert_eq!(failures_after(480, error()), [Check::CleanErrors]);
-        assert_eq!(failures_after(0, error()), [Check::Redirects, Check::CleanErrors]);
-    }
-
-    #[test]
-    fn a_possible_timeout_excuses_neither_a_redirect_nor_a_wrong_reply() {
-        assert_eq!(failures_after(480, Err("MOVED 3300 127.0.0.1:7001".to_owned())), [Check::Redirects]);
-        assert_eq!(failures_after(480, Ok(json!(1_000_000_006))), [Check::RightReplies]);
-    }
-}
+mod tests;

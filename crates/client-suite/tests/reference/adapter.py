@@ -7,14 +7,16 @@ import json
 import queue
 import sys
 import threading
+import time
 from typing import Any
 
 from client import Client
-from connection import Reply
+from connection import DEADLINE, Command, Reply
 from defects import DEFECTS
 
 WORKLOADS = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"]
-WORKLOADS += ["pub-sub", "sharded-pub-sub"]
+WORKLOADS += ["pub-sub", "sharded-pub-sub", "patterns", "unsubscribes", "sharded-unsubscribes"]
+WORKLOADS += ["watches", "multi-key", "raw-commands", "cancellations", "password"]
 # More than the requests that rcsim has under way at once.
 WORKERS = 16
 
@@ -38,6 +40,7 @@ class Adapter:
             self._answer(request)
 
     def _answer(self, request: dict[str, Any]) -> None:
+        DEADLINE.set(time.monotonic() + request["cancel_ms"] / 1000 if "cancel_ms" in request else None)
         try:
             self.write(id=request["id"], result=self._perform(request["op"], request))
         except Exception as error:
@@ -50,6 +53,12 @@ class Adapter:
             return self._client.pipeline(request["commands"])
         if op == "transaction":
             return self._client.transaction(request["key"], request["commands"])
+        if op == "call":
+            return self._client.call(request["key"], request["args"])
+        if op == "mget":
+            return self._client.mget(request["keys"])
+        if op == "watch":
+            return self._client.watch(request["key"], lambda: decide(request))
         if op == "script":
             return self._client.script(request["script"], request["key"], str(request["arg"]))
         if op == "blpop":
@@ -58,15 +67,24 @@ class Adapter:
             return self._client.scan(request["match"])
         if op == "connect":
             seeds = [(seed["host"], seed["port"]) for seed in request["seeds"]]
-            self._client = self._client_type(seeds, request["timeout_ms"] / 1000, request["replicas"])
+            timeout = request["timeout_ms"] / 1000
+            self._client = self._client_type(seeds, timeout, request["replicas"], request.get("password"))
         elif op == "close":
             self._client.close()
+        elif op.endswith("unsubscribe"):
+            self._client.unsubscribe(request["channel"])
         else:
             self._client.subscribe(op.upper(), request["channel"], self._deliver)
         return None
 
     def _deliver(self, channel: str, message: str) -> None:
         self.write(channel=channel, message=message)
+
+
+def decide(request: dict[str, Any]) -> list[Command]:
+    """The application's part of a watched transaction."""
+    time.sleep(request["pause_ms"] / 1000)
+    return list(request["commands"])
 
 
 def main() -> None:

@@ -9,10 +9,10 @@ from __future__ import annotations
 import hashlib
 import random
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from connection import Address, Command, Pool, Reply, ServerError
+from connection import Address, Command, Connection, Pool, Reply, ServerError
 from subscription import Listener, Subscription
 from topology import Topology
 
@@ -35,6 +35,7 @@ class Job:
     attempts: int = 0
     done: bool = False
     outcome: Reply = None  # the reply to the last command, or the latest error
+    decide: Callable[[], Sequence[Command]] | None = None  # gives the transaction that follows a WATCH
 
     @property
     def only_reads(self) -> bool:
@@ -49,10 +50,12 @@ class Client:
     topology_type = Topology
     subscription_type = Subscription
 
-    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool) -> None:
+    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool, password: str | None) -> None:
         self._patience = PATIENCE * timeout
         self._replicas = replicas
-        self._pool = self.pool_type(timeout, replicas)
+        self._subscriptions: dict[str, Subscription] = {}
+        handshake = [["AUTH", password]] if password else []
+        self._pool = self.pool_type(timeout, handshake + ([["READONLY"]] if replicas else []))
         self._topology = self.topology_type(seeds, self._pool)
         # If no seed answers in time, the requests report it.
         self._topology.loaded.wait(self._patience)
@@ -60,6 +63,18 @@ class Client:
     def command(self, key: str, command: Command) -> Reply:
         """Runs a command on the node that serves the key."""
         return self._result(Job([command], key))
+
+    def call(self, key: str | None, command: Command) -> Reply:
+        """Runs any command; one without a key goes to the master of a random slot."""
+        return self.command(key or str(random.random()), command)
+
+    def mget(self, keys: Sequence[str]) -> list[Reply]:
+        """Returns the values of keys in any slots."""
+        return self.pipeline([["GET", key] for key in keys])
+
+    def watch(self, key: str, decide: Callable[[], Sequence[Command]]) -> Reply:
+        """Reads a key, and runs the commands of `decide` unless it changes. Returns its value, and replies or None."""
+        return self._result(Job([["WATCH", key]], key, decide=decide))
 
     def pipeline(self, commands: Sequence[Command]) -> list[Reply]:
         """Runs commands whose second word is their key. One that fails has its error in place of a reply."""
@@ -92,10 +107,16 @@ class Client:
         return sorted(keys)
 
     def subscribe(self, command: str, channel: str, listener: Listener) -> None:
-        """Subscribes with SUBSCRIBE or SSUBSCRIBE until the client is closed."""
+        """Subscribes with SUBSCRIBE, SSUBSCRIBE or PSUBSCRIBE."""
         subscription = self.subscription_type(command, channel, listener, self._pool, self._topology)
+        self._subscriptions[channel] = subscription
         if not subscription.confirmed.wait(self._patience):
-            raise TimeoutError(f"no node has confirmed the subscription to {channel} yet")
+            self.unsubscribe(channel)
+            raise TimeoutError(f"no node has confirmed the subscription to {channel}")
+
+    def unsubscribe(self, channel: str) -> None:
+        """Ends a subscription."""
+        self._subscriptions.pop(channel).ended.set()
 
     def close(self) -> None:
         """Ends all connections and subscriptions."""
@@ -112,7 +133,10 @@ class Client:
         deadline = time.monotonic() + self._patience
         while True:
             for node, batch in self._route(jobs).items():
-                self._attempt(node, batch)
+                if batch[0].decide:
+                    self._attempt_watch(node, batch[0], batch[0].decide)
+                else:
+                    self._attempt(node, batch)
             jobs = [job for job in jobs if not job.done]
             if not jobs or time.monotonic() > deadline or self._pool.closed.wait(self._pause(jobs[0].attempts)):
                 return
@@ -150,6 +174,36 @@ class Client:
         for job, wire in zip(jobs, wires):
             own = [next(replies) for _ in wire]
             self._settle(job, own[-len(job.commands) :], node)
+
+    def _attempt_watch(self, node: Address, job: Job, decide: Callable[[], Sequence[Command]]) -> None:
+        """A WATCH belongs to its connection, so after any redirect the job begins anew."""
+        asking = [["ASKING"]] if job.asking else []
+        connection, commands = None, None
+        try:
+            connection = self._pool.take(node)
+            replies = connection.exchange([*asking, *job.commands, *asking, ["GET", job.key]])
+            value = replies[-1]
+            replies = [reply for reply in replies if isinstance(reply, ServerError)]
+            commands = [] if replies else decide()
+            if commands:
+                replies = self._commit(connection, [*asking, ["MULTI"], *commands, ["EXEC"]])
+            else:
+                self._unwatch(connection)
+        except OSError as error:
+            if connection:
+                self._pool.discard(connection, error)
+            self._fail([job], error, may_have_run=bool(commands))
+            return
+        self._pool.release(connection)
+        self._settle(job, replies or [None], node)
+        if not isinstance(job.outcome, Exception):
+            job.outcome = [value, job.outcome]
+
+    def _commit(self, connection: Connection, commands: Sequence[Command]) -> list[Reply]:
+        return connection.exchange(commands)
+
+    def _unwatch(self, connection: Connection) -> None:
+        connection.exchange([["UNWATCH"]])
 
     def _wire(self, job: Job) -> Sequence[Command]:
         """ASKING before MULTI holds for the whole transaction."""

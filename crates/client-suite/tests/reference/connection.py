@@ -6,12 +6,21 @@ import contextlib
 import select
 import socket
 import threading
+import time
 from collections.abc import Iterable, Sequence
+from contextvars import ContextVar
 from typing import Any
 
 Address = tuple[str, int]
 Command = Sequence[str]
 Reply = Any  # a str, an int, None, a ServerError, or a list of replies
+
+# The time at which the application gives up the request of this thread.
+DEADLINE: ContextVar[float | None] = ContextVar("deadline", default=None)
+
+
+class CancelledError(Exception):
+    """The deadline has passed."""
 
 
 class ServerError(Exception):
@@ -62,9 +71,7 @@ class Connection:
 
     def has_input(self, within: float = 0) -> bool:
         """Whether data or the end of the stream arrives within so many seconds."""
-        poll = select.poll()
-        poll.register(self._socket, select.POLLIN)
-        return bool(self._received or poll.poll(within * 1000))
+        return bool(self._received) or self._is_readable(within)
 
     def interrupt(self) -> None:
         """Ends the connection from another thread. The thread that uses it gets an error."""
@@ -75,6 +82,11 @@ class Connection:
         """Frees the socket."""
         self._socket.close()
 
+    def _is_readable(self, within: float) -> bool:
+        poll = select.poll()
+        poll.register(self._socket, select.POLLIN)
+        return bool(poll.poll(within * 1000))
+
     def _take(self, length: int) -> str:
         """Removes so many bytes and the line end after them from the input."""
         while len(self._received) < length + 2:
@@ -83,6 +95,9 @@ class Connection:
         return text.decode()
 
     def _receive(self) -> None:
+        deadline = DEADLINE.get()
+        if deadline and not self._is_readable(within=max(0, deadline - time.monotonic())):
+            raise CancelledError
         data = self._socket.recv(65536)
         if not data:
             raise ConnectionResetError("the node closed the connection")
@@ -92,10 +107,10 @@ class Connection:
 class Pool:
     """All connections of a client. Each one that is taken must be released or discarded."""
 
-    def __init__(self, timeout: float, replicas: bool) -> None:
+    def __init__(self, timeout: float, handshake: Sequence[Command]) -> None:
         self.timeout = timeout
         self.closed = threading.Event()
-        self._replicas = replicas
+        self._handshake = handshake
         self._lock = threading.Lock()
         self._idle: list[Connection] = []
         self._taken: set[Connection] = set()
@@ -116,6 +131,9 @@ class Pool:
             replies = connection.exchange(commands)
         except OSError as error:
             self.discard(connection, error)
+            raise
+        except CancelledError:
+            self._abandon(connection)
             raise
         self.release(connection)
         return replies
@@ -155,6 +173,10 @@ class Pool:
             for connection in self._taken:
                 connection.interrupt()
 
+    def _abandon(self, connection: Connection) -> None:
+        """The reply to a cancelled request may still come."""
+        self.discard(connection)
+
     def _take_idle(self, address: Address) -> Connection | None:
         with self._lock:
             for connection in [idle for idle in self._idle if idle.address == address]:
@@ -172,10 +194,10 @@ class Pool:
         if self.closed.is_set():
             raise ConnectionAbortedError("the client is closed")
         connection = Connection(address, self._dial(address))
-        if self._replicas:
+        if self._handshake:
             try:
-                connection.exchange([["READONLY"]])
-            except OSError:
+                connection.exchange(self._handshake)
+            except (OSError, CancelledError):
                 connection.close()
                 raise
         return connection

@@ -264,8 +264,8 @@ class RoundsIntegers(Client):
 class KeepsHalfReply(Pool):
     """Does not reset the parser when it connects to a node again."""
 
-    def __init__(self, timeout: float, replicas: bool) -> None:
-        super().__init__(timeout, replicas)
+    def __init__(self, timeout: float, handshake: Sequence[Command]) -> None:
+        super().__init__(timeout, handshake)
         self._rests: dict[Address, bytes] = {}
 
     def discard(self, connection: Connection, error: Exception | None = None) -> None:
@@ -299,8 +299,8 @@ class OnlyFirstSeed(Topology):
 class NoReadonly(Client):
     """Reads from replicas without READONLY, and fetches the map after each of their redirects."""
 
-    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool) -> None:
-        super().__init__(seeds, timeout, replicas=False)
+    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool, password: str | None) -> None:
+        super().__init__(seeds, timeout, replicas=False, password=password)
         self._replicas = replicas
 
     def _settle(self, job: Job, replies: list[Reply], node: Address) -> None:
@@ -325,13 +325,13 @@ class NoNewChannelAfterFault(Client):
 class WaitsForClosedReplica(Client):
     """Connects to a replica at its start, and overlooks it if that connection is closed during the handshake."""
 
-    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool) -> None:
+    def __init__(self, seeds: Sequence[Address], timeout: float, replicas: bool, password: str | None) -> None:
         try:
             socket.create_connection(seeds[0], timeout).close()
         except OSError:
             time.sleep(3 * timeout)  # so the attempt is still open when the nodes return
             raise
-        super().__init__(seeds, timeout, replicas)
+        super().__init__(seeds, timeout, replicas, password)
         try:
             for replica in self._topology.shard_of("b").replicas:
                 self._pool.release(self._pool.take(replica))
@@ -357,6 +357,99 @@ class LeaksOnRedirect(Client):
         super()._settle(job, replies, node)
         if not job.done and job.node and not self._leaked:
             self._leaked = [socket.create_connection(job.node) for _ in range(6)]
+
+
+class RedirectsWithoutWatch(Client):
+    """Follows a redirect with only the transaction, which leaves its WATCH behind."""
+
+    def _commit(self, connection: Connection, commands: Sequence[Command]) -> list[Reply]:
+        replies = super()._commit(connection, commands)
+        is_refused = isinstance(replies[-1], ServerError)
+        return [self._result(Job(commands, commands[-2][1]))] if is_refused else replies
+
+
+class NoUnwatch(Client):
+    """Puts a connection back into the pool while it still watches a key."""
+
+    def _unwatch(self, connection: Connection) -> None:
+        pass
+
+
+class ValuesInSlotOrder(Client):
+    """Returns the values of MGET slot by slot."""
+
+    def mget(self, keys: Sequence[str]) -> list[Reply]:
+        """Groups the keys, and never restores their order."""
+        return super().mget(sorted(keys, key=slot_of))
+
+
+class KeepsDefaultNode(Client):
+    """Sends all commands without a key to one node, even when that is dead."""
+
+    _default: Address | None = None
+
+    def call(self, key: str | None, command: Command) -> Reply:
+        """Chooses the node only once."""
+        self._default = self._default or self._topology.shard_of("b").master
+        return super().call(key, command) if key else self._result(Job([command], node=self._default))
+
+
+class FirstArgumentIsKey(Client):
+    """Routes every command but EVAL by its first argument."""
+
+    def call(self, key: str | None, command: Command) -> Reply:
+        """Leaves the rest to redirects."""
+        return super().call(key if command[0] == "EVAL" else command[1], command)
+
+
+class ReusesAfterCancel(Pool):
+    """Keeps the connection of a cancelled request, so the next request gets that reply."""
+
+    def _abandon(self, connection: Connection) -> None:
+        self.release(connection)
+
+
+class PasswordOnlyForSeeds(Pool):
+    """Has the password only for the first three addresses that it dials."""
+
+    _seeds: Sequence[Address] = ()
+
+    def _open(self, address: Address) -> Connection:
+        self._seeds = list(dict.fromkeys([*self._seeds, address]))[:3]
+        return super()._open(address) if address in self._seeds else Connection(address, self._dial(address))
+
+
+class RestoresPatternAsChannel(Subscription):
+    """Restores every subscription with SUBSCRIBE."""
+
+    def _recover(self, error: Exception) -> None:
+        self._command = "SUBSCRIBE"
+        super()._recover(error)
+
+
+class ReconnectUndoesUnsubscribe(Subscription):
+    """Overlooks an UNSUBSCRIBE that comes while it is disconnected."""
+
+    def _recover(self, error: Exception) -> None:
+        super()._recover(error)
+        self._pool.closed.wait(0.5)
+        self.ended.clear()
+
+
+class QuietChannelEnds(Subscription):
+    """Stops listening when its read times out."""
+
+    def _next_event(self, connection: Connection) -> Reply:
+        if not connection.has_input(within=2 * self._pool.timeout):
+            self._pool.closed.wait()
+        return connection.read()
+
+
+class NeedsReplica(Client):
+    """Expects a replica in every shard."""
+
+    def _node_for(self, job: Job) -> Address:
+        return self._topology.shard_of(job.key).replicas[0] if job.attempts == 1 else super()._node_for(job)
 
 
 def client_with(**parts: type) -> type[Client]:
@@ -396,4 +489,15 @@ DEFECTS = {
     "waits-for-closed-replica": WaitsForClosedReplica,
     "looks-up-removed-node": LooksUpRemovedNode,
     "leaks-on-redirect": LeaksOnRedirect,
+    "redirects-without-watch": RedirectsWithoutWatch,
+    "no-unwatch": NoUnwatch,
+    "values-in-slot-order": ValuesInSlotOrder,
+    "keeps-default-node": KeepsDefaultNode,
+    "first-argument-is-key": FirstArgumentIsKey,
+    "reuses-after-cancel": client_with(pool_type=ReusesAfterCancel),
+    "password-only-for-seeds": client_with(pool_type=PasswordOnlyForSeeds),
+    "restores-pattern-as-channel": client_with(subscription_type=RestoresPatternAsChannel),
+    "reconnect-undoes-unsubscribe": client_with(subscription_type=ReconnectUndoesUnsubscribe),
+    "quiet-channel-ends": client_with(subscription_type=QuietChannelEnds),
+    "needs-replica": NeedsReplica,
 }

@@ -13,10 +13,11 @@ RETRY_PAUSE = 0.2  # seconds
 
 
 class Subscription:
-    """Listens to one channel, on its own connection to the master of the channel's slot, until the pool is closed."""
+    """Listens to one channel, on its own connection to the master of the channel's slot, until it or the pool ends."""
 
     def __init__(self, command: str, channel: str, listener: Listener, pool: Pool, topology: Topology) -> None:
         self.confirmed = threading.Event()
+        self.ended = threading.Event()
         self._command = command
         self._channel = channel
         self._listener = listener
@@ -25,7 +26,7 @@ class Subscription:
         threading.Thread(target=self._stay_subscribed, daemon=True).start()
 
     def _stay_subscribed(self) -> None:
-        while not self._pool.closed.is_set():
+        while not (self._pool.closed.is_set() or self.ended.is_set()):
             try:
                 self._subscribe()
             except (OSError, ServerError) as error:
@@ -40,8 +41,10 @@ class Subscription:
             event = connection.read()
             while not isinstance(event, ServerError):
                 self.confirmed.set()
-                if event[0] in ("message", "smessage"):
-                    self._listener(event[1], event[2])
+                if self.ended.is_set():
+                    return
+                if event[0] in ("message", "smessage", "pmessage"):
+                    self._listener(event[-2], event[-1])
                 if self._has_moved(event[0], connection.address):
                     return
                 event = self._next_event(connection)

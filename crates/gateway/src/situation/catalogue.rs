@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::Service::Seamless;
 use super::script::Script;
-use super::{Needs, Seeds, Situation};
+use super::{Needs, Seeds, Situation, Symptom};
 use crate::gateway::CLIENTS_NAME;
 
 type Written = Result<(), String>;
@@ -18,6 +18,7 @@ type Written = Result<(), String>;
 #[rustfmt::skip]
 pub(super) static ALL: &[Situation] = &[
     situation("healthy", "nothing happens", healthy),
+    situation("idle", "the client is not used for a while, and then only for one slot", idle),
 
     situation("master-crashes", "a master is killed, is replaced, and returns as a replica", failovers::master_crashes),
     situation("master-stays-away", "a master is killed, is replaced, and is later forgotten", failovers::master_stays_away),
@@ -35,9 +36,14 @@ pub(super) static ALL: &[Situation] = &[
     situation("replica-crashes", "a replica is killed, and returns later", failovers::replica_crashes),
     situation("replica-hangs", "a replica accepts connections but never answers, just as a slot moves", failovers::replica_hangs),
     situation("replica-replaced", "a new replica replaces the old one, and then takes over", failovers::replica_replaced),
+    situation("no-replicas", "the client starts in a cluster without replicas, and a slot moves", failovers::no_replicas)
+        .before_client(),
+    situation("two-replicas", "a shard has two replicas; one dies, and then the master", failovers::two_replicas)
+        .before_client(),
 
     situation("slot-moves", "a slot moves to another shard and back, twelve times in all", slots::slot_moves),
     situation("slot-half-moved", "a slot stays half moved for a while", slots::slot_half_moved),
+    situation("starts-half-moved", "the client starts while a slot is half moved", slots::slot_half_moved).before_client(),
     situation("slot-unassigned", "a slot has no owner for a while, and the others are served", slots::slot_unassigned),
     situation("shard-added", "a slot moves to a shard that the client has never seen, half and then whole", slots::shard_added),
     situation("shard-removed", "a shard gives up its slots, and is shut down", slots::shard_removed),
@@ -60,6 +66,8 @@ pub(super) static ALL: &[Situation] = &[
         .before_client(),
     situation("silent-seed", "the first startup node does not answer", |script| addresses::lost_seed(script, "power-off"))
         .before_client(),
+    situation("empty-seed", "the first startup node has left the cluster, and has no slot map", slots::node_reset)
+        .before_client().needing(Needs::Requests),
     situation("host-names", "the nodes announce host names and refuse CLIENT SETINFO", addresses::host_names).before_client(),
     situation("unknown-endpoint", "the nodes announce only ports", addresses::unknown_endpoint).before_client(),
     situation("ipv6", "the nodes announce IPv6 addresses", addresses::ipv6).before_client(),
@@ -125,6 +133,13 @@ impl Situation {
 
 fn healthy(script: &mut Script) -> Written {
     script.step(Seamless, "nothing happens".to_owned(), "advance 1s".to_owned());
+    Ok(())
+}
+
+fn idle(script: &mut Script) -> Written {
+    let says = format!("traffic pauses and resumes only on slot {}", script.slot);
+    script.step(Seamless, says, "advance 1s".to_owned()).with(Symptom::Idle);
+    script.step(Seamless, "all slots are used again".to_owned(), "advance 1s".to_owned());
     Ok(())
 }
 

@@ -138,3 +138,35 @@ pub(super) fn replica_replaced(script: &mut Script) -> Written {
     script.step(Seamless, format!("{new} takes over by CLUSTER FAILOVER"), script.fail_over(&new));
     Ok(())
 }
+
+pub(super) fn no_replicas(script: &mut Script) -> Written {
+    script.replica()?;
+    let (target, whole) = (script.move_target()?, script.until_whole());
+    let (mut removals, mut additions) = (Vec::new(), Vec::new());
+    for master in script.masters() {
+        for replica in script.replicas_of(&master) {
+            removals.push(format!("remove-node {replica}"));
+            additions.push(format!("add-node replica-of {master}"));
+        }
+    }
+    script.step(Full, "all replicas are removed".to_owned(), removals.join("\n"));
+    script.step(Seamless, format!("slot {} moves to {target}", script.slot), script.move_slot(&target));
+    script.step(Seamless, "new replicas join".to_owned(), format!("{}\n{whole}", additions.join("\n")));
+    Ok(())
+}
+
+/// In the end two of the shard's three nodes are dead, but CLUSTER SHARDS and CLUSTER NODES still list them.
+pub(super) fn two_replicas(script: &mut Script) -> Written {
+    let (master, old, new) = (script.master.clone(), script.replica()?, script.new_node.clone());
+    let (replaced, whole) = (script.until_replaced()?, script.until_whole());
+    // CLUSTER SLOTS lists a replica only once gossip has spread its offset.
+    let orders = format!("add-node replica-of {master}\n{whole}\nadvance 12s");
+    script.step(Seamless, format!("{new} joins as another replica of {master}"), orders);
+    let says = format!("the replica {old} is killed, and marked as failed");
+    script.step(Full, says, format!("crash {old}\n{}", script.until_failed()));
+    let says = format!("the master {master} is killed and replaced");
+    script.step(Full, says, format!("crash {master}\n{replaced}"));
+    let says = format!("{master} returns as a replica, and {old} is forgotten");
+    script.step(Full, says, format!("restart {master}\nadvance 3s\nremove-node {old}\n{whole}"));
+    Ok(())
+}

@@ -1,0 +1,126 @@
+//! Subscriptions that begin or end in the course of a trial.
+
+use std::time::Duration;
+
+use super::answer::names_redirect;
+use super::data::TAGS;
+use super::lane::Role;
+use super::session::Stop;
+use super::{OUTAGE, Trial};
+use crate::adapter::shortened;
+use crate::{Check, Finding};
+
+/// A request about the channel of the lane with this index.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Change {
+    Subscribe(usize),
+    Unsubscribe(usize),
+}
+
+impl Change {
+    /// Its lane, its verb, and the lane's role if it succeeds.
+    fn parts(self) -> (usize, &'static str, Role) {
+        match self {
+            Change::Subscribe(lane) => (lane, "subscribe", Role::Channel),
+            Change::Unsubscribe(lane) => (lane, "unsubscribe", Role::Unsubscribed),
+        }
+    }
+}
+
+impl Trial<'_> {
+    /// Replaces the channel that the previous step has added, before the client has got over this step. A fault may fail
+    /// such a request or hold it up, but what the library accepts has to come true.
+    pub(super) fn change_channel(&mut self) -> Result<(), Stop> {
+        let added = self.session.traffic.channels().pop().filter(|lane| *lane >= TAGS.len());
+        let new = Change::Subscribe(self.session.traffic.add_channel(self.target));
+        for change in added.map(Change::Unsubscribe).into_iter().chain([new]) {
+            if !self.await_change(OUTAGE)? {
+                return Ok(());
+            }
+            let (lane, verb, _) = change.parts();
+            self.announce(change);
+            self.session.begin_call(self.session.traffic.channel_request(verb, lane));
+            self.open_change = Some(change);
+        }
+        self.await_change(OUTAGE).map(drop)
+    }
+
+    /// Waits for the answer to the open change, if there is one. Returns whether none is open any more.
+    pub(super) fn await_change(&mut self, limit: Duration) -> Result<bool, Stop> {
+        let Some((lane, verb, role)) = self.open_change.map(Change::parts) else { return Ok(true) };
+        match self.session.end_call(limit)? {
+            None => return Ok(false),
+            Some(Ok(_)) => self.session.traffic.lanes[lane].role = role,
+            // A node that redirects an SUNSUBSCRIBE has already ended the subscription.
+            Some(Err(error)) if self.is_pristine && role == Role::Channel && names_redirect(&error) => {
+                let text = format!("{verb} failed although its slot was served throughout: {error}");
+                self.session.log.find(Finding::failure(Check::Redirects, text));
+            }
+            Some(Err(error)) => self.session.log.error(verb, &error),
+        }
+        self.open_change = None;
+        Ok(true)
+    }
+
+    /// A client that has repaired its old subscriptions may still be unable to add one.
+    pub(super) fn subscribe_late(&mut self) -> Result<(), Stop> {
+        let lane = self.session.traffic.add_channel(self.target);
+        self.require(&[Change::Subscribe(lane)], "with a new channel")
+    }
+
+    /// Leaves a channel that has been through the situation, then all others, and returns to the first. Without any
+    /// channel, a connection is no longer in the mode for subscribers.
+    pub(super) fn leave_and_return(&mut self) -> Result<(), Stop> {
+        let first = TAGS.iter().position(|tag| *tag == self.target).expect("the target is a tag");
+        let others = self.session.traffic.channels().into_iter().filter(|lane| *lane != first);
+        let rest: Vec<Change> = others.map(Change::Unsubscribe).chain([Change::Subscribe(first)]).collect();
+        for (changes, when) in [
+            (&[Change::Unsubscribe(first)][..], "on leaving one channel"),
+            (&rest, "on leaving all channels and returning to one"),
+        ] {
+            self.require(changes, when)?;
+            self.lasting_flaw()?.into_iter().for_each(|finding| self.session.log.find(finding));
+        }
+        Ok(())
+    }
+
+    /// Makes changes on a healthy cluster, after which all of the client's channels have to get their messages.
+    fn require(&mut self, changes: &[Change], when: &str) -> Result<(), Stop> {
+        let Some(trouble) = self.trouble_with(changes)? else { return Ok(()) };
+        self.session.log.find(Finding::failure(Check::Subscriptions, format!("{when}, {trouble}")));
+        Err(Stop::GivenUp)
+    }
+
+    fn trouble_with(&mut self, changes: &[Change]) -> Result<Option<String>, Stop> {
+        let limit = self.conditions.limit;
+        self.rest()?;
+        for change in changes {
+            let (lane, verb, role) = change.parts();
+            let request = self.session.traffic.channel_request(verb, lane);
+            self.announce(*change);
+            let mut trouble = self.session.call(request.clone(), limit)?;
+            // The first attempt may have met a connection that an earlier fault has closed.
+            if trouble.is_some() && !self.is_pristine && self.session.adapter.is_idle() {
+                trouble = self.session.call(request, limit)?;
+            }
+            if trouble.is_some() {
+                return Ok(trouble);
+            }
+            self.session.traffic.lanes[lane].role = role;
+        }
+        self.session.is_busy = true;
+        self.session.traffic.start_count();
+        self.trouble_within(limit)
+    }
+
+    /// Adds a change to the story. Its channel is not judged until it has succeeded.
+    fn announce(&mut self, change: Change) {
+        let (lane, words) = match change {
+            Change::Subscribe(lane) => (lane, "subscribes to"),
+            Change::Unsubscribe(lane) => (lane, "unsubscribes from"),
+        };
+        let lane = &mut self.session.traffic.lanes[lane];
+        lane.role = Role::Unsure;
+        self.session.log.tell(format!("  the client {words} {}", shortened(&lane.channel)));
+    }
+}
