@@ -161,6 +161,8 @@ impl Trial<'_> {
     fn play(&mut self) -> Result<(), Stop> {
         let mut early_steps = self.start_client()?;
         self.aim(early_steps.is_none())?;
+        // The first step needs a channel to leave, too.
+        self.change_channel()?;
         for situation in &self.test.situations {
             let steps = early_steps.take().map_or_else(|| self.steps(situation), Ok)?;
             let shard = self.session.cluster.master_of(self.target);
@@ -283,9 +285,7 @@ impl Trial<'_> {
         } else if step.symptom == Symptom::Idle {
             self.session.stay_idle(self.session.traffic.timeout() + SILENCE)?;
         }
-        if self.test.workload.unsubscribes() {
-            self.change_channel()?;
-        }
+        self.change_channel()?;
         self.client.update_leftovers(&self.session);
         self.session.traffic.start_count();
         let ending = match step.service {

@@ -53,7 +53,7 @@ impl Job {
         match self {
             Job::Send { nodes, words } => {
                 for mut node in Session::open_all(shell, nodes).await? {
-                    node.send(Command::new(&words)).await?;
+                    node.send(Command::new(&words)).await.map_err(without_arguments)?;
                 }
                 Ok(())
             }
@@ -91,6 +91,14 @@ impl Job {
                 forget(&ids, &mut members).await
             }
         }
+    }
+}
+
+/// Error replies quote arguments, which may be passwords, and the story keeps a job's error.
+fn without_arguments(error: String) -> String {
+    match error.find(" '").zip(error.rfind('\'')) {
+        Some((first, last)) => format!("{} …{}", &error[..first], &error[last + 1..]),
+        None => error,
     }
 }
 

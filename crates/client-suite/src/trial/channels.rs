@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::answer::names_redirect;
 use super::data::TAGS;
-use super::lane::Role;
+use super::lane::{Lane, Role};
 use super::session::Stop;
 use super::{OUTAGE, Trial};
 use crate::adapter::shortened;
@@ -31,18 +31,21 @@ impl Trial<'_> {
     /// Replaces the channel that the previous step has added, before the client has got over this step. A fault may fail
     /// such a request or hold it up, but what the library accepts has to come true.
     pub(super) fn change_channel(&mut self) -> Result<(), Stop> {
+        if !(self.test.workload.unsubscribes() && self.await_change(OUTAGE)?) {
+            return Ok(());
+        }
         let added = self.session.traffic.channels().pop().filter(|lane| *lane >= TAGS.len());
         let new = Change::Subscribe(self.session.traffic.add_channel(self.target));
         for change in added.map(Change::Unsubscribe).into_iter().chain([new]) {
-            if !self.await_change(OUTAGE)? {
-                return Ok(());
-            }
             let (lane, verb, _) = change.parts();
             self.announce(change);
             self.session.begin_call(self.session.traffic.channel_request(verb, lane));
             self.open_change = Some(change);
+            if !self.await_change(OUTAGE)? {
+                break;
+            }
         }
-        self.await_change(OUTAGE).map(drop)
+        Ok(())
     }
 
     /// Waits for the answer to the open change, if there is one. Returns whether none is open any more.
@@ -52,9 +55,13 @@ impl Trial<'_> {
             None => return Ok(false),
             Some(Ok(_)) => self.session.traffic.lanes[lane].role = role,
             // A node that redirects an SUNSUBSCRIBE has already ended the subscription.
-            Some(Err(error)) if self.is_pristine && role == Role::Channel && names_redirect(&error) => {
+            Some(Err(error)) if self.is_pristine && role == Role::Channel => {
                 let text = format!("{verb} failed although its slot was served throughout: {error}");
-                self.session.log.find(Finding::failure(Check::Redirects, text));
+                self.session.log.find(Finding {
+                    check: Check::Redirects,
+                    is_failure: names_redirect(&error),
+                    text,
+                });
             }
             Some(Err(error)) => self.session.log.error(verb, &error),
         }
@@ -79,7 +86,25 @@ impl Trial<'_> {
             (&rest, "on leaving all channels and returning to one"),
         ] {
             self.require(changes, when)?;
-            self.lasting_flaw()?.into_iter().for_each(|finding| self.session.log.find(finding));
+            self.check_unwanted_messages()?;
+        }
+        self.lasting_flaw()?.into_iter().for_each(|finding| self.session.log.find(finding));
+        Ok(())
+    }
+
+    /// A library may unsubscribe in the background, so it gets as long for that as for subscribing.
+    fn check_unwanted_messages(&mut self) -> Result<(), Stop> {
+        let end = self.session.log.now() + self.conditions.limit;
+        let is_unwanted = |lane: &&Lane| lane.role == Role::Unsubscribed && lane.progress.successes > 0;
+        while let Some(lane) = self.session.traffic.lanes.iter().find(is_unwanted) {
+            if self.session.log.now() >= end {
+                let channel = shortened(&lane.channel);
+                let text =
+                    format!("messages keep arriving on {channel}, from which the client has unsubscribed");
+                self.session.log.find(Finding::failure(Check::Subscriptions, text));
+                return Err(Stop::GivenUp);
+            }
+            self.require(&[], "after unsubscribing")?;
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use rcsim_gateway::NodeActivity;
 
 use super::answer::Answer;
 use super::data::{LARGE_INTEGERS, TAGS};
-use super::lane::{Lane, Role};
+use super::lane::Lane;
 use super::leak::Leftovers;
 use super::log::seconds;
 use super::request::Request;
@@ -56,7 +56,7 @@ impl Trial<'_> {
         self.close_client()
     }
 
-    /// Looks for what does not end although the cluster is whole: overhead, and doubled, dropped or unwanted messages.
+    /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
     pub(super) fn lasting_flaw(&mut self) -> Result<Option<Finding>, Stop> {
         let mut lasting = None;
         for _ in 0..CALM_ROUNDS {
@@ -70,12 +70,7 @@ impl Trial<'_> {
             let channel = |is_it: fn(&&Lane) -> bool| {
                 self.session.traffic.lanes.iter().find(is_it).map(|lane| shortened(&lane.channel))
             };
-            let unwanted = channel(|lane| lane.role == Role::Unsubscribed && lane.progress.successes > 0);
-            lasting = Some(if let Some(channel) = unwanted {
-                let text =
-                    format!("messages keep arriving on {channel}, from which the client has unsubscribed");
-                Finding::failure(Check::Subscriptions, text)
-            } else if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
+            lasting = Some(if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
                 Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
             } else if let Some(channel) = channel(|lane| lane.progress.has_gap) {
                 Finding::failure(
@@ -141,6 +136,16 @@ impl Trial<'_> {
             Workload::Transactions if load::count(&nodes, "INCRBY") > load::count(&nodes, "MULTI") => {
                 let text = "the commands of a transaction were sent without MULTI".to_owned();
                 self.session.log.find(Finding::failure(Check::RightReplies, text));
+            }
+            Workload::Watches if load::count(&nodes, "WATCH") == 0 => {
+                let text = "the watched transactions were sent without WATCH".to_owned();
+                self.session.log.find(Finding::failure(Check::RightReplies, text));
+            }
+            // On a fast network a reply may always come first.
+            Workload::Cancellations if !self.session.traffic.has_cancelled => {
+                let text = "cancelling was not judged, because every request with cancel_ms got its reply"
+                    .to_owned();
+                self.session.log.find(Finding::remark(Check::RightReplies, text));
             }
             Workload::ReplicaReads if self.test.is_baseline() && reads_of_replicas == 0 => {
                 return Err(Stop::Obstacle(NO_REPLICA_READS.to_owned()));

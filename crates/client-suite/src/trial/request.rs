@@ -146,7 +146,7 @@ impl Request {
         }
     }
 
-    fn is_cancelled(&self) -> bool {
+    pub(super) fn is_cancelled(&self) -> bool {
         self.fields.get("cancel_ms").is_some()
     }
 }

@@ -51,6 +51,8 @@ pub(super) struct Traffic {
     /// Whether its channels are shard channels.
     is_sharded: bool,
     is_cancelling: bool,
+    /// Whether a request that was to be cancelled has ended with an error.
+    pub(super) has_cancelled: bool,
     is_concurrent: bool,
     resends: bool,
     pub(super) lanes: Vec<Lane>,
@@ -60,8 +62,8 @@ pub(super) struct Traffic {
     pub(super) publisher_tag: &'static str,
     rules: Rules,
     count: u32,
-    /// The ids and titles of the requests that have ended with an error.
-    failed: Vec<(u64, String)>,
+    /// The ids, titles and answers of the requests that have ended with an error.
+    failed: Vec<(u64, String, Answer)>,
     /// How often each message of this count has arrived, by its lane and its number.
     published: BTreeMap<(usize, u64), u32>,
     /// The highest number that earlier tests have used with this process.
@@ -106,6 +108,7 @@ impl Traffic {
             kinds: kinds.into_iter().filter(has).collect(),
             is_sharded: workload.has_shard_channels(&greeting.workloads),
             is_cancelling: true,
+            has_cancelled: false,
             workload,
             is_concurrent: greeting.is_concurrent,
             resends: greeting.resends,
@@ -266,6 +269,7 @@ impl Traffic {
         };
         let (is_refused, unclean) = (result.is_err(), mistake::in_answer(&pending.request.title, &result));
         let answer = pending.request.judge(result);
+        self.has_cancelled |= pending.request.is_cancelled() && answer == Answer::Empty;
         // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.
         let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
         let may_have_timed_out = at - pending.sent + TIMER_ERROR >= self.timeout();
@@ -273,9 +277,7 @@ impl Traffic {
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
         let error = match &answer {
             Answer::Error(error) => Some(error.clone()),
-            Answer::Aborted => {
-                Some("it is aborted without a conflict, perhaps by an earlier WATCH".to_owned())
-            }
+            Answer::Aborted => Some("it is aborted although its own key has not changed".to_owned()),
             Answer::Incomplete(tags) if tags.iter().any(|tag| Some(*tag) != self.rules.open_slot) => {
                 Some(format!("it ends without an error, but lacks keys of {}", tags.join(" ")))
             }
@@ -289,7 +291,7 @@ impl Traffic {
             }
         }
         if error.is_some() || is_refused {
-            self.failed.push((id, title.clone()));
+            self.failed.push((id, title.clone(), answer.clone()));
         }
         if pending.count == self.count && answer != Answer::Empty {
             lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
@@ -304,9 +306,14 @@ impl Traffic {
     /// Looks at the keys of the writes whose replies could not show how often they were executed.
     pub(super) fn check_failed_writes(&self, cluster: &mut Cluster, log: &mut Log) {
         for tag in TAGS.into_iter().filter(|_| !self.failed.is_empty()) {
-            let values = cluster.values(tag, self.failed.iter().map(|(id, _)| new_key(tag, *id)).collect());
-            for ((id, title), value) in self.failed.iter().zip(values) {
-                if let repeated @ Answer::Repeated(_) = judge_new_value(*id, &value) {
+            let values = cluster.values(tag, self.failed.iter().map(|(id, ..)| new_key(tag, *id)).collect());
+            for ((id, title, answer), value) in self.failed.iter().zip(values) {
+                if *answer == Answer::Aborted && judge_new_value(*id, &value) == Answer::Right {
+                    let text = format!(
+                        "{title} was executed, but reported as a conflict, so an application repeats it"
+                    );
+                    log.find(Finding { check: Check::RunsOnce, is_failure: !self.resends, text });
+                } else if let repeated @ Answer::Repeated(_) = judge_new_value(*id, &value) {
                     let title = format!("{title}, which ended with an error,");
                     self.finding(&title, repeated, false).into_iter().for_each(|finding| log.find(finding));
                 }

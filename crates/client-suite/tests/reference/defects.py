@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import socket
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from client import Client, Job
 from connection import Address, Command, Connection, Pool, Reply, ServerError
@@ -375,6 +375,17 @@ class NoUnwatch(Client):
         pass
 
 
+class LostReplyIsConflict(Client):
+    """Reports a conflict whenever the connection of a WATCH breaks, even after EXEC."""
+
+    def watch(self, key: str, decide: Callable[[], Sequence[Command]]) -> Reply:
+        """Hides the connection error."""
+        try:
+            return super().watch(key, decide)
+        except OSError:
+            return [None, None]
+
+
 class ValuesInSlotOrder(Client):
     """Returns the values of MGET slot by slot."""
 
@@ -490,6 +501,7 @@ DEFECTS = {
     "looks-up-removed-node": LooksUpRemovedNode,
     "leaks-on-redirect": LeaksOnRedirect,
     "redirects-without-watch": RedirectsWithoutWatch,
+    "lost-reply-is-conflict": LostReplyIsConflict,
     "no-unwatch": NoUnwatch,
     "values-in-slot-order": ValuesInSlotOrder,
     "keeps-default-node": KeepsDefaultNode,

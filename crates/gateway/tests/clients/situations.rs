@@ -58,9 +58,9 @@ fn failovers_and_commands_take_effect_in_a_cluster_with_a_password_which_stays_s
     let nodes = gateway.simulation().nodes();
     let (reset, promoted) = (&nodes[0], &nodes[3]);
     assert!(reset.role == "master" && reset.slots.is_empty() && !promoted.slots.is_empty(), "{nodes:?}");
-    assert!(!format!("{steps:?} {:?}", gateway.story()).contains("sesame"));
-    let refusal = gateway.order("send n2,n3 CONFIG SET maxclients ''").expect_err("it needs a number");
+    let refusal = gateway.order("send n2,n3 CONFG SET masterauth sesame").expect_err("it has a typo");
     assert!(refusal.to_string().contains("n2 replies: ERR"), "{refusal}");
+    assert!(!format!("{steps:?} {:?}", gateway.story()).contains("sesame"));
 }
 
 #[test]
