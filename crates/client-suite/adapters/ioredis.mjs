@@ -81,7 +81,7 @@ const operations = {
 };
 
 const workloads = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"];
-workloads.push("raw-commands", "password", "pub-sub", "patterns", "unsubscribes");
+workloads.push("raw-commands", "bursts", "password", "pub-sub", "patterns", "unsubscribes");
 write({
   client: "ioredis",
   version,

@@ -100,7 +100,7 @@ const refresh = "topologyRefreshOnReconnectionAttemptStrategy: 500 (from 6.0)";
 write({
   client: "node-redis",
   version,
-  workloads: [...workloads, "raw-commands", "password", ...(hasPubSub ? pubSub : [])],
+  workloads: [...workloads, "raw-commands", "bursts", "password", ...(hasPubSub ? pubSub : [])],
   options: "rejectInFlight",
   advice: {
     recovers: refresh,

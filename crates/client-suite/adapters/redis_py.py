@@ -22,7 +22,7 @@ WORKLOADS += (
     ["sharded-pub-sub", "sharded-unsubscribes"] if hasattr(cluster.ClusterPubSub, "get_sharded_message") else []
 )
 WORKLOADS += [] if redis.__version__.startswith("4.1.") else ["scans"]
-WORKLOADS += ["multi-key", "raw-commands", "password", "patterns", "unsubscribes"]
+WORKLOADS += ["multi-key", "raw-commands", "bursts", "replica-pipelines", "password", "patterns", "unsubscribes"]
 ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
     "healthy-shards": "require_full_coverage=False",

@@ -13,10 +13,10 @@ import redis
 import redis.asyncio.cluster
 
 library: Any = redis.asyncio.cluster  # its signatures differ between releases
-NEEDS = {"pipelines": "pipeline", "transactions": "transaction"}
+NEEDS = {"pipelines": "pipeline", "replica-pipelines": "pipeline", "transactions": "transaction"}
 NEEDS |= dict.fromkeys(["pub-sub", "sharded-pub-sub", "patterns", "unsubscribes", "sharded-unsubscribes"], "pubsub")
 WORKLOADS = ["commands", "replica-reads", "scripts", "blocking-reads", "scans"]
-WORKLOADS += ["multi-key", "raw-commands", "cancellations", "password"]
+WORKLOADS += ["multi-key", "raw-commands", "bursts", "cancellations", "password"]
 WORKLOADS += [workload for workload, method in NEEDS.items() if hasattr(library.RedisCluster, method)]
 ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",

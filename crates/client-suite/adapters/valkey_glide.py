@@ -15,7 +15,7 @@ from typing import Any
 glide: Any = importlib.import_module("glide")  # its names and signatures differ between releases
 WORKLOADS = ["commands", "replica-reads", "transactions", "scripts", "blocking-reads", "scans"]
 WORKLOADS += ["pub-sub", "sharded-pub-sub"] + (["pipelines"] if hasattr(glide, "ClusterBatch") else [])
-WORKLOADS += ["multi-key", "raw-commands", "cancellations", "password"]
+WORKLOADS += ["multi-key", "raw-commands", "bursts", "cancellations", "password"]
 ADVICE = {
     "recovers": "periodic_checks=PeriodicChecksManualInterval(1)",
     "redirects": "BatchRetryStrategy(retry_server_error=True) for batches",

@@ -16,7 +16,7 @@ from valkey import cluster
 WORKLOADS = ["commands", "replica-reads", "pipelines", "scripts", "blocking-reads", "scans"]
 WORKLOADS += ["pub-sub", "sharded-pub-sub", "sharded-unsubscribes"]
 WORKLOADS += ["transactions"] if hasattr(cluster.ValkeyCluster, "transaction") else []
-WORKLOADS += ["multi-key", "raw-commands", "password", "patterns", "unsubscribes"]
+WORKLOADS += ["multi-key", "raw-commands", "bursts", "replica-pipelines", "password", "patterns", "unsubscribes"]
 ADVICE = {
     "recovers": "dynamic_startup_nodes=False keeps the seeds",
     "healthy-shards": "require_full_coverage=False",

@@ -25,6 +25,8 @@ const NARROW_WORKLOADS: &[(Workload, &[&str])] = &[
     (Workload::MultiKey, &["master-crashes", "master-stalls", "slot-moves", "slot-half-moved", "slot-unassigned", "try-again"]),
     (Workload::RawCommands, &["master-crashes", "replica-crashes", "no-replicas", "slot-half-moved", "shard-removed", "rollout-moves-nodes", "total-outage"]),
     (Workload::Cancellations, &["master-stalls", "master-switched-off", "split-replies", "slow-master-crashes", "slow-slot-moves", "slow-half-moved"]),
+    (Workload::Bursts, &["master-crashes", "shard-added", "connections-killed", "slow-slot-moves"]),
+    (Workload::ReplicaPipelines, &["master-crashes", "replica-crashes", "replica-hangs", "slot-half-moved", "loading"]),
     (Workload::Password, &["master-crashes", "replica-replaced", "total-outage", "handshake-interrupted"]),
     (Workload::Patterns, &["master-crashes", "connections-killed"]),
     (Workload::Unsubscribes, &["master-crashes", "master-restarts", "connections-killed"]),

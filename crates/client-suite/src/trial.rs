@@ -8,6 +8,7 @@ mod client;
 mod cluster;
 mod data;
 mod ending;
+mod ipv6;
 mod lane;
 mod leak;
 mod load;
@@ -121,7 +122,8 @@ pub(crate) fn run(
             log.find(Finding::failure(Check::StaysAlive, error.to_string()));
         }
     }
-    let (story, findings) = log.finish();
+    let (story, mut findings) = log.finish();
+    let obstacle = ipv6::take_obstacle(&mut findings).or(obstacle);
     let result = TestResult {
         test: test.clone(),
         findings,

@@ -38,6 +38,10 @@ pub enum Workload {
     RawCommands,
     /// Commands and pipelines, of which the application cancels some.
     Cancellations,
+    /// Commands and pipelines from many threads at once.
+    Bursts,
+    /// Pipelines of reads that may go to replicas.
+    ReplicaPipelines,
     /// Single reads and writes in a cluster with `requirepass`.
     Password,
     /// PSUBSCRIBE.
@@ -49,7 +53,7 @@ pub enum Workload {
 }
 
 /// Each with its name, and with the heading of its column.
-const NAMES: [(Workload, &str, &str); 20] = [
+const NAMES: [(Workload, &str, &str); 22] = [
     (Workload::Commands, "commands", "cmd"),
     (Workload::Pipelines, "pipelines", "pipe"),
     (Workload::Transactions, "transactions", "tx"),
@@ -66,6 +70,8 @@ const NAMES: [(Workload, &str, &str); 20] = [
     (Workload::MultiKey, "multi-key", "mget"),
     (Workload::RawCommands, "raw-commands", "raw"),
     (Workload::Cancellations, "cancellations", "cancel"),
+    (Workload::Bursts, "bursts", "burst"),
+    (Workload::ReplicaPipelines, "replica-pipelines", "rpipe"),
     (Workload::Password, "password", "auth"),
     (Workload::Patterns, "patterns", "psub"),
     (Workload::Unsubscribes, "unsubscribes", "unsub"),
@@ -109,6 +115,30 @@ impl Workload {
                 self,
                 Workload::PubSub | Workload::ShardedPubSub | Workload::Mixed | Workload::Patterns
             )
+    }
+
+    pub(crate) fn reads_from_replicas(self) -> bool {
+        matches!(self, Workload::ReplicaReads | Workload::ReplicaPipelines)
+    }
+
+    /// The number of lanes for each hash tag.
+    pub(crate) fn lanes_per_tag(self) -> u8 {
+        if self == Workload::Bursts { 6 } else { 1 }
+    }
+
+    /// Whether its first lane makes requests that go to all shards.
+    pub(crate) fn spans_shards(self) -> bool {
+        matches!(
+            self,
+            Workload::Pipelines
+                | Workload::Scans
+                | Workload::Varied
+                | Workload::MultiKey
+                | Workload::RawCommands
+                | Workload::Cancellations
+                | Workload::Bursts
+                | Workload::ReplicaPipelines
+        )
     }
 
     pub(crate) fn unsubscribes(self) -> bool {

@@ -44,7 +44,7 @@ enum State {
 impl Client {
     /// A client that is yet to be created with these settings.
     pub(super) fn new(seeds: &Value, timeout: Duration, workload: Workload) -> Client {
-        let replicas = workload == Workload::ReplicaReads;
+        let replicas = workload.reads_from_replicas();
         let timeout_ms = timeout.as_millis() as u64;
         let mut connect =
             json!({ "op": "connect", "seeds": seeds, "timeout_ms": timeout_ms, "replicas": replicas });

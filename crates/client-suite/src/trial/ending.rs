@@ -22,7 +22,8 @@ const CLOSING_TIME: Duration = Duration::from_secs(2);
 const CALM_ROUNDS: usize = 4;
 const CALM_OVERHEAD: u64 = 3;
 
-const NO_REPLICA_READS: &str = "the client sends no read to a replica; if it cannot, remove `replica-reads` from the adapter's workloads";
+const NO_REPLICA_READS: &str =
+    "the client sends no read to a replica; if it cannot, remove this workload from the adapter's greeting";
 
 impl Trial<'_> {
     pub(super) fn end(&mut self) -> Result<(), Stop> {
@@ -147,7 +148,9 @@ impl Trial<'_> {
                     .to_owned();
                 self.session.log.find(Finding::remark(Check::RightReplies, text));
             }
-            Workload::ReplicaReads if self.test.is_baseline() && reads_of_replicas == 0 => {
+            workload
+                if workload.reads_from_replicas() && self.test.is_baseline() && reads_of_replicas == 0 =>
+            {
                 return Err(Stop::Obstacle(NO_REPLICA_READS.to_owned()));
             }
             _ => {}
@@ -156,10 +159,11 @@ impl Trial<'_> {
     }
 
     fn close_client(&mut self) -> Result<(), Stop> {
+        let workload = self.test.workload;
         let connections_at_start = self.usual_connections.expect("the client has worked on the calm cluster");
         self.rest()?;
         if let Some(growth) =
-            self.lasting_leak(&|leftovers, nodes| leftovers.growth(nodes, connections_at_start))?
+            self.lasting_leak(&|leftovers, nodes| leftovers.growth(nodes, connections_at_start, workload))?
         {
             self.session.log.find(growth);
         }

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use rcsim_gateway::NodeActivity;
 
-use crate::{Check, Finding};
+use crate::{Check, Finding, Workload};
 
-/// A pool may grow by a connection for each request in flight. Twice that, on one node, is a leak.
+/// A pool may grow by a connection for each of four requests in flight. Twice that, on one node, is a leak.
 const POOL_GROWTH: u64 = 8;
 
 /// The most connections that failed attempts to connect can have left open, for each node.
@@ -44,8 +44,13 @@ impl Leftovers {
     }
 
     /// Whether connections have piled up, if no node had more than `at_start` at first.
-    pub(super) fn growth(&self, nodes: &[NodeActivity], at_start: u64) -> Option<Finding> {
-        let most = at_start + POOL_GROWTH;
+    pub(super) fn growth(
+        &self,
+        nodes: &[NodeActivity],
+        at_start: u64,
+        workload: Workload,
+    ) -> Option<Finding> {
+        let most = at_start + POOL_GROWTH * u64::from(workload.lanes_per_tag());
         let crowded = nodes.iter().filter(|node| node.open_connections > most);
         let worst = crowded.max_by_key(|node| self.others(node))?;
         let text = format!(
@@ -111,7 +116,11 @@ mod tests {
 
     #[test]
     fn a_failed_connect_excuses_growth_only_by_its_own_connections() {
-        let weight = |open| two_at_n1().growth(&nodes([50, 50], open), 1).map(|finding| finding.is_failure);
+        let weight = |open| {
+            two_at_n1()
+                .growth(&nodes([50, 50], open), 1, Workload::Commands)
+                .map(|finding| finding.is_failure)
+        };
         let weights = [[9, 9], [11, 9], [12, 9], [11, 10]].map(weight);
         assert_eq!(weights, [None, Some(false), Some(true), Some(true)]);
         assert_eq!(two_at_n1().most_others(&nodes([50, 50], [3, 0])), 1);

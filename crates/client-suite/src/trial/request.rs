@@ -63,7 +63,13 @@ impl Request {
             Workload::Scans => {
                 request("a scan", json!({ "op": "scan", "match": STORED_PATTERN }), Expected::Scan)
             }
+            Workload::ReplicaPipelines => {
+                let tags = &pipeline_tags(tags, turn);
+                let reads = || rotated(tags, turn).map(|tag| read(tag, turn, Expected::ValueOfReplica));
+                pipeline(tags, reads().chain(reads()))
+            }
             Workload::Pipelines => {
+                let tags = &pipeline_tags(tags, turn);
                 let reads = rotated(tags, turn).map(|tag| read(tag, turn, Expected::Value));
                 pipeline(tags, rotated(tags, turn).map(|tag| write(tag, id)).chain(reads))
             }
@@ -231,6 +237,16 @@ fn unusual_read(tag: &str, number: u64) -> (Vec<String>, Expected) {
 /// The stored value is no number.
 fn refused_write(tag: &str) -> (Vec<String>, Expected) {
     (vec!["INCRBY".to_owned(), stored_key(tag, 0), "1".to_owned()], Expected::Refusal)
+}
+
+/// Libraries have another path for a pipeline that goes to one node. So every third one keeps to the shard that is hit,
+/// with only the slot that moves, or also with the one that stays.
+fn pipeline_tags<'a>(tags: &[&'a str], turn: u64) -> Vec<&'a str> {
+    match (tags, turn % 6) {
+        ([first, ..], 2) => vec![first],
+        ([first, .., last], 5) => vec![first, last],
+        _ => tags.to_vec(),
+    }
 }
 
 /// Each shard comes first in turn, because what a client does after an error depends on what it has sent before.

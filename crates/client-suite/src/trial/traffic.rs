@@ -46,7 +46,7 @@ pub(super) struct Rules {
 #[derive(Debug)]
 pub(super) struct Traffic {
     workload: Workload,
-    /// The kinds of request that the workloads `varied` and `cancellations` make in turn.
+    /// The kinds of request that `varied`, `cancellations` and `bursts` make in turn.
     kinds: Vec<Workload>,
     /// Whether its channels are shard channels.
     is_sharded: bool,
@@ -86,17 +86,12 @@ impl Traffic {
                 .into_iter()
                 .flatten()
                 .collect(),
-            _ => lanes(if workload.subscribes() { Role::Channel } else { Role::Requests }, &TAGS),
+            _ => lanes(
+                if workload.subscribes() { Role::Channel } else { Role::Requests },
+                &TAGS.repeat(workload.lanes_per_tag().into()),
+            ),
         };
-        if matches!(
-            workload,
-            Workload::Pipelines
-                | Workload::Scans
-                | Workload::Varied
-                | Workload::MultiKey
-                | Workload::RawCommands
-                | Workload::Cancellations
-        ) {
+        if workload.spans_shards() {
             lanes[0].tags = TAGS.to_vec();
         }
         let mut kinds = vec![Workload::Commands, Workload::Pipelines];
@@ -240,7 +235,7 @@ impl Traffic {
             Workload::Cancellations if self.is_cancelling && turn.is_multiple_of(3) => {
                 Request::new(kind, tags, id, round).cancelled(turn + index as u64)
             }
-            Workload::Cancellations => Request::new(kind, tags, id, round),
+            Workload::Cancellations | Workload::Bursts => Request::new(kind, tags, id, round),
             workload => Request::new(workload, tags, id, *turn),
         }
     }

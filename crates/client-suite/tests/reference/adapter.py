@@ -16,9 +16,9 @@ from defects import DEFECTS
 
 WORKLOADS = ["commands", "replica-reads", "pipelines", "transactions", "scripts", "blocking-reads", "scans"]
 WORKLOADS += ["pub-sub", "sharded-pub-sub", "patterns", "unsubscribes", "sharded-unsubscribes"]
-WORKLOADS += ["watches", "multi-key", "raw-commands", "cancellations", "password"]
+WORKLOADS += ["watches", "multi-key", "raw-commands", "cancellations", "password", "bursts", "replica-pipelines"]
 # More than the requests that rcsim has under way at once.
-WORKERS = 16
+WORKERS = 25
 
 
 class Adapter:

@@ -463,6 +463,44 @@ class NeedsReplica(Client):
         return self._topology.shard_of(job.key).replicas[0] if job.attempts == 1 else super()._node_for(job)
 
 
+class NoRedirectInOneNodePipeline(Client):
+    """Has a fast path for a pipeline that goes to one node, which passes redirects on."""
+
+    def pipeline(self, commands: Sequence[Command]) -> list[Reply]:
+        """Tries such a pipeline only once."""
+        jobs = [Job([command], command[1]) for command in commands]
+        batches = self._route(jobs)
+        if len(batches) > 1:
+            return super().pipeline(commands)
+        self._attempt(*batches.popitem())
+        return [job.outcome for job in jobs]
+
+
+class FewWaitForRedirect(Client):
+    """Has room for four requests that wait for a new map, and fails the others with their redirect."""
+
+    _redirected_at: Sequence[float] = ()
+
+    def _settle(self, job: Job, replies: list[Reply], node: Address) -> None:
+        super()._settle(job, replies, node)
+        if not job.done:
+            now = time.monotonic()
+            self._redirected_at = [at for at in self._redirected_at if at > now - 0.1] + [now]
+            job.done = len(self._redirected_at) > 4
+
+
+class PipelinesKeepReplica(Client):
+    """Chooses the replica for a slot's pipelines only once."""
+
+    _chosen: Address | None = None
+
+    def pipeline(self, commands: Sequence[Command]) -> list[Reply]:
+        """Connects to that replica first."""
+        self._chosen = self._chosen or self._topology.shard_of("b").replicas[0]
+        self._pool.release(self._pool.take(self._chosen))
+        return super().pipeline(commands)
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -511,5 +549,8 @@ DEFECTS = {
     "restores-pattern-as-channel": client_with(subscription_type=RestoresPatternAsChannel),
     "reconnect-undoes-unsubscribe": client_with(subscription_type=ReconnectUndoesUnsubscribe),
     "quiet-channel-ends": client_with(subscription_type=QuietChannelEnds),
+    "fast-path-not-redirected": NoRedirectInOneNodePipeline,
+    "few-wait-for-redirect": FewWaitForRedirect,
+    "pipelines-keep-replica": PipelinesKeepReplica,
     "needs-replica": NeedsReplica,
 }
