@@ -293,7 +293,9 @@ fn keep_last_lines(stream: impl Read, kept: &Mutex<VecDeque<String>>) {
     for line in lines_of(stream) {
         let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
         if kept.len() == KEPT_ERROR_LINES {
-            kept.pop_front();
+            // Go prints the cause of a crash before its stack, which alone fills the lines.
+            let is_cause = ["panic:", "fatal error:"].iter().any(|it| kept[0].starts_with(it));
+            kept.remove(usize::from(is_cause));
         }
         kept.push_back(shortened(&line));
     }
@@ -309,6 +311,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_long_stack_does_not_push_out_the_cause_of_a_panic() {
+        let (text, kept) = (format!("log\npanic: nil map\n{}end\n", "frame\n".repeat(50)), Mutex::default());
+        keep_last_lines(text.as_bytes(), &kept);
+        let kept = kept.into_inner().expect("no panic");
+        assert_eq!(kept.len(), KEPT_ERROR_LINES);
+        assert_eq!([&kept[0], &kept[KEPT_ERROR_LINES - 1]], ["panic: nil map", "end"]);
+    }
 
     const GREETING: &str = r#"echo '{"client": "c", "version": 1, "workloads": ["scans", "commands"]}'"#;
 

@@ -40,7 +40,7 @@ pub enum Workload {
     Cancellations,
     /// Commands and pipelines from many threads at once.
     Bursts,
-    /// Pipelines of reads that may go to replicas.
+    /// Pipelines whose reads may go to replicas.
     ReplicaPipelines,
     /// Single reads and writes in a cluster with `requirepass`.
     Password,

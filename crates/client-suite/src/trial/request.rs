@@ -66,7 +66,8 @@ impl Request {
             Workload::ReplicaPipelines => {
                 let tags = &pipeline_tags(tags, turn);
                 let reads = || rotated(tags, turn).map(|tag| read(tag, turn, Expected::ValueOfReplica));
-                pipeline(tags, reads().chain(reads()))
+                let writes = rotated(tags, turn).filter(|_| turn % 4 >= 2).map(|tag| write(tag, id));
+                pipeline(tags, reads().chain(writes).chain(reads()))
             }
             Workload::Pipelines => {
                 let tags = &pipeline_tags(tags, turn);
