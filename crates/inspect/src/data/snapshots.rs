@@ -50,6 +50,8 @@ pub(super) struct Snapshots {
     previous: Option<Snapshot>,
     /// The reason for the first failure.
     obstacle: OnceLock<Obstacle>,
+    /// Whether snapshots lack the keys of a trim that has been neither begun nor propagated.
+    pub(super) is_trim_deferred: bool,
 }
 
 impl Snapshots {
@@ -82,14 +84,21 @@ impl Snapshots {
         self.previous = None;
     }
 
-    /// Redis may trim slots key by key, but leaves all their keys out of snapshots from the start (DV-130). No counter
-    /// shows that start, or that a cancellation has brought the keys back.
+    /// Redis may defer a trim of slots or do it key by key, but leaves all their keys out of snapshots from the start
+    /// (DV-130). No counter shows that start, or that a cancellation has brought the keys back.
     pub(super) fn read_log(&mut self, text: &str) {
-        if text.starts_with("Active trim scheduled") || text.starts_with("Cancelling all active trim") {
-            // An earlier output of this run may already have reused the previous snapshot.
-            self.current.take();
-            self.distrust_counters();
+        const DEFERRAL_ENDS: [&str; 3] =
+            ["Active trim scheduled", "Background trim started", "Cancelling the pending trim"];
+        if text.starts_with("Trim job is deferred") {
+            self.is_trim_deferred = true;
+        } else if DEFERRAL_ENDS.iter().any(|start| text.starts_with(start)) {
+            self.is_trim_deferred = false;
+        } else if !text.starts_with("Cancelling all active trim") {
+            return;
         }
+        // An earlier output of this run may already have reused the previous snapshot.
+        self.current.take();
+        self.distrust_counters();
     }
 
     fn take(&self, process: &dyn BinaryProcess) -> Result<Snapshot, Obstacle> {

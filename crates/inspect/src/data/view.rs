@@ -44,6 +44,10 @@ impl DataInspector {
         if process.query(Query::ScriptRuns).is_some_and(|answer| answer.starts_with(b"1")) {
             return None;
         }
+        // DV-130: until the pause ends, the server has keys that its snapshots do not show.
+        if self.state.snapshots.is_trim_deferred && self.state.are_writes_paused(process) {
+            return None;
+        }
         Some(DataPoint {
             stream: info.id,
             offset: info.offset,

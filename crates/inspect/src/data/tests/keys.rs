@@ -87,6 +87,24 @@ fn a_snapshot_is_not_kept_when_a_trim_hides_keys_that_still_count_dv_130() {
 }
 
 #[test]
+fn the_data_have_no_digest_only_while_a_pause_defers_a_trim_dv_130() {
+    let mut bench = master_with_keys(&[]);
+    bench.set_info("repl_backlog_active", 1);
+    for (line, is_paused, has_digest) in [
+        ("Ready", true, true),
+        ("Trim job is deferred", true, false),
+        ("Background trim started", true, true),
+        ("Trim job is deferred", true, false),
+        ("Cancelling the pending trim", true, true),
+        ("Trim job is deferred", true, false),
+        ("Ready", false, true),
+    ] {
+        bench.run_with(|process| process.are_writes_paused = Some(is_paused), &[log(line)]);
+        assert_eq!(bench.data.data(&bench.process).is_some(), has_digest, "{line}");
+    }
+}
+
+#[test]
 fn an_unreadable_snapshot_is_a_blind_spot_and_no_empty_data_set() {
     let mut bench = master_with_keys(&[]);
     bench.process.snapshot = Some(b"REDIS0099\x63\x01a".to_vec());

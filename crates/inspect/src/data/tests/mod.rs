@@ -32,6 +32,7 @@ struct FakeProcess {
     /// Replaces the snapshot of `keys`.
     snapshot: Option<Vec<u8>>,
     snapshots_taken: AtomicU32,
+    are_writes_paused: Option<bool>,
 }
 
 impl FakeProcess {
@@ -62,6 +63,7 @@ impl BinaryProcess for FakeProcess {
                 let line = |name: &&str| Some(format!("{name}:{}\n", self.info.get(name)?));
                 Some(fields.iter().filter_map(line).collect::<String>().into())
             }
+            Query::WritesPaused => self.are_writes_paused.map(|it| vec![b'0' + u8::from(it)]),
             Query::Snapshot => {
                 self.snapshots_taken.fetch_add(1, Ordering::Relaxed);
                 Some(self.snapshot.clone().unwrap_or_else(|| self.rdb()))
