@@ -17,7 +17,7 @@ pub use coverage::{CodeLine, Coverage, SourceFile};
 pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
 pub use process::{
-    Binary, BinaryProcess, Clock, Exit, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
+    Binary, BinaryProcess, Clock, Exit, HANG_STACK, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
     STACK_OVERFLOW, Task, Wait,
 };
 pub use query::Query;

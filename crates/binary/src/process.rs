@@ -14,6 +14,10 @@ pub const SANITIZER_END: &str = "rcsim ends the server after this report";
 /// The last line in the log of a server that has died of SIGSEGV without room on its stack for a signal handler.
 pub const STACK_OVERFLOW: &str = "rcsim: the server's stack overflowed, so it could write no crash report";
 
+/// In the log of a server that the watchdog has ended, this precedes the function that looped and its callers, which are
+/// separated by ` < `.
+pub const HANG_STACK: &str = "rcsim: the watchdog ends a loop in ";
+
 /// An executable file of Redis or Valkey.
 pub trait Binary: Debug + Send + Sync {
     /// The release and the hash of the file.

@@ -3,7 +3,7 @@
 //! Only the lines with the cause, one counter and the stack of the crashed thread are kept. The rest of a report has the
 //! arguments of clients, the settings and raw memory, which may contain passwords.
 
-use rcsim_binary::{Exit, STACK_OVERFLOW};
+use rcsim_binary::{Exit, HANG_STACK, STACK_OVERFLOW};
 use rcsim_observe::CrashReport;
 use rcsim_observe::reason::ExitCause;
 
@@ -39,6 +39,8 @@ pub(crate) struct CrashLog {
     aborted_sync: Option<(String, u8)>,
     /// Whether the last line ends with [`STACK_OVERFLOW`]. The server may have left that line unfinished.
     has_overflowed: bool,
+    /// The text after [`HANG_STACK`], if the last line has that.
+    hang_stack: Option<String>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -72,6 +74,7 @@ impl CrashLog {
     /// Reads the next line of the log.
     pub(crate) fn read_line(&mut self, line: &LogLine<'_>) {
         self.has_overflowed = line.text.ends_with(STACK_OVERFLOW);
+        self.hang_stack = line.text.rsplit_once(HANG_STACK).map(|(_, stack)| stack.to_owned());
         if line.role == 0 {
             self.sanitizer.read_line(line.text);
         }
@@ -128,6 +131,12 @@ impl CrashLog {
         }
         let mut crash = CrashReport::new(signature);
         (crash.stack, crash.lines) = (report.stack.clone(), report.lines.clone());
+        // The innermost functions of a long loop depend on real time, so they stay out of the signature.
+        if let (ExitCause::Watchdog, Some(stack)) = (cause, &self.hang_stack)
+            && crash.stack.is_empty()
+        {
+            crash.stack = stack.split(" < ").map(str::to_owned).collect();
+        }
         Some((report.modelled_cause().unwrap_or(cause), Some(crash)))
     }
 }
@@ -335,6 +344,15 @@ mod tests {
         }
         assert_eq!(signature(&["# Ready"]), "SIGSEGV");
         assert_eq!(signature(&[START, STACK_OVERFLOW]), "SIGSEGV");
+    }
+
+    #[test]
+    fn a_hang_has_its_stack_but_the_same_signature_as_any_other() {
+        let report =
+            |line: &str| finish(&[line], Exit::Spinning).and_then(|(_, report)| report).expect("a hang");
+        let (traced, other) = (report(&format!("# Loading{HANG_STACK}f < +0x1 < main")), report("# Ready"));
+        assert_eq!(traced.stack, ["f", "+0x1", "main"]);
+        assert_eq!((other.signature, other.stack.len()), (traced.signature, 0));
     }
 
     #[test]

@@ -50,6 +50,12 @@ pub const COUNTER_SPANS: usize = 8192;
 /// The value of a futex word that passes the baton.
 pub const BATON: u32 = 1;
 
+/// The real signal, SIGVTALRM, that asks a hung process for the stack of its loop.
+pub const HANG_SIGNAL: i32 = 26;
+/// The exit status of a process that has put that stack into [`Mailbox::text`]. Each function is its address in the
+/// program's file, in 8 bytes, and the innermost comes first.
+pub const HANG_TRACED: i32 = 126;
+
 /// The content of `/proc/self/stat`, with a resident size of 16 MiB. Servers read it ten times a second.
 pub const PROCESS_STATUS: &[u8] =
     b"1 (server) R 0 1 1 0 -1 0 0 0 0 0 0 0 0 0 20 0 1 0 0 67108864 4096 0 0 0 0 0 0 0 0 0 0 0 0 0 17 0 0 0\n";

@@ -17,6 +17,7 @@ mod counters;
 pub mod debugging;
 pub mod exports;
 mod forward;
+mod hang;
 mod inputs;
 mod linux;
 mod memory;

@@ -29,6 +29,8 @@ pub(super) struct Executable {
     pub(super) file: File,
     /// The address of each [`Function`], relative to the entry point.
     pub(super) functions: [i64; Function::COUNT],
+    /// All functions that have a symbol, at their addresses in the file.
+    pub(super) symbols: Vec<(Span, String)>,
     pub(super) counters: Counters,
     pub(super) sanitizer: Sanitizer,
     /// The value of LD_LIBRARY_PATH, which may be empty.
@@ -50,10 +52,14 @@ impl Executable {
         check_linking(&elf, &file)?;
         let mut functions = find_functions(&mut elf);
         let counters = find_counters(&mut elf, &mut functions)?;
-        let sanitizer = Sanitizer::find(all_functions(&mut elf))?;
+        let symbols = all_functions(&mut elf);
+        let sanitizer = Sanitizer::find(symbols.clone())?;
         let library_path = std::env::var_os("LD_LIBRARY_PATH").unwrap_or_default();
         let sha256 = hash(&file).map_err(|error| error.to_string())?;
-        Ok((Self { file, functions, counters, sanitizer, library_path, spin_limit: SPIN_LIMIT }, sha256))
+        Ok((
+            Self { file, functions, symbols, counters, sanitizer, library_path, spin_limit: SPIN_LIMIT },
+            sha256,
+        ))
     }
 }
 
@@ -64,6 +70,13 @@ impl Drop for Executable {
             eprintln!("warning: {}", error.to_string().escape_debug());
         }
     }
+}
+
+/// The name of the function that contains an address of the file.
+pub(super) fn function_at(symbols: &[(Span, String)], offset: i64) -> Option<&str> {
+    let holds = |span: &Span| (offset.wrapping_sub(span.offset) as usize) < span.length;
+    // Optimisers add endings such as `.part.0`.
+    symbols.iter().find(|(span, _)| holds(span))?.1.split('.').next()
 }
 
 fn hash(mut file: &File) -> io::Result<String> {

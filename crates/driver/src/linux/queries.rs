@@ -74,7 +74,7 @@ impl Queries {
                 Ok(None)
             }
             Loss::Failed(error) => Err(error),
-            Loss::Spinning | Loss::StackOverflow => Err(BinaryError::System(
+            Loss::Spinning(_) | Loss::StackOverflow => Err(BinaryError::System(
                 "the server crashed or hung in a query; unless it has overwritten its own memory, please report this \
                  with its version"
                     .into(),
@@ -135,7 +135,7 @@ fn collect_snapshot(
     processes.kill(query::SNAPSHOT_SLOT);
     match is_saved {
         Ok(is_saved) => Ok((is_saved && snapshot.len() <= LARGEST_SNAPSHOT).then_some(snapshot)),
-        Err(Loss::Spinning | Loss::StackOverflow) => Ok(None),
+        Err(Loss::Spinning(_) | Loss::StackOverflow) => Ok(None),
         Err(loss) => Err(loss),
     }
 }
@@ -167,5 +167,5 @@ fn converse(
         let result = intercept(&call).unwrap_or_else(|| kernel.execute_for_query(&call));
         order = Order { result, ..Order::default() };
     }
-    Err(Loss::Spinning)
+    Err(Loss::Spinning(Vec::new()))
 }

@@ -7,6 +7,7 @@ use rcsim_binary::{BinaryError, Exit, SANITIZER_END};
 use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 use rcsim_preload::channel::{CallHeader, SANITIZER_PROGRAM, Sanitizers, Span};
 
+use super::executable::function_at;
 use super::kernel::{Call, Kernel};
 
 /// The end of a server after a report.
@@ -100,10 +101,7 @@ impl Sanitizer {
         let Some((start, place)) = frame else { return Some(line.to_owned()) };
         let function = || {
             let (offset, _) = place.strip_prefix(SANITIZER_PROGRAM)?.strip_prefix("+0x")?.split_once(')')?;
-            let offset = i64::from_str_radix(offset, 16).ok()?;
-            let holds = |span: &Span| (offset.wrapping_sub(span.offset) as usize) < span.length;
-            // Optimisers add endings such as `.part.0`.
-            self.functions.iter().find(|(span, _)| holds(span))?.1.split('.').next()
+            function_at(&self.functions, i64::from_str_radix(offset, 16).ok()?)
         };
         match function() {
             Some(name) => Some(format!("{} in {name} ({place}", start.trim_end())),

@@ -4,7 +4,8 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rcsim_binary::{
-    BinaryError, BinaryProcess, Clock, Exit, Input, Launch, Output, Query, STACK_OVERFLOW, SocketId, Wait,
+    BinaryError, BinaryProcess, Clock, Exit, HANG_STACK, Input, Launch, Output, Query, STACK_OVERFLOW,
+    SocketId, Wait,
 };
 use rcsim_preload::channel::{CallHeader, request};
 
@@ -201,7 +202,12 @@ impl State {
         }
         match outcome {
             Ok(()) => {}
-            Err(Loss::Spinning) => self.kernel.end_process(0, Exit::Spinning),
+            Err(Loss::Spinning(stack)) => {
+                if !stack.is_empty() {
+                    self.kernel.log(format!("{HANG_STACK}{}\n", stack.join(" < ")));
+                }
+                self.kernel.end_process(0, Exit::Spinning);
+            }
             Err(Loss::StackOverflow) => {
                 let line =
                     if slot == 0 { STACK_OVERFLOW } else { "rcsim: a forked child's stack overflowed" };

@@ -19,9 +19,9 @@ use std::time::Duration;
 
 use rcsim_binary::BinaryError;
 use rcsim_preload::channel::query::SNAPSHOT_SLOT;
-use rcsim_preload::channel::{BATON, SANITIZER_OPTIONS, SLOTS, Setup};
+use rcsim_preload::channel::{BATON, HANG_TRACED, SANITIZER_OPTIONS, SLOTS, Setup};
 
-use super::executable::Executable;
+use super::executable::{Executable, function_at};
 use super::letter::Letter;
 use super::sanitizer::Sanitizer;
 use affinity::Placement;
@@ -31,6 +31,8 @@ use shared_memory::SharedMemory;
 
 /// The real time between two checks of a process that holds the baton.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
+/// The processor time that a hung process gets for finding its loop.
+const TRACE_LIMIT: Duration = Duration::from_secs(20);
 /// The most bytes of the standard error that an error quotes.
 const LONGEST_QUOTE: u64 = 4096;
 
@@ -54,8 +56,8 @@ pub(super) struct Processes {
 /// The reason why a process did not return the baton. It cannot run any further.
 #[derive(Debug)]
 pub(super) enum Loss {
-    /// It used too much processor time.
-    Spinning,
+    /// It used too much processor time. The stack of its loop is innermost first, and empty if it is unknown.
+    Spinning(Vec<String>),
     /// Its stack overflowed, so that no signal handler could run.
     StackOverflow,
     /// Its sanitizer has reported an error.
@@ -141,9 +143,12 @@ impl Processes {
 
     /// Waits for the baton from the process in a slot.
     pub(super) fn wait(&mut self, slot: usize) -> Result<(), Loss> {
-        let outcome = self.watch(slot);
-        if outcome.is_err() {
+        let mut outcome = self.watch(slot, self.executable.spin_limit);
+        if let Err(loss) = &mut outcome {
             self.collect_counts(slot);
+            if let Loss::Spinning(stack) = loss {
+                *stack = self.trace_loop(slot);
+            }
             self.family.kill(slot);
         }
         self.memory.read_calls(&mut self.calls);
@@ -209,7 +214,23 @@ impl Processes {
         self.family.id(slot)
     }
 
-    fn watch(&mut self, slot: usize) -> Result<(), Loss> {
+    /// Lets a hung process find the function that loops, and its callers. One without a symbol is named by its address.
+    fn trace_loop(&mut self, slot: usize) -> Vec<String> {
+        self.family.interrupt(slot);
+        if self.watch(slot, TRACE_LIMIT).is_ok()
+            || self.family.state(slot) != Some(ChildState::Exited(HANG_TRACED))
+        {
+            return Vec::new();
+        }
+        let name = |bytes: &[u8; 8]| {
+            let offset = i64::from_ne_bytes(*bytes);
+            function_at(&self.executable.symbols, offset)
+                .map_or_else(|| format!("+{offset:#x}"), str::to_owned)
+        };
+        self.text().as_chunks().0.iter().map(name).collect()
+    }
+
+    fn watch(&mut self, slot: usize, limit: Duration) -> Result<(), Loss> {
         let id = self.family.id(slot).expect("only a known process gets the baton");
         let (mut first_usage, mut last_usage, mut sleep) = (None, Duration::ZERO, Duration::ZERO);
         loop {
@@ -228,8 +249,8 @@ impl Processes {
             }
             // Unlike real time, processor time stands still on a loaded machine and under a debugger.
             let usage = real::processor_time(id);
-            if usage.saturating_sub(*first_usage.get_or_insert(usage)) > self.executable.spin_limit {
-                return Err(Loss::Spinning);
+            if usage.saturating_sub(*first_usage.get_or_insert(usage)) > limit {
+                return Err(Loss::Spinning(Vec::new()));
             }
             // The library sleeps only after it has returned the baton.
             let is_asleep = std::mem::replace(&mut last_usage, usage) == usage && real::is_asleep(id);

@@ -26,12 +26,17 @@ struct LoaderState {
 // Linking libgcc also spares `pthread_cancel` from loading it in the middle of a crash report.
 #[link(name = "gcc_s")]
 unsafe extern "C" {
-    fn _Unwind_Backtrace(
+    pub(super) fn _Unwind_Backtrace(
         visit: unsafe extern "C" fn(*mut c_void, *mut c_void) -> i32,
         trace: *mut c_void,
     ) -> i32;
-    fn _Unwind_GetIP(frame: *mut c_void) -> usize;
+    pub(super) fn _Unwind_GetIP(frame: *mut c_void) -> usize;
+    pub(super) fn _Unwind_GetRegionStart(frame: *mut c_void) -> usize;
 }
+
+// The answers of a function that visits frames.
+pub(super) const CONTINUE: i32 = 0;
+pub(super) const STOP: i32 = 5;
 
 unsafe extern "C" {
     static _r_debug: LoaderState;
@@ -93,8 +98,6 @@ pub unsafe extern "C" fn backtrace(buffer: *mut usize, capacity: i32) -> i32 {
 }
 
 unsafe extern "C" fn visit_frame(frame: *mut c_void, trace: *mut c_void) -> i32 {
-    const CONTINUE: i32 = 0;
-    const STOP: i32 = 5;
     // SAFETY: the unwinder passes a valid frame, and the trace of `backtrace`.
     let (address, trace) = unsafe { (_Unwind_GetIP(frame), &mut *trace.cast::<Trace<'_>>()) };
     if address == 0 || trace.length == trace.addresses.len() {

@@ -103,6 +103,7 @@ impl Context {
     pub(super) const RCX: usize = 14;
     pub(super) const RSP: usize = 15;
     pub(super) const RIP: usize = 16;
+    pub(super) const FLAGS: usize = 17;
 }
 
 /// `siginfo_t`.

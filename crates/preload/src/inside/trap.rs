@@ -7,8 +7,8 @@ use core::ptr::null_mut;
 use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{clock, counters, memory, queries, real_clocks, threads};
-use crate::channel::request;
+use super::{clock, counters, hang, memory, queries, real_clocks, threads};
+use crate::channel::{HANG_SIGNAL, request};
 
 const SIGSYS: i32 = 31;
 /// SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV.
@@ -24,6 +24,7 @@ pub(super) fn install() {
 
     set_handler(SIGSYS, on_system_call);
     FAULTS.into_iter().for_each(|signal| set_handler(signal, on_fault));
+    set_handler(HANG_SIGNAL, hang::start_stepping);
     let empty_mask = 0_u64;
     // SAFETY: the pointer is valid for the 8 bytes of a mask.
     unsafe { system_call(linux::RT_SIGPROCMASK, [SIG_SETMASK, &raw const empty_mask as u64, 0, 8]) };
@@ -140,6 +141,7 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
     // SAFETY: the server has made this call with these arguments.
     let forward = || unsafe { forward::call(number, arguments, Interruption { info, context }) };
     let result = match number {
+        linux::FUTEX if hang::is_unwinding() => 0,
         // SAFETY: as above.
         linux::MMAP if arguments[3] & memory::MAP_ANONYMOUS != 0 => unsafe { memory::map(arguments) },
         // SAFETY: as above.
@@ -182,7 +184,7 @@ unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
 
 extern "C" fn on_fault(signal: i32, info: *mut SignalInfo, context: *mut Context) {
     // SAFETY: Linux passes valid pointers.
-    if unsafe { real_clocks::handle_fault(&*info, &mut *context) } {
+    if unsafe { hang::handle_step(signal, &*context) || real_clocks::handle_fault(&*info, &mut *context) } {
         return;
     }
     if queries::is_running() {

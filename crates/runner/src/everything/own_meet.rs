@@ -1,6 +1,5 @@
 //! Keeps a plan from the bug `own-meet` (`docs/bugs-found.md`): a Redis replica that is promoted while it meets its own
-//! address demotes itself again. A hang or a lasting outage can follow, and the watchdog has no stack that would tell
-//! that hang from another.
+//! address demotes itself again. A hang or a lasting outage can follow, and no known weakness explains either.
 
 use rcsim_protocol::settings::{Release, Releases};
 use rcsim_scenario::{Action, Argument, Scenario, Target};

@@ -38,6 +38,8 @@ pub(super) trait OperatingSystem {
     fn all_processes(&self) -> Vec<ProcessId>;
     /// Sends SIGKILL to a child, and waits for its end without reaping it.
     fn kill(&mut self, id: ProcessId);
+    /// Sends a child the signal that asks for the stack of its loop.
+    fn interrupt(&mut self, id: ProcessId);
     fn reap(&mut self, id: ProcessId);
 }
 
@@ -77,6 +79,13 @@ impl<S: OperatingSystem> Family<S> {
         // If SIGCHLD is ignored, Linux reaps children by itself, so the ID is checked once more.
         if let Some(id) = self.ids[slot].filter(|&id| self.is_member(id)) {
             self.system.kill(id);
+        }
+    }
+
+    /// Asks the process in a slot for the stack of its loop.
+    pub(super) fn interrupt(&mut self, slot: usize) {
+        if let Some(id) = self.ids[slot].filter(|&id| self.is_member(id)) {
+            self.system.interrupt(id);
         }
     }
 
@@ -150,6 +159,10 @@ mod tests {
             self.killed.push(id.0);
         }
 
+        fn interrupt(&mut self, id: ProcessId) {
+            self.kill(id);
+        }
+
         fn reap(&mut self, id: ProcessId) {
             self.processes.retain(|it| it.0 != id.0);
         }
@@ -188,6 +201,7 @@ mod tests {
         // Somebody else reaps the second child. Both IDs go to new servers.
         family.system.reap(ProcessId(CHILDREN[1]));
         family.system.processes.extend(CHILDREN.map(|id| (id, id, true)));
+        family.interrupt(2);
         family.remove(0);
         // So does the ID of the server, which then forks.
         family.system.processes.extend([(SERVER, SERVER, true), (103, SERVER, true)]);

@@ -4,6 +4,8 @@ use std::mem::zeroed;
 use std::time::Duration;
 use std::{fs, io};
 
+use rcsim_preload::channel::HANG_SIGNAL;
+
 use super::family::{ChildState, OperatingSystem, ProcessId};
 
 #[derive(Debug)]
@@ -28,6 +30,11 @@ impl OperatingSystem for Linux {
         // SAFETY: the ID names one process, and `Family` has just checked that this is an unreaped child.
         unsafe { libc::kill(id.get(), libc::SIGKILL) };
         wait_for_end(id, libc::WNOWAIT);
+    }
+
+    fn interrupt(&mut self, id: ProcessId) {
+        // SAFETY: as in `kill`.
+        unsafe { libc::kill(id.get(), HANG_SIGNAL) };
     }
 
     fn reap(&mut self, id: ProcessId) {

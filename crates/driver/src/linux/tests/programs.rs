@@ -8,7 +8,9 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 use std::{env, fs, thread};
 
-use rcsim_binary::{BinaryError, Exit, Input, Launch, Query, STACK_OVERFLOW, SocketError, SocketId};
+use rcsim_binary::{
+    BinaryError, Exit, HANG_STACK, Input, Launch, Query, STACK_OVERFLOW, SocketError, SocketId,
+};
 
 use super::host::{Hosts, MS, launch};
 use crate::linux::executable::Executable;
@@ -156,7 +158,26 @@ fn starting_programs_and_loading_modules_are_refused() {
 fn the_watchdog_ends_a_spinning_program_and_keeps_its_last_words() {
     let mut hosts = start_hanging(&compile("", r#"write(1, "spinning", 8); for (;;);"#, &[]).0);
     hosts.run_for(0).unwrap();
-    assert_eq!(finish(hosts), ("spinning".to_owned(), Some(Exit::Spinning)));
+    assert_eq!(finish(hosts), (format!("spinning{HANG_STACK}main < _start\n"), Some(Exit::Spinning)));
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_stack_of_a_hang_begins_at_the_loop_and_not_at_the_function_that_takes_its_time() {
+    let definitions = "static void work(void) { for (int i = 0; i < 2000; i++); }
+        static void circle(void) { for (;;) work(); }
+        void *thread(void *_) { circle(); }";
+    let log = |body: &str, flags: &[&str]| {
+        let mut hosts = start_hanging(&compile(definitions, body, flags).0);
+        hosts.run_for(0).unwrap();
+        finish(hosts).0.replace(HANG_STACK, "")
+    };
+    assert_eq!(log("circle();", &["-no-pie"]), "circle < main < _start\n");
+    assert_eq!(log("if (!fork()) circle(); sleep(1);", &[]), "circle < main < _start\n");
+    assert_eq!(log("pthread_t id; pthread_create(&id, 0, thread, 0); sleep(1);", &[]), "circle < thread\n");
+    let stripped = log("circle();", &["-s", "-rdynamic"]);
+    assert!(stripped.starts_with("+0x") && stripped.ends_with(" < main < _start\n"), "{stripped}");
+    assert_eq!(log("circle();", &["-s", "-rdynamic"]), stripped);
 }
 
 #[test]

@@ -71,7 +71,7 @@ pub(super) struct Menu<'a> {
     /// command (`flushed-snapshot`), and no event tells it from a snapshot that has lost its keys.
     pub(super) avoids_flushall: bool,
     /// Whether RANDOMKEY is replaced by PING. In some releases it never returns if writes are paused and all keys have
-    /// expired (`randomkey-hang`), and the watchdog has no stack that would tell that from another hang.
+    /// expired (`randomkey-hang`), and no known weakness explains that hang.
     pub(super) avoids_randomkey: bool,
     /// Whether active expiry is switched off, so that expired keys and fields stay.
     pub(super) keeps_expired: bool,
