@@ -51,6 +51,28 @@ fn binary_assertion_is_a_finding_with_its_report_cm_21() {
 
 #[test]
 #[ignore = "needs server binaries"]
+fn binary_hang_after_a_late_ping_has_its_stack_and_is_known_x_71() {
+    let keys = r#""until": "7s", "timeline": [
+            { "at": "1s", "crash": "n4" },
+            { "at": "1s", "network":
+                { "between": ["n4", "n3"], "one-way": true, "messages": "ping", "count": 1, "latency": "5s" } },
+            { "at": "1100ms", "restart": "n4" },
+            { "at": "2s", "command": { "node": "n4", "argv": ["CLUSTER", "FAILOVER", "TAKEOVER"] } },
+            { "at": "3s", "command": { "node": "n1", "argv": ["CLUSTER", "MEET", "ip-of:n3", "port-of:n3"] } } ]"#;
+    for run in runs(keys) {
+        assert_eq!(run.summary.verdict, Verdict::Passed, "{:?}", run.summary.findings);
+        // Redis 7.0 and Valkey do not hang.
+        for crash in &run.binaries.crashes {
+            assert!(
+                crash.report.stack.iter().any(|function| function == "clusterProcessPacket"),
+                "{crash:?}"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "needs server binaries"]
 fn binary_crash_that_a_command_orders_is_no_finding() {
     let keys = r#""cluster": { "settings": { "enable-debug-command": "yes" } }, "until": "2s",
         "timeline": [

@@ -207,4 +207,14 @@ pub(super) const ALL: &[Bug] = &[
         finds: &["NC-12", "S15"],
         shown: Demonstration::By("regressions/NC-12-a-power-loss-tears-nodes-conf"),
     },
+    Bug {
+        id: "X-71",
+        title: "One late PING sends a Redis node into an endless loop",
+        presence: Presence::Later,
+        cured: "Valkey 9.1.0 does not have it",
+        upstream: "valkey #651",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
 ];

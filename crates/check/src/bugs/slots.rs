@@ -225,4 +225,14 @@ pub(super) const ALL: &[Bug] = &[
         finds: &[],
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
+    Bug {
+        id: "X-72",
+        title: "A Valkey replica crashes when it moves to the target of a slot migration",
+        presence: Presence::Later,
+        cured: "none is known",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
 ];

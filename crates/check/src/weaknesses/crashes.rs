@@ -3,6 +3,7 @@
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Place, Record};
 use rcsim_protocol::NodeIx;
+use rcsim_protocol::settings::DisklessLoad;
 
 use super::detector::{Detector, Mark, Scene, Violation, weakness};
 use crate::facts::own_role::master_of;
@@ -92,8 +93,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-63",
         &["S21"],
-        "the server hung while its node table had a cycle of replicas, and another replica whose masters lead into that \
-         cycle had just started and could reach it; for one node timeout after that start",
+        "the server hung in its search for a shard ID while its node table had a cycle of replicas, and another replica \
+         whose masters lead into that cycle had just started and could reach it; for one node timeout after that start",
         restart_below_cycle,
     ),
     weakness(
@@ -107,7 +108,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         "X-68",
         &["S21"],
         "the server died at the lookup of a channel, while SUNSUBSCRIBE or CLIENT KILL in a transaction ended all of a \
-         client's subscriptions",
+         client's subscriptions, or while it closed a subscriber's connection during a busy script",
         channel_in_other_slot,
     ),
     weakness(
@@ -121,6 +122,20 @@ pub(super) const DETECTORS: &[Detector] = &[
         &["S21"],
         "the server died of a signal while ZRANGESTORE measured the memory of its source",
         freed_source,
+    ),
+    weakness(
+        "X-71",
+        &["S21"],
+        "the server hung in its search for a shard ID after a restarted replica had replaced its master; for as long as \
+         its node table lists that master as a replica of the promoted node",
+        late_first_ping,
+    ),
+    weakness(
+        "X-72",
+        &["S21"],
+        "a replica with repl-diskless-load swapdb failed the assertion on an empty slot while it read a slot import from \
+         the snapshot of a new master; until it has synced with that master",
+        import_into_old_keys,
     ),
 ];
 
@@ -222,21 +237,22 @@ fn channel_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark
         ["dictDelete", "pubsubUnsubscribeChannel", ..] => (ExitCause::Signal, "SIGSEGV"),
         _ => return None,
     };
+    let is_in_transaction = (has("sunsubscribeCommand") || has("clientCommand") || has("clientKillCommand"))
+        && has("execCommand");
+    let is_in_script =
+        names.iter().skip_while(|name| **name != "freeClient").any(|name| *name == "scriptInterrupt");
     let is_it = report.signature.contains(text)
         && has("pubsubUnsubscribeAllChannelsInternal")
-        && (has("sunsubscribeCommand") || has("clientCommand") || has("clientKillCommand"))
-        && has("execCommand");
+        && (is_in_transaction || is_in_script);
     exit(why, violation, scene).filter(|_| is_it)
 }
 
-/// The watchdog has no stack, so the evidence is the state in which the first PING of a replica must hang the server.
+/// The evidence is the place of the loop, and the state in which the first PING of a replica must hang the server.
 fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    exit(ExitCause::Watchdog, violation, scene)?;
+    // Valkey also searches in `updateShardId`, which has no name in a stripped build.
+    packet_loop(violation, scene)
+        .filter(|name| follows_masters(name) || *name == "updateShardId" || is_unnamed(name))?;
     let place = violation.places[0];
-    scene
-        .world
-        .crash_report(place)
-        .filter(|report| report.signature.contains("computed without blocking"))?;
     scene.all_running().filter(|(other, _)| *other != place).find_map(|(other, replica)| {
         let start = scene.last_of(other, &[EventKind::Started])?;
         if scene.now_ns > start.at_ns + scene.facts.timing.node_timeout_ns || !scene.connected(place, other) {
@@ -254,6 +270,43 @@ fn restart_below_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
             chain.push(master);
         }
     })
+}
+
+/// The late PING closes the cycle and hangs the server at once, so only the other half of the cycle has an event.
+fn late_first_ping(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    packet_loop(violation, scene).filter(|name| follows_masters(name))?;
+    let place = violation.places[0];
+    scene.facts.places().filter(|other| *other != place).find_map(|other| {
+        let promotion = scene.last_of(other, &[EventKind::Promoted])?;
+        let Event::Promoted { old_master: Some(old_master), .. } = promotion.event else { return None };
+        scene.records_until(other, promotion.at_ns).find(|it| it.event.kind() == EventKind::Started)?;
+        let (change, master) = seen_master(place, old_master, scene)?;
+        (scene.world.place_of(master) == Some(other) && change.at_ns >= promotion.at_ns)
+            .then(|| Mark::of(change))
+    })
+}
+
+/// The function in which the server has just hung, if it was handling a bus packet.
+fn packet_loop<'a>(violation: &Violation, scene: Scene<'a>) -> Option<&'a str> {
+    exit(ExitCause::Watchdog, violation, scene)?;
+    let (function, callers) = scene.world.crash_report(violation.places[0])?.stack.split_first()?;
+    callers.iter().any(|name| name == "clusterProcessPacket").then_some(function)
+}
+
+/// Whether a function walks along a chain of masters. Optimised builds have inlined the first two in the third.
+fn follows_masters(function: &str) -> bool {
+    matches!(function, "clusterNodeGetMaster" | "clusterNodeGetPrimary" | "clusterProcessPingExtensions")
+}
+
+/// With any other setting, the old keys are gone before the load, so the same assertion would be another bug.
+fn import_into_old_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let place = violation.places[0];
+    let below = |caller: &str| assertion("hashtableSize(ht) == 0", caller, violation, scene);
+    below("clusterRDBLoadSlotImport").and(below("replicaLoadPrimaryRDBFromSocket"))?;
+    let change = scene.last_of(place, &[EventKind::Reconfigured, EventKind::ReplicationUp])?;
+    let is_it = change.event.kind() == EventKind::Reconfigured
+        && scene.world.last_settings(place)?.repl_diskless_load == DisklessLoad::SwapDb;
+    is_it.then(|| Mark::of(change).at_fault(place, scene.now_ns))
 }
 
 /// The message was old if the successor is still a master. The events of one iteration are in no reliable order.

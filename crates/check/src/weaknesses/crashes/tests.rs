@@ -8,6 +8,7 @@ use super::*;
 use crate::testing::*;
 
 const ENDLESS_LOOP: &str = "it computed without blocking";
+const SHARD_SEARCH: &str = "clusterProcessPingExtensions clusterProcessPacket";
 
 /// A cluster whose first node runs a release such as `Redis 8.0.2`.
 fn server(release: &str) -> CheckBench {
@@ -222,7 +223,7 @@ fn x_63_explains_a_hang_only_while_a_new_replica_leads_into_a_cycle() {
         bench.world.places[2].node.follow(node(2), node(0));
         bench.restart(2);
         bench.advance(wait_s * SECOND);
-        bench.world.places[0].crash_report = Some(CrashReport::new(ENDLESS_LOOP));
+        bench.world.places[0].crash_report = Some(report(ENDLESS_LOOP, SHARD_SEARCH));
         bench.event(0, Event::Exited { why });
         bench.known("S21")
     };
@@ -237,12 +238,15 @@ fn x_63_explains_a_hang_only_while_a_new_replica_leads_into_a_cycle() {
 }
 
 #[test]
-fn x_63_explains_no_deadlock_and_no_hang_if_the_replica_is_cut_off_or_a_member_of_the_cycle_is_forgotten() {
-    for (signature, is_cut_off, forgotten, expected) in [
-        (ENDLESS_LOOP, false, 50, Some("X-63")),
-        ("its threads waited for each other", false, 50, None),
-        (ENDLESS_LOOP, true, 50, None),
-        (ENDLESS_LOOP, false, 1, None),
+fn x_63_explains_no_other_loop_and_no_hang_if_the_replica_is_cut_off_or_a_member_of_the_cycle_is_forgotten() {
+    for (stack, is_cut_off, forgotten, expected) in [
+        (SHARD_SEARCH, false, 50, Some("X-63")),
+        ("updateShardId clusterProcessPacket", false, 50, Some("X-63")),
+        ("clusterProcessGossipSection clusterProcessPacket", false, 50, None),
+        ("clusterNodeGetPrimary clusterCron", false, 50, None),
+        ("", false, 50, None),
+        (SHARD_SEARCH, true, 50, None),
+        (SHARD_SEARCH, false, 1, None),
     ] {
         let mut bench = server("Valkey 8.0.1");
         bench.event(0, demoted(1));
@@ -254,9 +258,9 @@ fn x_63_explains_no_deadlock_and_no_hang_if_the_replica_is_cut_off_or_a_member_o
         bench.world.places[2].node.follow(node(2), node(0));
         bench.restart(2);
         bench.advance(SECOND);
-        bench.world.places[0].crash_report = Some(CrashReport::new(signature));
+        bench.world.places[0].crash_report = Some(report(ENDLESS_LOOP, stack));
         bench.event(0, Event::Exited { why: ExitCause::Watchdog });
-        assert_eq!(bench.known("S21"), [expected], "{signature} {is_cut_off} {forgotten}");
+        assert_eq!(bench.known("S21"), [expected], "{stack} {is_cut_off} {forgotten}");
     }
 }
 
@@ -289,7 +293,7 @@ fn x_64_explains_its_assertion_only_while_the_promoted_successor_is_listed_as_a_
 }
 
 #[test]
-fn x_68_explains_only_the_lookup_of_a_shard_channel_in_a_transaction() {
+fn x_68_explains_only_the_lookup_of_a_shard_channel_in_a_transaction_or_a_busy_script() {
     let (missing, own) = ("assertion 'de != NULL'", "sunsubscribeCommand call execCommand");
     for (release, signature, top, callers, is_known) in [
         ("Redis 7.4.7", missing, "", own, true),
@@ -297,6 +301,11 @@ fn x_68_explains_only_the_lookup_of_a_shard_channel_in_a_transaction() {
         ("Valkey 8.0.1", "assertion 'a == server.current_client->slot'", "getKeySlot ", own, true),
         ("Valkey 8.1.1", "SIGSEGV in +0x1", "+0x1 dictDelete ", "clientKillCommand execCommand", true),
         ("Valkey 8.1.1", "SIGSEGV in decrRefCount", "decrRefCount ", own, false),
+        ("Redis 7.4.7", missing, "", "freeClient +0x1 processEventsWhileBlocked scriptInterrupt", true),
+        ("Redis 7.4.7", missing, "", "freeClient +0x1 processEventsWhileBlocked rdbLoad", false),
+        ("Redis 7.4.7", missing, "", "freeClient +0x1 aeMain", false),
+        ("Redis 7.4.7", missing, "", "resetCommand call processEventsWhileBlocked scriptInterrupt", false),
+        ("Redis 7.4.7", "assertion 'a'", "", "freeClient scriptInterrupt", false),
         ("Redis 8.8.0", missing, "", own, false),
         ("Redis 7.4.7", "assertion 'a'", "", own, false),
         ("Redis 7.4.7", missing, "", "sunsubscribeCommand call processCommand", false),
@@ -357,5 +366,60 @@ fn x_51_explains_its_panic_only_while_a_shutdown_waits() {
         bench.world.places[0].crash_report = Some(CrashReport::new(signature));
         bench.event(0, Event::Exited { why: ExitCause::Assertion });
         assert_eq!(bench.known("S21"), [expected]);
+    }
+}
+
+#[test]
+fn x_71_explains_only_its_own_loop_while_the_old_master_follows_a_restarted_successor() {
+    let known = |release: &str, stack: &str, events: &[(u32, Event)]| {
+        let mut bench = server(release);
+        for (place, event) in events {
+            bench.advance(SECOND / 1000);
+            bench.event(*place, event.clone());
+        }
+        bench.world.places[0].crash_report = Some(report(ENDLESS_LOOP, stack));
+        bench.event(0, Event::Exited { why: ExitCause::Watchdog });
+        bench.known("S21")
+    };
+    let starts = || (2, Event::Started { node: node(2), fresh: false });
+    let (wins, follows) = (|| (2, promoted(PromotionCause::Takeover, 1, 9)), || (0, role_seen(1, Some(2))));
+    let (release, story) = ("Redis 7.4.7", [starts(), wins(), follows()]);
+    assert_eq!(known(release, SHARD_SEARCH, &story), [Some("X-71")]);
+    assert_eq!(known("Valkey 9.1.0", SHARD_SEARCH, &story), [None]);
+    for stack in ["", "+0x1 clusterProcessPacket", &format!("clusterDelNode {SHARD_SEARCH}")] {
+        assert_eq!(known(release, stack, &story), [None], "{stack}");
+    }
+    for (events, why) in [
+        (vec![wins(), follows()], "the successor has always sent its shard ID"),
+        (vec![wins(), starts(), follows()], "it has started as a master"),
+        (vec![starts(), follows()], "there was no failover"),
+        (vec![starts(), wins()], "the old master is still listed as one"),
+        (vec![starts(), wins(), follows(), (0, role_seen(1, Some(0)))], "it has moved on"),
+    ] {
+        assert_eq!(known(release, SHARD_SEARCH, &events), [None], "{why}");
+    }
+}
+
+#[test]
+fn x_72_explains_its_assertion_only_with_swapdb_in_the_first_sync_with_a_new_master() {
+    let (empty, socket) = ("hashtableSize(ht) == 0", "replicaLoadPrimaryRDBFromSocket");
+    let events = [demoted(1), Event::ReplicationUp { master: node(1), full: true, offset: Offset(1) }];
+    for (load, count, condition, caller, expected) in [
+        (DisklessLoad::SwapDb, 1, empty, socket, Some("X-72")),
+        (DisklessLoad::OnEmptyDb, 1, empty, socket, None),
+        (DisklessLoad::SwapDb, 0, empty, socket, None),
+        (DisklessLoad::SwapDb, 2, empty, socket, None),
+        (DisklessLoad::SwapDb, 1, "a", socket, None),
+        (DisklessLoad::SwapDb, 1, empty, "rdbLoad", None),
+    ] {
+        let mut bench = server("Valkey 9.0.3");
+        bench.world.places[0].node.is_binary = true;
+        bench.world.places[0].node.settings.repl_diskless_load = load;
+        for event in &events[..count] {
+            bench.event(0, event.clone());
+        }
+        let report =
+            report(&format!("assertion '{condition}'"), &format!("clusterRDBLoadSlotImport {caller}"));
+        assert_eq!(crash(bench, report), expected, "{load:?} {count} {condition} {caller}");
     }
 }
