@@ -46,4 +46,13 @@ case $bug in
     if [ "$(lengths 1)" != "$(lengths 2)" ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  overflowed-reads)
+    for id in 1 2; do cli 1 XADD s "$id" f v >/dev/null; done
+    cli 1 XGROUP CREATE s g 1 ENTRIESREAD 9223372036854775807 >/dev/null
+    cli 1 XREADGROUP GROUP g c NOACK STREAMS s '>' >/dev/null
+    cli 1 SET last 1 >/dev/null
+    wait_until has_info 2 db0:keys=2
+    for node in 1 2; do echo "the last delivered ID on node $node: $(cli "$node" XINFO GROUPS s | sed -n 8p)"; done
+    judge 2 'CRITICAL.*ENTRIESREAD' 0
+    ;;
 esac

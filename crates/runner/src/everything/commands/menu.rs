@@ -21,7 +21,8 @@ const LEFT_OUT: [&str; 4] = [
 
 /// Commands, some with an option, by which unchanged servers damage their data (`docs/bugs-found.md`). No event tells
 /// such damage from a new bug, so it could not be named as a known weakness.
-const DAMAGING: [&str; 4] = ["BITFIELD FAIL", "MSETEX", "MINID ~ ACKED", "MINID ~ DELREF"];
+const DAMAGING: [&str; 5] =
+    ["BITFIELD FAIL", "MSETEX", "MINID ~ ACKED", "MINID ~ DELREF", "ENTRIESREAD 9223372036854775807"];
 
 /// The commands that delete stream entries, and those that make them pending. An AOF without an RDB preamble loses a
 /// pending entry that was deleted (`dropped-pending`), so a scenario that reloads such a file leaves out one of the lists.

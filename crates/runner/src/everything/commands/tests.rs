@@ -278,6 +278,15 @@ fn a_stream_is_not_trimmed_approximately_by_id_if_single_entries_would_go() {
 }
 
 #[test]
+fn a_group_gets_no_read_counter_that_would_overflow() {
+    for (count, expected) in [(i64::MAX, true), (1 << 53, false)] {
+        let words =
+            Vec::from_iter(format!("XGROUP SETID s g 1 ENTRIESREAD {count}").split(' ').map(str::to_owned));
+        assert_eq!(menu::is_known_to_damage(&words, Release::Redis74), expected, "{count}");
+    }
+}
+
+#[test]
 fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
     for (line, expected) in [
         ("ZREMRANGEBYLEX a (m3 +", true),
