@@ -164,7 +164,12 @@ fn unaccepted<'a>(case: &Case<'a>) -> Option<&'a Move> {
         case.history.moves.iter().filter(|it| it.cause == BindCause::Command && it.taker.is_none());
     commands.find(|command| {
         command.to.is_some_and(|named| {
-            let has_taken = case.history.was_claimed_by(named, command.at_ns, case.scene)
+            // If two claimants are told to yield to each other at the same instant, neither command comes first.
+            let is_crossed = command.loser.is_some()
+                && case.history.own_moves(named).any(|it| {
+                    (it.at_ns, it.cause, it.to) == (command.at_ns, BindCause::Command, command.loser)
+                });
+            let has_taken = (case.history.was_claimed_by(named, command.at_ns, case.scene) && !is_crossed)
                 || case.history.own_moves(named).any(|it| it.at_ns >= command.at_ns && case.is_gain(it));
             let has_yielded =
                 |it: &Move| it.loser.is_some() && it.to == Some(named) && it.at_ns >= command.at_ns;

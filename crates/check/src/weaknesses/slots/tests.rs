@@ -424,3 +424,13 @@ fn bt_7_found_keys_explain_no_mark_that_the_same_node_has_lost() {
     };
     assert_eq!([0, 1].map(|slot| tell(Version::Redis70, slot, "L11", &events)), ["BT-7", "? BT-7"]);
 }
+
+#[test]
+fn sl_04_explains_two_claimants_that_yield_to_each_other_at_once_only_if_both_were_told_to() {
+    let events = |it: &mut Story, cause: BindCause| {
+        it.moves(1, (0, 1), (1, 4), Command).moves(0, (0, 1), (1, 4), Command);
+        it.bench.event(1, it.moved((1, 4), (0, 1), cause));
+    };
+    explains_circle(Version::Redis70, "SL-04", &|it| events(it, Command));
+    assert_eq!(tell(Version::Redis70, 0, "L11", &|it| events(it.believes(0, 1), Claim)), "?");
+}
