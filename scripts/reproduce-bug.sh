@@ -13,7 +13,7 @@
 set -euo pipefail
 
 parts=$(dirname "$(realpath "$0")")/reproduce-bug
-bugs=$(sed -n 's/^  \([A-Za-z0-9-]*\))$/\1/p' "$parts"/{six-nodes,few-nodes,dual-channel,commands,slot-import,one-node}.sh | paste --serial --delimiters '|')
+bugs=$(sed -n 's/^  \([A-Za-z0-9-]*\))$/\1/p' "$parts"/{six-nodes,few-nodes,dual-channel,commands,slot-import,one-shard,one-node}.sh | paste --serial --delimiters '|')
 
 # Prints a head, set-up.sh, and from the bug's file of cases the lines before `case` and the bug's own branch.
 # The first paragraph of each file describes the file, and is left out.

@@ -217,4 +217,14 @@ pub(super) const ALL: &[Bug] = &[
         finds: &[],
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
+    Bug {
+        id: "X-73",
+        title: "SCAN hangs a demoted Redis master after an old message of its successor",
+        presence: Presence::Later,
+        cured: "none is known",
+        upstream: "",
+        breaks: &["S21"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
 ];

@@ -102,7 +102,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         &["S21"],
         "a demoted master failed the assertion against replication cycles after an old message had listed its promoted \
          successor as its replica; until either changes its role in that node's table",
-        successor_listed_as_replica,
+        assertion_in_cycle,
     ),
     weakness(
         "X-68",
@@ -136,6 +136,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "a replica with repl-diskless-load swapdb failed the assertion on an empty slot while it read a slot import from \
          the snapshot of a new master; until it has synced with that master",
         import_into_old_keys,
+    ),
+    weakness(
+        "X-73",
+        &["S21"],
+        "a demoted master hung while it checked its access to a slot's keys, after an old message had listed its promoted \
+         successor as its replica; until either changes its role in that node's table",
+        access_check_in_cycle,
     ),
 ];
 
@@ -309,19 +316,31 @@ fn import_into_old_keys(violation: &Violation, scene: Scene<'_>) -> Option<Mark>
     is_it.then(|| Mark::of(change).at_fault(place, scene.now_ns))
 }
 
-/// The message was old if the successor is still a master. The events of one iteration are in no reliable order.
-fn successor_listed_as_replica(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+fn assertion_in_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     exit(ExitCause::Assertion, violation, scene)?;
     let place = violation.places[0];
-    let report = scene.world.crash_report(place)?;
+    scene.world.crash_report(place).filter(|it| it.signature.contains("'primary->replicaof == "))?;
+    successor_listed_as_replica(place, scene)
+}
+
+/// An optimised build has inlined the walk along the chain of masters.
+fn access_check_in_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    exit(ExitCause::Watchdog, violation, scene)?;
+    let place = violation.places[0];
+    let function =
+        scene.world.crash_report(place)?.stack.iter().find(|name| *name != "clusterNodeGetMaster")?;
+    successor_listed_as_replica(place, scene).filter(|_| function == "clusterCanAccessKeysInSlot")
+}
+
+/// The message was old if the successor is still a master. The events of one iteration are in no reliable order.
+fn successor_listed_as_replica(place: Place, scene: Scene<'_>) -> Option<Mark> {
     let demotion =
         scene.last_of(place, &[EventKind::Started, EventKind::Promoted, EventKind::Reconfigured])?;
     let Event::Reconfigured { master: successor, was_master: true, .. } = demotion.event else { return None };
     let (change, master) = seen_master(place, successor, scene)?;
     let role =
         scene.last_of(scene.world.place_of(successor)?, &[EventKind::Promoted, EventKind::Reconfigured])?;
-    let is_it = report.signature.contains("'primary->replicaof == ")
-        && scene.world.place_of(master) == Some(place)
+    let is_it = scene.world.place_of(master) == Some(place)
         && change.at_ns >= demotion.at_ns
         && role.event.kind() == EventKind::Promoted;
     is_it.then(|| Mark::of(change))

@@ -423,3 +423,27 @@ fn x_72_explains_its_assertion_only_with_swapdb_in_the_first_sync_with_a_new_mas
         assert_eq!(crash(bench, report), expected, "{load:?} {count} {condition} {caller}");
     }
 }
+
+#[test]
+fn x_73_explains_only_a_loop_in_the_access_check_while_the_successor_is_listed_as_a_replica() {
+    let check = "clusterCanAccessKeysInSlot dbSize";
+    for (release, stack, masters, expected) in [
+        ("Redis 8.6.2", check, &[Some(0)][..], Some("X-73")),
+        ("Redis 8.8.0", "clusterNodeGetMaster clusterCanAccessKeysInSlot", &[Some(0)], Some("X-73")),
+        ("Redis 7.4.7", check, &[Some(0)], None),
+        ("Redis 8.6.2", "kvstoreScan scanGenericCommand", &[Some(0)], None),
+        ("Redis 8.6.2", "isSlotInTrimJob clusterCanAccessKeysInSlot", &[Some(0)], None),
+        ("Redis 8.6.2", check, &[], None),
+        ("Redis 8.6.2", check, &[Some(0), None], None),
+    ] {
+        let mut bench = server(release);
+        bench.event(1, promoted(PromotionCause::Takeover, 0, 9));
+        bench.event(0, demoted(1));
+        for master in masters {
+            bench.event(0, role_seen(1, *master));
+        }
+        bench.world.places[0].crash_report = Some(report(ENDLESS_LOOP, stack));
+        bench.event(0, Event::Exited { why: ExitCause::Watchdog });
+        assert_eq!(bench.known("S21"), [expected], "{release} {stack} {masters:?}");
+    }
+}
