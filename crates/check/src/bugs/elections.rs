@@ -179,7 +179,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Later,
         cured: "no version: Redis since 7.4 has it; Valkey since 8.1 does not",
         upstream: "",
-        breaks: &["S5", "S8", "L9"],
+        breaks: &["S5", "S8", "L1", "L9"],
         finds: &["EP-09"],
         shown: Demonstration::By("regressions/EP-09-an-old-message-lowers-an-epoch"),
     },

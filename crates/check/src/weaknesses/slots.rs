@@ -139,6 +139,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the view keeps a dead owner whose rival took the same config epoch, one of them without an election",
         ask!(stuck_views::tie),
     ),
+    weakness(
+        "EP-09",
+        &["L1"],
+        "the view keeps an owner that yielded the slot after an old message had lowered its config epoch; for as long as \
+         the new owner's epoch lies between the lowered one and the one before",
+        ask!(stuck_views::fallen_owner),
+    ),
     exemption(
         "silent-owner",
         &["L1"],

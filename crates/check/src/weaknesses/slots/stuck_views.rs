@@ -78,6 +78,27 @@ pub(super) fn outdated_win(case: &Case<'_>) -> Option<Mark> {
     })
 }
 
+/// A master whose epoch has fallen yields to a claim that the others, who remember its higher epoch, refuse (DV-8).
+pub(super) fn fallen_owner(case: &Case<'_>) -> Option<Mark> {
+    let claim = case.claimant?;
+    case.sides.iter().find_map(|side| {
+        let kept = side.owner.filter(|kept| case.is_stuck_on(*kept))?;
+        let loss = case
+            .history
+            .own_moves(kept)
+            .next()
+            .filter(|it| it.is_by_packet() && it.to == Some(claim.node))?;
+        let mut epochs = case.records_of(kept).filter(|it| it.at_ns <= loss.at_ns).filter_map(|record| {
+            match record.event {
+                Event::ConfigEpochChanged { epoch, cause } => Some((epoch, cause, record)),
+                _ => None,
+            }
+        });
+        let ((low, cause, fall), (high, ..)) = (epochs.next()?, epochs.next()?);
+        (cause == EpochCause::LateMessage && low < claim.epoch && claim.epoch < high).then(|| case.mark(fall))
+    })
+}
+
 /// Only two running masters can resolve a collision of their epochs (EP-6).
 pub(super) fn tie(case: &Case<'_>) -> Option<Mark> {
     let epochs = |node: NodeIx| {

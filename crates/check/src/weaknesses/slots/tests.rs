@@ -434,3 +434,18 @@ fn sl_04_explains_two_claimants_that_yield_to_each_other_at_once_only_if_both_we
     explains_circle(Version::Redis70, "SL-04", &|it| events(it, Command));
     assert_eq!(tell(Version::Redis70, 0, "L11", &|it| events(it.believes(0, 1), Claim)), "?");
 }
+
+#[test]
+fn ep_09_explains_a_kept_owner_only_if_its_epoch_fell_below_that_of_the_claim() {
+    let events = |it: &mut Story, before: u64, remembered: u64, cause: EpochCause| {
+        it.all_believe(1).believes(2, 0).view(2).set_epoch(node(0), Epoch(remembered));
+        it.takes_epoch(0, before, EpochCause::Collision).takes_epoch(0, 1, cause);
+        it.moves(1, (0, 1), (1, 2), Promotion).moves(0, (0, 1), (1, 2), Claim);
+    };
+    let late = EpochCause::LateMessage;
+    explains_in(Version::Redis8, "EP-09", &["L1"], &|it| events(it, 9, 9, late));
+    for (before, remembered, cause) in [(1, 9, late), (9, 1, late), (9, 9, EpochCause::Update)] {
+        let known = tell(Version::Redis8, 0, "L1", &|it| events(it, before, remembered, cause));
+        assert_eq!(known, "?", "{before} {remembered} {cause:?}");
+    }
+}
