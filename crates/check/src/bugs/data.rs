@@ -176,4 +176,14 @@ pub(super) const ALL: &[Bug] = &[
         finds: &[],
         shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
     },
+    Bug {
+        id: "X-74",
+        title: "A Redis replica keeps migrated keys if its paused master restarts",
+        presence: Presence::Later,
+        cured: "none is known",
+        upstream: "",
+        breaks: &["S14"],
+        finds: &[],
+        shown: Demonstration::Not("only server binaries have it; docs/bugs-found.md has the steps"),
+    },
 ];

@@ -22,6 +22,7 @@ const SEEN_IN: &[(&str, &[(&str, &str)])] = &[
     ("X-71", &[("Redis", "7.2"), ("Redis", "7.4"), ("Redis", "8.6"), ("Redis", "8.8")]),
     ("X-72", &[("Valkey", "9.0"), ("Valkey", "9.1")]),
     ("X-73", &[("Redis", "8.6"), ("Redis", "8.8")]),
+    ("X-74", &[("Redis", "8.6"), ("Redis", "8.8")]),
 ];
 
 impl Bug {

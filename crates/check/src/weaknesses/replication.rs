@@ -1,6 +1,7 @@
 //! Explains successors without their master's data, replicas whose data differ, and replicas that do not catch up.
 
 mod divergence;
+mod forgotten_trim;
 mod links;
 mod refused_setslot;
 mod successors;
@@ -74,6 +75,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the keys differ, or a command has missed its key, on a server binary before Redis 8.4 that an old message has \
          made a master while it replicates, and that has expired keys itself; until it changes its role or restarts",
         divergence::expired_by_replicating_master,
+    ),
+    weakness(
+        "X-74",
+        &["S14"],
+        "a server binary finished the atomic migration of this slot while its shutdown waited, and restarted from its \
+         snapshot; until a full sync",
+        forgotten_trim::find,
     ),
     weakness(
         "X-60",

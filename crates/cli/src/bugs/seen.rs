@@ -7,7 +7,7 @@ use crate::library;
 
 /// The servers that have shown a bug without a scenario, which `rcsim bugs --server` cannot try. `docs/bugs-found.md` has
 /// the steps; X-58 was seen only in virtual time, and are the failed assertion, which only Valkey has.
-const SEEN_WITHOUT_SCENARIO: [(&str, &str); 22] = [
+const SEEN_WITHOUT_SCENARIO: [(&str, &str); 23] = [
     ("X-50", "Redis 8.0.2, Valkey 8.1.1"),
     ("X-51", "Redis 7.0.15, Redis 7.2.11, Redis 7.4.7, Redis 8.0.2, Redis 8.6.2, Redis 8.8.0, Valkey 8.0.1"),
     ("X-52", VALKEY_SINCE_8),
@@ -37,6 +37,7 @@ const SEEN_WITHOUT_SCENARIO: [(&str, &str); 22] = [
     ("X-71", "Redis 7.2.11, Redis 7.4.7, Redis 8.6.2, Redis 8.8.0"),
     ("X-72", "Valkey 9.0.3, Valkey 9.1.0"),
     ("X-73", "Redis 8.6.2, Redis 8.8.0"),
+    ("X-74", "Redis 8.6.2, Redis 8.8.0"),
 ];
 const VALKEY_SINCE_8: &str = "Valkey 8.0.1, Valkey 8.1.1, Valkey 9.0.3, Valkey 9.1.0, Valkey 9.1.2";
 

@@ -202,7 +202,7 @@ fn is_caused_by_old_value(command: &str, error: &str) -> bool {
 
 /// The newest event that `harm` recognises, that concerns the violation's slot, and that only some of its nodes have in
 /// their history. Only a loss on the master's side leaves a replica with old values.
-fn find_cause(
+pub(super) fn find_cause(
     violation: &Violation,
     scene: Scene<'_>,
     harm: &dyn Fn(&Record) -> Option<Mark>,
@@ -260,6 +260,9 @@ fn history(place: Place, at_ns: u64, scene: Scene<'_>) -> Vec<&Record> {
 }
 
 #[cfg(test)]
+pub(super) use tests::{differ, sync};
+
+#[cfg(test)]
 mod tests {
 
     use super::*;
@@ -274,13 +277,17 @@ mod tests {
         bench.turn(Some(Place(0)), vec![moved(0, 1, 9, false), Event::KeysDropped { keys: 1 }]);
     }
 
-    fn sync(bench: &mut CheckBench, replica: u32) {
+    pub(crate) fn sync(bench: &mut CheckBench, replica: u32) {
         bench.event(0, Event::FullResync { offset: Offset(1) });
         bench.event(replica, full_sync(0, 1));
     }
 
     /// The findings of S14 after two nodes have marked a new offset, at which the second has more keys in these slots.
-    fn differ(bench: &mut CheckBench, places: [u32; 2], slots: &[Slot]) -> Vec<Option<&'static str>> {
+    pub(crate) fn differ(
+        bench: &mut CheckBench,
+        places: [u32; 2],
+        slots: &[Slot],
+    ) -> Vec<Option<&'static str>> {
         bench.advance(SECOND);
         let (stream, offset) = (ReplicationId([7; 5]), Offset(bench.world.now_ns.cast_signed()));
         for (place, slots) in places.into_iter().zip([&[], slots]) {
