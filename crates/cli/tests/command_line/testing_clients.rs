@@ -69,7 +69,7 @@ fn reference_client_with_one_defect_fails_the_check_for_it() {
     assert!(rows.len() >= 9);
     // A storm is a rate in real time, which a client cannot reach beside all the other suites.
     let (storms, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.contains(&"no-storm"));
-    assert_defects_fail(&others);
+    others.chunks(others.len().div_ceil(2)).for_each(assert_defects_fail);
     assert_defects_fail(&storms);
 }
 

@@ -1,3 +1,5 @@
+//! How answers and messages are judged, and where the excuses for them end.
+
 use super::*;
 use crate::trial::progress::STREAK;
 
