@@ -99,6 +99,8 @@ pub struct Mailbox {
     pub reports_steps: u64,
     /// The epoll descriptor to which [`Shortcut::WATCHED`] refers.
     pub poller: u64,
+    /// A new descriptor must be below this number.
+    pub descriptor_limit: u64,
     /// The number of valid entries in `shortcuts`.
     pub shortcut_count: usize,
     /// The shortcuts of the running process, by descriptor.
@@ -318,8 +320,22 @@ pub struct Shortcut {
     pub read_start: u32,
     /// The number of unread bytes there.
     pub read_length: u32,
-    /// The `sockaddr_in` of the other end, if [`Shortcut::HAS_PEER`] is set.
-    pub peer: [u8; 16],
+    /// The value of SO_ERROR, if [`Shortcut::SOCKET`] is set.
+    pub error: i32,
+    /// The socket's two ends, if [`Shortcut::HAS_PEER`] is set.
+    pub local: Endpoint,
+    /// See `local`.
+    pub peer: Endpoint,
+}
+
+/// The port and the IP address of a `sockaddr_in`, in network byte order.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[repr(C)]
+pub struct Endpoint {
+    /// `sin_port`.
+    pub port: [u8; 2],
+    /// `sin_addr`.
+    pub ip: [u8; 4],
 }
 
 impl Shortcut {
@@ -333,7 +349,7 @@ impl Shortcut {
     pub const WATCHED: u32 = 8;
     /// The descriptor is a socket, so `setsockopt` and `close` succeed.
     pub const SOCKET: u32 = 16;
-    /// [`Shortcut::peer`] is valid.
+    /// [`Shortcut::local`] and [`Shortcut::peer`] are valid.
     pub const HAS_PEER: u32 = 32;
     /// No other descriptor refers to the socket, and it has no status flag but the one in [`Shortcut::NONBLOCKING`].
     pub const PRIVATE: u32 = 64;
@@ -341,6 +357,12 @@ impl Shortcut {
     pub const NONBLOCKING: u32 = 128;
     /// The socket is for IPv4, and neither connects nor listens.
     pub const UNUSED: u32 = 256;
+    /// A read after the read-ahead returns 0.
+    pub const THEN_END: u32 = 512;
+    /// The socket listens, and no connection is waiting.
+    pub const NOTHING_TO_ACCEPT: u32 = 1024;
+    /// The descriptor is not open.
+    pub const FREE: u32 = 2048;
 }
 
 /// The fixed part of a call.

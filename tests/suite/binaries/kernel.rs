@@ -60,15 +60,17 @@ impl Drop for Program {
 #[test]
 #[ignore = "slow"]
 fn the_simulated_kernel_answers_as_linux_does() {
-    let probe = Program::compile("probe", &[]);
-    let linux = probe.run_natively();
-    let mut runs = (1..=SEEDS).map(|seed| probe.simulate(seed, ""));
-    let (simulated, _) =
-        runs.find(|(_, chosen)| chosen.is_empty()).expect("most seeds have no rare behaviour");
-    let differences: Vec<_> =
-        linux.lines().zip(simulated.lines()).filter(|(one, other)| one != other).collect();
-    assert!(differences.is_empty(), "Linux, then the simulation: {differences:#?}");
-    assert!(linux.ends_with("end\n") && simulated.ends_with("end\n"), "{linux}\n{simulated}");
+    for name in ["probe", "event_loop"] {
+        let probe = Program::compile(name, &[]);
+        let linux = probe.run_natively();
+        let mut runs = (1..=SEEDS).map(|seed| probe.simulate(seed, ""));
+        let (simulated, _) =
+            runs.find(|(_, chosen)| chosen.is_empty()).expect("most seeds have no rare behaviour");
+        let differences: Vec<_> =
+            linux.lines().zip(simulated.lines()).filter(|(one, other)| one != other).collect();
+        assert!(differences.is_empty(), "Linux, then the simulation: {differences:#?}");
+        assert!(linux.ends_with("end\n") && simulated.ends_with("end\n"), "{linux}\n{simulated}");
+    }
 }
 
 #[test]

@@ -13,6 +13,7 @@ pub(super) struct Letter {
     pub(super) wants_node_flags: bool,
     pub(super) reports_steps: bool,
     pub(super) poller: u64,
+    pub(super) descriptor_limit: u64,
     pub(super) shortcuts: Vec<Shortcut>,
     pub(super) stores: Vec<u8>,
     pub(super) read_ahead: Vec<u8>,

@@ -10,10 +10,13 @@ use super::system::{Loss, Processes, overwritten};
 
 /// The most system calls in a query. The watchdog does not see a loop that makes calls, as one over a corrupt list may.
 const CALLS_PER_QUERY: u32 = 20_000;
-/// The same for a snapshot, which may sleep after each key.
+/// The same for a snapshot, which writes a few kB at a time.
 const CALLS_PER_SNAPSHOT: u32 = 4_000_000;
 /// The size in bytes at which a snapshot is given up.
 const LARGEST_SNAPSHOT: usize = 1 << 30;
+/// After a question for the node flags, the library sends them unasked for this many turns of the main thread. Such
+/// questions come in each iteration or not at all, and an unasked answer costs a fraction of a round trip.
+const TURNS_WITH_NODE_FLAGS: u8 = 4;
 
 /// A [`Query`] in the form of the channel.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,19 +48,19 @@ impl From<Query<'_>> for Question {
 #[derive(Default)]
 pub(super) struct Queries {
     answers: Vec<(Question, Option<Vec<u8>>)>,
+    turns_with_node_flags: u8,
 }
 
 impl Queries {
-    pub(super) fn forget_answers(&mut self) {
+    /// The main thread is about to run, and may change any answer.
+    pub(super) fn begin_turn(&mut self, letter: &mut Letter) {
         self.answers.clear();
+        letter.wants_node_flags = self.turns_with_node_flags > 0;
+        self.turns_with_node_flags = self.turns_with_node_flags.saturating_sub(1);
     }
 
     pub(super) fn keep_node_flags(&mut self, answer: Option<Vec<u8>>) {
         self.answers.push((Query::NodeFlags.into(), answer));
-    }
-
-    pub(super) fn known_answer(&self, question: &Question) -> Option<&Option<Vec<u8>>> {
-        self.answers.iter().find(|(known, _)| known == question).map(|(_, answer)| answer)
     }
 
     pub(super) fn ask(
@@ -67,6 +70,12 @@ impl Queries {
         processes: &mut Processes,
         letter: &mut Letter,
     ) -> Result<Option<Vec<u8>>, BinaryError> {
+        if question.kind == query::NODE_FLAGS {
+            self.turns_with_node_flags = TURNS_WITH_NODE_FLAGS;
+        }
+        if let Some((_, answer)) = self.answers.iter().find(|(known, _)| *known == question) {
+            return Ok(answer.clone());
+        }
         self.try_to_ask(question, kernel, processes, letter).or_else(|loss| match loss {
             // A sanitizer reports each error only once, so the server cannot go on as if nothing had happened.
             Loss::Reported => {
@@ -90,7 +99,6 @@ impl Queries {
         letter: &mut Letter,
     ) -> Result<Option<Vec<u8>>, Loss> {
         processes.set_text(&question.argument);
-        letter.wants_node_flags |= question.kind == query::NODE_FLAGS;
         let order = Order { query: question.kind, ..Order::default() };
         let has_answer = converse(0, order, kernel, processes, letter, |_| None)?;
         if question.kind == query::SNAPSHOT {

@@ -171,7 +171,7 @@ impl State {
             }
             let Some(turn) = turn else { return Ok(()) };
             if turn.is_main_thread() {
-                self.queries.forget_answers();
+                self.queries.begin_turn(&mut self.letter);
             }
             self.kernel.write_letter(&turn, &mut self.letter);
             let outcome = self.processes.resume(turn.slot, &self.letter);
@@ -223,9 +223,6 @@ impl State {
     fn ask(&mut self, question: Question) -> Option<Vec<u8>> {
         if self.failure.is_some() || !self.kernel.can_answer_queries() {
             return None;
-        }
-        if let Some(answer) = self.queries.known_answer(&question) {
-            return answer.clone();
         }
         self.record(|| Step::Ask(question.clone()));
         let answer = self.queries.ask(question, &mut self.kernel, &mut self.processes, &mut self.letter);

@@ -58,6 +58,8 @@ system_calls! {
     getrandom(buffer: *mut u8, length: usize, flags: u32) = GETRANDOM;
     socket(family: i32, kind: i32, protocol: i32) = SOCKET;
     connect(descriptor: i32, address: *const c_void, length: u32) = CONNECT;
+    accept4(listener: i32, address: *mut c_void, length: *mut u32, flags: i32) = ACCEPT4;
+    getsockname(descriptor: i32, address: *mut c_void, length: *mut u32) = GETSOCKNAME;
     getpeername(descriptor: i32, address: *mut c_void, length: *mut u32) = GETPEERNAME;
     getsockopt(descriptor: i32, level: i32, option: i32, value: *mut c_void, length: *mut u32) = GETSOCKOPT;
     setsockopt(descriptor: i32, level: i32, option: i32, value: *const c_void, length: u32) = SETSOCKOPT;

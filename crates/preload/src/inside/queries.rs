@@ -43,6 +43,10 @@ pub(super) fn is_running() -> bool {
     RUNNING.get() != 0
 }
 
+pub(super) fn is_taking_snapshot() -> bool {
+    RUNNING.get() == query::SNAPSHOT
+}
+
 /// Runs a query, and returns whether the mailbox has its answer.
 pub(super) fn answer(query: u64) -> bool {
     threads::use_storage_of(threads::MAIN);

@@ -42,7 +42,7 @@ fn encode(address: SocketAddr) -> Vec<u8> {
     }
 }
 
-pub(super) fn encode_v4(address: SocketAddrV4) -> [u8; 16] {
+fn encode_v4(address: SocketAddrV4) -> [u8; 16] {
     let mut bytes = [0; _];
     bytes[..2].copy_from_slice(&(AF_INET as u16).to_ne_bytes());
     bytes[2..4].copy_from_slice(&address.port().to_be_bytes());

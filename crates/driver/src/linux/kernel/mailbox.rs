@@ -1,18 +1,20 @@
 //! Prepares an order for the mailbox, with the shortcuts that spare the process further round trips.
 
-use std::net::SocketAddr;
+use std::net::{SocketAddr, SocketAddrV4};
 
-use rcsim_preload::channel::{Order, SHORTCUTS, Shortcut};
+use rcsim_preload::channel::{Endpoint, Order, SHORTCUTS, Shortcut};
 
+use super::Kernel;
 use super::descriptors::{Object, OpenFile};
 use super::scheduler::Turn;
 use super::sockets::Socket;
-use super::{Kernel, address};
 use crate::linux::letter::Letter;
 
 /// The most bytes that are copied ahead for one socket, and for all. A server reads 16 KiB at a time.
 const READ_AHEAD: usize = 32 << 10;
 const TOTAL_READ_AHEAD: usize = 128 << 10;
+/// The unused descriptors that are described after the last open one, for the sockets that a server creates in a turn.
+const SPARE_DESCRIPTORS: usize = 4;
 
 impl Kernel {
     pub(in crate::linux) fn write_letter(&mut self, turn: &Turn, letter: &mut Letter) {
@@ -46,16 +48,24 @@ impl Kernel {
             }
         });
         letter.poller = poller.map_or(u64::MAX, |(descriptor, _)| descriptor as u64);
-        for handle in handles.iter().take(SHORTCUTS) {
-            let (flags, write_room) = match handle.map(|handle| &self.open_files[handle]) {
-                Some(OpenFile { object: Object::Log, .. }) => (0, u32::MAX),
-                Some(file @ OpenFile { object: Object::Socket(socket), .. }) => {
-                    let room = socket.connection().map_or(0, |it| self.network.certain_room(it));
-                    (socket_flags(file, socket), u32::try_from(room).unwrap_or(u32::MAX))
+        letter.descriptor_limit = self.process().descriptor_limit();
+        let free = Shortcut { flags: Shortcut::FREE, ..Shortcut::default() };
+        letter.shortcuts.resize((handles.len() + SPARE_DESCRIPTORS).min(SHORTCUTS), free);
+        for (shortcut, handle) in letter.shortcuts.iter_mut().zip(handles) {
+            let Some(file) = handle.map(|handle| &self.open_files[handle]) else { continue };
+            shortcut.flags = 0;
+            match &file.object {
+                Object::Log => shortcut.write_room = u32::MAX,
+                Object::Socket(socket) => {
+                    shortcut.flags = socket_flags(file, socket);
+                    if let Some(connection) = socket.connection() {
+                        let room = self.network.certain_room(connection);
+                        shortcut.write_room = u32::try_from(room).unwrap_or(u32::MAX);
+                        shortcut.error = connection.error().unwrap_or(0);
+                    }
                 }
-                _ => (0, 0),
-            };
-            letter.shortcuts.push(Shortcut { flags, write_room, ..Shortcut::default() });
+                _ => {}
+            }
         }
         for (descriptor, handle) in poller.iter().flat_map(|(_, poller)| poller.watched()) {
             if handles.get(descriptor as usize) == Some(&Some(handle))
@@ -66,7 +76,8 @@ impl Kernel {
         }
     }
 
-    /// Prepares for the calls that a server makes on the sockets that `epoll_wait` has reported as readable.
+    /// Prepares for the calls that a server makes on the sockets that `epoll_wait` has reported as readable, and on the
+    /// one that it has just accepted.
     fn describe_readable_sockets(&self, letter: &mut Letter) {
         for descriptor in self.event_loop.readable() {
             let Ok(file) = self.handle(descriptor).map(|handle| &self.open_files[handle]) else { continue };
@@ -76,8 +87,8 @@ impl Kernel {
             else {
                 continue;
             };
-            if let Some(SocketAddr::V4(peer)) = connection.peer() {
-                shortcut.peer = address::encode_v4(peer);
+            if let (SocketAddr::V4(local), Some(SocketAddr::V4(peer))) = (socket.local(), connection.peer()) {
+                (shortcut.local, shortcut.peer) = (endpoint(local), endpoint(peer));
                 shortcut.flags |= Shortcut::HAS_PEER;
             }
             let (start, (front, _)) = (letter.read_ahead.len(), connection.unread().as_slices());
@@ -85,18 +96,27 @@ impl Kernel {
             (shortcut.read_start, shortcut.read_length) = (start as u32, bytes.len() as u32);
             letter.read_ahead.extend_from_slice(bytes);
             if bytes.len() == connection.unread().len() {
-                let is_then_empty = file.is_nonblocking && connection.can_receive();
-                shortcut.flags |= Shortcut::COMPLETE | if is_then_empty { Shortcut::THEN_EMPTY } else { 0 };
+                shortcut.flags |= Shortcut::COMPLETE
+                    | only_if(file.is_nonblocking && connection.can_receive(), Shortcut::THEN_EMPTY)
+                    | only_if(connection.has_received_end(), Shortcut::THEN_END);
             }
         }
     }
 }
 
 fn socket_flags(file: &OpenFile, socket: &Socket) -> u32 {
-    let only_if = |condition: bool, flag: u32| if condition { flag } else { 0 };
     Shortcut::SOCKET
         | Shortcut::UNWATCHED
         | only_if(!file.is_shared() && !file.appends, Shortcut::PRIVATE)
         | only_if(file.is_nonblocking, Shortcut::NONBLOCKING)
         | only_if(socket.is_unused_ipv4(), Shortcut::UNUSED)
+        | only_if(socket.has_nothing_to_accept(), Shortcut::NOTHING_TO_ACCEPT)
+}
+
+fn only_if(condition: bool, flag: u32) -> u32 {
+    if condition { flag } else { 0 }
+}
+
+fn endpoint(address: SocketAddrV4) -> Endpoint {
+    Endpoint { port: address.port().to_be_bytes(), ip: address.ip().octets() }
 }

@@ -47,6 +47,8 @@ pub(super) struct EventLoop {
     busy_polls: u64,
     /// The files that the last call has reported, with their ranks and events.
     reported: Vec<(u64, Watch)>,
+    /// The last connection that was accepted since that call.
+    accepted: Option<i32>,
 }
 
 impl EventLoop {
@@ -58,6 +60,10 @@ impl EventLoop {
         self.descriptor = Some(descriptor);
     }
 
+    pub(super) fn note_accepted(&mut self, descriptor: i32) {
+        self.accepted = Some(descriptor);
+    }
+
     pub(super) fn has_started(&self) -> bool {
         self.descriptor.is_some()
     }
@@ -66,10 +72,10 @@ impl EventLoop {
         self.descriptor
     }
 
-    /// The descriptors that the last call has reported as readable.
+    /// The descriptors that the last call has reported as readable, and the one that was just accepted.
     pub(super) fn readable(&self) -> impl Iterator<Item = i32> {
         let watches = self.reported.iter().map(|(_, watch)| watch);
-        watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| watch.descriptor)
+        watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| watch.descriptor).chain(self.accepted)
     }
 
     fn busy_poll_ns(&self) -> u64 {
@@ -175,6 +181,7 @@ impl Kernel {
     fn collect_ready_watches(&mut self, descriptor: i32, capacity: usize) -> Outcome<()> {
         let watches = std::mem::take(&mut self.poller_mut(descriptor)?.watches);
         self.event_loop.reported.clear();
+        self.event_loop.accepted = None;
         for watch in &watches {
             match self.ready_events(watch.handle, watch.events) {
                 0 => self.open_files[watch.handle].ready_rank = None,

@@ -148,6 +148,14 @@ impl Connection {
         &self.unread
     }
 
+    pub(super) fn has_received_end(&self) -> bool {
+        self.has_received_end
+    }
+
+    pub(super) fn error(&self) -> Option<i32> {
+        self.error
+    }
+
     /// The address of the other end, while there is one.
     pub(super) fn peer(&self) -> Option<SocketAddr> {
         matches!(self.phase, Phase::Established | Phase::ShutDown).then_some(self.remote)
@@ -186,6 +194,14 @@ impl Socket {
 
     fn connection_mut(&mut self) -> Outcome<&mut Connection> {
         if let Role::Connection(connection) = &mut self.role { Ok(connection) } else { fail(libc::ENOTCONN) }
+    }
+
+    pub(super) fn local(&self) -> SocketAddr {
+        self.local
+    }
+
+    pub(super) fn has_nothing_to_accept(&self) -> bool {
+        matches!(&self.role, Role::Listener(listener) if !listener.has_connection())
     }
 
     pub(super) fn is_unused_ipv4(&self) -> bool {

@@ -88,6 +88,7 @@ impl SharedMemory {
             (&raw mut (*mailbox).wants_node_flags).write_volatile(letter.wants_node_flags.into());
             (&raw mut (*mailbox).reports_steps).write_volatile(letter.reports_steps.into());
             (&raw mut (*mailbox).poller).write_volatile(letter.poller);
+            (&raw mut (*mailbox).descriptor_limit).write_volatile(letter.descriptor_limit);
             (&raw mut (*mailbox).shortcut_count).write_volatile(count);
             for (index, &shortcut) in letter.shortcuts[..count].iter().enumerate() {
                 (&raw mut (*mailbox).shortcuts).cast::<Shortcut>().add(index).write_volatile(shortcut);

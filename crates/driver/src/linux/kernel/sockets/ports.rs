@@ -140,6 +140,7 @@ impl Kernel {
         };
         let Connection { id, remote, .. } = *self.socket_mut(handle)?.connection_mut()?;
         self.report(LoopStep::Accepted(id));
+        self.event_loop.note_accepted(descriptor as i32);
         address::store(remote, call, &mut self.stores);
         let file = &mut self.open_files[handle];
         (file.is_nonblocking, file.ready_rank) = (flags & libc::SOCK_NONBLOCK != 0, None);
