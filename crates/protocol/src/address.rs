@@ -36,8 +36,8 @@ impl NodeHost {
         let text = HostText(text);
         let ip = std::str::from_utf8(text.bytes()).ok().and_then(|text| text.parse::<IpAddr>().ok());
         match ip {
-            // An IP in another spelling (`::0001`) remains a text.
-            Some(ip) if ip.to_string().as_bytes() == text.bytes() => Some(NodeHost::Ip(ip)),
+            // An IP in another spelling (`::0001`) remains a text. The parser accepts only one spelling of IPv4.
+            Some(ip) if ip.is_ipv4() || ip.to_string().as_bytes() == text.bytes() => Some(NodeHost::Ip(ip)),
             _ => (!text.bytes().is_empty()).then_some(NodeHost::Text(text)),
         }
     }

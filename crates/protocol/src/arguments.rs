@@ -6,6 +6,7 @@
 
 use std::fmt::Write as _;
 use std::ops::Range;
+use std::string::FromUtf8Error;
 
 /// A quote is open at the end of the line, or something follows a closing quote immediately.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,9 +71,10 @@ impl<'a> Splitter<'a> {
         if !self.find_word() {
             return Ok(None);
         }
-        let mut word = Vec::new();
+        let mut word = Vec::with_capacity(self.rest.iter().take_while(|byte| **byte != b' ').count());
         let at = self.read_word(|byte| word.push(byte))?;
-        Ok(Some((String::from_utf8_lossy(&word).into_owned(), at)))
+        let lossy = |error: FromUtf8Error| String::from_utf8_lossy(error.as_bytes()).into_owned();
+        Ok(Some((String::from_utf8(word).unwrap_or_else(lossy), at)))
     }
 
     /// Reads up to and including the closing quote.
