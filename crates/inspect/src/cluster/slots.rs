@@ -74,6 +74,7 @@ impl SlotMoves {
                 self.attribute(rest, evidence, is_starting, sink);
             }
         }
+        left_out_after_assignment(evidence).for_each(|slot| _ = self.abandoned.insert(slot));
     }
 
     /// Emits a move that no command asked for.
@@ -206,6 +207,19 @@ fn assigned_before_claims(moved: &Move, evidence: &Evidence<'_>) -> SlotSet {
         }
     }
     assigned
+}
+
+/// The slots that a SETSLOT NODE has given to a master, whose older claim without them was read later in the run. A
+/// replica executes the command before its master does (DV-23), so it can get both in one iteration.
+fn left_out_after_assignment<'a>(evidence: &'a Evidence<'_>) -> impl Iterator<Item = Slot> + 'a {
+    evidence.observations.iter().enumerate().filter_map(|(index, observation)| {
+        let Observation::Logged(Statement::SlotAssigned(slot, to)) = *observation else { return None };
+        let mut claims = evidence.observations[index..].iter().filter_map(|later| match later {
+            Observation::Read(packet) => claim_in(packet),
+            _ => None,
+        });
+        claims.any(|claim| claim.owner == to && !claim.slots.contains(slot)).then_some(slot)
+    })
 }
 
 /// Whether a known replica of the new owner lists the slots, and no master or UPDATE in this run names any of them.

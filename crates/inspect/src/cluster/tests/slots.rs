@@ -189,3 +189,19 @@ fn a_delayed_setslot_has_moved_the_slot_only_if_it_ran_before_the_claim_was_read
         assert_eq!(moves(&bench.run()), [(Some(A), Some(B), 1, 2, false, cause)]);
     }
 }
+
+#[test]
+fn a_slot_is_given_up_by_an_older_claim_only_if_that_is_read_after_the_setslot_so_3() {
+    const ASSIGNED: &str = "Assigning slot 99 to node <B> () in shard 1";
+    for is_read_later in [false, true] {
+        let mut bench = Bench::member(C);
+        let older = bench.heartbeat(B, &[]);
+        bench.set(&["A master - 1 0-98", "B master - 2 99-199"]);
+        match is_read_later {
+            true => bench.log(ASSIGNED).read(B, &older).run(),
+            false => bench.read(B, &older).log(ASSIGNED).run(),
+        };
+        let events = bench.set(&["A master - 1 0-99", "B master - 2 100-199"]).read_heartbeat(A, &[]).run();
+        assert_eq!(moves(&events), [(Some(B), Some(A), 2, 1, is_read_later, BindCause::Claim)]);
+    }
+}
