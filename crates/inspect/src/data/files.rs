@@ -83,10 +83,20 @@ pub(super) struct Files {
     open: LiteMap<FileId, (String, u64)>,
     /// The number of bytes that were written to closed files.
     sizes: LiteMap<String, u64>,
+    /// The unanswered requests to open or to sync a file or a folder.
+    opens_and_syncs: LiteMap<RequestId, Task>,
 }
 
 impl Files {
+    /// Whether a task waits for either step of a folder's fsync, or for the same steps on a file.
+    pub(super) fn may_sync_folder(&self, task: Task) -> bool {
+        self.opens_and_syncs.values().any(|it| *it == task)
+    }
+
     pub(super) fn request(&mut self, id: RequestId, task: Task, request: &FileRequest) {
+        if matches!(request, FileRequest::Open { .. } | FileRequest::Sync { .. }) {
+            self.opens_and_syncs.insert(id, task);
+        }
         let path = |file: &FileId| self.open.get(file).map(|(path, _)| path.clone());
         let request = match request {
             FileRequest::Open { path, .. } => Some(Request::Open(path.clone())),
@@ -123,6 +133,7 @@ impl Files {
         id: RequestId,
         answer: &Result<FileAnswer, FileError>,
     ) -> Option<FileFact> {
+        self.opens_and_syncs.remove(&id);
         let request = self.requests.remove(&id);
         let answer = match answer {
             Ok(answer) => answer,

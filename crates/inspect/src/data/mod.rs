@@ -205,6 +205,7 @@ impl DataInspector {
         if let Some(startup) = &mut self.startup {
             startup.report_exit(cx);
         }
+        self.saving.report_snapshot(&self.files, cx);
     }
 
     /// Called after the last output of each run.
@@ -223,6 +224,7 @@ impl DataInspector {
         }
         self.keys.end_run(wait.is_polling, &mut self.clients, &self.state, cx);
         self.master_link.end_run(&self.state, cx);
+        self.saving.report_snapshot(&self.files, cx);
         if wait.is_polling {
             self.saving.end_iteration(cx);
         }

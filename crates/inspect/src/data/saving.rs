@@ -5,7 +5,7 @@ use rcsim_formats::logs::message;
 use rcsim_observe::Event;
 use rcsim_protocol::Settings;
 
-use super::files::{FileFact, FileKind};
+use super::files::{FileFact, FileKind, Files};
 use super::info::Info;
 use crate::context::Context;
 
@@ -28,6 +28,8 @@ const LOGGED_EVENTS: [(&str, Event); 11] = [
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Saving {
+    /// The size of a snapshot that has got its name but may not be durable yet, and the task that saves it.
+    renamed_snapshot: Option<(u64, Task)>,
     /// The size of a new AOF base that the manifest does not list yet.
     new_base: Option<u64>,
     /// The size of a new AOF base that the manifest lists. It is durable when the server is back in its event loop.
@@ -48,7 +50,7 @@ impl Saving {
             FileFact::Renamed { ref path, size, by } => match FileKind::of(path, cx.settings) {
                 FileKind::Snapshot if by == Task::Child || !is_in_full_sync => {
                     self.has_saved_over_sync_file = self.has_sync_file;
-                    cx.emit(Event::RdbSaved { size });
+                    self.renamed_snapshot = Some((size, by));
                 }
                 FileKind::AofBase => self.new_base = Some(size),
                 FileKind::AofManifest => self.listed_base = self.new_base.take().or(self.listed_base),
@@ -59,6 +61,14 @@ impl Saving {
             }
             FileFact::Failed => self.has_failed_request = true,
             _ => {}
+        }
+    }
+
+    /// Called after each run. A power loss undoes a rename until the folder is synced, so a save ends only when its task
+    /// has done that, or has gone on without it.
+    pub(super) fn report_snapshot(&mut self, files: &Files, cx: &mut Context<'_>) {
+        if let Some((size, _)) = self.renamed_snapshot.take_if(|(_, task)| !files.may_sync_folder(*task)) {
+            cx.emit(Event::RdbSaved { size });
         }
     }
 

@@ -91,6 +91,22 @@ fn a_rewrite_counts_when_the_manifest_lists_its_base() {
 }
 
 #[test]
+fn a_save_ends_after_the_fsync_of_its_folder_or_when_the_server_goes_on_without_one() {
+    let saved = [Event::RdbSaved { size: 70 }];
+    let mut bench = Bench::master(&[]);
+    bench.write_file("/data/dump.rdb", 70);
+    let open = FileRequest::Open { path: "/data".to_owned(), mode: OpenMode::default() };
+    assert_eq!(bench.use_disk(open, Ok(FileAnswer::Opened(FILE))), []);
+    assert_eq!(bench.use_disk(FileRequest::Sync { file: FILE }, Ok(FileAnswer::Done)), []);
+    assert_eq!(bench.use_disk(FileRequest::Close { file: FILE }, Ok(FileAnswer::Done)), saved);
+    bench.write_file("/data/dump.rdb", 70);
+    assert_eq!(
+        bench.run(&[Output::File(RequestId(2), Task::Child, FileRequest::Sync { file: FILE })]),
+        saved
+    );
+}
+
+#[test]
 fn the_keys_are_read_again_after_a_save_that_info_does_not_count() {
     for (path, expected) in [("/data/dump.rdb", "new"), ("/data/nodes.conf", "old")] {
         let mut bench = Bench::master(&[]);
