@@ -6,6 +6,7 @@ use rcsim_protocol::{Epoch, NodeIx};
 
 use super::case::{Case, Side, is_linked, shares_marks};
 
+use crate::facts::past_events::is_end;
 use crate::facts::slot_history::{Move, replacements};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::tears::{self, Tear};
@@ -169,7 +170,10 @@ fn unaccepted<'a>(case: &Case<'a>) -> Option<&'a Move> {
                 && case.history.own_moves(named).any(|it| {
                     (it.at_ns, it.cause, it.to) == (command.at_ns, BindCause::Command, command.loser)
                 });
-            let has_taken = (case.history.was_claimed_by(named, command.at_ns, case.scene) && !is_crossed)
+            // Nobody hears the claim of a node that has been down since before the command.
+            let end = case.records_of(named).find(|it| is_end(&it.event)).filter(|_| case.is_gone(named));
+            let is_unheard = is_crossed || end.is_some_and(|it| it.at_ns < command.at_ns);
+            let has_taken = (case.history.was_claimed_by(named, command.at_ns, case.scene) && !is_unheard)
                 || case.history.own_moves(named).any(|it| it.at_ns >= command.at_ns && case.is_gain(it));
             let has_yielded =
                 |it: &Move| it.loser.is_some() && it.to == Some(named) && it.at_ns >= command.at_ns;

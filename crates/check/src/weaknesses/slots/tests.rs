@@ -436,6 +436,31 @@ fn sl_04_explains_two_claimants_that_yield_to_each_other_at_once_only_if_both_we
 }
 
 #[test]
+fn sl_04_explains_a_slot_that_is_handed_back_to_its_old_owner_only_if_that_was_down_already() {
+    let events = |it: &mut Story, dies_first: bool| {
+        it.all_believe(1).believes(1, 0);
+        if dies_first {
+            it.bench.crash(0);
+        }
+        it.moves(1, (0, 1), (1, 4), Command).moves(2, (0, 1), (1, 4), Claim).moves(
+            1,
+            (1, 4),
+            (0, 1),
+            Command,
+        );
+        if !dies_first {
+            it.bench.advance(MS);
+            it.bench.crash(0);
+        }
+    };
+    let known = |slot, dies_first| tell(Version::Redis70, slot, "L1", &|it| events(it, dies_first));
+    assert_eq!(known(0, true), "SL-04");
+    for known in [known(1, true), known(0, false)] {
+        assert!(known.starts_with('?') && !known.contains("SL-04"), "{known}");
+    }
+}
+
+#[test]
 fn ep_09_explains_a_kept_owner_only_if_its_epoch_fell_below_that_of_the_claim() {
     let events = |it: &mut Story, before: u64, remembered: u64, cause: EpochCause| {
         it.all_believe(1).believes(2, 0).view(2).set_epoch(node(0), Epoch(remembered));
