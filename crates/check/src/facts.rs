@@ -6,6 +6,7 @@ pub(crate) mod disk_faults;
 pub(crate) mod disturbances;
 pub(crate) mod edits;
 pub(crate) mod failure_flags;
+pub(crate) mod forgotten_trims;
 pub(crate) mod group;
 pub(crate) mod journal;
 pub(crate) mod own_role;
@@ -32,6 +33,7 @@ use self::counted_votes::CountedVotes;
 use self::disk_faults::DiskFaults;
 use self::disturbances::Disturbances;
 use self::edits::Edits;
+use self::forgotten_trims::ForgottenTrims;
 use self::journal::Journal;
 use self::power_losses::PowerLosses;
 use self::promises::Promises;
@@ -59,6 +61,7 @@ pub(crate) struct Facts {
     pub(crate) power_losses: PowerLosses,
     pub(crate) disk_faults: DiskFaults,
     pub(crate) edits: Edits,
+    pub(crate) forgotten_trims: ForgottenTrims,
     pub(crate) promises: Promises,
     pub(crate) servers: Servers,
     pub(crate) setups: Setups,
@@ -132,6 +135,7 @@ impl Facts {
         self.note_process(place, record);
         PowerLosses::observe(self, place, record, world);
         self.promises.observe(place, record, world);
+        self.forgotten_trims.observe(place, record, world.node(place));
         self.counted_votes.observe(place, record, &self.claims);
         // The process that created the new ID may have died before it was up.
         if let Event::Started { node, fresh } = record.event

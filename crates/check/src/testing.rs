@@ -50,6 +50,7 @@ pub(crate) struct FakeNode {
     pub(crate) master_heard_ms: Option<i64>,
     pub(crate) is_in_full_sync: bool,
     pub(crate) has_saved_over_sync_file: bool,
+    pub(crate) has_deferred_trim: bool,
     pub(crate) master_refusal: Option<&'static str>,
     pub(crate) offset: Offset,
     pub(crate) data: Option<DataPoint>,
@@ -192,6 +193,9 @@ impl NodeView for FakeNode {
     }
     fn has_saved_over_sync_file(&self) -> bool {
         self.has_saved_over_sync_file
+    }
+    fn has_deferred_trim(&self) -> bool {
+        self.has_deferred_trim
     }
     fn is_in_full_sync(&self) -> bool {
         self.is_in_full_sync
@@ -357,6 +361,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         master_heard_ms: None,
         is_in_full_sync: false,
         has_saved_over_sync_file: false,
+        has_deferred_trim: false,
         master_refusal: None,
         offset: Offset::ZERO,
         data: None,

@@ -230,6 +230,10 @@ pub trait NodeView {
     fn has_saved_over_sync_file(&self) -> bool {
         false
     }
+    /// Whether a write pause defers the trim after an atomic slot migration (rule DV-130). Only a server binary does that.
+    fn has_deferred_trim(&self) -> bool {
+        false
+    }
     /// Whether the cluster is up in its view.
     fn state_ok(&self) -> bool;
     /// The number of masters with slots, as last computed.

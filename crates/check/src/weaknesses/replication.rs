@@ -79,8 +79,8 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-74",
         &["S14"],
-        "a server binary finished the atomic migration of this slot while its shutdown waited, and restarted from its \
-         snapshot; until a full sync",
+        "a write pause deferred the trim after an atomic migration of this slot, and the server binary saved a snapshot \
+         and restarted from it before that trim began; until a full sync",
         forgotten_trim::find,
     ),
     weakness(

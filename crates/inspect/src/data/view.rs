@@ -77,6 +77,10 @@ impl DataInspector {
         self.saving.has_saved_over_sync_file
     }
 
+    pub(crate) fn has_deferred_trim(&self) -> bool {
+        self.state.snapshots.is_trim_deferred
+    }
+
     pub(crate) fn is_in_full_sync(&self) -> bool {
         self.master_link.is_in_full_sync()
     }

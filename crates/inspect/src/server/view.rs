@@ -108,6 +108,10 @@ impl NodeView for InspectedServer {
         self.inspectors.data.has_saved_over_sync_file()
     }
 
+    fn has_deferred_trim(&self) -> bool {
+        self.inspectors.data.has_deferred_trim()
+    }
+
     fn is_in_full_sync(&self) -> bool {
         self.inspectors.data.is_in_full_sync()
     }
