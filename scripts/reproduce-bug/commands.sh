@@ -21,6 +21,16 @@ case $bug in
     if [ "$(cli 1 HGET h a)" != "$(cli 2 HGET h a)" ]; then finish seen 0; fi
     finish 'not seen' 1
     ;;
+  dropped-ttl)
+    cli 1 HSET h a 1 >/dev/null
+    [ "$(cli 1 HEXPIRE h 1000 FIELDS 1 a)" = 1 ]
+    cli 1 HINCRBYFLOAT h a 1.5 >/dev/null
+    cli 1 SET last 1 >/dev/null
+    wait_until has_info 2 db0:keys=2
+    for node in 1 2; do echo "the field's expiry time on node $node: $(cli "$node" HEXPIRETIME h FIELDS 1 a)"; done
+    if [ "$(cli 1 HEXPIRETIME h FIELDS 1 a)" != "$(cli 2 HEXPIRETIME h FIELDS 1 a)" ]; then finish seen 0; fi
+    finish 'not seen' 1
+    ;;
   copied-field)
     cli 1 DEBUG SET-ACTIVE-EXPIRE 0 >/dev/null
     cli 1 HSET h a 1 b 2 >/dev/null

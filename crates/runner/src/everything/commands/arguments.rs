@@ -102,7 +102,7 @@ impl<'a, 'd> Writer<'a, 'd> {
         }
         if is_known_to_damage(&draft.words, self.menu.release)
             || is_among(&draft.words, self.menu.avoided)
-            || self.menu.mishandles_expired_field(&draft.words)
+            || self.menu.mishandles_field_ttl(&draft.words)
             || (self.menu.avoids_randomkey && command.is_in("randomkey"))
         {
             draft.words = vec!["PING".to_owned()];

@@ -165,12 +165,15 @@ impl<'a> Menu<'a> {
         (!self.drastic.is_empty()).then(|| dice.pick(&self.drastic))
     }
 
-    /// Whether the run has many field TTLs, and a replica applies these words differently once one has ended
-    /// (`copied-field`, `late-persist`). No event tells that from a new bug.
-    pub(super) fn mishandles_expired_field(&self, words: &[String]) -> bool {
-        let is_valkey = Releases::VALKEY.contains(self.release);
-        self.expires_fields
-            && is_among(words, if is_valkey { &["COPY"] } else { &["HPERSIST", "HGETEX PERSIST"] })
+    /// Whether the run has many field TTLs, and a replica applies these words differently to a field with one
+    /// (`copied-field`, `late-persist`, `dropped-ttl`). No event tells that from a new bug.
+    pub(super) fn mishandles_field_ttl(&self, words: &[String]) -> bool {
+        let commands: &[&str] = match self.release {
+            release if Releases::VALKEY.contains(release) => &["COPY"],
+            Release::Redis80 => &["HPERSIST", "HGETEX PERSIST", "HINCRBYFLOAT"],
+            _ => &["HPERSIST", "HGETEX PERSIST"],
+        };
+        self.expires_fields && is_among(words, commands)
     }
 
     /// Whether this command gets only one field. No event tells the damage of `expired-field` from a new bug. Active

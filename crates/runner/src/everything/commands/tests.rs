@@ -393,17 +393,22 @@ fn fields_get_ttls_only_if_the_server_has_them_and_then_valkey_9_deletes_one_at_
 }
 
 #[test]
-fn with_many_field_ttls_redis_gets_no_hpersist_and_valkey_no_copy() {
-    let rows = ["hpersist", "hpexpire", "copy"].map(|name| (name, "hash", "write", Vec::new()));
+fn with_many_field_ttls_redis_gets_no_hpersist_valkey_no_copy_and_redis_8_0_no_hincrbyfloat() {
+    let rows =
+        ["hpersist", "hpexpire", "copy", "hincrbyfloat"].map(|name| (name, "hash", "write", Vec::new()));
     let table = table_of([rows.to_vec(), vec![("ping", "connection", "", Vec::new())]].concat());
-    for (release, expected) in [(Release::Redis88, [false, true]), (Release::Valkey91, [true, false])] {
+    for (release, expected) in [
+        (Release::Redis80, [false, true, false]),
+        (Release::Redis88, [false, true, true]),
+        (Release::Valkey91, [true, false, true]),
+    ] {
         let (with_ttls, others): (Vec<_>, Vec<_>) = (1..=60)
             .map(|seed| lines(&drawn_from(&table, release, seed)))
             .partition(|sent| sent.iter().any(|line| line.contains(r#"call("HPEXPIRE""#)));
         let sends = |plans: &[Vec<String>]| {
-            ["HPERSIST", "COPY"].map(|name| plans.iter().flatten().any(|it| it == name))
+            ["HPERSIST", "COPY", "HINCRBYFLOAT"].map(|name| plans.iter().flatten().any(|it| it == name))
         };
-        assert_eq!([sends(&with_ttls), sends(&others)], [expected, [true, true]]);
+        assert_eq!([sends(&with_ttls), sends(&others)], [expected, [true; 3]]);
     }
 }
 
