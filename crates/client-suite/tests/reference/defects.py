@@ -9,7 +9,15 @@ from collections.abc import Callable, Sequence
 
 from client import Client, Job
 from connection import Address, Command, Connection, Pool, Reply, ServerError
-from subscription import Listener, Subscription
+from subscription import Listener
+from subscription_defects import (
+    IgnoresSunsubscribe,
+    NoResubscribe,
+    QuietChannelEnds,
+    ReconnectUndoesUnsubscribe,
+    RestoresPatternAsChannel,
+    StaysWithReplica,
+)
 from topology import SLOTS, Shard, Topology, slot_of
 
 
@@ -134,35 +142,6 @@ class ResendsPipeline(Client):
             return super().pipeline(commands)
         self._run([job for job in jobs if not job.done])
         return [job.outcome for job in jobs]
-
-
-class NoResubscribe(Subscription):
-    """Gives up when its connection is closed."""
-
-    def _recover(self, error: Exception) -> None:
-        if isinstance(error, ConnectionError) and self.confirmed.is_set():
-            self._pool.closed.wait()
-        super()._recover(error)
-
-
-class StaysWithReplica(Subscription):
-    """Subscribes on a replica, and never tries another node."""
-
-    _replica: Address | None = None
-
-    def _choose_node(self) -> Address:
-        self._replica = self._replica or self._topology.shard_of(self._channel).replicas[0]
-        return self._replica
-
-    def _has_moved(self, kind: str, node: Address) -> bool:
-        return False
-
-
-class IgnoresSunsubscribe(Subscription):
-    """Stays on a node that has given the channel's slot away."""
-
-    def _has_moved(self, kind: str, node: Address) -> bool:
-        return False
 
 
 class NoPause(Client):
@@ -428,32 +407,6 @@ class PasswordOnlyForSeeds(Pool):
     def _open(self, address: Address) -> Connection:
         self._seeds = list(dict.fromkeys([*self._seeds, address]))[:3]
         return super()._open(address) if address in self._seeds else Connection(address, self._dial(address))
-
-
-class RestoresPatternAsChannel(Subscription):
-    """Restores every subscription with SUBSCRIBE."""
-
-    def _recover(self, error: Exception) -> None:
-        self._command = "SUBSCRIBE"
-        super()._recover(error)
-
-
-class ReconnectUndoesUnsubscribe(Subscription):
-    """Overlooks an UNSUBSCRIBE that comes while it is disconnected."""
-
-    def _recover(self, error: Exception) -> None:
-        super()._recover(error)
-        self._pool.closed.wait(0.5)
-        self.ended.clear()
-
-
-class QuietChannelEnds(Subscription):
-    """Stops listening when its read times out."""
-
-    def _next_event(self, connection: Connection) -> Reply:
-        if not connection.has_input(within=2 * self._pool.timeout):
-            self._pool.closed.wait()
-        return connection.read()
 
 
 class NeedsReplica(Client):
