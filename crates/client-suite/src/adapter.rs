@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{BufRead, BufReader, Read, Write};
+use std::process::ExitStatus;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, TryRecvError, sync_channel};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -50,6 +51,8 @@ pub struct AdapterError {
     what: String,
     /// Whether it has exited; otherwise it has broken the protocol.
     pub(crate) has_exited: bool,
+    /// How it has exited, if that is known.
+    pub(crate) status: Option<ExitStatus>,
     /// The end of its standard error.
     pub last_words: Vec<String>,
 }
@@ -71,7 +74,8 @@ pub(crate) struct Adapter {
     unanswered: BTreeSet<u64>,
     /// The lines in both directions since they were last taken.
     conversation: Vec<String>,
-    /// The messages that were published in its last test.
+    /// The name of its last test, and the messages that were published in it.
+    pub(crate) last_test: String,
     pub(crate) last_messages: Vec<String>,
 }
 
@@ -84,6 +88,7 @@ impl Adapter {
                 "{program} cannot be started: {error}; give its command after --, as you would type it"
             ),
             has_exited: false,
+            status: None,
             last_words: Vec::new(),
         })?;
         let (sender, lines) = sync_channel(MAX_WAITING_LINES);
@@ -100,6 +105,7 @@ impl Adapter {
             last_number: 0,
             unanswered,
             conversation: Vec::new(),
+            last_test: String::new(),
             last_messages: Vec::new(),
         };
         let greeting = adapter.greeting(stop)?;
@@ -205,13 +211,21 @@ impl Adapter {
 
     fn exited(&mut self, when: &str) -> AdapterError {
         std::thread::sleep(EXIT_TIME);
-        let status = self.process.end().map_or(String::new(), |status| format!(" ({status})"));
-        self.error(format!("has exited{when}{status}"), true)
+        let status = self.process.end();
+        let how = status.map_or(String::new(), |status| format!(" ({status})"));
+        AdapterError { status, ..self.error(format!("has exited{when}{how}"), true) }
     }
 
     fn error(&mut self, what: String, has_exited: bool) -> AdapterError {
         self.process.end();
-        AdapterError { what, has_exited, last_words: self.take_error_lines() }
+        AdapterError { what, has_exited, status: None, last_words: self.take_error_lines() }
+    }
+}
+
+impl AdapterError {
+    /// Whether it has exited by a signal, or with a status other than 0.
+    pub(crate) fn is_crash(&self) -> bool {
+        self.has_exited && !self.status.is_some_and(|status| status.success())
     }
 }
 

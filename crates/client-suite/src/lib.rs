@@ -7,6 +7,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `suite` | chooses the tests, runs them in parallel, repeats failures and shrinks them |
+//! | `places` | the limit on clients that run at once |
 //! | `trial` | one run of one test |
 //! | `adapter` | the adapter's process and its line protocol |
 //! | `workload`, `finding` | the names of workloads and checks, and what a test found |
@@ -25,6 +26,7 @@ mod baseline;
 mod default_tests;
 mod expected;
 mod finding;
+mod places;
 pub mod report;
 pub mod shipped;
 mod suite;

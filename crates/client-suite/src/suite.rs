@@ -13,6 +13,7 @@ use thiserror::Error;
 use crate::adapter::Adapter;
 use crate::baseline::known_leak;
 use crate::default_tests::runs_by_default;
+use crate::places::Places;
 use crate::trial::{self, Conditions};
 use crate::{
     AdapterError, Check, ExpectedFailures, Greeting, OpenCluster, Outcome, Test, TestResult, Workload,
@@ -23,6 +24,8 @@ const COMBINED: (u64, u64) = (2, 4);
 
 /// The second pass runs this many times fewer tests at once.
 const CALM_DIVISOR: usize = 5;
+/// For every so many jobs, one more trial may be watching a process whose client is closed.
+const JOBS_PER_WATCHER: usize = 4;
 
 const NO_TEST: &str = "no chosen situation applies to a chosen workload; leave out --situation or --workload";
 
@@ -40,7 +43,7 @@ pub struct Suite<'a> {
     pub expected: ExpectedFailures,
     /// The time in which a client must work again.
     pub limit: Duration,
-    /// The number of trials at once. Each mostly waits.
+    /// The number of clients at once. Each mostly waits.
     pub jobs: usize,
     /// Ends the run early.
     pub stop: &'a AtomicBool,
@@ -104,6 +107,7 @@ impl Suite<'_> {
             baselines: Vec::new(),
             idle_adapters,
             starts: Default::default(),
+            places: Places::default(),
             done: AtomicUsize::new(0),
             all: chosen + unreported.len(),
         };
@@ -207,6 +211,7 @@ struct Run<'a> {
     idle_adapters: Mutex<Vec<Adapter>>,
     /// One of these is held while an adapter starts. Many starts at once would starve the clients that run.
     starts: [Mutex<()>; 2],
+    places: Places,
     done: AtomicUsize,
     all: usize,
 }
@@ -252,7 +257,9 @@ impl Run<'_> {
             results.lock().unwrap_or_else(PoisonError::into_inner).push((index, judged));
             (self.suite.progress)(self.done.fetch_add(1, Ordering::Relaxed) + 1, self.all);
         };
-        std::thread::scope(|scope| (0..jobs.min(tests.len())).for_each(|_| drop(scope.spawn(work))));
+        self.places.reset(jobs);
+        let threads = jobs.saturating_add(jobs / JOBS_PER_WATCHER).min(tests.len());
+        std::thread::scope(|scope| (0..threads).for_each(|_| drop(scope.spawn(work))));
         let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
         results.sort_by_key(|(index, _)| *index);
         results.into_iter().filter_map(|(_, judged)| judged.transpose()).collect()
@@ -296,8 +303,8 @@ impl Run<'_> {
             let Some(again) = self.trial(test, false)? else { return Ok(None) };
             match (first.outcome(), again.outcome()) {
                 (Outcome::Failed, Outcome::NotJudged) => return Ok(Some(first)),
+                (Outcome::NotJudged, _) => return Ok(Some(with_crash_of(again, first))),
                 (_, Outcome::Failed | Outcome::Expected | Outcome::NotJudged) => return Ok(Some(again)),
-                (Outcome::NotJudged, _) => return Ok(Some(again)),
                 _ => good = again,
             }
         }
@@ -306,6 +313,7 @@ impl Run<'_> {
 
     /// A repetition gets a new process, in which nothing is left of earlier clients.
     fn trial(&self, test: &Test, may_reuse: bool) -> Judged {
+        let place = self.places.take();
         let idle = || self.idle_adapters.lock().unwrap_or_else(PoisonError::into_inner);
         let reused = if may_reuse { idle().pop() } else { None };
         let mut adapter = match reused.map_or_else(|| self.new_adapter(), Ok) {
@@ -315,7 +323,7 @@ impl Run<'_> {
             Ok(adapter) => Some(adapter),
         };
         let known = known_leak(&self.baselines, test.workload);
-        let result = trial::run(test, &mut adapter, self.conditions, known)?;
+        let result = trial::run(test, &mut adapter, self.conditions, known, &place)?;
         let mut idle = idle();
         if idle.len() < self.suite.jobs {
             idle.extend(adapter);
@@ -336,6 +344,12 @@ fn is_in_doubt(result: &TestResult) -> bool {
         Outcome::Failed => result.failures().all(|failure| failure.check.depends_on_time()),
         outcome => outcome == Outcome::NotJudged,
     }
+}
+
+/// A repetition in a new process must not hide that the old one has crashed.
+fn with_crash_of(mut again: TestResult, first: TestResult) -> TestResult {
+    again.findings.extend(first.findings.into_iter().filter(|it| it.check == Check::StaysAlive));
+    again
 }
 
 /// A test that failed once and then passed twice has remarks, and the story of its failure.

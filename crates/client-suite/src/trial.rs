@@ -29,6 +29,7 @@ use rcsim_gateway::{Seeds, Service, Situation, Step, Symptom};
 use rcsim_scenario::Scenario;
 
 use crate::adapter::Adapter;
+use crate::places::Place;
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
 use channels::Change;
 use client::Client;
@@ -76,6 +77,7 @@ pub(crate) fn run(
     adapter: &mut Option<Adapter>,
     conditions: Conditions<'_>,
     known_leak: u64,
+    place: &Place<'_>,
 ) -> Result<Option<TestResult>, AdapterError> {
     let cluster = match Cluster::open(conditions.scenario, conditions.open, test.workload) {
         Ok(cluster) => cluster,
@@ -85,11 +87,13 @@ pub(crate) fn run(
     let late = std::mem::take(&mut process.last_messages);
     let traffic = traffic_for(test, conditions.greeting).after(process.last_number(), late);
     let is_reused = process.is_used();
+    let last_test = std::mem::replace(&mut process.last_test, test.name());
     let session = Session::new(&mut process, cluster, traffic, conditions.stop);
     let mut trial = Trial {
         test,
         conditions,
         session,
+        place,
         target: TAGS[0],
         is_pristine: true,
         is_deaf: false,
@@ -102,6 +106,7 @@ pub(crate) fn run(
     let ending = trial.play();
     trial.session.adapter.last_messages = std::mem::take(&mut trial.session.traffic.messages);
     let is_before_fault = test.is_baseline() || !trial.session.has_met_fault;
+    let is_over = place.is_left() && trial.session.adapter.is_idle();
     let (has_answered, left_open, mut log) = (trial.session.has_answered, trial.left_open, trial.session.log);
     let (is_whole, mut obstacle) = (ending.is_ok(), None);
     let error_lines = match &ending {
@@ -116,8 +121,19 @@ pub(crate) fn run(
         Err(Stop::Interrupted) => return Ok(None),
         Err(Stop::Obstacle(why)) => obstacle = Some(why),
         Err(Stop::Adapter(error)) if !error.has_exited => return Err(error),
+        Err(Stop::Adapter(error)) if is_over => {
+            if error.is_crash() {
+                log.find(Finding::failure(Check::StaysAlive, format!("after close, {error}")));
+            }
+        }
         // The client of an earlier test may be to blame. The repetition gets a new process.
-        Err(Stop::Adapter(error)) if is_reused && !has_answered => obstacle = Some(error.to_string()),
+        Err(Stop::Adapter(error)) if is_reused && !has_answered => {
+            if error.is_crash() {
+                let text = format!("between the test `{last_test}` and this one's first answer, {error}");
+                log.find(Finding::remark(Check::StaysAlive, text));
+            }
+            obstacle = Some(error.to_string());
+        }
         Err(Stop::Adapter(error)) => {
             log.find(Finding::failure(Check::StaysAlive, error.to_string()));
         }
@@ -143,6 +159,8 @@ struct Trial<'a> {
     test: &'a Test,
     conditions: Conditions<'a>,
     session: Session<'a>,
+    /// Its place among the clients that run, until its own is closed for good.
+    place: &'a Place<'a>,
     /// The tag whose shard the situations hit.
     target: &'static str,
     /// Whether all steps so far were seamless.

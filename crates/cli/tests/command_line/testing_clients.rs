@@ -144,6 +144,30 @@ fn reference_client_with_a_leak_in_healthy_gets_remarks_for_it_but_fails_for_a_s
     });
 }
 
+/// The reference client, in a shell that passes on no more output after the answer to `close`, and runs `end`.
+fn with_end_after_close(situations: &str, end: &str) -> CommandOutput {
+    // Only connect and close are answered with null.
+    let filter = r#"while read -r line; do printf '%s\n' "$line"
+        case $line in *null*) [ "$seen" ] && break; seen=1; esac; done"#;
+    let script = format!("exec < <({}); {filter}; {end}", REFERENCE.join(" "));
+    suite(&format!("--situation {situations} --workload cmd --jobs 1"), &["bash", "-c", &script])
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_fails_for_a_crash_after_close_but_not_for_a_clean_exit() {
+    let _alone = run_alone();
+    for (end, code, words) in [
+        ("kill -KILL $$", 1, "failed stays-alive, in 2 tests"),
+        ("exit 3", 1, "takeover commands: after close, the adapter has exited"),
+        ("exit 0", 0, "2 passed"),
+        ("sleep 2; exit 3", 0, "between the test `takeover commands` and this one"),
+    ] {
+        let output = with_end_after_close("takeover,forced-failover", end);
+        assert!(output.code == code && output.stdout.contains(words), "{end}: {output:?}");
+    }
+}
+
 /// Runs the command with options, which are separated by blanks.
 fn without_adapter(options: &str) -> CommandOutput {
     rcsim(&["test-client"].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>())

@@ -18,6 +18,8 @@ use crate::{Check, Finding, Workload};
 
 /// The time for a client to close the connections that it no longer needs.
 const CLOSING_TIME: Duration = Duration::from_secs(2);
+/// A thread of a closed client gets this long to crash the process, before that goes on to another test.
+const CRASH_TIME: Duration = Duration::from_millis(300);
 /// A healthy cluster is watched this many times for overhead that does not end, and this much of it counts.
 const CALM_ROUNDS: usize = 4;
 const CALM_OVERHEAD: u64 = 3;
@@ -169,13 +171,14 @@ impl Trial<'_> {
         }
         self.session.log.tell("the client is closed".to_owned());
         self.client.close(&mut self.session, self.conditions.limit)?;
-        let time = seconds(CLOSING_TIME);
+        self.place.leave();
+        let (time, closed_at) = (seconds(CLOSING_TIME), self.session.log.now());
         if let Some(leak) = self.lasting_leak(&|leftovers, nodes| leftovers.after_close(nodes, &time))? {
             let left_open = self.client.leftovers().others_by_node(&self.session.cluster.activity());
             self.left_open = left_open.iter().copied().max().unwrap_or(0);
             self.session.log.find(excused(leak, &left_open, self.known_leak));
         }
-        Ok(())
+        self.session.pass((closed_at + CRASH_TIME).saturating_sub(self.session.log.now()))
     }
 
     /// A leak that is not gone within `CLOSING_TIME`.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import socket
+import threading
 import time
 from collections.abc import Callable, Sequence
 
@@ -454,6 +455,15 @@ class PipelinesKeepReplica(Client):
         return super().pipeline(commands)
 
 
+class DiesAfterClose(Client):
+    """Leaves a thread running after `close`, which uses what has been freed."""
+
+    def close(self) -> None:
+        """Returns before the crash."""
+        super().close()
+        threading.Timer(0.05, os._exit, [134]).start()
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -506,4 +516,5 @@ DEFECTS = {
     "few-wait-for-redirect": FewWaitForRedirect,
     "pipelines-keep-replica": PipelinesKeepReplica,
     "needs-replica": NeedsReplica,
+    "dies-after-close": DiesAfterClose,
 }
