@@ -71,7 +71,8 @@ pub(crate) struct Adapter {
     lines: Receiver<(String, Instant)>,
     error_lines: Arc<Mutex<VecDeque<String>>>,
     last_number: u64,
-    unanswered: BTreeSet<u64>,
+    /// The open requests, each with whether its answer may leave out the result.
+    unanswered: BTreeMap<u64, bool>,
     /// The lines in both directions since they were last taken.
     conversation: Vec<String>,
     /// The name of its last test, and the messages that were published in it.
@@ -96,7 +97,7 @@ impl Adapter {
         let kept = Arc::clone(&error_lines);
         in_thread(move || pass_lines(pipes.output, &sender));
         in_thread(move || keep_last_lines(pipes.errors, &kept));
-        let (input, unanswered) = (Box::new(pipes.input), BTreeSet::new());
+        let (input, unanswered) = (Box::new(pipes.input), BTreeMap::new());
         let mut adapter = Adapter {
             process,
             input,
@@ -121,11 +122,16 @@ impl Adapter {
     /// Sends a request. A few lines always fit into the pipe, so an adapter that hangs cannot block this.
     pub(crate) fn send(&mut self, id: u64, mut request: Value) {
         request.as_object_mut().expect("a request is an object").shift_insert(0, "id".to_owned(), id.into());
-        self.unanswered.insert(id);
+        self.unanswered.insert(id, true);
         let logged = format!("> {request}");
         self.conversation.push(if logged.len() > MAX_LOGGED_BYTES { shortened(&logged) } else { logged });
         // If the adapter has exited, the end of its output says so.
         let _ = self.input.write_all(format!("{request}\n").as_bytes());
+    }
+
+    /// Null is no right answer to this open request, so a missing result cannot stand for it.
+    pub(crate) fn require_result(&mut self, id: u64) {
+        self.unanswered.insert(id, false);
     }
 
     /// What it has written since the last call.
@@ -194,12 +200,16 @@ impl Adapter {
                 _ => Err("it has neither an \"id\", nor a \"channel\" and a \"message\"".to_owned()),
             };
         };
-        let id =
-            id.as_u64().filter(|id| self.unanswered.remove(id)).ok_or("no open request has this \"id\"")?;
+        let open = id.as_u64().and_then(|id| self.unanswered.remove_entry(&id));
+        let (id, may_lack_result) = open.ok_or("no open request has this \"id\"")?;
         let result = match fields.get("error").filter(|error| !error.is_null()) {
             Some(error) => Err(shortened(&text(error).unwrap_or_else(|| error.to_string()))),
-            // JavaScript leaves out a result that is undefined.
-            None => Ok(fields.get_mut("result").map(Value::take).unwrap_or_default()),
+            None => match fields.get_mut("result") {
+                Some(result) => Ok(result.take()),
+                // JSON encoders leave out what is undefined, and some also null.
+                None if may_lack_result => Ok(Value::Null),
+                None => return Err("this request needs a \"result\" or an \"error\"".to_owned()),
+            },
         };
         Ok(Output::Answer { id, result, at })
     }

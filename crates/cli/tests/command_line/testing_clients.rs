@@ -201,6 +201,18 @@ fn an_adapter_that_cannot_start_or_talks_nonsense_is_an_error() {
 }
 
 #[test]
+fn an_answer_without_a_result_is_an_error_of_the_adapter_but_null_is_the_librarys() {
+    let with_answer = |answer: &str| {
+        let connect = r#"read line; echo '{"id": 1}'"#;
+        with_script("", &format!("{GREETING}; {connect}; read line; echo '{answer}'; sleep 1"))
+    };
+    let output = with_answer(r#"{"id": 2, "error": null}"#);
+    assert!(output.code == 2 && output.stderr.contains("this request needs"), "{output:?}");
+    let output = with_answer(r#"{"id": 2, "result": null}"#);
+    assert!(output.code == 1 && output.stdout.contains("failed right-replies"), "{output:?}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn an_adapter_that_hangs_fails_and_leaves_the_other_situations_unjudged() {
     let output = with_hanging_script("--situation takeover");

@@ -109,6 +109,7 @@ impl Trial<'_> {
             let key = format!("{}:large:{integer}", TAGS[0]);
             let request = Request::increment(&key, integer);
             self.session.begin_call(request.fields.clone());
+            self.session.adapter.require_result(self.session.adapter.last_number());
             let Some(result) = self.session.end_call(self.conditions.limit)? else {
                 return Err(self.give_up_waiting());
             };

@@ -153,6 +153,11 @@ impl Request {
         }
     }
 
+    /// Whether null would be a wrong reply.
+    pub(super) fn needs_result(&self) -> bool {
+        matches!(self.expected.compare(&Value::Null), Answer::Wrong(_))
+    }
+
     pub(super) fn is_cancelled(&self) -> bool {
         self.fields.get("cancel_ms").is_some()
     }
@@ -349,5 +354,13 @@ mod tests {
         assert_eq!(of([all.clone(), all.clone()].concat()), Answer::Right);
         assert_eq!(of(all[1..].to_vec()), Answer::Incomplete(vec!["{b}"]));
         assert!(matches!(of([all, vec!["other".to_owned()]].concat()), Answer::Wrong(_)));
+    }
+
+    #[test]
+    fn a_result_may_be_left_out_only_where_null_is_right() {
+        let needs = |workload| Request::new(workload, &["{b}"], 7, 0).needs_result();
+        assert_eq!([Workload::Commands, Workload::Pipelines, Workload::Watches].map(needs), [true; 3]);
+        assert_eq!([Workload::BlockingReads, Workload::ReplicaReads].map(needs), [false; 2]);
+        assert!(!command((vec!["GET".to_owned(), "missing".to_owned()], Expected::Nothing)).needs_result());
     }
 }

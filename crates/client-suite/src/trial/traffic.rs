@@ -216,6 +216,9 @@ impl Traffic {
                 let (request, lane) = (self.next_request(index, id), &mut self.lanes[index]);
                 lane.due = now + PAUSE;
                 adapter.send(id, request.fields.clone());
+                if request.needs_result() {
+                    adapter.require_result(id);
+                }
                 let (count, is_seamless) = (self.count, self.rules.is_seamless);
                 let interfere_at = request.interference().map(|it| now + it.delay);
                 lane.pending =
