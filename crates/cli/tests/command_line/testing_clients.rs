@@ -168,6 +168,25 @@ fn reference_client_fails_for_a_crash_after_close_but_not_for_a_clean_exit() {
     }
 }
 
+/// Asserts that a defect gets a remark with these words, and that the sound client does not.
+fn assert_only_remark(options: &str, defect: &str, words: &str) {
+    let _alone = run_alone();
+    let output = with_defect(options, defect);
+    assert!(output.code == 0 && output.stdout.contains(words), "{output:?}");
+    let output = suite(options, &REFERENCE);
+    assert!(output.code == 0 && !output.stdout.contains(words), "{output:?}");
+}
+
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_that_meets_no_conflict_gets_a_remark() {
+    assert_only_remark(
+        "--situation healthy --workload watches",
+        "pauses-before-watch",
+        "conflicts were not judged",
+    );
+}
+
 /// Runs the command with options, which are separated by blanks.
 fn without_adapter(options: &str) -> CommandOutput {
     rcsim(&["test-client"].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>())

@@ -20,6 +20,8 @@ use crate::{Check, Finding, Workload};
 const CLOSING_TIME: Duration = Duration::from_secs(2);
 /// A thread of a closed client gets this long to crash the process, before that goes on to another test.
 const CRASH_TIME: Duration = Duration::from_millis(300);
+/// A busy machine can make a transaction miss its conflict, so a client that has met none gets this much more time.
+const CONFLICT_TIME: Duration = Duration::from_secs(2);
 /// A healthy cluster is watched this many times for overhead that does not end, and this much of it counts.
 const CALM_ROUNDS: usize = 4;
 const CALM_OVERHEAD: u64 = 3;
@@ -144,6 +146,11 @@ impl Trial<'_> {
             Workload::Watches if load::count(&nodes, "WATCH") == 0 => {
                 let text = "the watched transactions were sent without WATCH".to_owned();
                 self.session.log.find(Finding::failure(Check::RightReplies, text));
+            }
+            Workload::Watches if !self.session.wait(CONFLICT_TIME, &|it| it.traffic.has_met_conflict)? => {
+                let text = "conflicts were not judged, because no transaction met one; the adapter must sleep for \
+                            pause_ms between GET and MULTI, and not retry";
+                self.session.log.find(Finding::remark(Check::RightReplies, text.to_owned()));
             }
             // On a fast network a reply may always come first.
             Workload::Cancellations if !self.session.traffic.has_cancelled => {

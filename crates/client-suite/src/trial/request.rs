@@ -153,6 +153,14 @@ impl Request {
         }
     }
 
+    /// Whether this reply shows a watched key that changed before EXEC, be the transaction aborted or not. A key
+    /// that was set before WATCH is no conflict, and an abandoned transaction has no EXEC.
+    pub(super) fn has_met_conflict(&self, reply: &Value) -> bool {
+        let Expected::Unchanged(key) = &self.expected else { return false };
+        let has_exec = self.fields["commands"] != json!([]);
+        has_exec && [json!([null, null]), json!([null, [value_of(key)]])].contains(reply)
+    }
+
     /// Whether null would be a wrong reply.
     pub(super) fn needs_result(&self) -> bool {
         matches!(self.expected.compare(&Value::Null), Answer::Wrong(_))
@@ -362,5 +370,14 @@ mod tests {
         assert_eq!([Workload::Commands, Workload::Pipelines, Workload::Watches].map(needs), [true; 3]);
         assert_eq!([Workload::BlockingReads, Workload::ReplicaReads].map(needs), [false; 2]);
         assert!(!command((vec!["GET".to_owned(), "missing".to_owned()], Expected::Nothing)).needs_result());
+    }
+
+    #[test]
+    fn only_a_change_between_watch_and_exec_is_a_conflict() {
+        let met = |turn, reply| Request::new(Workload::Watches, &["{b}"], 7, turn).has_met_conflict(&reply);
+        let value = "value of {b}:new:7";
+        assert!(met(0, json!([null, null])) && met(0, json!([null, [value]])));
+        assert!(!met(0, json!([null, [null]])) && !met(0, json!([value, [value]])));
+        assert!(!met(1, json!([null, null])) && !met(2, json!([null, null])));
     }
 }

@@ -53,6 +53,8 @@ pub(super) struct Traffic {
     is_cancelling: bool,
     /// Whether a request that was to be cancelled has ended with an error.
     pub(super) has_cancelled: bool,
+    /// Whether a watched key has changed between WATCH and EXEC.
+    pub(super) has_met_conflict: bool,
     is_concurrent: bool,
     resends: bool,
     pub(super) lanes: Vec<Lane>,
@@ -104,6 +106,7 @@ impl Traffic {
             is_sharded: workload.has_shard_channels(&greeting.workloads),
             is_cancelling: true,
             has_cancelled: false,
+            has_met_conflict: false,
             workload,
             is_concurrent: greeting.is_concurrent,
             resends: greeting.resends,
@@ -266,6 +269,7 @@ impl Traffic {
             return;
         };
         let (is_refused, unclean) = (result.is_err(), mistake::in_answer(&pending.request.title, &result));
+        self.has_met_conflict |= result.as_ref().is_ok_and(|reply| pending.request.has_met_conflict(reply));
         let answer = pending.request.judge(result);
         self.has_cancelled |= pending.request.is_cancelled() && answer == Answer::Empty;
         // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.

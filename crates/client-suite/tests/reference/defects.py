@@ -464,6 +464,16 @@ class DiesAfterClose(Client):
         threading.Timer(0.05, os._exit, [134]).start()
 
 
+class PausesBeforeWatch(Client):
+    """Runs the application's part first, so the other client's change comes before WATCH."""
+
+    def watch(self, key: str, decide: Callable[[], Sequence[Command]]) -> Reply:
+        """Leaves no time between WATCH and EXEC."""
+        commands = decide()
+        time.sleep(0.1)  # on a busy machine, the change comes late
+        return super().watch(key, lambda: commands)
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -517,4 +527,5 @@ DEFECTS = {
     "pipelines-keep-replica": PipelinesKeepReplica,
     "needs-replica": NeedsReplica,
     "dies-after-close": DiesAfterClose,
+    "pauses-before-watch": PausesBeforeWatch,
 }
