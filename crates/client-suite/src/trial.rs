@@ -15,6 +15,7 @@ mod load;
 mod log;
 mod mistake;
 mod progress;
+mod quiet;
 mod recovery;
 mod request;
 mod routing;
@@ -303,7 +304,7 @@ impl Trial<'_> {
         if was_idle {
             self.session.stay_idle(OUTAGE)?;
         } else if step.symptom == Symptom::Idle {
-            self.session.stay_idle(self.session.traffic.timeout() + SILENCE)?;
+            self.stay_quiet()?;
         }
         self.change_channel()?;
         self.client.update_leftovers(&self.session);

@@ -15,6 +15,8 @@ from subscription_defects import (
     IgnoresSunsubscribe,
     NoResubscribe,
     QuietChannelEnds,
+    ReconnectsAfterPoll,
+    ReconnectsAfterTimeout,
     ReconnectUndoesUnsubscribe,
     RestoresPatternAsChannel,
     StaysWithReplica,
@@ -528,4 +530,6 @@ DEFECTS = {
     "needs-replica": NeedsReplica,
     "dies-after-close": DiesAfterClose,
     "pauses-before-watch": PausesBeforeWatch,
+    "reconnects-after-poll": client_with(subscription_type=ReconnectsAfterPoll),
+    "reconnects-after-timeout": client_with(subscription_type=ReconnectsAfterTimeout),
 }

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+
 from connection import Address, Connection, Reply
 from subscription import Subscription
 
@@ -58,4 +60,26 @@ class QuietChannelEnds(Subscription):
     def _next_event(self, connection: Connection) -> Reply:
         if not connection.has_input(within=2 * self._pool.timeout):
             self._pool.closed.wait()
+        return connection.read()
+
+
+class ReconnectsAfterTimeout(Subscription):
+    """Takes a quiet channel for a dead node when its timeout for replies has passed."""
+
+    def _next_event(self, connection: Connection) -> Reply:
+        return connection.read()
+
+
+class ReconnectsAfterPoll(Subscription):
+    """Replaces its connection whenever a short poll brings no message."""
+
+    def _subscribe(self) -> None:
+        while not (self._pool.closed.is_set() or self.ended.is_set()):
+            with contextlib.suppress(InterruptedError):
+                return super()._subscribe()
+        return None
+
+    def _next_event(self, connection: Connection) -> Reply:
+        if not connection.has_input(within=0.15):
+            raise InterruptedError
         return connection.read()
