@@ -13,6 +13,7 @@ const NARROW_SITUATIONS: &[(&str, &[&str])] = &[
     ("starts-half-moved", &["commands"]),
     // All kinds of request use the seeds alike.
     ("only-seed-dies", &["commands", "pub-sub", "sharded-pub-sub", "mixed"]),
+    ("replica-seed", &["commands", "scans", "replica-reads"]),
     ("empty-seed", &["commands"]),
     // It adds a race to `slow-slot-moves`, which the other workloads would only meet again.
     ("slow-moves-disconnect", &["commands", "pipelines", "mixed"]),

@@ -44,6 +44,8 @@ pub enum Seeds {
     OneMaster,
     /// The port that the order `seed` opens. A client that lacks it may be left without any valid address.
     SeedPort,
+    /// Only a replica of the key's master.
+    OneReplica,
 }
 
 /// The traffic that meets a situation.

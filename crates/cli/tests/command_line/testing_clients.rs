@@ -197,6 +197,16 @@ fn reference_client_whose_quiet_subscription_times_out_gets_only_a_remark() {
     );
 }
 
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_that_scans_all_replicas_gets_only_a_remark() {
+    assert_only_remark(
+        "--situation replica-seed --workload scans",
+        "scans-replicas",
+        "remark on right-replies",
+    );
+}
+
 /// Runs the command with options, which are separated by blanks.
 fn without_adapter(options: &str) -> CommandOutput {
     rcsim(&["test-client"].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>())

@@ -32,6 +32,8 @@ pub(super) enum Answer {
     Right,
     /// Nothing, or an error that was asked for. That is allowed, but no success.
     Empty,
+    /// A scan has all keys, and each of those with these tags more than once. SCAN allows that, so it is a success.
+    Doubled(Vec<&'static str>),
     /// A scan lacks keys with these tags.
     Incomplete(Vec<&'static str>),
     /// A transaction was aborted without a conflict. An application would try again, so that only has to end.
@@ -126,11 +128,17 @@ impl Expected {
     }
 }
 
-/// `None` if there is a key that does not match. SCAN may return a key twice.
+/// `None` if there is a key that does not match.
 fn compare_scan(keys: &[Value]) -> Option<Answer> {
     let stored: Vec<Value> = TAGS.into_iter().flat_map(stored_keys).map(Value::from).collect();
     let lacks = |tag: &&str| stored_keys(tag).any(|key| !keys.contains(&key.into()));
     let lacking: Vec<&str> = TAGS.into_iter().filter(lacks).collect();
-    let answer = if lacking.is_empty() { Answer::Right } else { Answer::Incomplete(lacking) };
+    let is_repeated = |key: String| keys.iter().filter(|it| **it == key).count() > 1;
+    let doubled: Vec<&str> = TAGS.into_iter().filter(|tag| stored_keys(tag).all(is_repeated)).collect();
+    let answer = match (lacking.is_empty(), doubled.is_empty()) {
+        (false, _) => Answer::Incomplete(lacking),
+        (true, false) => Answer::Doubled(doubled),
+        (true, true) => Answer::Right,
+    };
     keys.iter().all(|key| stored.contains(key)).then_some(answer)
 }

@@ -106,7 +106,7 @@ impl Cluster {
         self.gateway.activity()
     }
 
-    /// The startup nodes, as the request `connect` has them. The first leads to the master of `tag`.
+    /// The startup nodes, as the request `connect` has them. The first leads to the shard of `tag`.
     pub(super) fn seeds(&mut self, seeds: Seeds, tag: &str) -> Result<Value, String> {
         let mut masters = self.masters();
         let first = self.master_of(tag).ok_or(format!("no master serves {tag}"))?;
@@ -116,6 +116,11 @@ impl Cluster {
         let addresses: Vec<SocketAddr> = match seeds {
             Seeds::SeedPort => self.order(&format!("seed {first}"))?.parse().into_iter().collect(),
             Seeds::OneMaster => address_of(&first).into_iter().collect(),
+            Seeds::OneReplica => {
+                let is_replica = |node: &String| *node != first && self.shard_of(node) == first;
+                let replica = addresses.iter().find(|(node, _)| is_replica(node));
+                vec![replica.ok_or(format!("{first} has no replica"))?.1]
+            }
             _ => masters.iter().filter_map(address_of).collect(),
         };
         Ok(addresses.iter().map(|it| json!({ "host": it.ip().to_string(), "port": it.port() })).collect())

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rcsim_gateway::NodeActivity;
+use rcsim_gateway::{NodeActivity, Seeds};
 
 use super::answer::Answer;
 use super::data::{LARGE_INTEGERS, TAGS};
@@ -61,7 +61,8 @@ impl Trial<'_> {
         self.close_client()
     }
 
-    /// Looks for what does not end although the cluster is whole: overhead, and messages that are doubled or dropped.
+    /// Looks for what does not end although the cluster is whole: overhead, messages that are doubled or dropped,
+    /// and scans that visit a shard twice.
     pub(super) fn lasting_flaw(&mut self) -> Result<Option<Finding>, Stop> {
         let mut lasting = None;
         for _ in 0..CALM_ROUNDS {
@@ -82,6 +83,8 @@ impl Trial<'_> {
                     Check::Subscriptions,
                     format!("on a healthy cluster, {channel} keeps losing messages"),
                 )
+            } else if let Some(finding) = self.doubled_scan() {
+                finding
             } else if load.overhead() >= CALM_OVERHEAD {
                 let text = format!("on a healthy cluster, a few requests still cause {}", load.text());
                 Finding::remark(Check::NoStorm, text)
@@ -90,6 +93,19 @@ impl Trial<'_> {
             });
         }
         Ok(lasting)
+    }
+
+    /// SCAN may repeat keys, so a library may scan replicas by design. But one that does so only on the shard of its
+    /// seed takes that replica for a master.
+    fn doubled_scan(&self) -> Option<Finding> {
+        let Session { traffic, cluster, .. } = &self.session;
+        let tags = traffic.lanes.iter().map(|lane| &lane.progress.doubled).find(|tags| !tags.is_empty())?;
+        let is_failure = matches!(self.test.situations[..], [only] if only.seeds == Seeds::OneReplica)
+            && tags.iter().all(|tag| cluster.master_of(tag) == cluster.master_of(self.target));
+        let why = if is_failure { ": the client takes its seed for a master" } else { "" };
+        let text =
+            format!("on a healthy cluster, scans keep returning all keys of {} twice{why}", tags.join(" "));
+        Some(Finding { check: Check::RightReplies, is_failure, text })
     }
 
     /// Looks whether the client keeps fetching the map or the command table in vain.

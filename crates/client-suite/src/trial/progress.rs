@@ -14,6 +14,8 @@ pub(super) struct Progress {
     pub(super) duplicates: u32,
     /// Whether a message came before an earlier one.
     pub(super) has_gap: bool,
+    /// The tags whose keys all came more than once in the last scan that had any such.
+    pub(super) doubled: Vec<&'static str>,
     streak: u32,
     has_relapsed: bool,
     /// The successes and the errors since [`Progress::start_second_half`].

@@ -359,7 +359,8 @@ mod tests {
     fn a_scan_may_repeat_keys_but_not_lack_or_invent_any() {
         let of = |keys: Vec<String>| answer(Workload::Scans, &TAGS, keys.into());
         let all: Vec<String> = TAGS.into_iter().flat_map(stored_keys).collect();
-        assert_eq!(of([all.clone(), all.clone()].concat()), Answer::Right);
+        assert_eq!(of([&all, &all[1..4]].concat()), Answer::Right);
+        assert_eq!(of([&all, &all[..4]].concat()), Answer::Doubled(vec!["{b}"]));
         assert_eq!(of(all[1..].to_vec()), Answer::Incomplete(vec!["{b}"]));
         assert!(matches!(of([all, vec!["other".to_owned()]].concat()), Answer::Wrong(_)));
     }

@@ -297,6 +297,9 @@ impl Traffic {
         }
         if pending.count == self.count && answer != Answer::Empty {
             lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
+            if let Answer::Doubled(tags) = &answer {
+                lane.progress.doubled.clone_from(tags);
+            }
         }
         self.finding(title, answer, is_seamless)
             .into_iter()

@@ -476,6 +476,27 @@ class PausesBeforeWatch(Client):
         return super().watch(key, lambda: commands)
 
 
+class ScansReplicas(Client):
+    """Scans all nodes, and so returns every key twice."""
+
+    def scan(self, pattern: str) -> list[str]:
+        """Adds the keys of nodes that are no masters."""
+        keys = super().scan(pattern)
+        for node in set(self._scanned_nodes()) - set(self._topology.masters()):
+            keys += self._result(Job([["SCAN", "0", "MATCH", pattern, "COUNT", "1000"]], node=node))[1]
+        return keys
+
+    def _scanned_nodes(self) -> list[Address]:
+        return self._topology._nodes
+
+
+class SeedIsMaster(ScansReplicas):
+    """Counts its seeds among the masters."""
+
+    def _scanned_nodes(self) -> list[Address]:
+        return self._topology._seeds
+
+
 def client_with(**parts: type) -> type[Client]:
     """Returns a client that uses a defective part."""
     return type("DefectiveClient", (Client,), parts)
@@ -532,4 +553,6 @@ DEFECTS = {
     "pauses-before-watch": PausesBeforeWatch,
     "reconnects-after-poll": client_with(subscription_type=ReconnectsAfterPoll),
     "reconnects-after-timeout": client_with(subscription_type=ReconnectsAfterTimeout),
+    "seed-is-master": SeedIsMaster,
+    "scans-replicas": ScansReplicas,
 }

@@ -62,6 +62,8 @@ pub(super) static ALL: &[Situation] = &[
     situation("seed-moves", "the node behind the seed address dies, and the address leads to another", addresses::seed_moves)
         .with_seeds(Seeds::SeedPort),
     situation("only-seed-dies", "the client's only startup node dies", failovers::master_crashes).with_seeds(Seeds::OneMaster),
+    situation("replica-seed", "the client's only startup node is a replica", replica_seed)
+        .with_seeds(Seeds::OneReplica).before_client(),
     situation("dead-seed", "the first startup node refuses connections", |script| addresses::lost_seed(script, "crash"))
         .before_client(),
     situation("silent-seed", "the first startup node does not answer", |script| addresses::lost_seed(script, "power-off"))
@@ -141,6 +143,13 @@ fn idle(script: &mut Script) -> Written {
     script.step(Seamless, says, "advance 1s".to_owned()).with(Symptom::Idle);
     script.step(Seamless, "all slots are used again".to_owned(), "advance 1s".to_owned());
     Ok(())
+}
+
+/// CLUSTER SLOTS lists a replica only once gossip has spread its offset.
+fn replica_seed(script: &mut Script) -> Written {
+    let says = format!("{} is a replica of {}", script.replica()?, script.master);
+    script.step(Seamless, says, "advance 12s".to_owned());
+    healthy(script)
 }
 
 /// With a round trip of 30 ms, requests overlap each other and the client's fetch of the map, as they do under load.
