@@ -22,6 +22,18 @@ const MAX_LINE_BYTES: u64 = 1 << 20;
 /// An adapter that writes more lines than this ahead of the reader has to wait.
 const MAX_WAITING_LINES: usize = 256;
 const KEPT_ERROR_LINES: usize = 15;
+/// Runtimes and sanitizers name the cause of a crash before a stack or a legend that alone fills the kept lines.
+const CAUSES: [&str; 7] = [
+    "panic:",
+    "fatal error:",
+    "Sanitizer:",
+    "runtime error:",
+    "panicked at",
+    "Exception in thread",
+    "Fatal Python error:",
+];
+/// So many of the kept lines may be older than the others, because they name a cause.
+const KEPT_CAUSES: usize = 4;
 /// Of a line that is quoted in a message, this many characters are shown.
 const QUOTED_LENGTH: usize = 200;
 /// A request up to this size is logged whole, because the author of an adapter needs all its fields.
@@ -317,9 +329,9 @@ fn keep_last_lines(stream: impl Read, kept: &Mutex<VecDeque<String>>) {
     for line in lines_of(stream) {
         let mut kept = kept.lock().unwrap_or_else(PoisonError::into_inner);
         if kept.len() == KEPT_ERROR_LINES {
-            // Go prints the cause of a crash before its stack, which alone fills the lines.
-            let is_cause = ["panic:", "fatal error:"].iter().any(|it| kept[0].starts_with(it));
-            kept.remove(usize::from(is_cause));
+            let is_cause = |line: &String| CAUSES.iter().any(|it| line.contains(it));
+            let oldest_other = kept.iter().take(KEPT_CAUSES + 1).position(|line| !is_cause(line));
+            kept.remove(oldest_other.unwrap_or(0));
         }
         kept.push_back(shortened(&line));
     }
@@ -343,6 +355,19 @@ mod tests {
         let kept = kept.into_inner().expect("no panic");
         assert_eq!(kept.len(), KEPT_ERROR_LINES);
         assert_eq!([&kept[0], &kept[KEPT_ERROR_LINES - 1]], ["panic: nil map", "end"]);
+    }
+
+    #[test]
+    fn a_sanitizers_legend_does_not_push_out_its_report_but_later_reports_push_out_old_warnings() {
+        let report =
+            ["==7==ERROR: AddressSanitizer: heap-use-after-free", "SUMMARY: AddressSanitizer: a.c:3 in f"];
+        let (warnings, other) = ("a.c:1: runtime error: overflow\n".repeat(50), "other\n".repeat(50));
+        let (text, kept) =
+            (format!("{warnings}{}\n{other}{}\n{other}", report[0], report[1]), Mutex::default());
+        keep_last_lines(text.as_bytes(), &kept);
+        let kept = kept.into_inner().expect("no panic");
+        assert_eq!([&kept[KEPT_CAUSES - 2], &kept[KEPT_CAUSES - 1]], report);
+        assert_eq!(kept[KEPT_CAUSES], "other");
     }
 
     const GREETING: &str = r#"echo '{"client": "c", "version": 1, "workloads": ["scans", "commands"]}'"#;
