@@ -62,6 +62,8 @@ pub struct Finding {
     pub is_failure: bool,
     /// What the client did.
     pub text: String,
+    /// Whether the advice for its check is about this kind of finding.
+    pub(crate) has_advice: bool,
 }
 
 /// A line of a test's story.
@@ -159,12 +161,21 @@ impl Check {
 }
 
 impl Finding {
+    pub(crate) fn new(check: Check, is_failure: bool, text: String) -> Finding {
+        Finding { check, is_failure, text, has_advice: true }
+    }
+
     pub(crate) fn failure(check: Check, text: String) -> Finding {
-        Finding { check, is_failure: true, text }
+        Finding::new(check, true, text)
     }
 
     pub(crate) fn remark(check: Check, text: String) -> Finding {
-        Finding { check, is_failure: false, text }
+        Finding::new(check, false, text)
+    }
+
+    /// For a finding that has another cause than the usual one of its check.
+    pub(crate) fn without_advice(self) -> Finding {
+        Finding { has_advice: false, ..self }
     }
 }
 

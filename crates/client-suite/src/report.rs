@@ -55,7 +55,7 @@ impl Report<'_> {
         let greeting = &self.results.greeting;
         let test = |result: &TestResult| {
             let findings = result.findings.iter().map(|it| {
-                json!({ "check": it.check.name(), "fails": it.is_failure, "text": it.text, "advice": self.advice(result, it) })
+                json!({ "check": it.check.name(), "fails": it.is_failure, "text": it.text, "advice": self.advice(result, it).unwrap_or_default() })
             });
             json!({
                 "situation": result.test.situation_name(),
@@ -104,10 +104,10 @@ impl Report<'_> {
     }
 
     /// What usually helps. The advice for a check would mislead if the client stopped working before any fault.
-    fn advice(&self, result: &TestResult, finding: &Finding) -> &str {
+    fn advice(&self, result: &TestResult, finding: &Finding) -> Option<&str> {
         match finding.is_failure && result.is_before_fault && !result.has_reached_end() {
-            true => CHECK_THE_ADAPTER,
-            false => self.results.greeting.advice(finding.check),
+            true => Some(CHECK_THE_ADAPTER),
+            false => finding.has_advice.then(|| self.results.greeting.advice(finding.check)),
         }
     }
 
@@ -286,6 +286,15 @@ mod tests {
                 assert_eq!(report.contains(CHECK_THE_ADAPTER), is_before_fault, "{report}");
                 assert_eq!(report.contains(Check::Recovers.usual_advice()), !is_before_fault, "{report}");
             }
+        }
+    }
+
+    #[test]
+    fn a_finding_with_an_unusual_cause_gets_no_advice() {
+        let findings =
+            vec![Finding::failure(Check::Subscriptions, "it is undone".to_owned()).without_advice()];
+        for report in reported(&[TestResult { findings, ..failed("takeover") }]).1 {
+            assert!(!report.contains("usually helps") && !report.contains("ping on"), "{report}");
         }
     }
 }

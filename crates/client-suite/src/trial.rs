@@ -124,19 +124,23 @@ pub(crate) fn run(
         Err(Stop::Adapter(error)) if !error.has_exited => return Err(error),
         Err(Stop::Adapter(error)) if is_over => {
             if error.is_crash() {
-                log.find(Finding::failure(Check::StaysAlive, format!("after close, {error}")));
+                log.find(
+                    Finding::failure(Check::StaysAlive, format!("after close, {error}")).without_advice(),
+                );
             }
         }
         // The client of an earlier test may be to blame. The repetition gets a new process.
         Err(Stop::Adapter(error)) if is_reused && !has_answered => {
             if error.is_crash() {
                 let text = format!("between the test `{last_test}` and this one's first answer, {error}");
-                log.find(Finding::remark(Check::StaysAlive, text));
+                log.find(Finding::remark(Check::StaysAlive, text).without_advice());
             }
             obstacle = Some(error.to_string());
         }
         Err(Stop::Adapter(error)) => {
-            log.find(Finding::failure(Check::StaysAlive, error.to_string()));
+            // A signal is no error event that the application could have handled.
+            let has_advice = error.status.is_some_and(|status| status.code().is_some());
+            log.find(Finding { has_advice, ..Finding::failure(Check::StaysAlive, error.to_string()) });
         }
     }
     let (story, mut findings) = log.finish();
@@ -399,7 +403,7 @@ impl Trial<'_> {
         if let Some(trouble) = trouble {
             self.session.cluster.check_slots().map_err(Stop::Obstacle)?;
             let text = format!("{} after {}, {trouble}", seconds(time), step.says);
-            log.find(Finding { check, is_failure: !is_optional, text });
+            log.find(Finding::new(check, !is_optional, text));
             self.is_deaf = subscribes;
             return if is_optional { Ok(()) } else { Err(Stop::GivenUp) };
         }
@@ -443,7 +447,7 @@ impl Trial<'_> {
         let is_failure = lasting.is_some();
         if let Some(trouble) = lasting.or(early_error).or(later_error) {
             let text = format!("after {}, another shard is healthy, but {trouble}", step.says);
-            self.session.log.find(Finding { check: Check::HealthyShards, is_failure, text });
+            self.session.log.find(Finding::new(Check::HealthyShards, is_failure, text));
         }
         Ok(())
     }

@@ -207,6 +207,20 @@ fn reference_client_that_scans_all_replicas_gets_only_a_remark() {
     );
 }
 
+#[test]
+#[ignore = "needs Python, and real time"]
+fn reference_client_gets_advice_only_for_the_usual_cause_of_a_check() {
+    let _alone = run_alone();
+    for (defect, test, has_advice) in [
+        ("reuses-after-timeout", "master-stalls --workload commands", true),
+        ("redirects-without-watch", "slot-moves --workload watches", false),
+        ("reconnect-undoes-unsubscribe", "connections-killed --workload unsubscribes", false),
+    ] {
+        let output = with_defect(&format!("--recover-within 3s --situation {test}"), defect);
+        assert!(output.code == 1 && output.stdout.contains("usually helps") == has_advice, "{output:?}");
+    }
+}
+
 /// Runs the command with options, which are separated by blanks.
 fn without_adapter(options: &str) -> CommandOutput {
     rcsim(&["test-client"].into_iter().chain(options.split_whitespace()).collect::<Vec<_>>())

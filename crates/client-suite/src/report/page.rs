@@ -71,13 +71,14 @@ impl Report<'_> {
 
     fn section(&self, index: usize, result: &TestResult) -> String {
         let findings = result.findings.iter().map(|finding| {
-            let (word, advice) =
-                (if finding.is_failure { "Failed" } else { "Remark on" }, self.advice(result, finding));
+            let word = if finding.is_failure { "Failed" } else { "Remark on" };
+            let advice =
+                self.advice(result, finding).map(|it| format!("<br>What usually helps: {}", text(it)));
             format!(
-                "<p><b>{word} {}:</b> {}<br>What usually helps: {}</p>",
+                "<p><b>{word} {}:</b> {}{}</p>",
                 finding.check.name(),
                 text(&finding.text),
-                text(advice)
+                advice.unwrap_or_default()
             )
         });
         let obstacle = result.obstacle.iter().map(|why| format!("<p><b>Not judged:</b> {}</p>", text(why)));

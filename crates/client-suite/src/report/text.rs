@@ -96,7 +96,9 @@ impl Report<'_> {
         for (check, cases) in self.groups(&|_, finding| !finding.is_failure) {
             page.heading(&format!("remark on {}, in {}", check.name(), tests(cases.len())));
             page.add(2, &format!("{}: {}", title(cases[0].0), cases[0].1.text));
-            page.add(2, &format!("what usually helps: {}", self.results.greeting.advice(check)));
+            if let Some(advice) = self.advice(cases[0].0, cases[0].1) {
+                page.add(2, &format!("what usually helps: {advice}"));
+            }
         }
     }
 
@@ -132,7 +134,9 @@ impl Report<'_> {
                 // Not wrapped, so that it can be copied.
                 page.lines.push(format!("    {}", in_line(&(self.command)(&first.test))));
             }
-            for advice in distinct(cases.iter().map(|(result, it)| self.advice(result, it).to_owned())) {
+            for advice in
+                distinct(cases.iter().filter_map(|(result, it)| self.advice(result, it).map(str::to_owned)))
+            {
                 page.add(2, &format!("what usually helps: {advice}"));
             }
         }

@@ -57,11 +57,7 @@ impl Trial<'_> {
             // A node that redirects an SUNSUBSCRIBE has already ended the subscription.
             Some(Err(error)) if self.is_pristine && role == Role::Channel => {
                 let text = format!("{verb} failed although its slot was served throughout: {error}");
-                self.session.log.find(Finding {
-                    check: Check::Redirects,
-                    is_failure: names_redirect(&error),
-                    text,
-                });
+                self.session.log.find(Finding::new(Check::Redirects, names_redirect(&error), text));
             }
             Some(Err(error)) => self.session.log.error(verb, &error),
         }
@@ -101,7 +97,7 @@ impl Trial<'_> {
                 let channel = shortened(&lane.channel);
                 let text =
                     format!("messages keep arriving on {channel}, from which the client has unsubscribed");
-                self.session.log.find(Finding::failure(Check::Subscriptions, text));
+                self.session.log.find(Finding::failure(Check::Subscriptions, text).without_advice());
                 return Err(Stop::GivenUp);
             }
             self.require(&[], "after unsubscribing")?;
@@ -112,7 +108,9 @@ impl Trial<'_> {
     /// Makes changes on a healthy cluster, after which all of the client's channels have to get their messages.
     fn require(&mut self, changes: &[Change], when: &str) -> Result<(), Stop> {
         let Some(trouble) = self.trouble_with(changes)? else { return Ok(()) };
-        self.session.log.find(Finding::failure(Check::Subscriptions, format!("{when}, {trouble}")));
+        self.session
+            .log
+            .find(Finding::failure(Check::Subscriptions, format!("{when}, {trouble}")).without_advice());
         Err(Stop::GivenUp)
     }
 

@@ -144,7 +144,9 @@ impl Client {
     pub(super) fn close(&mut self, session: &mut Session<'_>, limit: Duration) -> Result<(), Stop> {
         self.state = State::Closed;
         let trouble = session.call(json!({ "op": "close" }), limit)?;
-        trouble.into_iter().for_each(|it| session.log.find(Finding::remark(Check::NoLeak, it)));
+        trouble
+            .into_iter()
+            .for_each(|it| session.log.find(Finding::remark(Check::NoLeak, it).without_advice()));
         Ok(())
     }
 

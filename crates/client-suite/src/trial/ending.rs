@@ -78,6 +78,7 @@ impl Trial<'_> {
             };
             lasting = Some(if let Some(channel) = channel(|lane| lane.progress.duplicates > 1) {
                 Finding::failure(Check::RunsOnce, format!("messages on {channel} arrive twice"))
+                    .without_advice()
             } else if let Some(channel) = channel(|lane| lane.progress.has_gap) {
                 Finding::failure(
                     Check::Subscriptions,
@@ -105,7 +106,7 @@ impl Trial<'_> {
         let why = if is_failure { ": the client takes its seed for a master" } else { "" };
         let text =
             format!("on a healthy cluster, scans keep returning all keys of {} twice{why}", tags.join(" "));
-        Some(Finding { check: Check::RightReplies, is_failure, text })
+        Some(Finding::new(Check::RightReplies, is_failure, text).without_advice())
     }
 
     /// Looks whether the client keeps fetching the map or the command table in vain.
@@ -157,22 +158,22 @@ impl Trial<'_> {
         match self.test.workload {
             Workload::Transactions if load::count(&nodes, "INCRBY") > load::count(&nodes, "MULTI") => {
                 let text = "the commands of a transaction were sent without MULTI".to_owned();
-                self.session.log.find(Finding::failure(Check::RightReplies, text));
+                self.session.log.find(Finding::failure(Check::RightReplies, text).without_advice());
             }
             Workload::Watches if load::count(&nodes, "WATCH") == 0 => {
                 let text = "the watched transactions were sent without WATCH".to_owned();
-                self.session.log.find(Finding::failure(Check::RightReplies, text));
+                self.session.log.find(Finding::failure(Check::RightReplies, text).without_advice());
             }
             Workload::Watches if !self.session.wait(CONFLICT_TIME, &|it| it.traffic.has_met_conflict)? => {
                 let text = "conflicts were not judged, because no transaction met one; the adapter must sleep for \
                             pause_ms between GET and MULTI, and not retry";
-                self.session.log.find(Finding::remark(Check::RightReplies, text.to_owned()));
+                self.session.log.find(Finding::remark(Check::RightReplies, text.to_owned()).without_advice());
             }
             // On a fast network a reply may always come first.
             Workload::Cancellations if !self.session.traffic.has_cancelled => {
                 let text = "cancelling was not judged, because every request with cancel_ms got its reply"
                     .to_owned();
-                self.session.log.find(Finding::remark(Check::RightReplies, text));
+                self.session.log.find(Finding::remark(Check::RightReplies, text).without_advice());
             }
             workload
                 if workload.reads_from_replicas() && self.test.is_baseline() && reads_of_replicas == 0 =>
@@ -229,11 +230,10 @@ fn judge_large_integer(integer: u64, stored: &str, answer: Answer) -> Option<Fin
         Answer::Error(error) => (format!("fails: {error}"), false),
         _ => (format!("was not judged, because its key holds \"{stored}\""), false),
     };
-    Some(Finding {
-        check: Check::RightReplies,
-        is_failure,
-        text: format!("INCRBY by a large integer {text}"),
-    })
+    Some(
+        Finding::new(Check::RightReplies, is_failure, format!("INCRBY by a large integer {text}"))
+            .without_advice(),
+    )
 }
 
 #[cfg(test)]

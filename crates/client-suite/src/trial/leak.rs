@@ -59,7 +59,7 @@ impl Leftovers {
             worst.node,
             excuse(self.at(worst))
         );
-        Some(Finding { check: Check::NoLeak, is_failure: self.others(worst) > most, text })
+        Some(Finding::new(Check::NoLeak, self.others(worst) > most, text))
     }
 
     /// Whether connections are open although the client was closed this long ago.
@@ -67,7 +67,7 @@ impl Leftovers {
         let open: u64 = nodes.iter().map(|node| node.open_connections).sum();
         let left: u64 = nodes.iter().map(|node| self.at(node)).sum();
         let text = format!("{time} after close, connections are still open: {open}{}", excuse(left));
-        (open > 0).then_some(Finding { check: Check::NoLeak, is_failure: open > left, text })
+        (open > 0).then_some(Finding::new(Check::NoLeak, open > left, text))
     }
 
     fn at(&self, node: &NodeActivity) -> u64 {

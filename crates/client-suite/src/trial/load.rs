@@ -99,10 +99,12 @@ impl Load {
     pub(super) fn storm(&self, requests: u64, time: Duration) -> Option<Finding> {
         let free = FREE_OVERHEAD + FREE_OVERHEAD_PER_SECOND * time.as_millis() as u64 / 1000;
         let exceeds = |each: u64| self.overhead() > free + each * requests;
-        exceeds(NOTED_OVERHEAD).then(|| Finding {
-            check: Check::NoStorm,
-            is_failure: exceeds(STORM_OVERHEAD),
-            text: format!("{requests} requests in {} caused {}", super::log::seconds(time), self.text()),
+        exceeds(NOTED_OVERHEAD).then(|| {
+            Finding::new(
+                Check::NoStorm,
+                exceeds(STORM_OVERHEAD),
+                format!("{requests} requests in {} caused {}", super::log::seconds(time), self.text()),
+            )
         })
     }
 }

@@ -64,7 +64,7 @@ impl Renewals {
             if self.count == 1 { "" } else { "s" },
             if is_failure { "more than its timeout explains" } else { "perhaps because of its timeout" }
         );
-        (self.count > 0).then_some(Finding { check: Check::Subscriptions, is_failure, text })
+        (self.count > 0).then_some(Finding::new(Check::Subscriptions, is_failure, text).without_advice())
     }
 }
 

@@ -62,7 +62,7 @@ impl Trial<'_> {
                 Reads::Answered { .. } => flaws.push(format!("`{command}` is first sent to a wrong node")),
                 Reads::Failed(trouble) if names_redirect(&trouble) => {
                     let text = format!("with `{command}`, the {trouble}");
-                    self.session.log.find(Finding::failure(Check::Redirects, text));
+                    self.session.log.find(Finding::failure(Check::Redirects, text).without_advice());
                 }
                 Reads::Failed(trouble) => {
                     flaws.push(format!("`{command}` was not judged, because the {trouble}"))
@@ -70,7 +70,7 @@ impl Trial<'_> {
             }
         }
         if !flaws.is_empty() {
-            self.session.log.find(Finding::remark(Check::Redirects, flaws.join("; ")));
+            self.session.log.find(Finding::remark(Check::Redirects, flaws.join("; ")).without_advice());
         }
         Ok(())
     }
@@ -88,9 +88,10 @@ impl Trial<'_> {
                 if self.session.adapter.is_idle() {
                     return Ok(Reads::Failed(trouble));
                 }
-                self.session
-                    .log
-                    .find(Finding::failure(Check::Redirects, format!("with {subject}, the {trouble}")));
+                self.session.log.find(
+                    Finding::failure(Check::Redirects, format!("with {subject}, the {trouble}"))
+                        .without_advice(),
+                );
                 return Err(Stop::GivenUp);
             }
         }
@@ -107,7 +108,7 @@ fn unfit_plain_key(reads: &Reads) -> Option<Finding> {
         Reads::Failed(trouble) => format!("the {trouble}"),
     };
     let text = format!("unusual keys were not judged, because even with a plain key, {why}");
-    Some(Finding::remark(Check::Redirects, text))
+    Some(Finding::remark(Check::Redirects, text).without_advice())
 }
 
 fn judge_unusual_key(key: &str, reads: &Reads) -> Option<Finding> {
@@ -122,7 +123,7 @@ fn judge_unusual_key(key: &str, reads: &Reads) -> Option<Finding> {
         // A library may refuse a key.
         Reads::Failed(trouble) => (format!("with the key \"{key}\", the {trouble}"), names_redirect(trouble)),
     };
-    Some(Finding { check: Check::Redirects, is_failure, text })
+    Some(Finding::new(Check::Redirects, is_failure, text).without_advice())
 }
 
 #[cfg(test)]

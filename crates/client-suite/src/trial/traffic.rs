@@ -55,6 +55,8 @@ pub(super) struct Traffic {
     pub(super) has_cancelled: bool,
     /// Whether a watched key has changed between WATCH and EXEC.
     pub(super) has_met_conflict: bool,
+    /// Whether a request has taken its whole timeout, so that a reply may have come late.
+    has_timed_out: bool,
     is_concurrent: bool,
     resends: bool,
     pub(super) lanes: Vec<Lane>,
@@ -107,6 +109,7 @@ impl Traffic {
             is_cancelling: true,
             has_cancelled: false,
             has_met_conflict: false,
+            has_timed_out: false,
             workload,
             is_concurrent: greeting.is_concurrent,
             resends: greeting.resends,
@@ -275,6 +278,7 @@ impl Traffic {
         // On a busy machine a timeout can strike in any step, and be retried. That is no reason for a redirect, though.
         let is_redirect = matches!(&answer, Answer::Error(error) if names_redirect(error));
         let may_have_timed_out = at - pending.sent + TIMER_ERROR >= self.timeout();
+        self.has_timed_out |= may_have_timed_out;
         let is_seamless = pending.is_seamless && (is_redirect || !may_have_timed_out);
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
         let error = match &answer {
@@ -317,7 +321,7 @@ impl Traffic {
                     let text = format!(
                         "{title} was executed, but reported as a conflict, so an application repeats it"
                     );
-                    log.find(Finding { check: Check::RunsOnce, is_failure: !self.resends, text });
+                    log.find(Finding::new(Check::RunsOnce, !self.resends, text).without_advice());
                 } else if let repeated @ Answer::Repeated(_) = judge_new_value(*id, &value) {
                     let title = format!("{title}, which ended with an error,");
                     self.finding(&title, repeated, false).into_iter().for_each(|finding| log.find(finding));
@@ -349,7 +353,7 @@ impl Traffic {
                 shortened(channel),
                 if is_old { ", but this test has not published it" } else { "" }
             );
-            log.find(Finding::failure(Check::RightReplies, text));
+            log.find(Finding::failure(Check::RightReplies, text).without_advice());
             return Ok(());
         };
         let progress = &mut self.lanes[lane].progress;
@@ -373,7 +377,13 @@ impl Traffic {
     fn finding(&self, title: &str, answer: Answer, is_seamless: bool) -> Option<Finding> {
         match answer {
             Answer::Wrong(what) => {
-                Some(Finding::failure(Check::RightReplies, format!("{title} returned {what}")))
+                // The advice is about late replies.
+                let has_advice =
+                    (self.has_timed_out || self.has_cancelled) && self.workload != Workload::Watches;
+                Some(Finding {
+                    has_advice,
+                    ..Finding::failure(Check::RightReplies, format!("{title} returned {what}"))
+                })
             }
             Answer::Repeated(times) => {
                 let (is_failure, why) = match (is_seamless, self.resends) {
@@ -384,7 +394,7 @@ impl Traffic {
                     (false, true) => (false, "as the client resends commands"),
                 };
                 let text = format!("{title} was executed {times} times, {why}");
-                Some(Finding { check: Check::RunsOnce, is_failure, text })
+                Some(Finding::new(Check::RunsOnce, is_failure, text))
             }
             Answer::Error(error) if is_seamless => {
                 // A master that becomes a replica disconnects its blocked clients. A scan has no key to be redirected by.
