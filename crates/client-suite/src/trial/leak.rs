@@ -139,4 +139,13 @@ mod tests {
         leftovers.forget_closed(&nodes([7, 5], [0, 0]));
         assert_eq!(fails_after_close(&leftovers, [1, 0]), Some(true));
     }
+
+    #[test]
+    fn a_pool_may_grow_by_48_connections_only_in_bursts() {
+        let fails = |workload, open| {
+            Leftovers::default().growth(&nodes([90, 90], [open, 1]), 1, workload).map(|it| it.is_failure)
+        };
+        assert_eq!([49, 50].map(|open| fails(Workload::Bursts, open)), [None, Some(true)]);
+        assert_eq!(fails(Workload::Pipelines, 49), Some(true));
+    }
 }
