@@ -1,6 +1,6 @@
 <?php
-// Adapter for RedisCluster of the PHP extension phpredis, 4.0 and later. That class has no pipelines, and leaves it to
-// the application to subscribe again.
+// Adapter for RedisCluster of the PHP extension phpredis. That class has no pipelines, and leaves it to the application
+// to subscribe again. The adapter needs PHP 7.4 or later, and was tried with phpredis 5.3.7.
 //
 // Install: pecl install redis, or apt install php-cli php-redis
 // Run:     rcsim test-client -- php phpredis.php
