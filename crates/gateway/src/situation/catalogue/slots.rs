@@ -108,7 +108,7 @@ pub(super) fn shard_removed(script: &mut Script) -> Written {
     let renewal = format!("add-shard\n{whole}\n{}\n{}", script.fill_new_shard()?, script.move_slot(&new));
     let says = format!("the shard of {master} gives up its slots, and is shut down");
     script.step(Full, says, format!("remove-shard {master}\n{whole}"));
-    script.step(Seamless, format!("{new} joins, and gets slot {}", script.slot), renewal);
+    script.step(Seamless, format!("{new} joins, and gets slot {} and a few others", script.slot), renewal);
     Ok(())
 }
 
