@@ -533,7 +533,7 @@ pub(super) const ALL: &[Bug] = &[
         presence: Presence::Later,
         cured: "no version: Redis since 7.4 has it; Valkey since 8.1 does not",
         upstream: "",
-        breaks: &["S12", "S14", "S28", "L6"],
+        breaks: &["S12", "S14", "S28", "L6", "L13"],
         finds: &["X-61", "S12"],
         shown: Demonstration::By("regressions/X-61-an-old-message-promotes-a-replica"),
     },

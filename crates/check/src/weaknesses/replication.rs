@@ -120,6 +120,13 @@ pub(super) const DETECTORS: &[Detector] = &[
         links::address_from_gossip,
     ),
     weakness(
+        "X-61",
+        &["L13"],
+        "an old message has made the master a master while it replicates from this very replica; until it changes its role \
+         or restarts",
+        links::hidden_cycle,
+    ),
+    weakness(
         "X-41",
         &["L13"],
         "the master's disk has recovered from a fault, and the master still refuses the replica with MISCONF because of an \

@@ -6,6 +6,7 @@ use rcsim_protocol::Settings;
 
 use crate::liveness::catch_up::Lag;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
+use crate::weaknesses::roles::replicating_master;
 
 /// Gossip changes the node table, but not the address that the replication link dials (GS-10, RP-31).
 pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
@@ -16,6 +17,13 @@ pub(super) fn address_from_gossip(violation: &Violation, scene: Scene<'_>) -> Op
         _ => false,
     })?;
     matches!(last.event, Event::AddressChanged { source: AddressSource::Gossip, .. }).then(|| Mark::of(last))
+}
+
+/// Two nodes that replicate each other both reply NOMASTERLINK, even if one of them calls itself a master (DV-8).
+pub(super) fn hidden_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    let (lag, replica, _) = ends(violation, scene)?;
+    let (promotion, followed) = replicating_master(lag.master, scene)?;
+    (followed == replica.me()).then(|| Mark::of(promotion))
 }
 
 /// Only a successful fsync ends the MISCONF of a failed one, and MISCONF keeps out the writes that would cause it (AO-11).
@@ -119,6 +127,25 @@ mod tests {
         assert_eq!(explain(|world| world.places[3].node.version = Version::Valkey81, &[(3, &gossip)]), None);
         assert_eq!(explain(|_| (), &[(6, &gossip), (3, &heard(1, AddressSource::Gossip))]), None);
         assert_eq!(explain(|_| (), &[(3, &gossip), (3, &heard(0, AddressSource::Packet))]), None);
+    }
+
+    #[test]
+    fn x_61_explains_only_the_replica_that_its_promoted_master_still_follows() {
+        for (followed, restarts, expected) in [(3, false, Some("X-61")), (1, false, None), (3, true, None)] {
+            let mut bench = CheckBench::of_version(3, 3, Version::Redis74);
+            bench.restart(3);
+            bench.world.places[3].node.replication_up = false;
+            bench.event(0, demoted(followed));
+            bench.advance(MS);
+            let (cause, old_master) = (PromotionCause::Update, Some(node(followed)));
+            let promotion = Event::Promoted { cause, old_master, epoch: Epoch(1), slots: 0 };
+            bench.turn(Some(Place(0)), vec![promotion, role_seen(3, Some(0))]);
+            if restarts {
+                bench.restart(0);
+            }
+            bench.advance(80 * SECOND);
+            assert_eq!(bench.known("L13"), [expected], "{followed} {restarts}");
+        }
     }
 
     #[test]
