@@ -76,12 +76,23 @@ pub(crate) fn test_client(
         ));
         return Ok(Exit::Interrupted);
     }
+    note_unused_situations(arguments, &results, terminal);
     expected.map(|file| file.write(&ExpectedFailures::text_for(&results.tests))).transpose()?;
     Ok(Exit::Judged(match report.verdict() {
         SuiteVerdict::Passed => Verdict::Passed,
         SuiteVerdict::Inconclusive => Verdict::Vacuous,
         SuiteVerdict::Failed => Verdict::Violated,
     }))
+}
+
+/// A situation that was asked for must not look as if it had passed. Seeds pick among the situations at random.
+fn note_unused_situations(arguments: &TestClientArguments, results: &Results, terminal: &Terminal) {
+    for combination in arguments.situations.iter().filter(|_| arguments.seeds.is_none()) {
+        let name = Vec::from_iter(combination.0.iter().map(|it| it.name)).join("+");
+        if !results.tests.iter().any(|it| it.test.situation_name() == name) {
+            terminal.note(&format!("{name} was not run, because it applies to none of the workloads"));
+        }
+    }
 }
 
 /// The suite's cluster with the changes of `--set`, and its seed.

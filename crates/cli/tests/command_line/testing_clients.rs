@@ -227,6 +227,13 @@ fn without_adapter(options: &str) -> CommandOutput {
 }
 
 #[test]
+fn a_named_situation_that_meets_no_workload_gets_a_note() {
+    let output = with_hanging_script("--situation pubsubshard-when-down");
+    assert_eq!(output.stderr.matches("was not run").count(), 1, "{output:?}");
+    assert!(output.stderr.contains("pubsubshard-when-down was not run"), "{output:?}");
+}
+
+#[test]
 fn the_list_has_the_chosen_situations_that_a_chosen_workload_meets() {
     let output = without_adapter("--list --situation takeover+healthy,lost-reply --workload pub-sub");
     let names: Vec<&str> = output.stdout.lines().filter_map(|line| line.split(' ').next()).collect();
