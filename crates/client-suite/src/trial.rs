@@ -229,7 +229,11 @@ impl Trial<'_> {
         if first.is_some_and(|first| first.service == Service::None) {
             return self.client.start_during_fault(&mut self.session).map(|()| steps);
         }
-        match self.trouble_at_start()? {
+        let trouble = self.trouble_at_start()?;
+        if trouble.is_some() {
+            self.tell_load(&self.load());
+        }
+        match trouble {
             None => self.session.log.end_step(),
             Some(trouble) if steps.is_some() || self.test.is_baseline() || self.session.has_met_fault => {
                 self.session.log.find(Finding::failure(
@@ -321,13 +325,11 @@ impl Trial<'_> {
             _ if !self.client.is_working() => self.client.start_during_fault(&mut self.session),
             _ => self.endure(step, spared),
         };
-        let (load, log) = (self.load().since(&load), &mut self.session.log);
-        log.end_step();
-        if !load.text().is_empty() {
-            log.tell(format!("  the nodes saw {}", load.text()));
-        }
+        let load = self.load().since(&load);
+        self.session.log.end_step();
+        self.tell_load(&load);
         let storm = load.storm(self.session.traffic.requests - requests, start.elapsed());
-        storm.into_iter().for_each(|finding| log.find(finding));
+        storm.into_iter().for_each(|finding| self.session.log.find(finding));
         ending
     }
 
@@ -466,6 +468,12 @@ impl Trial<'_> {
 
     fn main_check(&self) -> Check {
         if self.test.workload.subscribes() { Check::Subscriptions } else { Check::Recovers }
+    }
+
+    fn tell_load(&mut self, load: &Load) {
+        if !load.text().is_empty() {
+            self.session.log.tell(format!("  the nodes saw {}", load.text()));
+        }
     }
 
     fn load(&self) -> Load {

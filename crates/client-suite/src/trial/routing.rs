@@ -43,7 +43,7 @@ impl Trial<'_> {
             let reads = self.read_key(key)?;
             judge_unusual_key(key, &reads).into_iter().for_each(|finding| self.session.log.find(finding));
         }
-        Ok(())
+        self.check_usual_requests_after("keys")
     }
 
     /// The same for a client that takes the wrong argument for the key. That may be its documented way with commands that it
@@ -72,7 +72,18 @@ impl Trial<'_> {
         if !flaws.is_empty() {
             self.session.log.find(Finding::remark(Check::Redirects, flaws.join("; ")).without_advice());
         }
-        Ok(())
+        self.check_usual_requests_after("commands")
+    }
+
+    /// A client may refuse what is unusual, but must not be left broken by it, for example with an exhausted pool.
+    fn check_usual_requests_after(&mut self, unusual: &str) -> Result<(), Stop> {
+        self.session.traffic.start_count();
+        self.session.is_busy = true;
+        if let Some(trouble) = self.trouble_within(self.conditions.limit)? {
+            let text = format!("after the unusual {unusual}, {trouble}");
+            self.session.log.find(Finding::failure(Check::Redirects, text).without_advice());
+        }
+        self.rest()
     }
 
     fn read_key(&mut self, key: &str) -> Result<Reads, Stop> {
@@ -84,9 +95,14 @@ impl Trial<'_> {
     fn read(&mut self, requests: &[Value], subject: &str) -> Result<Reads, Stop> {
         let before = self.load();
         for request in requests {
+            let start = self.load();
             if let Some(trouble) = self.session.call(request.clone(), self.conditions.limit)? {
                 if self.session.adapter.is_idle() {
-                    return Ok(Reads::Failed(trouble));
+                    // A library that gives up in a loop of redirects need not name them in its error.
+                    return Ok(Reads::Failed(match self.load().since(&start).errors("MOVED") {
+                        0 | 1 => trouble,
+                        redirects => format!("{trouble} (after {redirects} MOVED)"),
+                    }));
                 }
                 self.session.log.find(
                     Finding::failure(Check::Redirects, format!("with {subject}, the {trouble}"))

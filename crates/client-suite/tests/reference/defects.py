@@ -395,6 +395,33 @@ class FirstArgumentIsKey(Client):
         return super().call(key if command[0] == "EVAL" else command[1], command)
 
 
+class LoopsOnRedirect(Client):
+    """Sends XREAD to the master of its first argument again and again, and gives up without naming the redirect."""
+
+    def call(self, key: str | None, command: Command) -> Reply:
+        """Never reads where MOVED points."""
+        if command[0] != "XREAD":
+            return super().call(key, command)
+        for _ in range(5):
+            [reply] = self._pool.exchange(self._pool.take(self._topology.shard_of(command[1]).master), [command])
+            if not isinstance(reply, ServerError):
+                return reply
+        raise ConnectionError("no attempt is left")
+
+
+class BrokenByRefusal(Client):
+    """Refuses ZDIFF, and from then on every other command too."""
+
+    _is_broken = False
+
+    def call(self, key: str | None, command: Command) -> Reply:
+        """Stands for a pool that a refusal has exhausted."""
+        self._is_broken |= command[0] == "ZDIFF"
+        if self._is_broken:
+            raise ConnectionError("too many connections")
+        return super().call(key, command)
+
+
 class ReusesAfterCancel(Pool):
     """Keeps the connection of a cancelled request, so the next request gets that reply."""
 
@@ -540,6 +567,8 @@ DEFECTS = {
     "values-in-slot-order": ValuesInSlotOrder,
     "keeps-default-node": KeepsDefaultNode,
     "first-argument-is-key": FirstArgumentIsKey,
+    "loops-on-redirect": LoopsOnRedirect,
+    "broken-by-refusal": BrokenByRefusal,
     "reuses-after-cancel": client_with(pool_type=ReusesAfterCancel),
     "password-only-for-seeds": client_with(pool_type=PasswordOnlyForSeeds),
     "restores-pattern-as-channel": client_with(subscription_type=RestoresPatternAsChannel),
