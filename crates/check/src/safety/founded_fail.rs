@@ -187,8 +187,9 @@ impl Suspicions {
             Unfounded::Quorum { needed: needed_there, size }
         } else if strict < needed {
             // Reports that the node did not count have expired.
-            let (slotless, replicas) =
-                others.into_iter().filter(|_| counted >= needed).partition(|it| leads(*it));
+            let leads_later = |node| view.peer(node).is_some_and(|it| it.flags.any(NodeFlags::MASTER));
+            let (slotless, replicas) = (others.into_iter().filter(|_| counted >= needed))
+                .partition(|it| leads(*it) || is_unordered && leads_later(*it));
             Unfounded::Reports { subject, missing: (needed - strict) as usize, slotless, replicas }
         } else {
             return None;
@@ -234,6 +235,24 @@ mod tests {
             bench.world.places[1].node.move_slots(loser, 0, Epoch(7));
             bench.turn(Some(Place(1)), vec![PFAIL, REPORT, FAIL, moved(loser, 0, 7, false)]);
             assert_eq!(bench.broken("S19"), 0);
+        }
+    }
+
+    #[test]
+    fn a_replica_counts_as_a_master_without_slots_only_if_a_binary_sees_its_promotion_in_that_turn() {
+        for (is_binary, is_promoted, expected) in
+            [(true, true, Some("FD-01")), (true, false, None), (false, true, None)]
+        {
+            let mut bench = CheckBench::new(3, 1);
+            let mut events = vec![PFAIL, Event::FailureReport { subject: node(0), reporter: node(3) }, FAIL];
+            let view = &mut bench.world.places[1].node;
+            view.is_binary = is_binary;
+            if is_promoted {
+                view.flag(node(3), NodeFlags::MASTER);
+                events.push(role_seen(3, None));
+            }
+            bench.turn(Some(Place(1)), events);
+            assert_eq!(bench.known("S19"), [expected], "{is_binary} {is_promoted}");
         }
     }
 
