@@ -140,9 +140,9 @@ pub(super) const DETECTORS: &[Detector] = &[
     weakness(
         "X-73",
         &["S21"],
-        "a demoted master hung while it checked its access to a slot's keys, after an old message had listed its promoted \
-         successor as its replica; until either changes its role in that node's table",
-        access_check_in_cycle,
+        "a demoted master hung in CLUSTER SHARDS or while it checked its access to a slot's keys, after an old message had \
+         listed its promoted successor as its replica; until either changes its role in that node's table",
+        command_in_cycle,
     ),
 ];
 
@@ -324,12 +324,14 @@ fn assertion_in_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 }
 
 /// An optimised build has inlined the walk along the chain of masters.
-fn access_check_in_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+fn command_in_cycle(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     exit(ExitCause::Watchdog, violation, scene)?;
     let place = violation.places[0];
     let function =
         scene.world.crash_report(place)?.stack.iter().find(|name| *name != "clusterNodeGetMaster")?;
-    successor_listed_as_replica(place, scene).filter(|_| function == "clusterCanAccessKeysInSlot")
+    let follows_chain =
+        matches!(function.as_str(), "clusterCanAccessKeysInSlot" | "addShardReplyForClusterShards");
+    successor_listed_as_replica(place, scene).filter(|_| follows_chain)
 }
 
 /// The message was old if the successor is still a master. The events of one iteration are in no reliable order.

@@ -425,11 +425,14 @@ fn x_72_explains_its_assertion_only_with_swapdb_in_the_first_sync_with_a_new_mas
 }
 
 #[test]
-fn x_73_explains_only_a_loop_in_the_access_check_while_the_successor_is_listed_as_a_replica() {
+fn x_73_explains_only_a_loop_in_the_access_check_or_in_shards_while_the_successor_is_listed_as_a_replica() {
     let check = "clusterCanAccessKeysInSlot dbSize";
     for (release, stack, masters, expected) in [
         ("Redis 8.6.2", check, &[Some(0)][..], Some("X-73")),
         ("Redis 8.8.0", "clusterNodeGetMaster clusterCanAccessKeysInSlot", &[Some(0)], Some("X-73")),
+        ("Redis 8.6.2", "addShardReplyForClusterShards", &[Some(0)], Some("X-73")),
+        ("Redis 8.6.2", "addShardReplyForClusterShards", &[], None),
+        ("Redis 8.6.2", "addNodeDetailsToShardReply addShardReplyForClusterShards", &[Some(0)], None),
         ("Redis 7.4.7", check, &[Some(0)], None),
         ("Redis 8.6.2", "kvstoreScan scanGenericCommand", &[Some(0)], None),
         ("Redis 8.6.2", "isSlotInTrimJob clusterCanAccessKeysInSlot", &[Some(0)], None),
