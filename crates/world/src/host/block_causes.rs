@@ -25,13 +25,14 @@ impl BlockCauses {
         self.present = cause;
     }
 
-    /// Notes that the process can take input again. `call` is the time for which it could not, in ns.
+    /// Notes that the process can take input again, and returns why it could not. `call` is that period, in ns.
     #[inline]
-    pub(super) fn end_call(&mut self, call: Range<u64>) {
+    pub(super) fn end_call(&mut self, call: Range<u64>) -> BlockCause {
         let cause = std::mem::take(&mut self.present);
         if call.start + SHORTEST_CALL_NS <= call.end {
             self.add(cause, call);
         }
+        cause
     }
 
     /// Notes that a script has run for this period, and continues.

@@ -29,11 +29,15 @@ impl LongBlocks {
 
     /// Notes the end of a block, if the process was blocked.
     pub(super) fn note(&mut self, blocked_since: Option<Nanos>, now: Nanos) {
-        self.causes.end_call(blocked_since.unwrap_or(now).0..now.0);
+        let cause = self.causes.end_call(blocked_since.unwrap_or(now).0..now.0);
         let Some(since) = blocked_since else { return };
         if !self.script.is_empty() && since.0 == self.script.end {
             // It is a time slice, which may be the last one of a process that is killed.
             self.script.end = now.0;
+            // An fsync directly after the script keeps its own cause.
+            if cause == BlockCause::Unknown {
+                self.causes.note_script(self.script.clone());
+            }
         } else {
             self.ended.extend(Some(since.0..now.0).filter(is_long));
         }
@@ -50,9 +54,9 @@ impl LongBlocks {
 
     /// The blocks with their causes, including shorter ones and the present one.
     pub(super) fn with_causes(&self, blocked_since: Option<Nanos>, now: Nanos) -> Vec<Block> {
-        let mut causes = self.causes.clone();
-        causes.end_call(blocked_since.unwrap_or(now).0..now.0);
-        causes.into_blocks()
+        let mut all = self.clone();
+        all.note(blocked_since, now);
+        all.causes.into_blocks()
     }
 
     /// All of them, with the present one.
@@ -66,4 +70,24 @@ impl LongBlocks {
 
 fn is_long(block: &Range<u64>) -> bool {
     block.start + SHORTEST_NS <= block.end
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_script_that_is_cut_short_includes_its_last_time_slice() {
+        let [start, slice_end, cut] = [1_000, 1_500, 1_800].map(|ms| Nanos(ms * 1_000_000));
+        let mut running = LongBlocks::default();
+        running.note_script_slice(start, slice_end);
+        let mut killed = running.clone();
+        killed.note(Some(slice_end), cut);
+
+        for blocks in [running.with_causes(Some(slice_end), cut), killed.with_causes(None, cut)] {
+            let periods: Vec<_> =
+                blocks.iter().map(|block| (block.cause, block.from_ns, block.until_ns)).collect();
+            assert_eq!(periods, [(BlockCause::Script, start.0, cut.0)]);
+        }
+    }
 }
