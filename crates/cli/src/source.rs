@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
-use rcsim_runner::nemesis;
 use rcsim_scenario::{Diagnostic, Diagnostics, Scenario, Severity, Vocabulary, code, read_limited};
 
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
@@ -226,8 +225,7 @@ pub(crate) fn diagnosed(
 ) -> (Option<Scenario>, Diagnostics) {
     let (scenario, mut diagnostics) =
         rcsim_scenario::check(&source.text, &source.name, vocabulary, overrides);
-    let timeline = scenario.as_ref().map_or(&[][..], |scenario| &scenario.timeline);
-    if !timeline.is_empty() && timeline.iter().all(|entry| entry.id.starts_with(nemesis::ID_PREFIX)) {
+    if scenario.as_ref().is_some_and(|it| !it.timeline.is_empty() && it.has_only_drawn_entries()) {
         let is_drawn = |it: &&Diagnostic| {
             ![code::SLIP, code::STAND_IN].contains(&it.code) && diagnostics.position(it).0 == source.name
         };

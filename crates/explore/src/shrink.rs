@@ -18,7 +18,7 @@ use std::fmt;
 
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::{agreeing, counted};
-use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers, nemesis};
+use rcsim_runner::{Keep, KnownWeaknesses, Options, REPLY_ID, ServerError, Servers};
 use rcsim_scenario::{Scenario, Span};
 
 use crate::ablation::with;
@@ -203,11 +203,12 @@ pub(crate) fn shrink_against_base(
 /// all earlier steps: without one of them, it would fail on a correct server too.
 pub fn is_drawn_expectation(found: &GroupedFinding, scenario: &Scenario) -> bool {
     let id = &found.signature.id;
-    id.starts_with(nemesis::ID_PREFIX) || id == REPLY_ID && has_only_drawn_entries(scenario)
+    rcsim_runner::entry_of_check(scenario, id).is_some_and(|entry| scenario.origin_of(&entry.id).is_drawn())
+        || id == REPLY_ID && has_only_drawn_entries(scenario)
 }
 
 pub(crate) fn has_only_drawn_entries(scenario: &Scenario) -> bool {
-    scenario.timeline.iter().all(|entry| entry.id.starts_with(nemesis::ID_PREFIX))
+    scenario.has_only_drawn_entries()
 }
 
 /// Applies all reductions repeatedly until nothing changes.

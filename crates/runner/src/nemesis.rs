@@ -10,14 +10,14 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
-    Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Scenario, Span, Target, When,
+    Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Origin, Scenario, Span, Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
 use crate::everything::{CommandTable, draw_everything, draw_with_commands};
 use crate::random_fault::FaultGenerator;
 
-/// The ids of the nemesis' timeline entries begin with this text.
+/// The ids of the nemesis' timeline entries begin with this text. It is only a name: ask for the [`Origin`].
 pub const ID_PREFIX: &str = "nemesis-";
 
 /// The id and the kind of the last element of `Summary::faults`, if the nemesis drew no fault.
@@ -78,7 +78,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     }
     planned.nemesis = entries.is_empty().then(|| nemesis.clone());
     planned.set_end(scenario.end());
-    planned.timeline.extend(entries);
+    entries.into_iter().for_each(|entry| planned.push_drawn(entry, Origin::Nemesis));
     for name in &nodes {
         let version = generator.pick_version(&mut streams.stream("nemesis-version", &[name]));
         let overrides = &mut planned.cluster.nodes;

@@ -10,16 +10,17 @@ mod cluster;
 mod command;
 mod command_line;
 mod device;
+mod encoded;
 mod end;
 mod event;
 mod expectation;
 mod lesson;
 mod log;
 mod nemesis;
+mod origin;
 mod probe;
 mod quantity;
 mod quantity_text;
-mod reference;
 mod rollout;
 mod script;
 mod server_call;
@@ -38,16 +39,17 @@ pub use cluster::{
 pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
+pub use encoded::{END_OF, RestartChange, TARGETS_OF, followed_id};
 pub use end::RunEnd;
 pub use event::EventFilter;
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
 pub use lesson::{Answer, LessonStep, Moment, Question};
 pub use log::LogMoment;
 pub use nemesis::{FaultUnit, Nemesis, NemesisFault};
+pub use origin::Origin;
 pub use probe::{LivenessProbe, ProbeCheck};
 pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Span};
 pub use quantity_text::QuantityError;
-pub use reference::{END_OF, RestartChange, TARGETS_OF, followed_id};
 pub(crate) use rollout::ROLLOUT;
 pub use rollout::{Readiness, ReadinessProbe, ReadyState, Rollout, RolloutAddress, RolloutOrder};
 pub(crate) use script::shell_quoted;
@@ -162,15 +164,7 @@ impl Scenario {
             nemesis.retain(|(key, _)| key != "to");
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
-            for (json, entry) in entries.iter_mut().zip(&self.timeline) {
-                let Json::Object(keys) = json else { continue };
-                if let Some(change) = self.cluster.restart_changes.get(&entry.id) {
-                    keys.extend(change.write_keys());
-                }
-                if let Some(aim) = self.cluster.aims.get(&entry.id) {
-                    aim.write_into(keys);
-                }
-            }
+            self.write_side_tables(entries);
         }
         keys.extend(self.write_end());
         Json::Object(keys).print()

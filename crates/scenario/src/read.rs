@@ -24,7 +24,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_protocol::Version;
 
 use crate::diagnostic::Diagnostics;
-use crate::model::{Aim, Anchor, Entry, Member, RestartChange, Span};
+use crate::model::{Aim, Anchor, Entry, Member, Origin, RestartChange, Span};
 use crate::source::TreeNode;
 use crate::suggest::nearest;
 
@@ -68,6 +68,8 @@ pub(crate) struct Reading<'a> {
     restart_changes: BTreeMap<String, RestartChange>,
     /// The aims of entries, by id.
     aims: BTreeMap<String, Aim>,
+    /// The origins that entries give, by id.
+    origins: BTreeMap<String, Origin>,
     /// The names of all clients.
     pub(crate) clients: BTreeSet<String>,
     /// The names of all terminals.
@@ -98,6 +100,7 @@ impl<'a> Reading<'a> {
             entry_ids: BTreeSet::new(),
             last_steps: BTreeMap::new(),
             restart_changes: BTreeMap::new(),
+            origins: BTreeMap::new(),
             aims: BTreeMap::new(),
             clients: BTreeSet::new(),
             terminals: BTreeSet::new(),

@@ -96,8 +96,8 @@ fn a_slip_gets_a_warning_and_what_rcsim_has_drawn_gets_none() {
             .contains("did you mean 5 seconds")
     );
     let drawn = r#"{ "name": "x", "cluster": { "masters": 1, "settings": { "rdbchecksum": "no" } },
-        "timeline": [{ "at": "1s", "crash": "n1", "id": "nemesis-1-crash" }] }"#;
+        "timeline": [{ "at": "1s", "crash": "n1", "origin": "nemesis" }] }"#;
     assert_eq!(warnings(drawn, &[]).matches("warning[").count(), 0);
-    assert_eq!(warnings(&drawn.replace("nemesis-1", "my"), &[]).matches("warning[").count(), 2);
+    assert_eq!(warnings(&drawn.replace("nemesis", "user"), &[]).matches("warning[").count(), 2);
     assert_eq!(warnings(drawn, &["--set", "tcp-keepalive=60"]).matches("warning[").count(), 1);
 }

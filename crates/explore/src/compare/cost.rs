@@ -9,7 +9,7 @@ use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome, Impact};
 use rcsim_observe::{ActionKind, FindingKind, Summary, Verdict};
 use rcsim_report::VerdictText;
 use rcsim_report::answer::{TimeDown, has_degraded_links};
-use rcsim_runner::{Options, REPLY_ID, excuse, nemesis};
+use rcsim_runner::{Options, REPLY_ID, excuse};
 use rcsim_scenario::{Scenario, Span};
 use serde_json::{Value, json};
 
@@ -188,7 +188,7 @@ impl FaultCost {
         let is_stall = stall_ns(fault, run, plan).is_some();
         let was_healed =
             healed_outage_ns(impact).is_some_and(|ns| (fault.from_ns..=fault.until_ns).contains(&ns));
-        let is_random = ledger.id.starts_with(nemesis::ID_PREFIX);
+        let is_random = plan.origin_of(&ledger.id).is_drawn();
         let targets =
             if ledger.targets.len() > MOST_TARGETS { String::new() } else { ledger.targets.join(", ") };
         FaultCost {

@@ -91,16 +91,11 @@ fn expect_nothing(entry: &mut Entry) {
 /// Removes as many whole drills from the end of the timeline as possible. Within a drill, an expectation can depend on later
 /// entries too: a subscriber starts before its message is published.
 pub(super) fn last_drills(bench: &mut ShrinkState<'_>) {
-    // An ID is a prefix, a number and the drill's name. The end of a fault has a further suffix.
-    let name = |entry: &Entry| entry.id.splitn(3, '-').nth(2).unwrap_or_default().to_owned();
-    let names: Vec<String> = bench.scenario().timeline.iter().map(name).collect();
-    let begins_a_drill = |index: &usize| {
-        let (before, name) = (&names[index - 1], &names[*index]);
-        !before.starts_with(name) && !name.starts_with(before)
-    };
-    let _ = (1..names.len())
-        .filter(begins_a_drill)
-        .any(|kept| bench.try_out(|scenario| scenario.timeline.truncate(kept)));
+    let plan = bench.scenario();
+    let origin = |index: usize| plan.origin_of(&plan.timeline[index].id);
+    let begins_a_part = |index: &usize| origin(index - 1) != origin(*index);
+    let starts = Vec::from_iter((1..plan.timeline.len()).filter(begins_a_part));
+    let _ = starts.into_iter().any(|kept| bench.try_out(|scenario| scenario.timeline.truncate(kept)));
 }
 
 fn remove_followed(scenario: &mut Scenario, index: usize) {

@@ -130,7 +130,7 @@ fn a_real_finding_is_kept_with_its_signature() {
 fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
     let step = |number: u32, drill: &str, reply: &str| {
         format!(
-            r#"{{ "id": "nemesis-{number}-{drill}", "at": "{number}s", "command": {{ "node": "n1", "argv": ["INCR", "b"] }},
+            r#"{{ "origin": {{ "drill": "{drill}" }}, "at": "{number}s", "command": {{ "node": "n1", "argv": ["INCR", "b"] }},
                 "reply": "{reply}" }}"#
         )
     };

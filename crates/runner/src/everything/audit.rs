@@ -5,7 +5,7 @@
 //! restart of all nodes must then change neither the node table, the data nor the rewritten settings. The script
 //! names its exceptions: and DV-15.
 
-use rcsim_scenario::{Action, Awaited, State};
+use rcsim_scenario::{Action, Awaited, Origin, State};
 
 use super::actions::{command, event, host, pause, restart, states};
 use super::script::Script;
@@ -59,7 +59,7 @@ pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
         false if script.setup.has_aof() => "NOSAVE NOW FORCE",
         false => "SAVE NOW FORCE",
     };
-    script.label = Some("audit");
+    script.origin = Origin::Audit;
     let id = script.shell(&source(&nodes, rounds, demand, shutdown));
     script.expect_result(None, vec![CLEAN.to_owned()]);
     let settling_ms = rounds * (ROUND_MS + NODE_MS * nodes.len() as u64);
@@ -76,7 +76,7 @@ pub(super) fn run(script: &mut Script<'_, '_>, demand: Demand) {
     if let Some(clients) = clients {
         script.add(Action::Resume(clients));
     }
-    script.label = None;
+    script.origin = Origin::Nemesis;
     script.end_with_timeline();
 }
 

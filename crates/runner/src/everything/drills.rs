@@ -27,7 +27,7 @@ mod restarts;
 mod slots;
 mod steps;
 
-use rcsim_scenario::{Distribution, ProcessSpec, Scenario, Span};
+use rcsim_scenario::{Distribution, Origin, ProcessSpec, Scenario, Span};
 
 use super::dice::{Dice, ms};
 use super::script::Script;
@@ -172,7 +172,7 @@ pub(super) fn run(script: &mut Script<'_, '_>, drills: &[Drill]) {
         if !script.dice.one_in(4) {
             next = script.dice.pick_weighted(drills);
         }
-        script.label = Some(name);
+        script.origin = Origin::Drill(name.replace('_', "-"));
         if script.dice.one_in(2) {
             model.write_expiring_key(script);
         }
@@ -184,8 +184,8 @@ pub(super) fn run(script: &mut Script<'_, '_>, drills: &[Drill]) {
             model.write(script);
         }
     }
-    script.label = Some("compare_views");
+    script.origin = Origin::Drill("compare-views".to_owned());
     comparison::compare_views(script, &model);
-    script.label = None;
+    script.origin = Origin::Nemesis;
     script.end_with_timeline();
 }

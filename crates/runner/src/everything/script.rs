@@ -1,8 +1,8 @@
 //! The timeline under construction: when the next entry acts, how long faults last, and which nodes they hit.
 
 use rcsim_scenario::{
-    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, ReplyPattern, RestartChange, Rollout,
-    RunEnd, Scenario, Span, Target, When,
+    Action, Aim, Awaited, END_OF, Entry, Expectation, MessageAim, Origin, ReplyPattern, RestartChange,
+    Rollout, RunEnd, Scenario, Span, Target, When,
 };
 
 use super::actions::{cli, command, event, failover_recipients, host, list, pause, restart};
@@ -39,8 +39,8 @@ pub(super) struct Script<'a, 'd> {
     end_ms: u64,
     /// The actions that take back what single commands have changed.
     repairs: Vec<Action>,
-    /// The last word of the next IDs, instead of the name of the action.
-    pub(super) label: Option<&'static str>,
+    /// The origin of the next entries.
+    pub(super) origin: Origin,
 }
 
 impl<'a, 'd> Script<'a, 'd> {
@@ -62,14 +62,14 @@ impl<'a, 'd> Script<'a, 'd> {
             earliest_ms: 0,
             end_ms: 0,
             repairs: Vec::new(),
-            label: None,
+            origin: Origin::Nemesis,
         }
     }
 
     /// Adds an entry. Unless the start is changed, the next entry follows it at once.
     pub(super) fn add(&mut self, action: Action) {
         let entry = self.next_entry(action.kind().word(), action);
-        self.scenario.timeline.push(entry);
+        self.push(entry);
     }
 
     /// Adds a fault that ends by itself; a process that it ends is restarted.
@@ -108,8 +108,12 @@ impl<'a, 'd> Script<'a, 'd> {
             Some(length) => *length = Some(ms(length_ms)),
             None => restart = rcsim_scenario::restart_after(&fault, ms(length_ms)),
         }
-        self.scenario.timeline.push(fault);
-        self.scenario.timeline.extend(restart);
+        self.push(fault);
+        restart.into_iter().for_each(|restart| self.push(restart));
+    }
+
+    fn push(&mut self, entry: Entry) {
+        self.scenario.push_drawn(entry, self.origin.clone());
     }
 
     /// Notes an action for [`Script::send_repairs`].
@@ -157,21 +161,28 @@ impl<'a, 'd> Script<'a, 'd> {
     pub(super) fn restart_with(&mut self, node: &str, change: RestartChange) {
         let entry = self.next_entry("restart", restart(host(node)));
         self.scenario.cluster.restart_changes.insert(entry.id.clone(), change);
-        self.scenario.timeline.push(entry);
+        self.push(entry);
     }
 
     /// Adds the steps of a rollout of these nodes.
     pub(super) fn add_rollout(&mut self, rollout: &Rollout, nodes: Vec<String>) {
         let mark = self.next_entry("rollout", Action::Check(Vec::new()));
-        let Scenario { cluster, timeline, .. } = &mut self.scenario;
+        let cluster = &mut self.scenario.cluster;
         let members = cluster.members();
-        timeline.extend(rollout.steps(mark, nodes, &members, &mut cluster.restart_changes));
+        for step in rollout.steps(mark, nodes, &members, &mut cluster.restart_changes) {
+            self.push(step);
+        }
     }
 
     /// Gives an action its id and its start.
     fn next_entry(&mut self, word: &str, action: Action) -> Entry {
         self.count += 1;
-        let id = format!("{ID_PREFIX}{}-{}", self.count, self.label.unwrap_or(word)).replace('_', "-");
+        let label = match &self.origin {
+            Origin::Drill(name) => name,
+            Origin::Audit => "audit",
+            _ => word,
+        };
+        let id = format!("{ID_PREFIX}{}-{label}", self.count);
         let when = self.next.clone();
         self.last_id = Some(id.clone());
         match when {

@@ -3,15 +3,15 @@
 //! A drill or an audit knows its result only if no server dies unplanned. Users' own expectations always count.
 
 use super::RunEnd;
-use crate::nemesis::ID_PREFIX;
 
 /// The invariant that a crash violates.
 const NO_CRASH: &str = "S21";
 
-/// The reason why the expectation with this id, which was due at `at_ns`, need not hold; `None` if it must.
+/// The reason why an expectation of this entry, which was due at `at_ns`, need not hold; `None` if it must.
 pub(super) fn before(id: &str, at_ns: u64, end: &RunEnd<'_>) -> Option<String> {
     let mut crashes = end.findings.iter().filter(|it| it.id == NO_CRASH && it.at_ns <= at_ns);
-    let weakness = id.starts_with(ID_PREFIX).then(|| crashes.find_map(|it| it.known_as))??;
+    let weakness =
+        end.world.scenario().origin_of(id).is_drawn().then(|| crashes.find_map(|it| it.known_as))??;
     Some(format!("a server had crashed because of the known weakness W-{weakness}"))
 }
 
@@ -22,7 +22,7 @@ mod tests {
     use crate::Options;
 
     /// The verdict if n1 crashes at 200 ms (X-30) or is killed then, and an entry expects a reply that never comes.
-    fn verdict(is_known: bool, id: &str, at: &str) -> Verdict {
+    fn verdict(is_known: bool, origin: &str, at: &str) -> Verdict {
         let end = match is_known {
             true => {
                 r#""command": { "node": "n1", "argv": ["session:a", "MULTI", "CLUSTER SETSLOT 0 STABLE", "EXEC"] }"#
@@ -32,9 +32,9 @@ mod tests {
         let text = format!(
             r#"{{ "name": "x", "cluster": {{ "version": "valkey-9.1" }}, "until": "400ms", "timeline": [
                 {{ "at": "200ms", {end} }},
-                {{ "id": "{id}", "at": "{at}", "command": {{ "node": "n1", "argv": ["PING"] }}, "reply": "a",
+                {{ "origin": "{origin}", "at": "{at}", "command": {{ "node": "n1", "argv": ["PING"] }}, "reply": "a",
                    "must-fire": false }},
-                {{ "id": "{id}-role", "at": "{at}", "check": [{{ "role": {{ "node": "n1", "is": "replica" }} }}] }} ] }}"#
+                {{ "origin": "{origin}", "at": "{at}", "check": [{{ "role": {{ "node": "n1", "is": "replica" }} }}] }} ] }}"#
         );
         let scenario = rcsim_scenario::parse(&text, "x.json", &crate::vocabulary());
         let run = crate::run(&scenario.unwrap_or_else(|errors| panic!("{errors}")), &Options::seeded(1));
@@ -49,9 +49,9 @@ mod tests {
 
     #[test]
     fn a_known_crash_spoils_only_drawn_expectations_that_come_after_it() {
-        assert_eq!(verdict(true, "nemesis-1", "300ms"), Verdict::Passed);
-        assert_eq!(verdict(true, "nemesis-1", "100ms"), Verdict::Violated);
-        assert_eq!(verdict(true, "mine", "300ms"), Verdict::Violated);
-        assert_eq!(verdict(false, "nemesis-1", "300ms"), Verdict::Violated);
+        assert_eq!(verdict(true, "nemesis", "300ms"), Verdict::Passed);
+        assert_eq!(verdict(true, "nemesis", "100ms"), Verdict::Violated);
+        assert_eq!(verdict(true, "user", "300ms"), Verdict::Violated);
+        assert_eq!(verdict(false, "nemesis", "300ms"), Verdict::Violated);
     }
 }

@@ -39,11 +39,10 @@ use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, 
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
-use crate::nemesis::ID_PREFIX;
 use events::Sightings;
 use miss::Miss;
 pub(crate) use miss::MissedExpectation;
-pub use of_finding::expectation_of_finding;
+pub use of_finding::{entry_of_check, expectation_of_finding};
 use time_limit::TimeLimit;
 
 /// The id of findings about the reply to a command or the output of a program.
@@ -260,7 +259,7 @@ impl Expectations {
         // Without that entry the run was not the one that the scenario describes, so no miss counts.
         let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
             let derailed = format!("{id} never started, because {reason}");
-            all.add_stalled(&id, reason, end.faults);
+            all.add_stalled(&id, reason, end.faults, &|id| end.world.scenario().origin_of(id).is_drawn());
             derailed
         });
         let excuse = |is_open: bool| derailed.clone().or(self.abort.filter(|_| is_open).map(str::to_owned));
@@ -271,7 +270,9 @@ impl Expectations {
             let is_open = self.abort.is_some()
                 && item.checked_ns.is_none()
                 && cut_short::may_still_hold(&item.spec, miss, end.number_for(&item.spec));
-            match (verdict, obstacle, excuse(is_open), known_crash::before(&item.label, at_ns, end)) {
+            let check = entry_of_check(end.world.scenario(), &item.label);
+            let crash = check.and_then(|entry| known_crash::before(&entry.id, at_ns, end));
+            match (verdict, obstacle, excuse(is_open), crash) {
                 (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
                 (Ok(seen), None, ..) => all.add_held(text, seen),
                 (Err(_), None, Some(reason), _) => all.add_unjudged(&item.label, text, reason),
@@ -338,9 +339,15 @@ impl ExpectationResults {
 
     /// Reports an entry whose trigger may have come unseen. A drawn plan is complete without it, because many of its
     /// triggers never fire. But if no drawn entry has started, as may happen after shrinking, the plan was not tried.
-    fn add_stalled(&mut self, id: &str, reason: String, faults: &[FaultLedger]) {
-        let is_tried = faults.iter().any(|it| it.id.starts_with(ID_PREFIX) && !it.started_ns.is_empty());
-        self.is_inconclusive |= !(id.starts_with(ID_PREFIX) && is_tried);
+    fn add_stalled(
+        &mut self,
+        id: &str,
+        reason: String,
+        faults: &[FaultLedger],
+        is_drawn: &dyn Fn(&str) -> bool,
+    ) {
+        let is_tried = faults.iter().any(|it| is_drawn(&it.id) && !it.started_ns.is_empty());
+        self.is_inconclusive |= !(is_drawn(id) && is_tried);
         self.add_spoilt(id, format!("the trigger of {id} fires"), reason);
     }
 

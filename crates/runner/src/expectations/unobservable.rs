@@ -7,7 +7,6 @@ use rcsim_protocol::Gather;
 use rcsim_scenario::{Awaited, Count, EventFilter, Expectation, State, Target, When};
 
 use super::RunEnd;
-use crate::nemesis::ID_PREFIX;
 
 /// The reason why an expectation cannot be judged; `None` if it can. `seen` is the number of its events so far.
 pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEnd<'_>) -> Option<String> {
@@ -42,7 +41,7 @@ pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
     let waiting = end.world.scenario().timeline.iter().filter(|entry| !acted.contains(entry.id.as_str()));
     let stalled =
         waiting.filter_map(|entry| Some((entry.id.clone(), obstacle_to_trigger(&entry.when, end)?)));
-    stalled.min_by_key(|(id, _)| id.starts_with(ID_PREFIX))
+    stalled.min_by_key(|(id, _)| end.world.scenario().origin_of(id).is_drawn())
 }
 
 fn obstacle_to_trigger(when: &When, end: &RunEnd<'_>) -> Option<String> {
@@ -121,7 +120,7 @@ mod tests {
                 effect: std::collections::BTreeMap::new(),
             };
             let mut all = crate::expectations::ExpectationResults::default();
-            all.add_stalled(id, "it cannot be observed".to_owned(), &[ledger]);
+            all.add_stalled(id, "it cannot be observed".to_owned(), &[ledger], &|id| id != "mine");
             assert_eq!((all.is_inconclusive, all.unjudged.len()), (expected, 1), "{id}, {other}");
         }
     }

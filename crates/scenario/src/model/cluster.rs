@@ -50,6 +50,8 @@ object! {
         pub restart_changes: BTreeMap<String, RestartChange>,
         /// The aims of the entries that have one, by the id of the entry.
         pub aims: BTreeMap<String, Aim>,
+        /// The origins of the entries that rcsim has drawn, by the id of the entry.
+        pub origins: BTreeMap<String, super::Origin>,
         /// The scenario's key `end`, for which the released [`Scenario`](super::Scenario) has no field.
         pub end: Option<super::RunEnd>,
     }

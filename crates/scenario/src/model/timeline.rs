@@ -1,7 +1,7 @@
 //! Timeline entries.
 
 use super::event::{about, reason};
-use super::{Action, EventFilter, ROLLOUT, Span, State, Target};
+use super::{Action, EventFilter, Origin, ROLLOUT, Span, State, Target};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, with_default};
 use crate::table::{KeyRule, NAME, TEXTS, Union, ValueKind};
@@ -119,6 +119,9 @@ object! {
         after: Option<Span> = optional("after", r#""10s""#),
         /// Whether the run is inconclusive (verdict `vacuous`, exit code 5) if this entry has no effect.
         pub(crate) must_fire: bool = with_default("must-fire", "true", "false"),
+        /// Who wrote it; by default the user. rcsim sets this in the plans that it saves. A known bug of the server can
+        /// excuse a drawn expectation, but never a user's.
+        pub(crate) origin: Option<Origin> = optional("origin", r#""nemesis""#),
     }
 }
 
@@ -181,7 +184,7 @@ impl EntryKeys {
     fn of(entry: &Entry) -> EntryKeys {
         let (id, must_fire) = (Some(entry.id.clone()), entry.must_fire);
         let (at, every, from, to, times, when, after) = (None, None, None, None, None, None, None);
-        let keys = EntryKeys { id, at, every, from, to, times, when, after, must_fire };
+        let keys = EntryKeys { id, at, every, from, to, times, when, after, must_fire, origin: None };
         match &entry.when {
             When::At(at) => EntryKeys { at: Some(*at), ..keys },
             When::Every { every, from, to, times } => {

@@ -89,12 +89,20 @@ impl Reading<'_> {
             }
         }
         self.check_restart_settings(node);
-        let keys = keys?;
+        let mut keys = keys?;
+        let origin = keys.origin.take();
         let mut entry = Entry { id: id?, must_fire: keys.must_fire, when: keys.when()?, action: action? };
         self.follow_last_steps(&mut entry.when);
-        if let Some(rollout) = rollout {
-            return self.expand_rollout(&rollout?, entry, node);
-        }
+        let entries = match rollout {
+            Some(rollout) => self.expand_rollout(&rollout?, entry, node)?,
+            None => self.expand_action(entry, node)?,
+        };
+        self.origins.extend(entries.iter().filter_map(|entry| Some((entry.id.clone(), origin.clone()?))));
+        Some(entries)
+    }
+
+    /// Reads the keys that an action has no field for. Returns the entry, and the restart that its `for` stands for.
+    fn expand_action(&mut self, entry: Entry, node: &TreeNode) -> Option<Vec<Entry>> {
         if entry.action.kind() == ActionKind::Restart {
             self.read_restart_change(&entry.id, node);
         }

@@ -333,6 +333,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         zones: Some(rcsim_scenario::Zones::Count(3)),
         liveness_probe: None,
         restart_changes: std::collections::BTreeMap::new(),
+        origins: std::collections::BTreeMap::new(),
         aims: std::collections::BTreeMap::new(),
         end: None,
         formed: true,

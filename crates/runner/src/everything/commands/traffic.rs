@@ -1,6 +1,6 @@
 //! Adds the bursts of commands to a timeline: throughout the run, right after its other entries, and at events.
 
-use rcsim_scenario::{Action, Argument, Awaited, Entry, ReplyPattern, Scenario, Session, Span, When};
+use rcsim_scenario::{Action, Argument, Awaited, Entry, Origin, ReplyPattern, Scenario, Session, Span, When};
 
 use super::arguments::Writer;
 use super::keys::{Key, Kind};
@@ -307,7 +307,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
             return;
         }
         let id = format!("{ID_PREFIX}{}-random-commands", self.scenario.timeline.len() + 1);
-        self.scenario.timeline.push(Entry { id, when, action, must_fire: false });
+        self.scenario.push_drawn(Entry { id, when, action, must_fire: false }, Origin::Nemesis);
     }
 }
 

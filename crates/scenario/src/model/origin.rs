@@ -1,0 +1,66 @@
+//! Who wrote a timeline entry: the key `origin`.
+
+use crate::json::Json;
+use crate::keys::{KeyValue, object, required};
+use crate::read::Reading;
+use crate::source::TreeNode;
+use crate::table::{NAME, ValueKind};
+
+/// Who wrote a timeline entry. A user's expectations always count; those that rcsim drew presume a correct server.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Origin {
+    /// The author of the scenario.
+    #[default]
+    User,
+    /// A nemesis drew it as a fault, an operation or random commands.
+    Nemesis,
+    /// It is a step of the drill with this name.
+    Drill(String),
+    /// It is a step of the audit at the end of a drawn scenario.
+    Audit,
+}
+
+impl Origin {
+    /// Whether rcsim generated the entry.
+    pub fn is_drawn(&self) -> bool {
+        *self != Origin::User
+    }
+}
+
+object! {
+    /// The origin of a drill's steps.
+    struct DrillKeys = "drill" {
+        /// The name of the drill.
+        drill: String = required("drill", r#""move-slot""#).of(NAME),
+    }
+}
+
+impl KeyValue for Origin {
+    const KIND: ValueKind = ValueKind::Or(
+        &ValueKind::Word(&[
+            ("user", "the author of the scenario"),
+            ("nemesis", "a nemesis"),
+            ("audit", "the audit at the end of a drawn scenario"),
+        ]),
+        &DrillKeys::KIND,
+    );
+
+    fn read(node: &TreeNode, kind: &ValueKind, reading: &mut Reading<'_>) -> Option<Origin> {
+        match node.text() {
+            Some("nemesis") => Some(Origin::Nemesis),
+            Some("audit") => Some(Origin::Audit),
+            Some(_) => Some(Origin::User),
+            None => DrillKeys::read(node, kind, reading).map(|keys| Origin::Drill(keys.drill)),
+        }
+    }
+
+    fn write(&self, kind: &ValueKind) -> Option<Json> {
+        Some(Json::text(match self {
+            Origin::User => "user",
+            Origin::Nemesis => "nemesis",
+            Origin::Audit => "audit",
+            Origin::Drill(name) => return DrillKeys { drill: name.clone() }.write(kind),
+        }))
+    }
+}
