@@ -34,8 +34,10 @@ fn drawn_scenarios_are_valid_and_use_every_kind_of_fault() {
     let scenario = template("{}");
     let drawn = (1..=300).flat_map(|seed| valid_plan(&scenario, seed).timeline);
     let kinds: BTreeSet<ActionKind> = drawn.map(|entry| entry.action.kind()).collect();
-    let unused: Vec<_> =
-        ActionKind::ALL.into_iter().filter(|kind| kind.is_fault() && !kinds.contains(kind)).collect();
+    let unused: Vec<_> = ActionKind::ALL
+        .into_iter()
+        .filter(|kind| kind.is_fault() && !kind.is_extension() && !kinds.contains(kind))
+        .collect();
     assert_eq!(unused, []);
 }
 

@@ -6,7 +6,7 @@ mod screen;
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::settings::{Changeable, Directive, DirectiveEffect, Release, Releases, Unit};
 use rcsim_protocol::{Change, Settings, Version};
-use rcsim_scenario::{ActionKind, action_aliases};
+use rcsim_scenario::action_aliases;
 
 use crate::arguments::{Catalogue, ListArguments};
 use crate::exit::{CommandError, Exit};
@@ -138,15 +138,14 @@ fn events() -> Vec<ListEntry> {
 }
 
 fn faults() -> Vec<ListEntry> {
-    let entry = |(word, fault_doc): (&str, faults::FaultDoc)| {
-        let mut more = format!("Example: {}\nEnds:    {}", fault_doc.example, fault_doc.ends);
+    let entry = |(word, help): (&str, rcsim_observe::ActionHelp)| {
+        let mut more = format!("Example: {}\nEnds:    {}", help.example, help.ends);
         if let aliases @ [_, ..] = action_aliases(word) {
             more += &format!("\nAliases: {} (in lessons and RCSIM orders, not in files)", aliases.join(", "));
         }
-        ListEntry { id: word.to_owned(), sentence: fault_doc.sentence.to_owned(), more }
+        ListEntry { id: word.to_owned(), sentence: help.about.to_owned(), more }
     };
-    let actions = ActionKind::ALL.into_iter().map(|kind| (kind.word(), faults::fault_doc(kind)));
-    actions.chain([("rollout", faults::ROLLOUT)]).map(entry).collect()
+    faults::all().map(entry).collect()
 }
 
 fn invariants() -> Vec<ListEntry> {

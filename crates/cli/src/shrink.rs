@@ -137,7 +137,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     let pinned = pinned(&scenario, &arguments.name, found);
     let Some(again) = run(&pinned)? else { return too_soon() };
     if again.ended.name() != Verdict::Passed.name() {
-        if signature.id.starts_with("expect-") {
+        if found.kind == rcsim_observe::FindingKind::Expectation {
             return Err(CommandError::Message(format!(
                 "{} is an unmet expectation of the scenario, and pin is for violated invariants; this scenario \
                  is already a test, so keep it as it is",

@@ -56,7 +56,7 @@ pub mod summary;
 pub mod wire;
 pub mod world_view;
 
-pub use action_kind::{ActionKind, ActionSubject, Harm};
+pub use action_kind::{ActionHelp, ActionKind, ActionSubject, Harm};
 pub use aspect::Aspect;
 pub use binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBinary};
 pub use blind_spot::{BlindSpot, Fact, Observable};

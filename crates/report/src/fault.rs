@@ -18,32 +18,16 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         return say(Symbol::Fault, Interest::Story, "", format!("fault number {number} begins"), "");
     };
     let list = ledger.targets.join(" ");
-    let (verb, rest) = match kind {
-        ActionKind::Crash if ledger.says.is_some() => ("loses", "its forked child (kill -9)".to_owned()),
-        ActionKind::Crash => ("is", "killed (kill -9)".to_owned()),
-        ActionKind::PowerOff => ("loses", "power".to_owned()),
-        ActionKind::Restart => ("is", "restarted".to_owned()),
-        ActionKind::Stop => ("is", "asked to shut down (SIGTERM)".to_owned()),
-        ActionKind::Backup => ("has", "its snapshot backed up".to_owned()),
-        ActionKind::Pause => ("is", "paused (SIGSTOP)".to_owned()),
-        ActionKind::Resume => ("is", "resumed (SIGCONT)".to_owned()),
-        ActionKind::Clock => ("gets", "a wrong clock".to_owned()),
-        ActionKind::Disk => ("gets", "a faulty disk".to_owned()),
-        ActionKind::Slow => ("gets", "a slow event loop".to_owned()),
-        ActionKind::Command => ("gets", command_of(ledger)),
-        ActionKind::Cli | ActionKind::Script => {
-            ("runs", ledger.says.as_deref().map_or_else(|| "a program".to_owned(), beginning))
-        }
-        ActionKind::Heal => ("", "the network is healed".to_owned()),
-        ActionKind::Check => ("", "expectations are checked".to_owned()),
-        ActionKind::Partition => {
-            ("", format!("the network is partitioned between {}", sides(&ledger.targets)))
-        }
-        ActionKind::Cut => ("", format!("packets are blocked in one direction: {list}")),
-        ActionKind::Network => match &ledger.says {
-            None => ("", format!("the network is degraded: {list}")),
-            Some(messages) => ("", format!("the network is degraded for {messages}: {list}")),
-        },
+    let (verb, rest) = kind.story();
+    let (verb, rest) = match (kind, &ledger.says) {
+        (ActionKind::Crash, Some(child)) => ("loses", format!("{child} (kill -9)")),
+        (ActionKind::Command, None) => (verb, "a command from the operator".to_owned()),
+        (ActionKind::Partition, _) => (verb, format!("{rest} between {}", sides(&ledger.targets))),
+        (_, Some(line)) if is_program(ledger) => (verb, beginning(line)),
+        (_, Some(messages)) if verb.is_empty() => (verb, format!("{rest} for {messages}: {list}")),
+        (_, None) if verb.is_empty() => (verb, format!("{rest}: {list}")),
+        (_, Some(details)) => (verb, format!("{rest} {details}")),
+        (_, None) => (verb, rest.to_owned()),
     };
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
     if !verb.is_empty() && ledger.targets.is_empty() && !is_program(ledger) {
@@ -89,14 +73,6 @@ fn named(ledger: &FaultLedger) -> String {
 
 fn is_program(ledger: &FaultLedger) -> bool {
     ledger.subject() == Some(ActionSubject::Program)
-}
-
-/// The command of an entry, if the ledger has it.
-fn command_of(ledger: &FaultLedger) -> String {
-    ledger
-        .says
-        .as_ref()
-        .map_or_else(|| "a command from the operator".to_owned(), |says| format!("the command {says}"))
 }
 
 /// A program sends a command.

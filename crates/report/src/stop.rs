@@ -76,7 +76,10 @@ impl LessonSection<'_> {
         };
         let Some(entry) = self.run.faults.get(fault as usize) else { return false };
         let has_no_end = entry.started_ns.contains(&record.at_ns)
-            || matches!(entry.action_kind(), Some(ActionKind::Pause | ActionKind::Command));
+            || matches!(
+                entry.action_kind(),
+                Some(ActionKind::Pause | ActionKind::Command | ActionKind::Session)
+            );
         (is_end && has_no_end) || self.ended().any(|program| program.id == entry.id)
     }
 

@@ -2,7 +2,7 @@
 
 use rcsim_check::Checks;
 use rcsim_observe::{Event, Record};
-use rcsim_scenario::{Action, Argument, Entry, Session, Target};
+use rcsim_scenario::{Action, Argument, Extension, PlannedAction, PlannedEntry, Target};
 
 /// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
 const ADMINISTRATION: &str = "ACL BGREWRITEAOF BGSAVE CLIENT CLUSTER CONFIG DEBUG FAILOVER FLUSHALL FLUSHDB MIGRATE \
@@ -36,7 +36,7 @@ pub(crate) struct ClusterFaults {
 }
 
 impl ClusterFaults {
-    pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry]) -> Effect {
+    pub(crate) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry]) -> Effect {
         match record.event {
             Event::FaultStarted { fault } if self.delay_ns(fault, timeline).is_none() => {
                 Effect::OutsideCluster
@@ -55,18 +55,21 @@ impl ClusterFaults {
         }
     }
 
-    fn delay_ns(&mut self, fault: u32, timeline: &[Entry]) -> Option<u64> {
-        let added = timeline[self.entries..].iter().map(|entry| &entry.action);
-        // A `check` entry has no fault number.
-        let faults = added.filter(|action| !matches!(action, Action::Check(_)));
-        self.delays_ns.extend(faults.map(|action| disturbs(action).then(|| longest_delay_ns(action))));
+    fn delay_ns(&mut self, fault: u32, timeline: &[PlannedEntry]) -> Option<u64> {
+        let faults = timeline[self.entries..].iter().filter(|entry| entry.checks().is_none());
+        let delay_ns = |entry: &PlannedEntry| entry.basic().map_or(0, longest_delay_ns);
+        self.delays_ns.extend(faults.map(|entry| disturbs(entry).then(|| delay_ns(entry))));
         self.entries = timeline.len();
         self.delays_ns[fault as usize]
     }
 }
 
-/// Whether an action can disturb a node or the traffic between two nodes.
-pub(crate) fn disturbs(action: &Action) -> bool {
+/// Whether an entry can disturb a node or the traffic between two nodes.
+pub(crate) fn disturbs(entry: &PlannedEntry) -> bool {
+    if let PlannedAction::Extension(Extension::Session(session)) = &entry.action {
+        return !session.commands().flatten().all(|line| is_ordinary(&line.words().concat()));
+    }
+    let Some(action) = entry.basic() else { return true };
     match action {
         Action::Crash(who) | Action::Pause { who, .. } | Action::Resume(who) => may_be_node(who),
         Action::Partition { groups, .. } => {
@@ -76,10 +79,7 @@ pub(crate) fn disturbs(action: &Action) -> bool {
         | Action::Network { between: (one, other), .. }
         | Action::Messages { between: (one, other), .. } => may_be_node(one) && may_be_node(other),
         Action::Clock { jump: Some(jump), drift: None, .. } => jump.by.as_millis() > Checks::TINY_JUMP_MS,
-        Action::Command { argv, .. } => match Session::of(argv) {
-            Some(session) => !session.commands().flatten().all(|line| is_ordinary(&line.words().concat())),
-            None => !is_ordinary(argv),
-        },
+        Action::Command { argv, .. } => !is_ordinary(argv),
         // The faults that `heal` ends have their own records.
         Action::Heal | Action::Backup(_) => false,
         _ => true,

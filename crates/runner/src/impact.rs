@@ -23,7 +23,7 @@ use rcsim_observe::{
     ClientFailure, Event, EventKind, Fact, Loss, Observable, Operation, Place, Record, WorldView,
 };
 use rcsim_protocol::{Slot, SlotSet};
-use rcsim_scenario::{Entry, Scenario};
+use rcsim_scenario::{PlannedEntry, Scenario};
 use rcsim_world::{At, CommandResult, World};
 
 use crate::judge::Judge;
@@ -60,7 +60,7 @@ impl ImpactMeter {
     }
 
     /// Handles a record; `view` is the world after it.
-    pub(crate) fn observe(&mut self, record: &Record, timeline: &[Entry], view: &dyn WorldView) {
+    pub(crate) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry], view: &dyn WorldView) {
         if let Some(place) = record.place {
             match &record.event {
                 Event::Exited { .. } | Event::Crashed | Event::PoweredOff => {
@@ -96,7 +96,7 @@ impl ImpactMeter {
     }
 
     /// Handles the replies to commands of the timeline.
-    pub(crate) fn note_results(&mut self, results: &[CommandResult], timeline: &[Entry]) {
+    pub(crate) fn note_results(&mut self, results: &[CommandResult], timeline: &[PlannedEntry]) {
         results.iter().for_each(|result| self.operations.note_result(result, timeline));
     }
 
@@ -135,7 +135,7 @@ impl ImpactMeter {
         let (downtimes, write_downtimes) = (downtimes(|it| it.read), downtimes(|it| it.write));
         let clients_end_ns = self.clients_stopped_ns.unwrap_or(end_ns);
         let overdue = world.at(clients_end_ns).overdue_requests();
-        let Scenario { clients, timeline, .. } = world.scenario();
+        let Scenario { clients, .. } = world.scenario();
         let requests =
             RequestLog::new(results.operations, &overdue, clients, self.healed_ns.unwrap_or(u64::MAX));
         let (requests_by_client, mut total) = (requests.by_client(clients.len()), Requests::default());
@@ -168,7 +168,7 @@ impl ImpactMeter {
             intervals,
             evictions: self.evictions.clone(),
             open_slots,
-            failed_operations: self.operations.all(world.programs(), timeline, end_ns),
+            failed_operations: self.operations.all(world.programs(), world.plan(), end_ns),
             failing_clients: end_state::failing_clients(
                 results.operations,
                 results.client_failures,

@@ -7,7 +7,7 @@ use rcsim_observe::{
     Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, RecordedWrite, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Entry, Scenario};
+use rcsim_scenario::{PlannedEntry, Scenario};
 
 use crate::cluster_faults::{ClusterFaults, Effect};
 
@@ -52,7 +52,7 @@ impl Judge {
         &mut self,
         step: &[Record],
         index: usize,
-        timeline: &[Entry],
+        timeline: &[PlannedEntry],
         operations: &[Operation],
         view: &dyn WorldView,
     ) {

@@ -360,9 +360,9 @@ impl JudgedRun {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.note_write(write, has_real_clients, &view);
             }
-            self.judge.observe(&records, index, &world.scenario().timeline, &self.operations, &view);
+            self.judge.observe(&records, index, world.plan(), &self.operations, &view);
             self.failovers.observe(record, &view);
-            self.impact.observe(record, &world.scenario().timeline, &view);
+            self.impact.observe(record, world.plan(), &view);
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);
             }
@@ -370,7 +370,7 @@ impl JudgedRun {
         }
         writes.for_each(|(_, write)| self.judge.note_write(write, has_real_clients, &view));
         self.judge.collect_findings();
-        self.impact.note_results(&commands, &world.scenario().timeline);
+        self.impact.note_results(&commands, world.plan());
         match &mut self.expectations {
             Some(expectations) => {
                 let clients = ClientResults { operations: &self.operations, ledger: self.judge.ledger_mut() };

@@ -5,6 +5,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`model`] | a scenario as plain data |
+//! | `plan` | the timeline as a run reads it |
 //! | `keys` | declares the types of the model together with their keys, readers and writers |
 //! | `table` | every key of the format, from these declarations |
 //! | `encoding` | decodes files |
@@ -33,6 +34,7 @@ mod keys;
 mod limits;
 pub mod model;
 mod overrides;
+mod plan;
 mod read;
 mod reference;
 mod rules;
@@ -55,6 +57,7 @@ pub use encoding::{BYTE_ORDER_MARK, NotText, decode, without_mark};
 pub use limits::{limited_duration, read_limited};
 pub use model::*;
 pub use overrides::whole_path;
+pub use plan::{Plan, PlannedAction, PlannedEntry};
 pub use read::{Vocabulary, parse_target, restart_after};
 pub use reference::reference;
 pub use rules::{UnknownRule, unknown as unknown_rule};

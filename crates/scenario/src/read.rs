@@ -61,7 +61,7 @@ pub(crate) struct Reading<'a> {
     /// The server version of the cluster.
     version: Version,
     /// The ids of the timeline's entries.
-    entry_ids: BTreeSet<String>,
+    pub(crate) entry_ids: BTreeSet<String>,
     /// For each entry that is read as several: the id of the last of them, whose start is the end of the entry.
     pub(crate) last_steps: BTreeMap<String, String>,
     /// The further changes of `restart` entries, by id.

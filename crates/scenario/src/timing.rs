@@ -327,6 +327,7 @@ fn last_time(when: &When, until: Span) -> EntryTime {
 /// replaced by its replica, and a clock step without a length is permanent.
 fn lasts(action: &Action) -> bool {
     match action {
+        Action::Command { .. } => action.extension().is_some_and(|it| it.length().is_some()),
         Action::Clock { length, .. } => length.is_some(),
         Action::Network { latency, loss, drop, refuse, bandwidth, .. } => {
             latency.is_some() || loss.is_some() || !drop.is_empty() || *refuse || bandwidth.is_some()
@@ -345,7 +346,6 @@ fn lasts(action: &Action) -> bool {
         | Action::Backup(_)
         | Action::Resume(_)
         | Action::Heal
-        | Action::Command { .. }
         | Action::Cli { .. }
         | Action::Script { .. }
         | Action::Check(_) => false,
@@ -357,21 +357,9 @@ fn actions_that_end(fault: ActionKind) -> &'static [ActionKind] {
     use ActionKind as Kind;
     match fault {
         Kind::Pause => &[Kind::Resume, Kind::Restart],
-        Kind::Partition | Kind::Cut | Kind::Network => &[Kind::Heal],
+        _ if fault.is_network_fault() => &[Kind::Heal],
         Kind::Slow => &[Kind::Restart],
-        Kind::Crash
-        | Kind::PowerOff
-        | Kind::Stop
-        | Kind::Restart
-        | Kind::Backup
-        | Kind::Resume
-        | Kind::Heal
-        | Kind::Clock
-        | Kind::Disk
-        | Kind::Command
-        | Kind::Cli
-        | Kind::Script
-        | Kind::Check => &[],
+        _ => &[],
     }
 }
 

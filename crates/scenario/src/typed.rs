@@ -29,7 +29,7 @@ const TYPED_ACTIONS: [(ActionKind, &[&str]); 10] = [
 const TIMES: [&str; 7] = ["at", "when", "every", "from", "to", "times", "after"];
 
 /// The entries that one added entry stands for, such as the steps of a rollout.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Addition {
     /// The first has the id and the time of the added entry.
     pub entries: Vec<Entry>,

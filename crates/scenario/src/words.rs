@@ -6,7 +6,7 @@ use rcsim_protocol::SLOT_COUNT;
 
 use crate::limits::DEEPEST_TARGET;
 use crate::model::{
-    ActionKind, Anchor, Edge, FaultRef, QuantityError, SlotRange, SlotRef, TARGETS_OF, Target,
+    ActionKind, Anchor, FaultRef, QuantityError, SlotRange, SlotRef, TARGETS_OF, Target, split_edge,
 };
 
 /// Before the name of a zone in a target.
@@ -120,10 +120,7 @@ fn refusal(text: &str) -> QuantityError {
 
 /// Parses the reference point of a time limit. Anything that is not an action word is an id.
 pub(crate) fn anchor(text: &str) -> Result<Anchor, QuantityError> {
-    let (edge, word) = match text.strip_prefix("end-of:") {
-        Some(word) => (Edge::End, word),
-        None => (Edge::Begin, text),
-    };
+    let (edge, word) = split_edge(text);
     let fault = match ActionKind::from_word(word) {
         Some(kind) => FaultRef::Kind(kind),
         None if is_name(word) => FaultRef::Id(word.to_owned()),
@@ -163,6 +160,7 @@ pub(crate) fn own_slots(text: &str) -> Result<Vec<SlotRange>, QuantityError> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::model::Edge;
 
     #[test]
     fn targets_nest_where_they_mean_one_node() {

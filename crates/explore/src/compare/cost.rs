@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome, Impact};
-use rcsim_observe::{ActionKind, FindingKind, Summary, Verdict};
+use rcsim_observe::{ActionKind, FindingKind, Harm, Summary, Verdict};
 use rcsim_report::VerdictText;
 use rcsim_report::answer::{TimeDown, has_degraded_links};
 use rcsim_runner::{Options, REPLY_ID, excuse};
@@ -227,9 +227,9 @@ fn planned_length(id: &str, plan: &Scenario) -> Option<Span> {
 
 /// How long a fault lasted, if it was a stall. One that only the final heal has ended is judged by its `for`.
 fn stall_ns(fault: &FaultImpact, run: &Summary, plan: &Scenario) -> Option<u64> {
-    use ActionKind::{Clock, Cut, Disk, Network, Partition, Pause, Slow};
     let ledger = &run.faults[fault.fault];
-    if !matches!(ledger.action_kind()?, Pause | Partition | Cut | Network | Clock | Disk | Slow) {
+    let kind = ledger.action_kind()?;
+    if kind.harm()? == Harm::KillsProcess || kind == ActionKind::Stop {
         return None;
     }
     let healed_ns = Impact::of(run).healed_ns.unwrap_or(u64::MAX);

@@ -3,7 +3,7 @@
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_scenario::{
     Action, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride,
-    ProcessSpec, Profile, Rate, Scenario, Session, Span, When, Wire, followed_id,
+    ProcessSpec, Profile, Rate, Scenario, Span, When, Wire, followed_id,
 };
 
 use super::shrink_state::ShrinkState;
@@ -26,8 +26,7 @@ pub(super) fn entries(bench: &mut ShrinkState<'_>) {
 
 /// Removes the entries of sessions first: there can be hundreds, and each keeps the entry that it follows from going.
 fn sessions(bench: &mut ShrinkState<'_>) {
-    let is_session =
-        |entry: &Entry| matches!(&entry.action, Action::Command { argv, .. } if Session::of(argv).is_some());
+    let is_session = |entry: &Entry| entry.action.session().is_some();
     let ids =
         bench.scenario().timeline.iter().filter(|entry| is_session(entry)).map(|entry| entry.id.clone());
     bench.thin_out_by(ids.collect(), &|scenario, gone| {
@@ -38,14 +37,13 @@ fn sessions(bench: &mut ShrinkState<'_>) {
 /// Removes single commands from the entries of sessions.
 pub(super) fn session_commands(bench: &mut ShrinkState<'_>) {
     for index in 0..bench.scenario().timeline.len() {
-        let Action::Command { argv, .. } = &bench.scenario().timeline[index].action else { continue };
-        let count = Session::of(argv).map_or(0, |session| session.lines.len());
-        for position in (1..=count).rev() {
-            bench.try_out(|scenario| match &mut scenario.timeline[index].action {
-                // Without its last command, the entry would close the connection.
-                Action::Command { argv, .. } if argv.len() > 2 => drop(argv.remove(position)),
-                _ => {}
-            });
+        let count =
+            |scenario: &Scenario| scenario.timeline[index].action.session().map_or(0, |it| it.lines.len());
+        for position in (0..count(bench.scenario())).rev() {
+            // Without its last command, the entry would close the connection.
+            if count(bench.scenario()) > 1 {
+                bench.try_out(|scenario| scenario.timeline[index].action.remove_session_command(position));
+            }
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Tests of shrinking, with simple conditions and with a real finding.
 
-use rcsim_scenario::{Action, Awaited, ClientSpec, Entry, Target, When};
+use rcsim_scenario::{Action, Awaited, ClientSpec, Entry, Extension, Session, Target, When};
 
 use super::*;
 use crate::signature::Cause;
@@ -149,14 +149,19 @@ fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
 fn two_commands_of_long_sessions_are_found_in_few_runs() {
     let mut scenario = Scenario::named("sessions");
     for number in 0..64 {
-        let argv = rcsim_scenario::Session::argv("a", (0..6).map(|line| format!("ECHO {number}-{line}")));
-        let action = Action::Command { node: Target::Node("n1".to_owned()), argv, reply: None };
-        scenario.timeline.push(Entry { action, ..crash(number, "n1", 1000) });
+        let (node, name) = (Target::Node("n1".to_owned()), "a".to_owned());
+        let lines = (0..6).map(|line| format!("ECHO {number}-{line}")).collect();
+        let action = match number % 2 {
+            0 => Session::untracked_command(node, &name, lines),
+            _ => Extension::Session(Session { node, name, lines, is_tracked: true }).into(),
+        };
+        scenario.push_drawn(Entry { action, ..crash(number, "n1", 1000) }, rcsim_scenario::Origin::Nemesis);
     }
     let holds =
         |scenario: &Scenario| ["ECHO 7-2", "ECHO 50-4"].iter().all(|it| scenario.to_json().contains(it));
     let (shrunk, _, stop) = shrink(scenario, 100, &holds);
     assert_eq!((shrunk.to_json().matches("ECHO").count(), stop), (2, ShrinkStop::Minimal));
+    assert!(shrunk.has_only_drawn_entries());
 }
 
 /// Without the first INCR, the second would get another reply from any server.

@@ -160,7 +160,7 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
         _ if fault.targets.is_empty() => {
             plain("its target matched no node at that time", "name another target")
         }
-        ActionSubject::Process if fault.says.is_some() => plain(
+        ActionSubject::Process if kind == ActionKind::Crash && fault.says.is_some() => plain(
             "no target had a forked child at that time",
             "schedule it during a save, a rewrite or a full sync",
         ),
@@ -223,24 +223,16 @@ fn node_fault(
         ActionKind::Pause if all_are(&[Process::Paused]) => (were("already paused"), "add `resume` first"),
         ActionKind::Pause if !is_down => (were("down or already paused"), "add `restart` or `resume` first"),
         _ if is_down => (were("down"), "add `restart` first"),
-        ActionKind::Command => (were("down"), "add `restart` first"),
+        _ if kind.subject() == ActionSubject::Command => (were("down"), "add `restart` first"),
         ActionKind::Disk => (
             format!("{nodes} did no disk operation that it affects"),
             "make it last longer, or give the node something to write: `appendonly yes` and a client",
         ),
-        ActionKind::Pause
-        | ActionKind::Clock
-        | ActionKind::Slow
-        | ActionKind::Partition
-        | ActionKind::Cut
-        | ActionKind::Heal
-        | ActionKind::Network
-        | ActionKind::Cli
-        | ActionKind::Script
-        | ActionKind::Check => (
+        ActionKind::Pause | ActionKind::Clock | ActionKind::Slow => (
             format!("it delayed no work of {nodes}"),
             "make it last longer, and let it end before the run does",
         ),
+        _ => (format!("it changed nothing on {nodes}"), "choose another time or target"),
     }
 }
 

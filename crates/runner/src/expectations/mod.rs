@@ -150,8 +150,8 @@ impl Expectations {
     }
 
     fn note_edge(&mut self, edge: &EntryEdge, world: &World) {
-        let entry = &world.scenario().timeline[edge.entry as usize];
-        let is_fault = entry.action.kind().is_fault();
+        let entry = &world.plan()[edge.entry as usize];
+        let is_fault = entry.kind.is_fault();
         for item in &mut self.items {
             if edge.edge == Edge::Begin {
                 item.bound.released();
@@ -169,8 +169,8 @@ impl Expectations {
     }
 
     fn note_reply(&mut self, command: &CommandResult, world: &World, now_ns: u64) {
-        let entry = &world.scenario().timeline[command.entry as usize];
-        let Action::Command { reply: Some(pattern), .. } = &entry.action else { return };
+        let entry = &world.plan()[command.entry as usize];
+        let Some(Action::Command { reply: Some(pattern), .. }) = entry.basic() else { return };
         let label = format!("{} on {}", entry.id, command.node);
         let verdict = match &command.reply {
             None => Err("no reply".to_owned()),
@@ -184,8 +184,8 @@ impl Expectations {
 
     /// Executes a `check` entry: evaluates its expectations, or starts their time limits.
     fn check_now(&mut self, entry: usize, clients: &mut ClientResults<'_>, world: &World, now_ns: u64) {
-        let spec = &world.scenario().timeline[entry];
-        let Action::Check(expectations) = &spec.action else { return };
+        let spec = &world.plan()[entry];
+        let Some(expectations) = spec.checks() else { return };
         for (index, expectation) in expectations.iter().enumerate() {
             let mut item = TrackedExpectation::new(expectation, format!("{}-{}", spec.id, index + 1));
             item.checked_ns = Some(now_ns);
@@ -249,7 +249,7 @@ impl Expectations {
         for item in self.items.iter_mut().filter(|item| !matches!(item.spec, Expectation::Finding(_))) {
             item.closed = Some(item.verdict(end));
         }
-        self.replies.extend(programs::judge(end.world.scenario(), end.world, end.now_ns));
+        self.replies.extend(programs::judge(end.world, end.now_ns));
         self.is_closed = true;
     }
 
@@ -259,7 +259,9 @@ impl Expectations {
         // Without that entry the run was not the one that the scenario describes, so no miss counts.
         let derailed = unobservable::stalled_entry(end).map(|(id, reason)| {
             let derailed = format!("{id} never started, because {reason}");
-            all.add_stalled(&id, reason, end.faults, &|id| end.world.scenario().origin_of(id).is_drawn());
+            all.add_stalled(&id, reason, end.faults, &|id| {
+                end.world.plan().entry(id).is_some_and(|it| it.origin.is_drawn())
+            });
             derailed
         });
         let excuse = |is_open: bool| derailed.clone().or(self.abort.filter(|_| is_open).map(str::to_owned));
@@ -287,11 +289,7 @@ impl Expectations {
                 }
             }
         }
-        let programs = if self.is_closed {
-            Vec::new()
-        } else {
-            programs::judge(end.world.scenario(), end.world, end.now_ns)
-        };
+        let programs = if self.is_closed { Vec::new() } else { programs::judge(end.world, end.now_ns) };
         for Judged { entry, text, at_ns, ended_ns, verdict } in self.replies.into_iter().chain(programs) {
             match (verdict, excuse(ended_ns == end.now_ns), known_crash::before(&entry, ended_ns, end)) {
                 (Ok(seen), ..) => all.add_held(text, seen),

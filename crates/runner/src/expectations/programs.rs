@@ -1,7 +1,7 @@
 //! Expectations about the output and the exit status of programs.
 
 use rcsim_observe::summary::ProgramRun;
-use rcsim_scenario::{ProgramSpec, Scenario};
+use rcsim_scenario::ProgramSpec;
 use rcsim_world::World;
 
 use super::Judged;
@@ -10,10 +10,10 @@ use super::Judged;
 const LINES_QUOTED: usize = 5;
 
 /// Evaluates these expectations for every program of the timeline.
-pub(super) fn judge(scenario: &Scenario, world: &World, now_ns: u64) -> Vec<Judged> {
+pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
     let mut judged = Vec::new();
-    for entry in &scenario.timeline {
-        let Some(ProgramSpec { exit, prints, .. }) = entry.action.program() else { continue };
+    for entry in world.plan().iter() {
+        let Some(ProgramSpec { exit, prints, .. }) = entry.program() else { continue };
         let runs: Vec<&ProgramRun> = world.programs().iter().filter(|run| run.id == entry.id).collect();
         if runs.is_empty() && (exit.is_some() || !prints.is_empty()) {
             judged.push(Judged::new(

@@ -1,7 +1,8 @@
 //! Describes expectations in words.
 
 use rcsim_scenario::{
-    Anchor, Count, Edge, Entry, Expectation, FaultRef, NodeRole, ReplyPattern, SlotRange, State, Target,
+    Anchor, Count, Edge, Expectation, FaultRef, NodeRole, PlannedEntry, ReplyPattern, SlotRange, State,
+    Target,
 };
 
 /// The expectation as a sentence.
@@ -113,9 +114,9 @@ pub(super) fn pattern(pattern: &ReplyPattern) -> String {
 }
 
 /// Whether an anchor refers to this entry.
-pub(super) fn is_meant(anchor: &Anchor, entry: &Entry) -> bool {
+pub(super) fn is_meant(anchor: &Anchor, entry: &PlannedEntry) -> bool {
     match &anchor.fault {
-        FaultRef::Kind(kind) => *kind == entry.action.kind(),
+        FaultRef::Kind(kind) => *kind == entry.kind,
         FaultRef::Id(id) => *id == entry.id,
     }
 }

@@ -38,10 +38,9 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
 pub(super) fn stalled_entry(end: &RunEnd<'_>) -> Option<(String, String)> {
     let started = end.faults.iter().filter(|ledger| !ledger.started_ns.is_empty());
     let acted: BTreeSet<&str> = started.map(|ledger| ledger.id.as_str()).gather();
-    let waiting = end.world.scenario().timeline.iter().filter(|entry| !acted.contains(entry.id.as_str()));
-    let stalled =
-        waiting.filter_map(|entry| Some((entry.id.clone(), obstacle_to_trigger(&entry.when, end)?)));
-    stalled.min_by_key(|(id, _)| end.world.scenario().origin_of(id).is_drawn())
+    let waiting = end.world.plan().iter().filter(|entry| !acted.contains(entry.id.as_str()));
+    let stalled = waiting.filter_map(|entry| Some((entry, obstacle_to_trigger(&entry.when, end)?)));
+    stalled.min_by_key(|(entry, _)| entry.origin.is_drawn()).map(|(entry, reason)| (entry.id.clone(), reason))
 }
 
 fn obstacle_to_trigger(when: &When, end: &RunEnd<'_>) -> Option<String> {

@@ -12,7 +12,7 @@ use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome};
 use rcsim_observe::summary::Failover;
 use rcsim_observe::{ActionKind, Event, Harm, Loss, Record};
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Action, Entry};
+use rcsim_scenario::PlannedEntry;
 
 use super::Results;
 use super::requests::RequestLog;
@@ -55,7 +55,7 @@ struct Execution {
 
 impl FaultLog {
     /// Handles a record. If a fault that may cut a path begins or ends with it, returns whether one is active now.
-    pub(super) fn observe(&mut self, record: &Record, timeline: &[Entry]) -> Option<bool> {
+    pub(super) fn observe(&mut self, record: &Record, timeline: &[PlannedEntry]) -> Option<bool> {
         let (Event::FaultStarted { fault } | Event::FaultEnded { fault }) = record.event else { return None };
         self.read_new_entries(timeline);
         let (fault, from_ns) = (fault as usize, record.at_ns);
@@ -105,11 +105,12 @@ impl FaultLog {
         }
     }
 
-    fn read_new_entries(&mut self, timeline: &[Entry]) {
-        let actions = timeline[self.entries_read..].iter().map(|entry| &entry.action);
-        // A `check` entry has no number.
-        self.entries.extend(actions.filter(|action| !matches!(action, Action::Check(_))).map(|action| {
-            LoggedEntry { kind: action.kind(), disturbs: disturbs(action), active: VecDeque::new() }
+    fn read_new_entries(&mut self, timeline: &[PlannedEntry]) {
+        let added = timeline[self.entries_read..].iter().filter(|entry| entry.checks().is_none());
+        self.entries.extend(added.map(|entry| LoggedEntry {
+            kind: entry.kind,
+            disturbs: disturbs(entry),
+            active: VecDeque::new(),
         }));
         self.entries_read = timeline.len();
     }

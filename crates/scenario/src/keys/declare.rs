@@ -70,7 +70,7 @@ macro_rules! object {
 ///   Released variants cannot get new fields, so a variant for a new key follows under `also`.
 ///
 /// A variant under `also` without `by` is no object, and is read and written by hand. `[Kind]` behind the name of the enum
-/// names an enum that has the same variants without fields, and adds the method `kind`.
+/// names an enum that has the same variants without fields, and adds the method `variant_kind`.
 macro_rules! variants {
     (
         $(#[$attribute:meta])*
@@ -198,8 +198,8 @@ macro_rules! variants {
     (@kinds $name:ident { $($variants:tt)* } $($more:ident)*) => {};
     (@kinds $kind:ident $name:ident { $($variant:ident)+ } $($more:ident $like:ident)*) => {
         impl $name {
-            /// The kind of this action.
-            pub const fn kind(&self) -> $kind {
+            /// The kind that has the name of this variant.
+            pub(crate) const fn variant_kind(&self) -> $kind {
                 match self {
                     $($name::$variant { .. } => $kind::$variant,)+
                     $($name::$more { .. } => $kind::$like,)*

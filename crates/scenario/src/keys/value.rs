@@ -116,7 +116,13 @@ impl KeyValue for Anchor {
     const KIND: ValueKind = ValueKind::Anchor;
 
     fn read(node: &TreeNode, _: &ValueKind, reading: &mut Reading<'_>) -> Option<Anchor> {
-        let anchor = words::anchor(node.text()?).ok()?;
+        let mut anchor = words::anchor(node.text()?).ok()?;
+        // A file that is older than an extension may have its word as an id.
+        if let FaultRef::Kind(kind) = anchor.fault
+            && reading.entry_ids.contains(kind.word())
+        {
+            anchor.fault = FaultRef::Id(kind.word().to_owned());
+        }
         let last_step = match &anchor {
             Anchor { fault: FaultRef::Id(id), edge: Edge::End } => reading.last_steps.get(id),
             _ => None,

@@ -1,6 +1,6 @@
 //! The actions of a timeline: faults and their ends, commands and checks.
 //!
-//! A new action begins as a variant of [`Action`]; the compiler then names the other places (`CONTRIBUTING.md`).
+//! [`Action`] is released and cannot grow. A new action is a variant of [`Extension`](super::Extension).
 
 pub use rcsim_observe::ActionKind;
 use rcsim_protocol::Version;
@@ -175,8 +175,8 @@ variants! {
                 /// The nodes that receive the command.
                 node: Target = required("node", r#""n4""#),
                 /// The command and its arguments, of which `id-of:n1`, `ip-of:n1` and `port-of:n1` are replaced by the
-                /// node ID, IP address and port of n1. If the first is `session:NAME`, each further one is a whole
-                /// command, and all are written at once to a connection of that name, which stays open.
+                /// node ID, IP address and port of n1. If the first is `session:NAME`, the entry is a `session`,
+                /// and each further one is a whole command.
                 argv: Vec<Argument> = required("argv", r#"["CLUSTER", "FAILOVER"]"#).of(TEXTS),
             } = required("command", r#"{ "node": "n4", "argv": ["CLUSTER", "FAILOVER"] }"#),
             /// The expected reply: its exact text, or an object with a condition. An integer is compared in decimal,
@@ -394,6 +394,14 @@ macro_rules! targets_of {
 }
 
 impl Action {
+    /// The kind of this action. Actions that are newer than this enum have the form of a `Command`, but their own kind.
+    pub const fn kind(&self) -> ActionKind {
+        match self.extension() {
+            Some(extension) => extension.variant_kind(),
+            None => self.variant_kind(),
+        }
+    }
+
     /// The program that it starts, if it starts one.
     pub fn program(&self) -> Option<ProgramSpec<'_>> {
         let (terminal, title, exit, prints) = match self {
@@ -414,7 +422,11 @@ impl Action {
 
     /// How long it lasts, where that is given.
     pub const fn length(&self) -> Option<Span> {
-        match length_of!(self) {
+        let key = match self.extension() {
+            Some(extension) => extension.length(),
+            None => length_of!(self),
+        };
+        match key {
             Some(length) => *length,
             None => None,
         }
@@ -422,17 +434,26 @@ impl Action {
 
     /// The key `for` of the actions that have one.
     pub const fn length_mut(&mut self) -> Option<&mut Option<Span>> {
-        length_of!(self)
+        match self.extension_mut() {
+            Ok(extension) => extension.length_mut(),
+            Err(action) => length_of!(action),
+        }
     }
 
     /// The targets that the action names, in the order of its keys. The terminal of a program is no target.
     pub fn targets(&self) -> Vec<&Target> {
-        targets_of!(self)
+        match self.extension() {
+            Some(extension) => extension.targets(),
+            None => targets_of!(self),
+        }
     }
 
     /// As [`Action::targets`], to change them.
     pub fn targets_mut(&mut self) -> Vec<&mut Target> {
-        targets_of!(self)
+        match self.extension_mut() {
+            Ok(extension) => extension.targets_mut(),
+            Err(action) => targets_of!(action),
+        }
     }
 }
 
@@ -442,9 +463,10 @@ mod tests {
 
     #[test]
     fn every_key_of_every_action_is_read_and_written() {
-        let tags: Vec<&str> = super::Action::VARIANTS.iter().map(|variant| variant.tag()).collect();
+        let variants = || super::Action::VARIANTS.iter().chain(crate::Extension::VARIANTS);
+        let tags: Vec<&str> = variants().map(|variant| variant.tag()).collect();
         assert_eq!(tags, super::ActionKind::ALL.map(super::ActionKind::word));
-        for variant in super::Action::VARIANTS {
+        for variant in variants() {
             let keys: Vec<String> =
                 variant.keys.iter().map(|key| format!("\"{}\": {}", key.name, key.example)).collect();
             let text = format!(

@@ -1,47 +1,111 @@
-//! References from one timeline entry to another one, and the keys of `restart` that [`Action`] has no field for.
+//! What the released types carry although they have no field or variant for it. Only this module takes it apart.
 //!
-//! The released types cannot get new variants or fields, so a reference is a name with a prefix.
+//! | Meaning | Encoding |
+//! |---|---|
+//! | aim, restart changes and origin of an entry | side tables in [`Cluster`](super::Cluster), by the entry's id |
+//! | an [`Extension`] | a `Command` with one [`Argument::Extension`] |
+//! | a [`Session`] in its older spelling | a `Command` whose first argument is `session:NAME`; `random-NAME` is not tracked |
+//! | the end of an entry | `end-of:ID` in `since` |
+//! | the targets of an entry | `targets-of:ID` in [`Target::Node`] |
 
 use std::collections::BTreeMap;
 
-use super::{Action, ActionKind, Entry, Origin, ROLLOUT, Scenario, Target, When};
+use rcsim_protocol::Gather;
+
+use super::{
+    Action, ActionKind, Argument, Edge, Entry, Extension, Origin, ROLLOUT, Scenario, Session, Target, When,
+};
 use crate::json::Json;
 use crate::keys::KeyValue;
-use crate::table::ValueKind;
+use crate::plan::{PlannedAction, PlannedEntry};
+use crate::typed::Addition;
 
 /// Before an id in `since`: the end of that entry is meant, not its start.
 pub const END_OF: &str = "end-of:";
 /// Before an id in [`Target::Node`]: the hosts that this entry selected when it last acted.
-pub const TARGETS_OF: &str = "targets-of:";
-
-/// Further changes that one `restart` entry makes.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct RestartChange {
-    /// Settings that the new process and all later ones have.
-    pub settings: Vec<(String, String)>,
-    /// The node whose last abandoned address the new process gets.
-    pub old_address_of: Option<String>,
-}
-
-impl RestartChange {
-    /// Records it for the entry with this id, unless it changes nothing.
-    pub(crate) fn add_to(self, changes: &mut BTreeMap<String, RestartChange>, id: String) {
-        if self != RestartChange::default() {
-            changes.insert(id, self);
-        }
-    }
-
-    /// Its keys in a `restart` entry.
-    pub(crate) fn write_keys(&self) -> Vec<(String, Json)> {
-        let settings = self.settings.write(&ValueKind::Settings).filter(|_| !self.settings.is_empty());
-        let keys = [("settings", settings), ("old-address-of", self.old_address_of.as_ref().map(Json::text))];
-        keys.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
-    }
-}
+pub(crate) const TARGETS_OF: &str = "targets-of:";
+const SESSION: &str = "session:";
+const UNTRACKED: &str = "random-";
 
 /// The id in an element of `since`.
 pub fn followed_id(since: &str) -> &str {
-    since.strip_prefix(END_OF).unwrap_or(since)
+    split_edge(since).1
+}
+
+/// Splits a reference to the beginning or the end of an entry.
+pub(crate) fn split_edge(reference: &str) -> (Edge, &str) {
+    reference.strip_prefix(END_OF).map_or((Edge::Begin, reference), |id| (Edge::End, id))
+}
+
+impl Target {
+    /// The id of the entry whose last targets it stands for, if it does.
+    #[doc(hidden)]
+    pub fn entry_id(&self) -> Option<&str> {
+        if let Target::Node(name) = self { name.strip_prefix(TARGETS_OF) } else { None }
+    }
+}
+
+impl From<Extension> for Action {
+    fn from(extension: Extension) -> Action {
+        Action::Command {
+            node: Target::All,
+            argv: vec![Argument::Extension(Box::new(extension))],
+            reply: None,
+        }
+    }
+}
+
+impl Session {
+    /// The older spelling of a session that is not tracked. Drawn plans have it, so that their seeds keep their runs.
+    pub fn untracked_command(node: Target, name: &str, lines: Vec<String>) -> Action {
+        let words = [format!("{SESSION}{UNTRACKED}{name}")].into_iter().chain(lines);
+        Action::Command { node, argv: words.map(Argument::Text).collect(), reply: None }
+    }
+}
+
+impl Action {
+    /// The session that it writes to, in either spelling.
+    #[doc(hidden)]
+    pub fn session(&self) -> Option<Session> {
+        if let Some(Extension::Session(session)) = self.extension() {
+            return Some(session.clone());
+        }
+        let Action::Command { node, argv, .. } = self else { return None };
+        let (Argument::Text(first), lines) = argv.split_first()? else { return None };
+        let name = first.strip_prefix(SESSION)?.to_owned();
+        let lines = lines.iter().map(Argument::to_string).collect();
+        Some(Session { node: node.clone(), is_tracked: !name.starts_with(UNTRACKED), name, lines })
+    }
+
+    /// Removes the command with this index from its [`Action::session`].
+    #[doc(hidden)]
+    pub fn remove_session_command(&mut self, index: usize) {
+        match self.extension_mut() {
+            Ok(Extension::Session(session)) => drop(session.lines.remove(index)),
+            Err(Action::Command { argv, .. }) => drop(argv.remove(index + 1)),
+            other => panic!("expected a session, found {other:?}"),
+        }
+    }
+
+    pub(crate) const fn extension(&self) -> Option<&Extension> {
+        let Action::Command { argv, .. } = self else { return None };
+        if let [Argument::Extension(extension)] = argv.as_slice() { Some(extension) } else { None }
+    }
+
+    /// The extension that it wraps, or else the action itself.
+    pub(super) const fn extension_mut(&mut self) -> Result<&mut Extension, &mut Action> {
+        if self.extension().is_none() {
+            return Err(self);
+        }
+        let Action::Command { argv, .. } = self else { unreachable!() };
+        let [Argument::Extension(extension)] = argv.as_mut_slice() else { unreachable!() };
+        Ok(extension)
+    }
+
+    fn decode(&self) -> PlannedAction {
+        let extension = self.extension().cloned().or_else(|| self.session().map(Extension::Session));
+        extension.map_or_else(|| PlannedAction::Basic(self.clone()), PlannedAction::Extension)
+    }
 }
 
 impl Entry {
@@ -69,6 +133,42 @@ impl Scenario {
     pub fn push_drawn(&mut self, entry: Entry, origin: Origin) {
         self.cluster.origins.insert(entry.id.clone(), origin);
         self.timeline.push(entry);
+    }
+
+    /// Appends a user's entries.
+    pub(crate) fn append(&mut self, addition: Addition) {
+        // An entry that was removed may have left its row behind.
+        addition.entries.iter().for_each(|entry| _ = self.cluster.origins.remove(&entry.id));
+        self.timeline.extend(addition.entries);
+        self.cluster.restart_changes.extend(addition.restart_changes);
+        self.cluster.aims.extend(addition.aims);
+    }
+
+    /// Decodes the entries from index `first` on, which can only follow each other.
+    pub(crate) fn decode_entries(&self, first: usize) -> Vec<PlannedEntry> {
+        let entries = &self.timeline[first..];
+        let indexes: BTreeMap<&str, usize> =
+            entries.iter().enumerate().rev().map(|(index, entry)| (&*entry.id, first + index)).gather();
+        let predecessor = |reference: &String| {
+            let (edge, id) = split_edge(reference);
+            Some((edge, *indexes.get(id)?))
+        };
+        let decode = |Entry { id, when, action, must_fire }: &Entry| PlannedEntry {
+            id: id.clone(),
+            origin: self.origin_of(id).clone(),
+            when: when.clone(),
+            predecessors: match when {
+                When::Following { since, .. } => since.iter().filter_map(predecessor).collect(),
+                _ => Vec::new(),
+            },
+            kind: action.kind(),
+            action: action.decode(),
+            length: action.length(),
+            aim: self.cluster.aims.get(id).copied(),
+            restart_change: self.cluster.restart_changes.get(id).cloned().unwrap_or_default(),
+            must_fire: *must_fire,
+        };
+        entries.iter().map(decode).collect()
     }
 
     /// Adds the keys of the side tables to the written entries.
@@ -137,7 +237,11 @@ fn origins_in_old_plan(timeline: &[Entry]) -> Option<BTreeMap<String, Origin>> {
             "audit" => Origin::Audit,
             // The steps that an entry was expanded to have its number.
             _ if last.0 == Some(number) => last.1,
-            _ if label == ROLLOUT.tag() || ActionKind::from_word(label).is_some() => Origin::Nemesis,
+            _ if label == ROLLOUT.tag()
+                || ActionKind::from_word(label).is_some_and(|it| !it.is_extension()) =>
+            {
+                Origin::Nemesis
+            }
             _ => Origin::Drill(crate::is_name(label).then(|| label.to_owned())?),
         };
         origins.insert(entry.id.clone(), origin.clone());

@@ -1,47 +1,37 @@
-//! A `command` entry that writes several commands to a connection which stays open.
-//!
-//! Its first argument is `session:NAME`, and each further one is a whole command.
+//! Several commands for a connection that stays open.
 
 use std::fmt;
 
-use super::{Argument, CommandLine, OpenQuote};
+use super::{CommandLine, OpenQuote, Target};
+use crate::keys::{object, required, with_default};
+use crate::table::NAME;
 
-const PREFIX: &str = "session:";
-
-/// The commands of one entry for a named connection. Each node has its own connection of that name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Session<'a> {
-    /// The name of the connection.
-    pub name: &'a str,
-    /// The commands, each as one line. Without any, the entry closes the connection.
-    pub lines: &'a [Argument],
+object! {
+    /// The commands of one entry for a named connection. Each node has its own connection of that name.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub struct Session = "session" {
+        /// The nodes that receive the commands.
+        pub node: Target = required("node", r#""n1""#),
+        /// The name of the connection.
+        pub name: String = required("name", r#""a""#).of(NAME),
+        /// The commands, each split into words as in `cli`. An empty list closes the connection.
+        pub lines: Vec<String> = required("commands", r#"["MULTI", "SET k 'a b'"]"#),
+        /// Whether its writes to a server binary can explain a client's lost write in the same slot. If not, it must
+        /// leave the clients' keys alone. The entry that opens the connection decides.
+        pub is_tracked: bool = with_default("tracked", "true", "false"),
+    }
 }
 
-impl<'a> Session<'a> {
-    /// A session whose name begins with this promises to leave the keys of the clients alone. A server binary shows only
-    /// the slot of a write, so a write that is followed can explain the loss of any key of that slot.
-    pub const UNFOLLOWED: &'static str = "random-";
-
-    /// Reads the arguments of a `command` entry; `None` for a single command on a connection of its own.
-    pub fn of(argv: &'a [Argument]) -> Option<Session<'a>> {
-        let (Argument::Text(first), lines) = argv.split_first()? else { return None };
-        Some(Session { name: first.strip_prefix(PREFIX)?, lines })
-    }
-
-    /// The arguments of a `command` entry with these lines.
-    pub fn argv(name: &str, lines: impl IntoIterator<Item = String>) -> Vec<Argument> {
-        [format!("{PREFIX}{name}")].into_iter().chain(lines).map(Argument::Text).collect()
-    }
-
+impl Session {
     /// The commands, split into words as by a shell.
-    pub fn commands(&self) -> impl Iterator<Item = Result<CommandLine, OpenQuote>> + use<'a> {
-        self.lines.iter().map(|line| CommandLine::new(&line.to_string()))
+    pub fn commands(&self) -> impl Iterator<Item = Result<CommandLine, OpenQuote>> {
+        self.lines.iter().map(|line| CommandLine::new(line))
     }
 }
 
-impl fmt::Display for Session<'_> {
+impl fmt::Display for Session {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let lines = Vec::from_iter(self.lines.iter().map(|line| line.to_string().replace('\n', "\\n")));
+        let lines = Vec::from_iter(self.lines.iter().map(|line| line.replace('\n', "\\n")));
         match lines.is_empty() {
             true => write!(formatter, "the end of the session {}", self.name),
             false => write!(formatter, "{} (session {})", lines.join("; "), self.name),

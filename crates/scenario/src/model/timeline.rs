@@ -1,7 +1,7 @@
 //! Timeline entries.
 
 use super::event::{about, reason};
-use super::{Action, EventFilter, Origin, ROLLOUT, Span, State, Target};
+use super::{Action, EventFilter, Extension, Origin, ROLLOUT, Span, State, Target};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, with_default};
 use crate::table::{KeyRule, NAME, TEXTS, Union, ValueKind};
@@ -160,10 +160,13 @@ pub(crate) static TIMELINE: Union = Union {
     common: EntryKeys::OBJECT.keys,
     rules: EntryKeys::OBJECT.rules,
     variants: &{
-        let mut variants = [ROLLOUT; Action::VARIANTS.len() + 1];
+        let mut variants = [ROLLOUT; Action::VARIANTS.len() + Extension::VARIANTS.len() + 1];
         let mut next = 0;
-        while next < Action::VARIANTS.len() {
-            variants[next] = Action::VARIANTS[next];
+        while next + 1 < variants.len() {
+            variants[next] = match next.checked_sub(Action::VARIANTS.len()) {
+                None => Action::VARIANTS[next],
+                Some(index) => Extension::VARIANTS[index],
+            };
             next += 1;
         }
         variants
@@ -244,7 +247,8 @@ impl Entry {
             .write_keys()
             .into_iter()
             .partition(|(key, _)| ["id", "must-fire"].contains(&&**key));
-        fields.extend(self.action.write_keys());
+        fields
+            .extend(self.action.extension().map_or_else(|| self.action.write_keys(), Extension::write_keys));
         // So they stand in all files that were written until now.
         if let Some(at) = fields.iter().position(|(key, _)| key == "types")
             && fields.get(at + 1).is_some_and(|(key, _)| key == "exit")

@@ -23,6 +23,9 @@ impl Reading<'_> {
 
     /// Checks an action whose keys were read from `node`; `value` is that of its first key.
     pub(super) fn check_action(&mut self, action: &Action, value: &TreeNode) {
+        if let Some(extension) = action.extension() {
+            return extension.check(value, self);
+        }
         match action {
             Action::Partition { groups, .. } => self.check_groups(groups, value),
             Action::Network { .. } => self.must_harm(value),
@@ -33,8 +36,8 @@ impl Reading<'_> {
             Action::Disk { .. } => self.must_harm(value),
             Action::Slow { .. } => value.get("loop").into_iter().for_each(|delay| self.check_delays(delay)),
             Action::Command { argv, reply, .. } => {
-                if let Some(session) = crate::Session::of(argv) {
-                    self.check_session(session, reply.is_some(), value);
+                if let Some(session) = action.session() {
+                    return self.check_session_in_command(&session, reply.is_some(), value);
                 }
                 let words: Vec<String> = argv.iter().map(ToString::to_string).collect();
                 crate::settings::check_config_set(&words.join(" "), value, self.diagnostics);

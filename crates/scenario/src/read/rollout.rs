@@ -10,8 +10,7 @@ use super::restart::members;
 use crate::code;
 use crate::model::{
     Action, Address, Awaited, END_OF, Entry, EventFilter, Member, MemberRole, Readiness, ReadyState,
-    RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, TARGETS_OF, Target, When,
-    shell_quoted,
+    RestartChange, Rollout, RolloutAddress, RolloutOrder, Script, Span, State, Target, When, shell_quoted,
 };
 use crate::source::TreeNode;
 
@@ -105,7 +104,7 @@ impl Reading<'_> {
         let mut nodes = Vec::new();
         for member in members(target) {
             match member {
-                Target::Node(name) if !name.starts_with(TARGETS_OF) => nodes.push(name.clone()),
+                Target::Node(name) if member.entry_id().is_none() => nodes.push(name.clone()),
                 Target::All => nodes.extend(self.nodes.clone()?),
                 other => {
                     let message = format!(

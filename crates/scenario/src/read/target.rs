@@ -2,7 +2,7 @@
 
 use super::{Reading, did_you_mean};
 use crate::code;
-use crate::model::{TARGETS_OF, Target};
+use crate::model::Target;
 use crate::source::TreeNode;
 use crate::table::{Allowed, ValueKind};
 use crate::words::{self, TARGET_WORDS};
@@ -64,7 +64,7 @@ impl<'a> Reading<'a> {
     fn check_known(&mut self, place: &TreeNode, target: &Target) {
         match target {
             Target::Node(name) if self.is_real_server(name) => (),
-            Target::Node(name) => match name.strip_prefix(TARGETS_OF) {
+            Target::Node(name) => match target.entry_id() {
                 Some(id) => self.check_entry_id(place, id),
                 None => self.check_node(place, name, true),
             },

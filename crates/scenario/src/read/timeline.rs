@@ -11,7 +11,8 @@ use crate::code;
 use crate::json::Json;
 use crate::keys::{KeyValue, default};
 use crate::model::{
-    Action, ActionKind, CommandLine, END_OF, Entry, EntryKeys, ROLLOUT, Rollout, TIMELINE, When, followed_id,
+    Action, ActionKind, CommandLine, Edge, Entry, EntryKeys, Extension, ROLLOUT, Rollout, TIMELINE, When,
+    followed_id, split_edge,
 };
 use crate::shape::variant_of;
 use crate::source::{TextRange, TreeData, TreeNode};
@@ -77,7 +78,10 @@ impl Reading<'_> {
         self.entry = Some(CurrentEntry { index, is_triggered });
         let (action, rollout) = match is_rollout(node) {
             true => (Some(Action::Check(Vec::new())), Some(Rollout::read(node, &Rollout::KIND, self))),
-            false => (Action::read_variant(tag, node, self), None),
+            false => {
+                let extension = Extension::read_variant(tag, node, self).map(Action::from);
+                (extension.or_else(|| Action::read_variant(tag, node, self)), None)
+            }
         };
         self.entry = None;
         if let (Some(action), Some(value)) = (&action, node.get(tag)) {
@@ -131,10 +135,15 @@ impl Reading<'_> {
     fn follow_last_steps(&self, when: &mut When) {
         let When::Following { since, .. } = when else { return };
         for other in since {
-            if let Some(last_step) = other.strip_prefix(END_OF).and_then(|id| self.last_steps.get(id)) {
+            if let Some(last_step) = self.last_step(other) {
                 other.clone_from(last_step);
             }
         }
+    }
+
+    fn last_step(&self, reference: &str) -> Option<&String> {
+        let (edge, id) = split_edge(reference);
+        self.last_steps.get(id).filter(|_| edge == Edge::End)
     }
 
     fn check_step_id(&mut self, id: &str, node: &TreeNode) {
@@ -178,7 +187,7 @@ impl Reading<'_> {
             let since = placed.node.get("when").and_then(|when| when.get("since"));
             for name in since.map(TreeNode::elements).unwrap_or_default() {
                 let Some(text) = name.text() else { continue };
-                let last_step = text.strip_prefix(END_OF).and_then(|id| self.last_steps.get(id));
+                let last_step = self.last_step(text);
                 let id = followed_id(text);
                 if acting.contains(last_step.map_or(id, String::as_str)) {
                     continue;
@@ -239,7 +248,8 @@ impl Reading<'_> {
 
     /// Checks an id that the file gives; `first` is the place of its first use.
     fn check_id(&mut self, id: &str, value: &TreeNode, first: TextRange) {
-        if ActionKind::from_word(id).is_some() {
+        // A file may be older than an extension, and use its word.
+        if ActionKind::from_word(id).is_some_and(|kind| !kind.is_extension()) {
             let message = format!("\"{id}\" is the name of an action, so it cannot be an id");
             self.diagnostics.error(code::NAME_TWICE, value.place, message).at(&value.pointer);
         }

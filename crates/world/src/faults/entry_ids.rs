@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::Gather;
-use rcsim_scenario::Entry;
+use rcsim_scenario::PlannedEntry;
 
 /// The IDs of all timeline entries, and a generator of further ones.
 #[derive(Clone, Debug)]
@@ -14,7 +14,7 @@ pub(crate) struct EntryIds {
 }
 
 impl EntryIds {
-    pub(super) fn new(planned: &[Entry]) -> EntryIds {
+    pub(super) fn new(planned: &[PlannedEntry]) -> EntryIds {
         EntryIds { taken: planned.iter().map(|entry| entry.id.clone()).gather(), numbers: BTreeMap::new() }
     }
 

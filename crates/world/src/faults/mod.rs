@@ -18,7 +18,9 @@ use std::collections::BTreeSet;
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
-use rcsim_scenario::{Action, Addition, Aim, Argument, Entry, Session, Span, Target, When};
+use rcsim_scenario::{
+    Action, Addition, Aim, Argument, Entry, Extension, PlannedAction, Session, Span, Target, When,
+};
 
 use crate::clients::Clients;
 use crate::event::WorldEvent;
@@ -79,21 +81,25 @@ impl Faults {
             return;
         }
         let cluster = &mut cx.cluster;
-        cluster.triggers.on_entry_run(run, &cluster.io.scenario, cluster.schedule);
+        let plan = cluster.io.plan.clone();
+        let entry = &plan[run.entry];
+        cluster.triggers.on_entry_run(run, &plan, cluster.schedule);
         cluster.record_entry_start(run.entry);
-        let Entry { id, action, .. } = cluster.io.scenario.timeline[run.entry].clone();
-        if let Some(program) = action.program() {
+        if let Some(program) = entry.program() {
             // The entry ends when its program exits.
             return cx.terminals.submit_program(run.entry, program.terminal, cluster);
         }
-        if let Err(why) = cluster.members().check_real_servers_joined(&action) {
-            cluster.io.journal.real_server_warnings.push(format!("{why}; {id} acts without it"));
+        if let Err(why) = cluster.members().check_real_servers_joined(entry.kind, &entry.targets()) {
+            cluster.io.journal.real_server_warnings.push(format!("{why}; {} acts without it", entry.id));
         }
-        let undo = self.perform_action(&action, run, cx);
+        let undo = match &entry.action {
+            PlannedAction::Basic(action) => self.perform_action(action, run, cx),
+            PlannedAction::Extension(action) => self.perform_extension(action, run, cx),
+        };
         if undo.is_empty() {
             return cx.cluster.record_entry_end(run.entry);
         }
-        if let Some(duration) = action.length().or(action.grace()) {
+        if let Some(duration) = entry.length.or_else(|| entry.basic()?.grace()) {
             cx.cluster.schedule.after(duration, WorldEvent::EndFault { fault: self.started.len() as u32 });
         }
         self.active.insert(self.started.len());
@@ -102,22 +108,19 @@ impl Faults {
 
     /// Lets none of the timeline's present entries start any more.
     pub(crate) fn refuse_entries(&mut self, io: &Io) {
-        self.refused_entries = io.scenario.timeline.len();
+        self.refused_entries = io.plan.len();
     }
 
     /// Appends an action to the timeline with a new ID, such as `crash-2`, and executes it now. Returns its index.
     pub(crate) fn append_and_execute(&mut self, action: Action, cx: &mut FaultContext<'_>) -> usize {
         let ClusterContext { io, ledger, schedule, .. } = &mut cx.cluster;
-        let (entry, ids) = (io.scenario.timeline.len(), self.entry_ids(io));
+        let (entry, ids) = (io.plan.len(), self.entry_ids(io));
         let id = ids.next_id(action.kind().word());
         ids.take(&id);
-        ledger.add_entry(&action);
-        io.scenario.timeline.push(Entry {
-            id,
-            when: When::At(Span::from_nanos(schedule.now().0)),
-            action,
-            must_fire: true,
-        });
+        let when = When::At(Span::from_nanos(schedule.now().0));
+        let entries = vec![Entry { id, when, action, must_fire: true }];
+        io.plan.append(Addition { entries, ..Addition::default() }, &mut io.scenario);
+        ledger.add_entry(&io.plan[entry]);
         self.execute_entry(EntryRun::first(entry), cx);
         entry
     }
@@ -129,20 +132,18 @@ impl Faults {
         cx: &mut FaultContext<'_>,
     ) -> Result<(), String> {
         let ClusterContext { io, ledger, triggers, schedule, .. } = &mut cx.cluster;
-        let (first, ids) = (io.scenario.timeline.len(), self.entry_ids(io));
+        let (first, ids) = (io.plan.len(), self.entry_ids(io));
         if let Some(entry) = addition.entries.iter().find(|entry| ids.is_taken(&entry.id)) {
             return Err(format!("the id \"{}\" is taken", entry.id));
         }
-        for entry in &addition.entries {
+        io.plan.append(addition, &mut io.scenario);
+        for entry in &io.plan[first..] {
             ids.take(&entry.id);
-            ledger.add_entry(&entry.action);
+            ledger.add_entry(entry);
         }
-        io.scenario.timeline.extend(addition.entries);
-        io.scenario.cluster.restart_changes.extend(addition.restart_changes);
-        io.scenario.cluster.aims.extend(addition.aims);
-        triggers.add_entries(first, &io.scenario.timeline);
-        let is_due = matches!(io.scenario.timeline[first].when, When::At(_));
-        triggers.schedule_entries(first + usize::from(is_due), &io.scenario, schedule);
+        triggers.add_entries(first, &io.plan);
+        let is_due = matches!(io.plan[first].when, When::At(_));
+        triggers.schedule_entries(first + usize::from(is_due), &io.plan, schedule);
         if is_due {
             self.execute_entry(EntryRun::first(first), cx);
         }
@@ -151,7 +152,7 @@ impl Faults {
 
     /// The IDs of the timeline's entries.
     pub(crate) fn entry_ids(&mut self, io: &Io) -> &mut EntryIds {
-        self.entry_ids.get_or_insert_with(|| EntryIds::new(&io.scenario.timeline))
+        self.entry_ids.get_or_insert_with(|| EntryIds::new(&io.plan))
     }
 
     /// Undoes a fault, unless it has already ended. `index` is its position in the list of started faults.
@@ -191,7 +192,7 @@ impl Faults {
     fn perform_action(&mut self, action: &Action, run: EntryRun, cx: &mut FaultContext<'_>) -> Vec<Undo> {
         let cluster = &mut cx.cluster;
         match action {
-            Action::Crash(who) if aim_of(run, cluster.io) == Some(Aim::Child) => {
+            Action::Crash(who) if cluster.io.plan[run.entry].aim == Some(Aim::Child) => {
                 process::kill_children(who, run, cluster)
             }
             Action::Crash(who) => process::crash_targets(who, run, cx),
@@ -240,6 +241,20 @@ impl Faults {
         Vec::new()
     }
 
+    /// Like [`Faults::perform_action`], for an extension.
+    fn perform_extension(
+        &mut self,
+        action: &Extension,
+        run: EntryRun,
+        cx: &mut FaultContext<'_>,
+    ) -> Vec<Undo> {
+        let cluster = &mut cx.cluster;
+        match action {
+            Extension::Session(session) => self.write_to_session(session, run, cluster),
+        }
+        Vec::new()
+    }
+
     /// Sends a Redis command to each target node directly, bypassing the simulated network.
     fn send_console_command(
         &mut self,
@@ -248,9 +263,6 @@ impl Faults {
         run: EntryRun,
         cx: &mut ClusterContext<'_>,
     ) {
-        if let Some(session) = Session::of(argv) {
-            return self.write_to_session(who, session, run, cx);
-        }
         let words: Vec<String> = argv.iter().map(|argument| expand_argument(argument, cx.io)).collect();
         for place in select_target_nodes(who, run, cx) {
             if cx.hosts[place].machine().has_process() {
@@ -266,22 +278,16 @@ impl Faults {
     }
 
     /// Writes commands to the session of each target node, bypassing the simulated network.
-    fn write_to_session(
-        &mut self,
-        who: &Target,
-        session: Session<'_>,
-        run: EntryRun,
-        cx: &mut ClusterContext<'_>,
-    ) {
+    fn write_to_session(&mut self, session: &Session, run: EntryRun, cx: &mut ClusterContext<'_>) {
         let word =
             |pieces: &Vec<Argument>| pieces.iter().map(|it| expand_argument(it, cx.io)).collect::<String>();
         let commands =
             Vec::from_iter(session.commands().flatten().map(|it| Command::new(it.words().iter().map(word))));
-        for place in select_target_nodes(who, run, cx) {
+        for place in select_target_nodes(&session.node, run, cx) {
             if cx.hosts[place].machine().has_process() {
                 cx.ledger.count_effect(run.entry, "commands", commands.len().max(1) as u64);
                 self.console_command_count += 1;
-                cx.host(place).write_to_session(session.name, self.console_command_count, commands.clone());
+                cx.host(place).write_to_session(session, self.console_command_count, commands.clone());
             }
         }
     }
@@ -341,10 +347,6 @@ impl Undo {
     }
 }
 
-fn aim_of(run: EntryRun, io: &Io) -> Option<Aim> {
-    io.scenario.cluster.aims.get(&io.scenario.timeline[run.entry].id).copied()
-}
-
 /// Resolves the target of a process or machine fault, and records the hosts in the ledger. Real servers are left out
 /// with a warning, because the simulation cannot control their processes.
 fn select_target_hosts(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<HostIx> {
@@ -357,7 +359,7 @@ fn select_target_hosts(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>)
         false
     });
     cx.ledger.record_targets(run.entry, &hosts, cx.io);
-    cx.io.last_targets.insert(cx.io.scenario.timeline[run.entry].id.clone(), hosts.clone());
+    cx.io.last_targets.insert(cx.io.plan[run.entry].id.clone(), hosts.clone());
     hosts
 }
 

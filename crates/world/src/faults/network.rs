@@ -4,7 +4,7 @@ use rcsim_devices::{Degradation, HostIx, RuleAim, RuleId};
 use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::{Action, Aim, Target, Traffic};
 
-use super::{Undo, aim_of};
+use super::Undo;
 use crate::payload::message_class;
 use crate::quantities::{duration_sampler, per_million};
 use crate::timeline::ClusterContext;
@@ -43,7 +43,7 @@ pub(super) fn degrade_links(
     let separator = if is_one_way { "->" } else { "<->" };
     let sides = resolve_and_record_sides(&[vec![one.clone()], vec![other.clone()]], separator, run, cx);
     let mut how = to_degradation(action);
-    if let Some(Aim::Messages(aim)) = aim_of(run, cx.io) {
+    if let Some(Aim::Messages(aim)) = cx.io.plan[run.entry].aim {
         how.aim = Some(RuleAim { skip: aim.skip, skip_bytes: aim.skip_bytes, resets: aim.resets });
     }
     let (one, other, network) = (&sides[0], &sides[1], &mut cx.io.network);
@@ -59,7 +59,7 @@ pub(super) fn degrade_links(
 }
 
 /// Resolves the sides of a network fault to hosts, and records them in the ledger with `separator` between them.
-fn resolve_and_record_sides(
+pub(super) fn resolve_and_record_sides(
     sides: &[Vec<Target>],
     separator: &str,
     run: EntryRun,
@@ -71,7 +71,7 @@ fn resolve_and_record_sides(
 }
 
 /// Credits the timeline entry with the effects of a network rule, and returns the step that lifts the rule.
-fn track_network_rule(rule: RuleId, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<Undo> {
+pub(super) fn track_network_rule(rule: RuleId, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<Undo> {
     cx.ledger.track_network_rule(run.entry, rule);
     vec![Undo::LiftNetworkRule(rule)]
 }

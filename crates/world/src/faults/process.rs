@@ -46,7 +46,7 @@ pub(super) fn terminate_targets(who: &Target, run: EntryRun, cx: &mut ClusterCon
         cx.ledger.count_effect(run.entry, "processes", 1);
         // A process that was still starting ends without an event.
         if cx.hosts[place].machine().is_down() {
-            cx.triggers.note_process_end(place, &cx.io.scenario, cx.schedule);
+            cx.triggers.note_process_end(place, &cx.io.plan, cx.schedule);
         }
     }
     kills
@@ -70,9 +70,7 @@ pub(super) fn restart_targets(
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) {
-    let scenario = &cx.io.scenario;
-    let change =
-        scenario.cluster.restart_changes.get(&scenario.timeline[run.entry].id).cloned().unwrap_or_default();
+    let change = cx.io.plan[run.entry].restart_change.clone();
     for place in select_target_nodes(who, run, cx) {
         if cx.hosts[place].machine().is_down() && !cx.io.directory.is_removed(place) {
             let heir_of = change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name));

@@ -8,7 +8,7 @@ use rcsim_node::{Context, LongRunning, Node};
 use rcsim_observe::Event;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 use rcsim_protocol::{Command, ReplicationId, Version};
-use rcsim_scenario::{Address, DiskContents, RestartChange};
+use rcsim_scenario::{Address, DiskContents, RestartChange, Session};
 
 use super::console::{PendingCommand, console_connection, probe_connection};
 use super::context::{HostContext, PowerLossDamage};
@@ -119,9 +119,9 @@ impl<'a> HostHandle<'a> {
 
     /// Writes commands to a console connection that stays open, or closes it if there are none. `serial` is as for
     /// [`HostHandle::run_console_command`].
-    pub(crate) fn write_to_session(&mut self, name: &str, serial: u32, commands: Vec<Command>) {
+    pub(crate) fn write_to_session(&mut self, session: &Session, serial: u32, commands: Vec<Command>) {
         self.call_process(|process, cx| {
-            process.write_to_session(name, console_connection(serial), commands, cx)
+            process.write_to_session(session, console_connection(serial), commands, cx)
         });
     }
 

@@ -8,6 +8,7 @@ use rcsim_engine::{Nanos, Span};
 use rcsim_node::ConnectionId;
 use rcsim_observe::{NodeView, StoredValue};
 use rcsim_protocol::Command;
+use rcsim_scenario::Session;
 
 use super::context::HostContext;
 use super::{HostedBinary, ModelProcess};
@@ -51,7 +52,7 @@ pub(super) trait ServerProcess {
     /// opened with the ID `unused`. Its replies are dropped.
     fn write_to_session(
         &mut self,
-        name: &str,
+        session: &Session,
         unused: ConnectionId,
         commands: Vec<Command>,
         cx: &mut HostContext<'_>,

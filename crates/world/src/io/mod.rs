@@ -33,7 +33,7 @@ use rcsim_node::Effects;
 use rcsim_observe::{Packet, Place};
 use rcsim_protocol::Registry;
 use rcsim_protocol::bus::MessageKind;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Plan, Scenario};
 
 use crate::event::Schedule;
 use crate::payload::Payload;
@@ -58,7 +58,9 @@ pub(crate) use socket_use::SocketUse;
 /// The network, the name tables and the journal, which all parts of the world use.
 #[derive(Clone, Debug)]
 pub(crate) struct Io {
+    /// The cluster, clients and devices. For the timeline, read `plan`.
     pub(crate) scenario: Scenario,
+    pub(crate) plan: Plan,
     pub(crate) streams: Streams,
     pub(crate) registry: Registry,
     pub(crate) network: Network<Payload>,
@@ -94,6 +96,7 @@ impl Io {
         Io {
             network: Network::new(&streams, 0, path),
             scenario: scenario.clone(),
+            plan: Plan::of(scenario),
             streams,
             registry: Registry::new(),
             directory: Directory::default(),

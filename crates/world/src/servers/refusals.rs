@@ -79,7 +79,8 @@ fn check_rules_and_settings(scenario: &Scenario, node: &str) -> Result<(), Strin
         ));
     }
     let mut settings = Settings::default();
-    let changes = scenario.cluster.restart_changes.values();
+    let plan = rcsim_scenario::Plan::of(scenario);
+    let changes = plan.iter().map(|entry| &entry.restart_change).filter(|it| !it.settings.is_empty());
     let changed = changes.flat_map(|change| settings_of_node(scenario, node, &change.settings));
     for (name, value) in settings_of_node(scenario, node, &[]).into_iter().chain(changed) {
         settings

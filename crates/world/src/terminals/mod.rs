@@ -36,7 +36,7 @@ pub(crate) struct Terminals {
 impl Terminals {
     /// Creates a terminal for each terminal name in the scenario's timeline.
     pub(crate) fn for_timeline(io: &mut Io) -> Terminals {
-        let programs = io.scenario.timeline.iter().filter_map(|entry| entry.action.program());
+        let programs = io.plan.iter().filter_map(|entry| entry.program());
         let names: Vec<String> = programs.map(|program| program.terminal.to_owned()).collect();
         let mut terminals = Terminals::default();
         for name in names {

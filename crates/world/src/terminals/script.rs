@@ -107,7 +107,7 @@ pub(super) fn answer_script_request(
 fn program_state(id: &str, io: &Io) -> ProcessState {
     match io.journal.programs.iter().rfind(|program| program.id == id).and_then(|program| program.ended) {
         Some(end) => ProcessState::Ended(end.status),
-        None if io.scenario.timeline.iter().any(|entry| entry.id == id) => ProcessState::Running,
+        None if io.plan.iter().any(|entry| entry.id == id) => ProcessState::Running,
         None => ProcessState::Unknown,
     }
 }

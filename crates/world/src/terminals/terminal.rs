@@ -140,7 +140,7 @@ impl Terminal {
             return;
         }
         let Some((entry, custom)) = self.queue.pop_front() else { return };
-        let action = &cx.io.scenario.timeline[entry].action;
+        let action = cx.io.plan[entry].basic().expect("no extension starts a program");
         let title = action.program().map(|program| program.title).unwrap_or_default();
         let (program, line) = match (action, custom) {
             (Action::Cli { line, .. }, Some(program)) => (program, line.to_string()),
@@ -155,7 +155,7 @@ impl Terminal {
             (program.numbered_from(self.next_connection), cx.io.journal.programs.len());
         self.running = Some(RunningProgram { entry, journal_index, program });
         cx.io.journal.programs.push(ProgramRun {
-            id: cx.io.scenario.timeline[entry].id.clone(),
+            id: cx.io.plan[entry].id.clone(),
             terminal: cx.io.directory.name(self.host).to_owned(),
             line,
             started_ns: cx.schedule.now().0,

@@ -9,7 +9,7 @@ use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_observe::summary::FaultLedger;
-use rcsim_scenario::{Action, Aim, Entry, MessageAim};
+use rcsim_scenario::{Action, Aim, MessageAim, PlannedAction, PlannedEntry};
 
 use crate::host::Hosts;
 use crate::io::Io;
@@ -37,15 +37,15 @@ struct EntryEffects {
 }
 
 impl Ledger {
-    pub(crate) fn new(timeline: &[Entry]) -> Ledger {
+    pub(crate) fn new(timeline: &[PlannedEntry]) -> Ledger {
         let mut ledger = Ledger::default();
-        timeline.iter().for_each(|entry| ledger.add_entry(&entry.action));
+        timeline.iter().for_each(|entry| ledger.add_entry(entry));
         ledger
     }
 
     /// Adds empty counters for an entry that is appended to the timeline.
-    pub(crate) fn add_entry(&mut self, action: &Action) {
-        let list = if matches!(action, Action::Check(_)) { &mut self.checks } else { &mut self.faults };
+    pub(crate) fn add_entry(&mut self, entry: &PlannedEntry) {
+        let list = if entry.checks().is_some() { &mut self.checks } else { &mut self.faults };
         list.push(self.entries.len());
         self.entries.push(EntryEffects::default());
     }
@@ -115,14 +115,17 @@ impl Ledger {
     /// The targets and effects of the fault with this number; `None` if there is no such fault.
     pub(crate) fn summarize_fault(&self, number: usize, hosts: &Hosts, io: &Io) -> Option<FaultLedger> {
         let index = *self.faults.get(number)?;
-        let (entry, effects) = io.scenario.timeline.get(index).zip(self.entries.get(index))?;
+        let (entry, effects) = io.plan.get(index).zip(self.entries.get(index))?;
         Some(FaultLedger {
             id: entry.id.clone(),
-            kind: entry.action.kind().word().to_owned(),
+            kind: entry.kind.word().to_owned(),
             targets: effects.targets.clone(),
             started_ns: effects.started_ns.clone(),
             must_fire: entry.must_fire,
-            says: describe_action(&entry.action, io.scenario.cluster.aims.get(&entry.id).copied()),
+            says: match &entry.action {
+                PlannedAction::Basic(action) => describe_action(action, entry.aim),
+                PlannedAction::Extension(action) => action.details(),
+            },
             effect: effects.effect_counts_including_devices(hosts, io),
         })
     }
@@ -158,10 +161,9 @@ fn add_to_counter(counts: &mut BTreeMap<&'static str, u64>, name: &'static str, 
 /// Describes an action for reports: its Redis command, its program's command line, or the messages that it affects.
 fn describe_action(action: &Action, aim: Option<Aim>) -> Option<String> {
     match action {
-        Action::Command { argv, .. } => Some(match rcsim_scenario::Session::of(argv) {
-            Some(session) => session.to_string(),
-            None => argv.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "),
-        }),
+        Action::Command { argv, .. } => {
+            Some(argv.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
+        }
         Action::Messages { only, count, drop, .. } => {
             let names = only.iter().map(|traffic| traffic.word()).chain(drop.iter().map(|kind| kind.name()));
             let names = names.map(|name| format!("{name} ")).collect::<String>();
@@ -174,22 +176,7 @@ fn describe_action(action: &Action, aim: Option<Aim>) -> Option<String> {
         }
         Action::Crash(_) if aim == Some(Aim::Child) => Some("its forked child".to_owned()),
         Action::Cli { .. } | Action::Script { .. } => action.program().map(|program| program.title),
-        Action::Crash(_)
-        | Action::PowerOff(_)
-        | Action::Stop { .. }
-        | Action::Restart { .. }
-        | Action::Upgrade { .. }
-        | Action::Backup(_)
-        | Action::Pause { .. }
-        | Action::Resume(_)
-        | Action::Partition { .. }
-        | Action::Cut { .. }
-        | Action::Heal
-        | Action::Network { .. }
-        | Action::Clock { .. }
-        | Action::Disk { .. }
-        | Action::Slow { .. }
-        | Action::Check(_) => None,
+        _ => None,
     }
 }
 

@@ -6,7 +6,7 @@ mod ledger;
 mod triggers;
 
 use rcsim_observe::{Event, Place};
-use rcsim_scenario::{Action, Edge};
+use rcsim_scenario::Edge;
 
 use crate::event::Schedule;
 use crate::host::{HostHandle, Hosts, record_event};
@@ -49,7 +49,7 @@ impl ClusterContext<'_> {
     /// Records in the journal that the fault or program of a timeline entry ends now.
     pub(crate) fn record_entry_end(&mut self, entry: usize) {
         self.ledger.record_end(entry);
-        self.triggers.on_entry_end(entry, &self.io.scenario, self.schedule);
+        self.triggers.on_entry_end(entry, &self.io.plan, self.schedule);
         self.record_entry_start_or_end(entry, Edge::End, |fault| Event::FaultEnded { fault });
     }
 
@@ -60,7 +60,7 @@ impl ClusterContext<'_> {
             at_ns: self.schedule.now().0,
         });
         // A `check` entry is not a fault, so it has no fault events.
-        if !matches!(self.io.scenario.timeline[entry].action, Action::Check(_)) {
+        if self.io.plan[entry].checks().is_none() {
             self.record(None, event(self.ledger.fault_number(entry)));
         }
     }

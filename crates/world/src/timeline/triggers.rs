@@ -6,8 +6,8 @@ use litemap::LiteMap;
 use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::{Event, Place};
-use rcsim_protocol::{Gather, NodeIx};
-use rcsim_scenario::{Awaited, END_OF, Entry, EventFilter, Scenario, Target, When, followed_id};
+use rcsim_protocol::NodeIx;
+use rcsim_scenario::{Awaited, Edge, EventFilter, Plan, PlannedEntry, Target, When};
 
 use crate::event::{Schedule, WorldEvent};
 use crate::host::{EventListener, HostList};
@@ -62,40 +62,36 @@ pub(crate) struct TriggerEvent<'a> {
 }
 
 impl Triggers {
-    pub(crate) fn new(timeline: &[Entry]) -> Triggers {
+    pub(crate) fn new(timeline: &[PlannedEntry]) -> Triggers {
         let mut triggers = Triggers::default();
         triggers.add_entries(0, timeline);
         triggers
     }
 
     /// Adds the entries from index `first` on. They can only follow each other.
-    pub(crate) fn add_entries(&mut self, first: usize, timeline: &[Entry]) {
-        let added = || timeline.iter().enumerate().skip(first);
-        let indexes: BTreeMap<&str, usize> =
-            added().rev().map(|(index, entry)| (entry.id.as_str(), index)).gather();
-        for (entry, when) in added().map(|(index, entry)| (index as u32, &entry.when)) {
+    pub(crate) fn add_entries(&mut self, first: usize, timeline: &[PlannedEntry]) {
+        for (entry, PlannedEntry { when, predecessors, .. }) in (first as u32..).zip(&timeline[first..]) {
             if let Some((filter, remaining)) = when.event() {
                 let waiters = self.event_waiters.entry(filter.name.clone()).or_default();
                 waiters.push(EventWaiter { entry, filter, remaining });
             }
-            let When::Following { since, .. } = when else { continue };
-            let predecessors = since.iter().filter_map(|id| Some((id, indexes.get(followed_id(id))?)));
-            for (id, predecessor) in predecessors.clone() {
-                let followers = match id.starts_with(END_OF) {
-                    true => &mut self.followers_by_ending,
-                    false => &mut self.followers_by_predecessor,
+            let When::Following { .. } = when else { continue };
+            for (edge, predecessor) in predecessors {
+                let followers = match edge {
+                    Edge::End => &mut self.followers_by_ending,
+                    Edge::Begin => &mut self.followers_by_predecessor,
                 };
                 followers.entry(*predecessor).or_default().push(entry);
             }
             self.followers
-                .insert(entry, Follower { pending_predecessors: predecessors.count(), waiting_since: None });
+                .insert(entry, Follower { pending_predecessors: predecessors.len(), waiting_since: None });
         }
     }
 
     /// From index `first` on: schedules the entries that have a fixed time, and starts the wait of entries that have no
     /// predecessor.
-    pub(crate) fn schedule_entries(&mut self, first: usize, scenario: &Scenario, schedule: &mut Schedule) {
-        for (entry, Entry { when, .. }) in (first as u32..).zip(&scenario.timeline[first..]) {
+    pub(crate) fn schedule_entries(&mut self, first: usize, plan: &Plan, schedule: &mut Schedule) {
+        for (entry, PlannedEntry { when, .. }) in (first as u32..).zip(&plan[first..]) {
             let at = match when {
                 When::At(at) | When::Every { from: at, .. } => Nanos(at.as_nanos()),
                 When::On { .. } | When::OnEvent { .. } | When::Following { .. } => continue,
@@ -103,21 +99,21 @@ impl Triggers {
             schedule.at(at, WorldEvent::ExecuteEntry { entry, trigger_host: None, round: 0 });
         }
         for (entry, follower) in self.followers.range_mut(first as u32..) {
-            follower.start_waiting_if_ready(&scenario.timeline[*entry as usize].when, *entry, schedule);
+            follower.start_waiting_if_ready(&plan[*entry as usize].when, *entry, schedule);
         }
     }
 
     /// Schedules the consequences of running an entry: its next repetition, and the entries that come after it.
-    pub(crate) fn on_entry_run(&mut self, run: EntryRun, scenario: &Scenario, schedule: &mut Schedule) {
-        schedule_next_repetition(run, scenario, schedule);
+    pub(crate) fn on_entry_run(&mut self, run: EntryRun, plan: &Plan, schedule: &mut Schedule) {
+        schedule_next_repetition(run, plan, schedule);
         let followers = self.followers_by_predecessor.remove(&run.entry);
-        self.release_followers(followers.unwrap_or_default(), scenario, schedule);
+        self.release_followers(followers.unwrap_or_default(), plan, schedule);
     }
 
     /// Schedules the entries that come after the end of an entry.
-    pub(crate) fn on_entry_end(&mut self, entry: usize, scenario: &Scenario, schedule: &mut Schedule) {
+    pub(crate) fn on_entry_end(&mut self, entry: usize, plan: &Plan, schedule: &mut Schedule) {
         let followers = self.followers_by_ending.remove(&entry);
-        self.release_followers(followers.unwrap_or_default(), scenario, schedule);
+        self.release_followers(followers.unwrap_or_default(), plan, schedule);
     }
 
     /// For its followers, a `stop` entry ends as soon as these processes have exited, not with its grace period.
@@ -128,18 +124,18 @@ impl Triggers {
     }
 
     /// Notes that a node's process is gone.
-    pub(crate) fn note_process_end(&mut self, place: Place, scenario: &Scenario, schedule: &mut Schedule) {
+    pub(crate) fn note_process_end(&mut self, place: Place, plan: &Plan, schedule: &mut Schedule) {
         self.stopping.iter_mut().for_each(|(_, places)| places.retain(|other| *other != place));
         for (entry, _) in self.stopping.extract_if(.., |(_, places)| places.is_empty()).collect::<Vec<_>>() {
-            self.on_entry_end(entry, scenario, schedule);
+            self.on_entry_end(entry, plan, schedule);
         }
     }
 
-    fn release_followers(&mut self, entries: Vec<u32>, scenario: &Scenario, schedule: &mut Schedule) {
+    fn release_followers(&mut self, entries: Vec<u32>, plan: &Plan, schedule: &mut Schedule) {
         for entry in entries {
             let Some(follower) = self.followers.get_mut(&entry) else { continue };
             follower.pending_predecessors -= 1;
-            follower.start_waiting_if_ready(&scenario.timeline[entry as usize].when, entry, schedule);
+            follower.start_waiting_if_ready(&plan[entry as usize].when, entry, schedule);
         }
     }
 
@@ -173,7 +169,7 @@ impl Triggers {
     ) {
         let Some(mut waiters) = self.event_waiters.remove(event.name) else { return };
         for waiter in &mut waiters {
-            let when = &io.scenario.timeline[waiter.entry as usize].when;
+            let when = &io.plan[waiter.entry as usize].when;
             let is_waiting =
                 !matches!(when, When::Following { .. }) || self.waiting_since(waiter.entry).is_some();
             if waiter.remaining > 0 && is_waiting && waiter.matches_event(event, Members::new(hosts, io)) {
@@ -218,7 +214,7 @@ impl EventListener for Triggers {
         schedule: &mut Schedule,
     ) {
         if let (Event::Exited { .. } | Event::Crashed | Event::PoweredOff, Some(place)) = (event, place) {
-            self.note_process_end(place, &io.scenario, schedule);
+            self.note_process_end(place, &io.plan, schedule);
         }
         let (name, host) = (event.name(), place.map(host_of));
         if self.event_waiters.contains_key(name) {
@@ -261,11 +257,11 @@ impl EventWaiter {
 }
 
 /// Schedules the next execution of a repeating (`every`) entry, unless that would exceed its limits.
-fn schedule_next_repetition(run: EntryRun, scenario: &Scenario, schedule: &mut Schedule) {
-    let When::Every { every, from, to, times } = &scenario.timeline[run.entry].when else { return };
+fn schedule_next_repetition(run: EntryRun, plan: &Plan, schedule: &mut Schedule) {
+    let When::Every { every, from, to, times } = &plan[run.entry].when else { return };
     let (entry, round) = (run.entry as u32, run.round + 1);
     let at = from.as_nanos().saturating_add(every.as_nanos().saturating_mul(u64::from(round)));
-    let is_in_time = to.is_none_or(|to| at <= to.as_nanos()) && at <= scenario.until.as_nanos();
+    let is_in_time = to.is_none_or(|to| at <= to.as_nanos()) && at <= plan.until().as_nanos();
     if is_in_time && times.is_none_or(|times| round < times) {
         schedule.at(Nanos(at), WorldEvent::ExecuteEntry { entry, trigger_host: None, round });
     }

@@ -5,6 +5,7 @@ use rcsim_observe::Place;
 use rcsim_observe::circumstances::{Block, ClientValues, KeyValues, ScenarioValues};
 use rcsim_scenario::{
     Action, Address, ClientSpec, DiskContents, Distribution, FsyncFault, LivenessProbe, NetworkSpec,
+    PlannedEntry,
 };
 
 use super::At;
@@ -23,9 +24,8 @@ impl At<'_> {
     /// The values of faults, devices and clients.
     pub fn scenario_values(self) -> ScenarioValues {
         let scenario = &self.io.scenario;
-        let actions = scenario.timeline.iter().map(|entry| &entry.action);
         ScenarioValues {
-            faults: actions.filter(|action| !matches!(action, Action::Check(_))).map(of_action).collect(),
+            faults: self.io.plan.iter().filter(|entry| entry.checks().is_none()).map(of_entry).collect(),
             fsync: duration(&scenario.disk.fsync),
             network: of_network(&scenario.network),
             fork_per_gib_ns: scenario.process.fork_per_gib.as_nanos(),
@@ -37,7 +37,9 @@ impl At<'_> {
     }
 }
 
-fn of_action(action: &Action) -> KeyValues {
+fn of_entry(entry: &PlannedEntry) -> KeyValues {
+    let length = ("for", text(entry.length));
+    let Some(action) = entry.basic() else { return given(vec![length]) };
     let flag = |is_set: bool| is_set.then(|| "true".to_owned());
     let restart = |disk: DiskContents, address: Address| {
         vec![
@@ -67,24 +69,12 @@ fn of_action(action: &Action) -> KeyValues {
             ("full", flag(*full)),
         ],
         Action::Slow { each_loop, .. } => vec![("loop", Some(each_loop.to_string()))],
-        Action::Crash(_)
-        | Action::PowerOff(_)
-        | Action::Stop { .. }
-        | Action::Backup(_)
-        | Action::Pause { .. }
-        | Action::Resume(_)
-        | Action::Partition { .. }
-        | Action::Cut { .. }
-        | Action::Heal
-        | Action::Command { .. }
-        | Action::Cli { .. }
-        | Action::Script { .. }
-        | Action::Check(_) => Vec::new(),
+        _ => Vec::new(),
     };
     if let Action::Network { drop, .. } | Action::Messages { drop, .. } = action {
         keys.extend(drop.iter().map(|kind| ("drop", Some(kind.name().to_owned()))));
     }
-    keys.push(("for", text(action.length())));
+    keys.push(length);
     given(keys)
 }
 

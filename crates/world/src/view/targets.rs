@@ -7,7 +7,7 @@ use rcsim_devices::HostIx;
 use rcsim_engine::Stream;
 use rcsim_observe::Place;
 use rcsim_protocol::{SharedSort, Slot, key_slot};
-use rcsim_scenario::{Action, SlotRef, TARGETS_OF, Target};
+use rcsim_scenario::{ActionKind, SlotRef, Target};
 
 use super::Members;
 use crate::io::{HostRole, Io, host_of};
@@ -34,7 +34,7 @@ impl EntryRun {
 
     /// The random stream of this execution. Each call starts the same stream from its beginning.
     pub(crate) fn random_stream(self, io: &Io) -> Stream {
-        let id = io.scenario.timeline.get(self.entry).map_or("", |entry| entry.id.as_str());
+        let id = io.plan.get(self.entry).map_or("", |entry| entry.id.as_str());
         io.streams.stream("timeline", &[id, &self.round.to_string()])
     }
 }
@@ -48,7 +48,7 @@ impl Members<'_> {
         };
         let pick_one = |hosts: &[HostIx]| Vec::from_iter(run.random_stream(self.io()).pick(hosts).copied());
         match target {
-            Target::Node(name) => match name.strip_prefix(TARGETS_OF) {
+            Target::Node(name) => match target.entry_id() {
                 Some(id) => self.io().last_targets.get(id).cloned().unwrap_or_default(),
                 None => named(name, |it| matches!(it, HostRole::Node(_) | HostRole::RealServer(_))),
             },
@@ -126,9 +126,13 @@ impl Members<'_> {
     }
 
     /// Checks that all real servers which a network fault names have joined the cluster.
-    pub(crate) fn check_real_servers_joined(self, action: &Action) -> Result<(), String> {
-        let targets = if action.kind().is_network_fault() { action.targets() } else { Vec::new() };
-        match targets.into_iter().find_map(|target| self.find_absent_real_server(target)) {
+    pub(crate) fn check_real_servers_joined(
+        self,
+        kind: ActionKind,
+        targets: &[&Target],
+    ) -> Result<(), String> {
+        let targets = if kind.is_network_fault() { targets } else { &[] };
+        match targets.iter().find_map(|target| self.find_absent_real_server(target)) {
             Some(name) => Err(format!("no real server \"{name}\" has joined the cluster")),
             None => Ok(()),
         }

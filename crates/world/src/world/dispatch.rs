@@ -40,10 +40,8 @@ impl EventHandler for World {
                 faults.execute_entry(EntryRun { entry: entry as usize, round, trigger_host }, &mut cx);
             }
             WorldEvent::PollEntry { entry } => {
-                let (when, view) = (
-                    &self.io.scenario.timeline[entry as usize].when,
-                    At::new(&self.hosts, &self.clients, &self.io, now),
-                );
+                let (when, view) =
+                    (&self.io.plan[entry as usize].when, At::new(&self.hosts, &self.clients, &self.io, now));
                 self.triggers.poll_entry(entry, when, view, schedule);
             }
             WorldEvent::EndFault { fault } => {

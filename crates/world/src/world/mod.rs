@@ -18,7 +18,7 @@ use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record, RecordedWrite};
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
-use rcsim_scenario::{Action, Addition, CommandLine, NodeOverride, Scenario, State, Target};
+use rcsim_scenario::{Action, Addition, CommandLine, NodeOverride, Plan, Scenario, State, Target};
 
 use crate::clients::Clients;
 use crate::event::Schedule;
@@ -157,6 +157,11 @@ impl World {
         &self.io.scenario
     }
 
+    /// The decoded timeline, including the entries that were added during the run.
+    pub fn plan(&self) -> &Plan {
+        &self.io.plan
+    }
+
     /// The tables that translate node and host numbers to node IDs and names.
     pub fn names(&self) -> Names {
         self.at(0).names()
@@ -251,7 +256,7 @@ impl World {
 
     /// Whether the timeline entry with this ID has ended; `None` if there is no such entry.
     pub fn has_entry_ended(&self, id: &str) -> Option<bool> {
-        Some(self.ledger.has_ended(self.io.scenario.timeline.iter().rposition(|entry| entry.id == id)?))
+        Some(self.ledger.has_ended(self.io.plan.iter().rposition(|entry| entry.id == id)?))
     }
 
     /// Ends all active faults; killed processes stay down. Returns whether any fault was active.
@@ -268,7 +273,7 @@ impl World {
 
     /// Whether every timeline entry has started and ended. One that repeats never ends.
     pub fn has_timeline_ended(&self) -> bool {
-        let mut entries = self.io.scenario.timeline.iter().enumerate().rev();
+        let mut entries = self.io.plan.iter().enumerate().rev();
         entries.all(|(index, entry)| {
             self.ledger.has_ended(index) && !matches!(entry.when, rcsim_scenario::When::Every { .. })
         })
@@ -315,7 +320,7 @@ impl World {
         program: Program,
         schedule: &mut Schedule,
     ) -> u32 {
-        self.terminals.set_custom_program(self.io.scenario.timeline.len(), program);
+        self.terminals.set_custom_program(self.io.plan.len(), program);
         let terminal = terminal.to_owned();
         let action = Action::Cli { terminal, line: title, typed: Vec::new(), exit: None, prints: Vec::new() };
         self.act_now(action, schedule)
@@ -453,6 +458,6 @@ impl World {
     /// # Errors
     /// A one-line message that names the first missing server.
     pub fn check_real_servers_of(&self, action: &Action) -> Result<(), String> {
-        self.at(0).members().check_real_servers_joined(action)
+        self.at(0).members().check_real_servers_joined(action.kind(), &action.targets())
     }
 }

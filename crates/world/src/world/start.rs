@@ -60,8 +60,8 @@ pub fn start_with_servers(
 /// Creates a world in which the nodes have hosts, but no processes.
 fn create_hosts(io: Io, unix_ms: Option<i64>) -> Engine<World> {
     let mut engine = Engine::new(World {
-        triggers: Triggers::new(&io.scenario.timeline),
-        ledger: Ledger::new(&io.scenario.timeline),
+        triggers: Triggers::new(&io.plan),
+        ledger: Ledger::new(&io.plan),
         io,
         hosts: Hosts::default(),
         clients: Clients::default(),
@@ -84,7 +84,7 @@ fn start_scenario(mut engine: Engine<World>, scenario: &Scenario) -> Engine<Worl
     world.hosts.start_prefetching(schedule);
     world.clients = Clients::start(&mut world.io, schedule);
     world.terminals = Terminals::for_timeline(&mut world.io);
-    world.triggers.schedule_entries(0, scenario, schedule);
+    world.triggers.schedule_entries(0, &world.io.plan, schedule);
     engine.parts().0.zones = Zones::start(&mut cluster_of(&mut engine));
     engine.parts().0.probes = Probes::start(&mut cluster_of(&mut engine));
     engine

@@ -2,7 +2,7 @@
 //! that were alive.
 
 use rcsim_observe::reason::{PromotionCause, ReplicaDropped};
-use rcsim_observe::{ActionKind, Event, Place, Record};
+use rcsim_observe::{ActionKind, ActionSubject, Event, Place, Record};
 use rcsim_protocol::phrases::counted;
 
 use super::quotes::{self, Execution, settings};
@@ -99,7 +99,7 @@ fn repeated_write(run: RecordedRun<'_>, found: &Loop) -> Option<Cause> {
     let write =
         run.last_at(master, found.rounds[0]..found.rounds[1], |it| matches!(it, Event::KeysChanged { .. }))?;
     let entry = Execution::last(run, run.records[write].at_ns, &|it| {
-        it.kind == ActionKind::Command && it.hits(master) && it.ledger.started_ns.len() > 1
+        it.kind.subject() == ActionSubject::Command && it.hits(master) && it.ledger.started_ns.len() > 1
     })?;
     Some(Cause::new(
         format!("{} kept getting writes {}", run.names.place(master), entry.tag()),

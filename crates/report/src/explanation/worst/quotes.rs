@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use rcsim_observe::circumstances::{Circumstances, ScenarioValues};
 use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{ActionKind, Event, Place};
+use rcsim_observe::{ActionKind, ActionSubject, Event, Place};
 use rcsim_protocol::Settings;
 use rcsim_protocol::phrases::{agreeing, enumerated};
 
@@ -94,7 +94,7 @@ impl<'a> Execution<'a> {
             .says
             .iter()
             .flat_map(|says| says.split(|it: char| it.is_whitespace() || ";&|()\"'".contains(it)));
-        (self.is_program() || (self.kind == ActionKind::Command && self.hits(place)))
+        (self.is_program() || (self.kind.subject() == ActionSubject::Command && self.hits(place)))
             && said.any(|it| words.iter().any(|word| it.eq_ignore_ascii_case(word)))
     }
 
@@ -136,10 +136,11 @@ impl<'a> Execution<'a> {
                 let messages = says.map(|says| format!(" for {says}")).unwrap_or_default();
                 format!("the links of {} were degraded{messages}", sides.join(" to "))
             }
-            ActionKind::Command => format!("{who} got {}", says.unwrap_or_default()),
+            ActionKind::Command | ActionKind::Session => format!("{who} got {}", says.unwrap_or_default()),
             ActionKind::Cli | ActionKind::Script => format!("the operator ran {}", says.unwrap_or_default()),
             ActionKind::Heal => "the network was healed".to_owned(),
             ActionKind::Check => "expectations were checked".to_owned(),
+            other => format!("{who} {was} hit by `{}`", other.word()),
         };
         Cause::new(format!("{what} {}", self.tag()), [self.record])
     }

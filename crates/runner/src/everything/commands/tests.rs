@@ -3,7 +3,7 @@
 use rcsim_engine::Streams;
 use rcsim_observe::summary::Verdict;
 use rcsim_protocol::{Reply, Version};
-use rcsim_scenario::{Action, Entry, Session, When};
+use rcsim_scenario::{Action, Entry, When};
 
 use super::*;
 use crate::Options;
@@ -76,11 +76,7 @@ fn drawn_from(table: &CommandTable, release: Release, seed: u64) -> Scenario {
 }
 
 fn lines(scenario: &Scenario) -> Vec<String> {
-    let sessions = scenario.timeline.iter().filter_map(|entry| match &entry.action {
-        Action::Command { argv, .. } => Session::of(argv),
-        _ => None,
-    });
-    sessions.flat_map(|session| session.lines).map(ToString::to_string).collect()
+    scenario.timeline.iter().filter_map(|entry| entry.action.session()).flat_map(|it| it.lines).collect()
 }
 
 #[test]

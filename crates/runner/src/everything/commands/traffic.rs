@@ -290,8 +290,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
     }
 
     fn write(&mut self, when: &When, node: &str, name: &str, lines: Vec<String>) {
-        let argv = Session::argv(&format!("{}{name}", Session::UNFOLLOWED), lines);
-        self.push(when.clone(), Action::Command { node: host(node), argv, reply: None });
+        self.push(when.clone(), Session::untracked_command(host(node), name, lines));
     }
 
     fn command(&mut self, at_ms: u64, node: &str, line: &str, expected: Option<ReplyPattern>) {

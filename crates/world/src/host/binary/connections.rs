@@ -302,21 +302,21 @@ impl Connections {
     ) -> bool {
         let Some(port) = self.client_port.filter(|_| !self.sessions.queued.is_empty()) else { return false };
         let [local, remote] = [port, CONSOLE_PORT].map(|port| (Ipv4Addr::LOCALHOST, port).into());
-        for (name, commands) in std::mem::take(&mut self.sessions.queued) {
-            let socket = match self.sessions.socket_of(&name) {
+        for (session, commands) in std::mem::take(&mut self.sessions.queued) {
+            let socket = match self.sessions.socket_of(&session.name) {
                 Some(socket) => socket,
                 None if commands.is_empty() => continue,
                 None => {
                     let socket = self.next_accepted_socket();
                     server.push(Input::Accepted { socket, local, remote });
-                    if !name.starts_with(rcsim_scenario::Session::UNFOLLOWED) {
+                    if session.is_tracked {
                         server.record_writes_of(socket);
                     }
                     socket
                 }
             };
             self.exchanges.note_commands(socket, &commands, cx);
-            server.push(self.sessions.write(socket, name, &commands));
+            server.push(self.sessions.write(socket, session.name, &commands));
         }
         true
     }

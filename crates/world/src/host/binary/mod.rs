@@ -41,7 +41,7 @@ use rcsim_node::ConnectionId;
 use rcsim_observe::circumstances::BlockCause;
 use rcsim_observe::{Event, NodeView, StoredValue};
 use rcsim_protocol::{Command, Series, Settings};
-use rcsim_scenario::ConfigFile;
+use rcsim_scenario::{ConfigFile, Session};
 
 use super::config_volume::ConfigVolume;
 use super::costs::{ITERATION_DURATION, fork_duration};
@@ -152,12 +152,12 @@ impl ServerProcess for HostedBinary {
 
     fn write_to_session(
         &mut self,
-        name: &str,
+        session: &Session,
         _: ConnectionId,
         commands: Vec<Command>,
         cx: &mut HostContext<'_>,
     ) {
-        self.connections.sessions.queued.push((name.to_owned(), commands));
+        self.connections.sessions.queued.push((session.clone(), commands));
         self.connections.pass_session_commands(&mut self.server, cx);
         self.run_until_blocked(cx);
     }

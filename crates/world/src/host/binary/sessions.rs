@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use rcsim_binary::{Input, SocketId};
 use rcsim_observe::Event;
 use rcsim_protocol::{Command, Reply};
+use rcsim_scenario::Session;
 
 use super::replies::{Replies, Unreadable};
 
@@ -15,8 +16,8 @@ use super::replies::{Replies, Unreadable};
 pub(super) struct Sessions {
     /// The name and the replies of each open connection.
     open: BTreeMap<SocketId, (String, Replies)>,
-    /// The commands that wait until the server listens, each list with the name of its session.
-    pub(super) queued: Vec<(String, Vec<Command>)>,
+    /// The commands that wait until the server listens, each list with its session.
+    pub(super) queued: Vec<(Session, Vec<Command>)>,
 }
 
 impl Sessions {

@@ -37,6 +37,7 @@ use rcsim_node::{ClientInput, ConnectionId, Context, LinkId, Node, prefetch_fiel
 use rcsim_observe::{Event, NodeView, StoredValue};
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Settings};
+use rcsim_scenario::Session;
 
 use super::machine::Machine;
 use super::{HostContext, ServerProcess, Socket};
@@ -170,15 +171,15 @@ impl ServerProcess for ModelProcess {
 
     fn write_to_session(
         &mut self,
-        name: &str,
+        session: &Session,
         unused: ConnectionId,
         commands: Vec<Command>,
         cx: &mut HostContext<'_>,
     ) {
-        match self.sessions.iter().find(|(_, other)| other == name).map(|(open, _)| *open) {
+        match self.sessions.iter().find(|(_, other)| *other == session.name).map(|(open, _)| *open) {
             None if commands.is_empty() => {}
             None => {
-                self.sessions.push((unused, name.to_owned()));
+                self.sessions.push((unused, session.name.clone()));
                 return self.run_console_commands(unused, commands, cx);
             }
             Some(open) if commands.is_empty() => {

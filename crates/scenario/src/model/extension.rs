@@ -1,0 +1,70 @@
+//! The actions that are newer than the released enum [`Action`](super::Action), which cannot get variants.
+//!
+//! This file has all that the scenario format needs to know of them. `CONTRIBUTING.md` has the steps for a new one.
+
+use super::{ActionKind, Session, Span, Target};
+use crate::keys::{required, variants};
+use crate::read::Reading;
+use crate::source::TreeNode;
+
+variants! {
+    /// An action that has no variant of [`Action`](super::Action). `Action::from` wraps it.
+    #[derive(Clone, Debug, PartialEq, Eq)]
+    pub enum Extension [ActionKind] {
+        /// Commands on a connection that stays open.
+        Session(
+            /// Writes several commands at once to a named connection, which stays open. The replies are not kept.
+            Session = required("session", r#"{ "node": "n1", "name": "a", "commands": ["MULTI", "PING"] }"#)
+        ),
+    }
+}
+
+/// Borrows the field of the key `for`, shared or mutably as the action is borrowed; `None` if the action ends at once.
+macro_rules! length_of {
+    ($action:expr) => {
+        match $action {
+            Extension::Session(_) => None,
+        }
+    };
+}
+
+/// Borrows the targets, shared or mutably as the action is borrowed.
+macro_rules! targets_of {
+    ($action:expr) => {
+        match $action {
+            Extension::Session(Session { node, .. }) => vec![node],
+        }
+    };
+}
+
+impl Extension {
+    /// The words that end its line in a story, such as a command or a size.
+    pub fn details(&self) -> Option<String> {
+        match self {
+            Extension::Session(session) => Some(session.to_string()),
+        }
+    }
+
+    /// Checks what the types of its keys cannot. `value` is that of its first key.
+    pub(crate) fn check(&self, value: &TreeNode, reading: &mut Reading<'_>) {
+        match self {
+            Extension::Session(session) => reading.check_session(session, value),
+        }
+    }
+
+    pub(crate) const fn length(&self) -> Option<&Option<Span>> {
+        length_of!(self)
+    }
+
+    pub(super) const fn length_mut(&mut self) -> Option<&mut Option<Span>> {
+        length_of!(self)
+    }
+
+    pub(crate) fn targets(&self) -> Vec<&Target> {
+        targets_of!(self)
+    }
+
+    pub(super) fn targets_mut(&mut self) -> Vec<&mut Target> {
+        targets_of!(self)
+    }
+}
