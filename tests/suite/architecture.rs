@@ -368,7 +368,10 @@ fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
         let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
         for (number, line) in product.lines().enumerate() {
             let code = line.split("//").next().unwrap_or_default();
-            if ["Version::Redis", "Version::Valkey", ".family()"].iter().any(|word| code.contains(word)) {
+            if ["Version::Redis", "Version::Valkey", "Model::Redis", "Model::Valkey", ".family()"]
+                .iter()
+                .any(|word| code.contains(word))
+            {
                 wrong.push(format!("{path}:{}", number + 1));
             }
         }

@@ -3,6 +3,7 @@
 //! | room | what it asks |
 //! |---|---|
 //! | `architecture` | do the crates use only what they may; do citations, links and headers hold? |
+//! | `actions` | do newer actions work and survive saving, and is an entry's name without meaning? |
 //! | `answers` | do the clients confirm the closing lines of a report, and does its advice work? |
 //! | `invariants` | has every invariant its section, and its row in the table? |
 //! | `scenarios` | does every committed scenario pass, with its golden fingerprint? |
@@ -43,6 +44,7 @@
 //! The command line is tested in `crates/cli/tests`, for only there Cargo hands out the built binary.
 
 mod ablation;
+mod actions;
 mod addresses;
 mod answers;
 mod architecture;

@@ -4,7 +4,7 @@
 mod rule_book;
 
 use rcsim_observe::LossCause;
-use rcsim_protocol::{Rule, Settings, SharedSort, Version};
+use rcsim_protocol::{Model, Rule, Settings, SharedSort};
 use rcsim_report::long_line::{command_lines, json_lines};
 use rcsim_report::wrap;
 use rcsim_scenario::{CODES, action_word, nearest};
@@ -165,7 +165,7 @@ fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
     let hyphenated = code.replace('_', "-");
     let other_spelling = match catalogue {
         Catalogue::Faults => action_word(code),
-        Catalogue::Versions => Version::typed(code).map(Version::name),
+        Catalogue::Versions => Model::typed(code).map(Model::name),
         Catalogue::Settings => Settings::directive(&hyphenated).map(|directive| directive.name),
         _ => None,
     };

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_protocol::{Behaviour, Rule, Version};
+use rcsim_protocol::{Behaviour, Model, Rule};
 
 use crate::protocol::Output;
 use crate::search::{Reductions, Space, State};
@@ -16,7 +16,7 @@ const BOTH: Reductions = Reductions { symmetry: true, silent_steps: true };
 
 type Kinds = BTreeSet<(Property, Option<&'static str>)>;
 
-fn setup(version: Version, without: &[Rule], [voters, elections, crashes, heartbeats]: [u8; 4]) -> Setup {
+fn setup(version: Model, without: &[Rule], [voters, elections, crashes, heartbeats]: [u8; 4]) -> Setup {
     let behaviour = Behaviour { version, without: without.iter().copied().collect() };
     Setup { behaviour, voters, elections, crashes, heartbeats, queued_output: true }
 }
@@ -86,25 +86,25 @@ fn compare_symmetry(setup: &Setup, silent_steps: bool) {
 #[test]
 #[ignore = "slow"]
 fn merging_silent_steps_loses_no_combination_of_node_states_and_no_violation() {
-    for version in Version::EXTREMES {
+    for version in Model::EXTREMES {
         compare_silent_steps(&setup(version, &[], [2, 1, 1, 0]));
     }
-    compare_silent_steps(&setup(Version::default(), &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
+    compare_silent_steps(&setup(Model::default(), &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
 }
 
 #[test]
 fn renaming_voters_loses_no_class_of_states_and_no_violation() {
-    for version in Version::EXTREMES {
+    for version in Model::EXTREMES {
         compare_symmetry(&setup(version, &[], [3, 1, 1, 0]), true);
     }
-    compare_symmetry(&setup(Version::default(), &[], [3, 1, 0, 0]), false);
+    compare_symmetry(&setup(Model::default(), &[], [3, 1, 0, 0]), false);
 }
 
 /// The search continues from the first node that had a key. Here each node keeps its own past, with all the fields that
 /// the key omits, and must still give the remembered results.
 #[test]
 fn nodes_with_equal_keys_react_equally() {
-    for (version, ..) in Version::ALL {
+    for (version, ..) in Model::ALL {
         let mut space = Space::new(&setup(*version, &[], [2, 3, 1, 1]), BOTH);
         space.search(false, &mut |_| false, &mut |_| {});
         let first = space.first.members.map(|member| space.moves.members.get(member).protocol);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{Behaviour, Change, NodeFlags, NodeIx, ReplicationId, Rule, Settings, Version};
+use rcsim_protocol::{Behaviour, Change, Model, NodeFlags, NodeIx, ReplicationId, Rule, Settings};
 
 use crate::cluster::Cluster;
 use crate::cluster::link::LinkId;
@@ -186,7 +186,7 @@ impl Node {
     }
 
     /// The Redis or Valkey version that this node runs.
-    pub(crate) fn version(&self) -> Version {
+    pub(crate) fn version(&self) -> Model {
         self.behaviour.version
     }
 

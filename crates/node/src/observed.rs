@@ -2,7 +2,8 @@
 
 use rcsim_observe::{CandidacyView, DataDigest, DataPoint, NodeView, PeerView, StoredValue};
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Registry, RuleSet, Settings, Slot, SlotSet, Version,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, Registry, RuleSet, Series, Settings, Slot, SlotSet,
+    Version,
 };
 use ref_cast::RefCast;
 
@@ -35,7 +36,11 @@ impl NodeView for Observed {
     }
 
     fn version(&self) -> Version {
-        self.0.version()
+        self.series().version()
+    }
+
+    fn series(&self) -> Series {
+        self.0.version().into()
     }
 
     fn missing_rules(&self) -> RuleSet {

@@ -42,7 +42,7 @@ pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
 pub use encoded::{END_OF, followed_id};
-pub(crate) use encoded::{TARGETS_OF, split_edge};
+pub(crate) use encoded::{TARGETS_OF, model_without_version, split_edge};
 pub use end::RunEnd;
 pub use event::EventFilter;
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
@@ -170,6 +170,9 @@ impl Scenario {
         }
         if let Some((_, Json::List(entries))) = keys.iter_mut().find(|(key, _)| key == "timeline") {
             self.write_side_tables(entries);
+        }
+        if let Some((_, Json::Object(cluster))) = keys.iter_mut().find(|(key, _)| key == "cluster") {
+            self.cluster.write_models(cluster);
         }
         keys.extend(self.write_end());
         Json::Object(keys).print()

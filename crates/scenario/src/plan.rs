@@ -3,6 +3,8 @@
 use std::ops::Deref;
 use std::sync::Arc;
 
+use rcsim_protocol::Model;
+
 use crate::model::{
     Action, ActionKind, Aim, Edge, Expectation, Extension, Origin, ProgramSpec, RestartChange, Scenario,
     Span, Target, When,
@@ -38,6 +40,8 @@ pub struct PlannedEntry {
     pub aim: Option<Aim>,
     /// The further changes that it makes if it is a restart.
     pub restart_change: RestartChange,
+    /// The model that it starts, if it is a restart with a `version`.
+    pub model: Option<Model>,
     /// Whether the run is inconclusive if it has no effect.
     pub must_fire: bool,
 }

@@ -1,6 +1,6 @@
 //! The payloads of DUMP and RESTORE, and of FUNCTION DUMP and FUNCTION RESTORE.
 
-use rcsim_protocol::Version;
+use rcsim_protocol::Model;
 
 use super::checksum::checksum;
 use super::reader::RdbReader;
@@ -23,7 +23,7 @@ pub enum RestoreError {
 }
 
 /// Serializes a value as DUMP does in this server version.
-pub fn dump(value: &Value, options: impl Into<RdbOptions>, server: Version) -> Vec<u8> {
+pub fn dump(value: &Value, options: impl Into<RdbOptions>, server: Model) -> Vec<u8> {
     let mut writer = RdbWriter::new(server, options);
     writer.byte(save::type_of(value, server));
     save::write_value(&mut writer, value);
@@ -38,14 +38,14 @@ fn with_footer(mut writer: RdbWriter) -> Vec<u8> {
 }
 
 /// Serializes the function libraries as FUNCTION DUMP does.
-pub fn dump_functions(functions: &Functions, compression: bool, server: Version) -> Vec<u8> {
+pub fn dump_functions(functions: &Functions, compression: bool, server: Model) -> Vec<u8> {
     let mut writer = RdbWriter::new(server, compression);
     save::write_functions(&mut writer, functions);
     with_footer(writer)
 }
 
 /// Decodes a FUNCTION DUMP payload. The error texts are those of Redis.
-pub fn restore_functions(payload: &[u8], server: Version) -> Result<Functions, String> {
+pub fn restore_functions(payload: &[u8], server: Model) -> Result<Functions, String> {
     let body = body_len(payload, server).map_err(|error| error.to_string())?;
     let mut reader = RdbReader::new(&payload[..body]);
     let mut functions = Functions::default();
@@ -62,7 +62,7 @@ pub fn restore_functions(payload: &[u8], server: Version) -> Result<Functions, S
 }
 
 /// Validates a payload's footer, and returns the length of the payload without it.
-fn body_len(payload: &[u8], server: Version) -> Result<usize, RestoreError> {
+fn body_len(payload: &[u8], server: Model) -> Result<usize, RestoreError> {
     let body = payload.len().checked_sub(FOOTER).ok_or(RestoreError::VersionOrChecksum)?;
     let version = u16::from_le_bytes([payload[body], payload[body + 1]]);
     let (content, sum) = payload.split_at(body + 2);
@@ -71,7 +71,7 @@ fn body_len(payload: &[u8], server: Version) -> Result<usize, RestoreError> {
 }
 
 /// Decodes a DUMP payload as this server version does. As in Redis, extra bytes before the footer are ignored.
-pub fn restore(payload: &[u8], server: Version) -> Result<Value, RestoreError> {
+pub fn restore(payload: &[u8], server: Model) -> Result<Value, RestoreError> {
     body_len(payload, server)?;
     let mut reader = RdbReader::new(payload);
     let value = reader.byte().and_then(|kind| load::read_value(&mut reader, kind, server));

@@ -1,6 +1,6 @@
 //! The RDB encoding of streams: their nodes, IDs, and consumer groups with pending entries.
 
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{Change, Model};
 
 use super::error::{RdbError, RdbFault};
 use super::list::read_packed;
@@ -138,7 +138,7 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<StreamValue, 
 fn read_group(reader: &mut RdbReader<'_>, kind: u8, stream: &mut StreamValue) -> Result<(), RdbError> {
     let (name, last_id) = (reader.string()?, read_id(reader)?);
     let entries_read = match kind {
-        opcode::STREAM => stream.entries_added_up_to(last_id, Version::default()),
+        opcode::STREAM => stream.entries_added_up_to(last_id, Model::default()),
         _ => Some(reader.length()?).filter(|read| *read != UNKNOWN),
     };
     if !stream.create_group(&name, last_id, entries_read) {

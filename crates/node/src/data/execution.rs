@@ -3,7 +3,7 @@
 //! Rules: RP-3, RP-5. A write is propagated as it was sent, unless its handler rewrites it, for example to make a TTL
 //! absolute. Several propagated commands of one execution are wrapped in MULTI and EXEC.
 
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Model, Reply};
 
 use crate::command_table::{CommandHandler, CommandTable, DataHandler};
 use crate::context::{Clock, Context};
@@ -58,7 +58,7 @@ pub(super) enum Flush {
 
 /// Whether Redis propagates this rewritten command under the name that the client used. Other rewritten commands get
 /// their original name, regardless of `rename-command` (CF-44).
-fn keeps_client_command_name(propagated: &Command, sent: &Command, version: Version) -> bool {
+fn keeps_client_command_name(propagated: &Command, sent: &Command, version: Model) -> bool {
     let is = |name: &str| sent.is(0, name) && propagated.is(0, name);
     if is("set") {
         return !propagated.is(3, "pxat") || version.has(Change::SetExpiryKeepsName);

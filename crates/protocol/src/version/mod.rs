@@ -1,9 +1,10 @@
 //! The server versions that a node can be, and all that differs between them.
 //!
 //! The file `table` has each [`Change`] once, with the versions that have it. Code asks `has(Change::…)` where it decides;
-//! without a change it behaves as Redis 7.0.15. Facts with a value, such as the RDB version, are exhaustive matches in
-//! this file, so the compiler names each of them when a version is added.
+//! without a change it behaves as Redis 7.0.15. A node has a [`Model`]; [`Version`] is the released type for the first six,
+//! and cannot grow.
 
+mod model;
 pub(crate) mod release;
 mod series;
 mod table;
@@ -13,6 +14,7 @@ use std::fmt;
 use crate::flags::NodeFlags;
 use crate::rule::{Rule, RuleSet};
 
+pub use model::Model;
 pub use series::Series;
 pub use table::Change;
 
@@ -74,24 +76,24 @@ impl Version {
     /// The oldest and the newest version, one of each family. They stand in for a version that is not known.
     pub const EXTREMES: [Version; 2] = [Version::ALL[0].0, Version::ALL[Version::ALL.len() - 1].0];
 
-    /// The first release that this version stands for: major and minor number.
-    const fn first_release(self) -> (u32, u32) {
+    /// The release that it models.
+    #[doc(hidden)]
+    #[inline]
+    pub const fn model(self) -> Model {
         match self {
-            Version::Redis70 => (7, 0),
-            Version::Redis74 => (7, 2),
-            Version::Redis8 => (8, 0),
-            Version::Valkey81 => (8, 1),
-            Version::Valkey90 => (9, 0),
-            Version::Valkey91 => (9, 1),
+            Version::Redis70 => Model::Redis70,
+            Version::Redis74 => Model::Redis74,
+            Version::Redis8 => Model::Redis8,
+            Version::Valkey81 => Model::Valkey81,
+            Version::Valkey90 => Model::Valkey90,
+            Version::Valkey91 => Model::Valkey91,
         }
     }
 
     /// The version that simulates a release, given as major and minor number. Releases that are older than all simulated
     /// ones get the oldest version of their family.
     pub fn of_release(family: ServerFamily, release: (u32, u32)) -> Version {
-        let versions = || Version::ALL.iter().map(|row| row.0).filter(|version| version.family() == family);
-        let nearest = versions().rfind(|version| version.first_release() <= release);
-        nearest.or(versions().next()).expect("each family has a version")
+        Model::of_release(family, release).version()
     }
 
     /// [`Version::of_release`] for a number as servers print it, such as `7.2.4`. A missing part counts as 0.
@@ -137,19 +139,7 @@ impl Version {
     /// stands in for it: results would carry a name that was not simulated.
     #[doc(hidden)]
     pub fn typed(text: &str) -> Option<Version> {
-        let text = text.trim().to_ascii_lowercase();
-        let is_meant = |version: &Version| {
-            let number = match text.strip_prefix(version.server()) {
-                Some(rest) => rest.trim_start_matches(['-', '_', ' ', ':']),
-                None if text.contains('.') => &text,
-                None => return false,
-            };
-            let release = version.numbers().0;
-            release == number || release.strip_prefix(number).is_some_and(|rest| rest.starts_with('.'))
-        };
-        let meant: Vec<Version> = Version::ALL.iter().map(|row| row.0).filter(is_meant).collect();
-        // `redis-7` could be either of two.
-        meant.first().copied().filter(|_| meant.len() == 1)
+        Model::typed_among(text, Version::ALL.iter().map(|row| row.0.model())).map(Model::version)
     }
 
     /// The version that stands in for a release which is not simulated, such as `redis-7.2` or `valkey:8.1.3`. Whoever
@@ -192,84 +182,49 @@ impl Version {
 
     /// What a server calls itself in HELLO.
     pub const fn server(self) -> &'static str {
-        match self.family() {
-            ServerFamily::Redis => "redis",
-            ServerFamily::Valkey => "valkey",
-        }
+        self.model().server()
     }
 
     /// The number that a server of this version gives as its own, and the one that it gives as that of Redis.
     pub const fn numbers(self) -> (&'static str, &'static str) {
-        match self {
-            Version::Redis70 => ("7.0.15", "7.0.15"),
-            Version::Redis74 => ("7.4.7", "7.4.7"),
-            Version::Redis8 => ("8.6.2", "8.6.2"),
-            Version::Valkey81 => ("8.1.1", "7.2.4"),
-            Version::Valkey90 => ("9.0.3", "7.2.4"),
-            Version::Valkey91 => ("9.1.0", "7.2.4"),
-        }
+        self.model().numbers()
     }
 
     /// The flags by which a node tells what it understands (DV-2, DV-25).
     pub const fn announced_flags(self) -> NodeFlags {
-        let light = NodeFlags::LIGHT_PUBLISH.0 | NodeFlags::LIGHT_MODULE.0;
-        match self {
-            Version::Redis70 | Version::Redis74 | Version::Redis8 => NodeFlags::NONE,
-            Version::Valkey81 => NodeFlags(light),
-            Version::Valkey90 | Version::Valkey91 => NodeFlags(light | NodeFlags::EXTENSIONS.0),
-        }
+        self.model().announced_flags()
     }
 
     /// The version of the snapshots that it writes (DV-68).
     pub const fn snapshots(self) -> u16 {
-        match self {
-            Version::Redis70 => 10,
-            Version::Redis74 => 12,
-            Version::Redis8 => 13,
-            Version::Valkey81 => 11,
-            Version::Valkey90 | Version::Valkey91 => 80,
-        }
+        self.model().snapshots()
     }
 
     /// Whether it reads snapshots of this version: older ones, but Valkey none of those that only Redis writes (DV-68).
     pub const fn reads_snapshots(self, version: u16) -> bool {
-        let newest = match self {
-            // No simulated node writes this one. It is accepted so that rcsim can read the data of a real Redis 8.8.
-            Version::Redis8 => 14,
-            Version::Redis70
-            | Version::Redis74
-            | Version::Valkey81
-            | Version::Valkey90
-            | Version::Valkey91 => self.snapshots(),
-        };
-        let only_redis = version > Version::Valkey81.snapshots() && version < Version::Valkey90.snapshots();
-        version <= newest && !(only_redis && matches!(self.family(), ServerFamily::Valkey))
+        self.model().reads_snapshots(version)
     }
 
     /// Whether a replica of this version reads the snapshot that a master sends it. Valkey sends old ones to old
     /// replicas since 9.0 (DV-68).
     pub const fn syncs_from(self, master: Version) -> bool {
-        let sent = if self.snapshots() == master.snapshots() { master } else { master.for_old_replicas() };
-        self.reads_snapshots(sent.snapshots())
+        self.model().syncs_from(master.model())
     }
 
     /// The version whose RDB format this one sends to older replicas (DV-68).
     pub const fn for_old_replicas(self) -> Version {
-        if self.has(Change::RdbSignatureIsValkey) { Version::Valkey81 } else { self }
+        self.model().for_old_replicas().version()
     }
 
     /// Its vendor.
     pub const fn family(self) -> ServerFamily {
-        match self {
-            Version::Redis70 | Version::Redis74 | Version::Redis8 => ServerFamily::Redis,
-            Version::Valkey81 | Version::Valkey90 | Version::Valkey91 => ServerFamily::Valkey,
-        }
+        self.model().family()
     }
 
     /// Whether it differs from Redis 7.0.15 in this.
     #[inline]
     pub const fn has(self, change: Change) -> bool {
-        Change::ALL[change as usize].versions.contains(self)
+        self.model().has(change)
     }
 }
 
@@ -293,9 +248,9 @@ impl VersionSet {
     const NONE: VersionSet = VersionSet(0);
 
     /// A version and the later versions of its family.
-    const fn since(first: Version) -> VersionSet {
+    const fn since(first: Model) -> VersionSet {
         let (mut bits, mut index) = (0, first as usize);
-        while index < Version::ALL.len() && Version::ALL[index].0.family() as u8 == first.family() as u8 {
+        while index < Model::ALL.len() && Model::ALL[index].0.family() as u8 == first.family() as u8 {
             bits |= 1 << index;
             index += 1;
         }
@@ -308,7 +263,7 @@ impl VersionSet {
 
     /// Joins the two columns of a row. A version in the wrong column does not compile.
     const fn of_families(redis: VersionSet, valkey: VersionSet) -> VersionSet {
-        let all_redis = VersionSet::since(Version::Redis70).0;
+        let all_redis = VersionSet::since(Model::Redis70).0;
         assert!(redis.0 & !all_redis == 0 && valkey.0 & all_redis == 0, "Redis first, then Valkey");
         VersionSet(redis.0 | valkey.0)
     }
@@ -316,7 +271,12 @@ impl VersionSet {
     /// Whether the version is in the set.
     #[inline]
     pub const fn contains(self, version: Version) -> bool {
-        self.0 & (1 << version as u8) != 0
+        self.has_model(version.model())
+    }
+
+    #[inline]
+    const fn has_model(self, model: Model) -> bool {
+        self.0 & (1 << model as u8) != 0
     }
 }
 
@@ -337,7 +297,7 @@ pub struct ChangeInfo {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behaviour {
     /// The version of its server.
-    pub version: Version,
+    pub version: Model,
     /// The rules that it does without.
     pub without: RuleSet,
 }
@@ -365,15 +325,17 @@ mod tests {
         for (index, (version, name, meaning)) in Version::ALL.iter().enumerate() {
             assert_eq!(*version as usize, index);
             assert_eq!(Version::named(name), Some(*version));
-            assert!(!meaning.is_empty());
+            assert_eq!(Model::ALL[version.model() as usize], (version.model(), *name, *meaning));
+            assert_eq!(version.model().version(), *version);
         }
         assert_eq!(Version::named("redis-6"), None);
     }
 
     #[test]
     fn the_description_the_number_and_the_settings_of_a_version_are_those_of_one_release() {
-        for (version, _, description) in Version::ALL {
-            let release = release::Release::of(*version);
+        for (index, (version, name, description)) in Model::ALL.iter().enumerate() {
+            assert_eq!((*version as usize, Model::typed(name)), (index, Some(*version)));
+            let release = release::Release::of_model(*version);
             assert_eq!(*description, release.to_string());
             assert_eq!(*description, format!("{} {}", release.vendor(), version.numbers().0));
         }

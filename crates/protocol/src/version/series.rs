@@ -1,7 +1,7 @@
 //! The changes of real releases, which may lie between two simulated versions.
 
 use super::release::Release;
-use super::{Change, ServerFamily, Version, parse_series};
+use super::{Change, Model, ServerFamily, Version, parse_series};
 
 /// The changes of the cluster protocol in which older releases differ from the version that stands in for them. A row has
 /// that version, and the first series that agrees with it.
@@ -40,7 +40,7 @@ const DIFFERENCES: &[(Version, (u32, u32), &[Change])] = &[
 /// The release series of a server, such as Valkey 8.0. A simulated node has that of the release which it models.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Series {
-    version: Version,
+    model: Model,
     /// The major and minor number.
     numbers: (u32, u32),
 }
@@ -49,34 +49,40 @@ impl Series {
     /// The series of a server whose `--version` prints this product, `Redis` or `Valkey`, and release.
     pub fn of_server(product: &str, release: &str) -> Series {
         let numbers = parse_series(release);
-        Series { version: Version::of_release(ServerFamily::of_product(product), numbers), numbers }
+        Series { model: Model::of_release(ServerFamily::of_product(product), numbers), numbers }
     }
 
     /// The simulated version that is closest to it.
     pub const fn version(self) -> Version {
-        self.version
+        self.model.version()
     }
 
     /// The closest version whose cluster commands it has. Redis 8 has atomic slot migration only since 8.4 (DV-24).
     pub fn version_with_its_commands(self) -> Version {
-        match self.version.has(Change::TargetsFetchSlots) && !self.has(Change::TargetsFetchSlots) {
+        match self.model.has(Change::TargetsFetchSlots) && !self.has(Change::TargetsFetchSlots) {
             true => Version::Redis74,
-            false => self.version,
+            false => self.version(),
         }
     }
 
     /// Whether it differs from Redis 7.0.15 in this. Outside the cluster protocol, the answer is that of its version.
     pub fn has(self, change: Change) -> bool {
         let differs = DIFFERENCES.iter().any(|(version, first, changes)| {
-            *version == self.version && self.numbers < *first && changes.contains(&change)
+            version.model() == self.model && self.numbers < *first && changes.contains(&change)
         });
-        self.version.has(change) != differs
+        self.model.has(change) != differs
     }
 }
 
 impl From<Version> for Series {
     fn from(version: Version) -> Series {
-        Series { version, numbers: Release::of(version).series() }
+        version.model().into()
+    }
+}
+
+impl From<Model> for Series {
+    fn from(model: Model) -> Series {
+        Series { model, numbers: Release::of_model(model).series() }
     }
 }
 
@@ -94,7 +100,7 @@ mod tests {
 
     #[test]
     fn a_simulated_version_has_exactly_its_own_changes() {
-        for (version, ..) in Version::ALL {
+        for (version, ..) in Model::ALL {
             let series = Series::from(*version);
             assert!(
                 Change::ALL.iter().all(|it| series.has(it.change) == version.has(it.change)),

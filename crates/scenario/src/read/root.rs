@@ -37,6 +37,7 @@ pub(crate) fn scenario(
     scenario.cluster.restart_changes = std::mem::take(&mut reading.restart_changes);
     scenario.cluster.aims = std::mem::take(&mut reading.aims);
     scenario.read_origins(std::mem::take(&mut reading.origins));
+    root.get("cluster").into_iter().for_each(|node| scenario.cluster.read_models(node));
     scenario.read_end(root);
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);

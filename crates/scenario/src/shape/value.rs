@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::str::FromStr;
 
 use rcsim_protocol::bus::MessageKind;
-use rcsim_protocol::{Rule, Version};
+use rcsim_protocol::{Model, Rule, Version};
 
 use super::{check, is_list, wrong_kind};
 use crate::code::{self, Code};
@@ -156,9 +156,15 @@ pub(super) fn check_scalar(node: &TreeNode, kind: &ValueKind, diagnostics: &mut 
     match verdict {
         None => wrong_kind(node, wanted(kind), diagnostics),
         Some(Err(refused)) => refuse(node, refused, diagnostics),
-        Some(Ok(())) if matches!(kind, ValueKind::Word(_)) => warn_of_stand_in(node, diagnostics),
+        Some(Ok(())) if matches!(kind, ValueKind::Word(known) if !names_model(node.text(), known)) => {
+            warn_of_stand_in(node, diagnostics)
+        }
         Some(Ok(())) => (),
     }
+}
+
+fn names_model(text: Option<&str>, known: &[(&str, &str)]) -> bool {
+    text.and_then(Model::typed).is_some_and(|model| known.iter().any(|(word, _)| *word == model.name()))
 }
 
 fn warn_of_stand_in(node: &TreeNode, diagnostics: &mut Diagnostics) {
@@ -248,7 +254,7 @@ fn bad_seed(text: &str) -> InvalidValue {
 
 fn word(text: &str, known: &[(&str, &str)]) -> Result<(), InvalidValue> {
     let meant = Version::typed_or_stand_in(text).map_or(text, |version| version.name());
-    if known.iter().any(|(word, _)| *word == meant) {
+    if names_model(Some(text), known) || known.iter().any(|(word, _)| *word == meant) {
         return Ok(());
     }
     let (code, mut error) = unknown_word(text, known.iter().map(|(word, _)| *word));

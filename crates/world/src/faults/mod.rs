@@ -198,11 +198,8 @@ impl Faults {
             Action::Crash(who) => process::crash_targets(who, run, cx),
             Action::PowerOff(who) => process::power_off_targets(who, run, cluster),
             Action::Stop { who, .. } => return process::terminate_targets(who, run, cluster),
-            Action::Restart { who, disk, address } => {
-                process::restart_targets(who, *disk, *address, None, run, cluster)
-            }
-            Action::Upgrade { who, disk, address, version } => {
-                process::restart_targets(who, *disk, *address, Some(*version), run, cluster);
+            Action::Restart { who, disk, address } | Action::Upgrade { who, disk, address, .. } => {
+                process::restart_targets(who, *disk, *address, run, cluster);
             }
             Action::Backup(who) => process::back_up_targets(who, run, cluster),
             Action::Pause { who, .. } => return process::pause_targets(who, run, cx),

@@ -2,7 +2,6 @@
 
 use rcsim_devices::HostIx;
 use rcsim_observe::Place;
-use rcsim_protocol::Version;
 use rcsim_scenario::{Address, DiskContents, Target};
 
 use super::{FaultContext, Undo, select_target_hosts, select_target_nodes};
@@ -66,11 +65,11 @@ pub(super) fn restart_targets(
     who: &Target,
     disk: DiskContents,
     address: Address,
-    version: Option<Version>,
     run: EntryRun,
     cx: &mut ClusterContext<'_>,
 ) {
-    let change = cx.io.plan[run.entry].restart_change.clone();
+    let entry = &cx.io.plan[run.entry];
+    let (version, change) = (entry.model, entry.restart_change.clone());
     for place in select_target_nodes(who, run, cx) {
         if cx.hosts[place].machine().is_down() && !cx.io.directory.is_removed(place) {
             let heir_of = change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name));

@@ -49,8 +49,8 @@ fn of_entry(entry: &PlannedEntry) -> KeyValues {
     };
     let mut keys = match action {
         Action::Restart { disk, address, .. } => restart(*disk, *address),
-        Action::Upgrade { disk, address, version, .. } => {
-            [restart(*disk, *address), vec![("version", Some(version.to_string()))]].concat()
+        Action::Upgrade { disk, address, .. } => {
+            [restart(*disk, *address), vec![("version", text(entry.model))]].concat()
         }
         Action::Network { latency, loss, refuse, reset, bandwidth, .. } => vec![
             ("latency", latency.as_ref().map(duration)),

@@ -28,7 +28,7 @@ pub fn start(scenario: &Scenario, seed: u64) -> Engine<World> {
 pub fn start_at(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> Engine<World> {
     let mut engine = create_hosts(Io::new(scenario, seed, Binaries::default()), unix_ms);
     setup::start_long_running_models(&mut cluster_of(&mut engine));
-    start_scenario(engine, scenario)
+    start_scenario(engine)
 }
 
 /// Like [`start_at`], but nodes run the binaries that `servers` selects.
@@ -54,7 +54,7 @@ pub fn start_with_servers(
         Some(plan) => warm_up(&empty, &plan)?,
         None => models,
     };
-    Ok(start_scenario(engine, scenario))
+    Ok(start_scenario(engine))
 }
 
 /// Creates a world in which the nodes have hosts, but no processes.
@@ -77,7 +77,7 @@ fn create_hosts(io: Io, unix_ms: Option<i64>) -> Engine<World> {
 }
 
 /// Starts everything that begins at time 0: empty nodes, clients and the timeline.
-fn start_scenario(mut engine: Engine<World>, scenario: &Scenario) -> Engine<World> {
+fn start_scenario(mut engine: Engine<World>) -> Engine<World> {
     setup::start_empty_nodes(&mut cluster_of(&mut engine));
     let (world, schedule) = engine.parts();
     world.hosts.note_initial_refusals();

@@ -65,14 +65,14 @@ impl Simulated {
             address,
             master: None,
             names: None,
-            version,
+            version: version.into(),
             shard: NodeId::from_random([8; 3]),
             config_epoch: Epoch(0),
             slots: all,
             pong_age_ms: 0,
         };
         let process = LongRunning {
-            behaviour: Behaviour { version, ..Behaviour::default() },
+            behaviour: Behaviour { version: version.into(), ..Behaviour::default() },
             settings: Settings {
                 cluster_enabled: true,
                 cluster_databases: if version.has(rcsim_protocol::Change::DatabasesAreCounted) {

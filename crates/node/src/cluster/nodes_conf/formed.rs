@@ -7,7 +7,7 @@ use litemap::LiteMap;
 use std::fmt::Write;
 use std::sync::Arc;
 
-use rcsim_protocol::{NodeIx, Registry, Version};
+use rcsim_protocol::{Model, NodeIx, Registry};
 
 use crate::cluster::Cluster;
 
@@ -18,7 +18,7 @@ const PONG_FIELD: usize = 5;
 #[derive(Clone, Debug, Default)]
 pub struct FormedLines {
     /// The lines by the version of the file's owner, which decides the fields (DV-63), and then by node index.
-    lines: LiteMap<Version, Vec<Option<SharedLine>>>,
+    lines: LiteMap<Model, Vec<Option<SharedLine>>>,
 }
 
 /// The text of a line before and after the PONG time.

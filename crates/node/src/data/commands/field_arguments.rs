@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Model, Reply};
 
 use super::expiry::{Conditions, Expiry, invalid_expire_time};
 use crate::text::arguments::{
@@ -33,7 +33,7 @@ pub(super) fn parse_field_expiry(
     command: &Command,
     expiry: Expiry,
     now_ms: i64,
-    version: Version,
+    version: Model,
 ) -> Result<i64, Reply> {
     let (number, is_redis) =
         (required_integer(command, expiry.index)?, !version.has(Change::OwnFieldTtlSyntax));
@@ -47,11 +47,7 @@ pub(super) fn parse_field_expiry(
 }
 
 /// Parses `key FIELDS numfields field…`. Valkey does not check the keyword FIELDS.
-pub(super) fn parse_fields(
-    command: &Command,
-    version: Version,
-    only_reads: bool,
-) -> Result<FieldWords, Reply> {
+pub(super) fn parse_fields(command: &Command, version: Model, only_reads: bool) -> Result<FieldWords, Reply> {
     if !version.has(Change::OwnFieldTtlSyntax) {
         parse_trailing_fields(command, 2, "Number of fields must be a positive integer")
     } else if required_integer(command, 3)? == command.len() as i64 - 4 {
@@ -106,7 +102,7 @@ fn unknown_argument(command: &Command, index: usize) -> Reply {
 /// Parses the conditions and fields that follow the time in HEXPIRE and related commands.
 pub(super) fn parse_conditions_and_fields(
     command: &Command,
-    version: Version,
+    version: Model,
 ) -> Result<(Conditions, FieldWords), Reply> {
     if version.has(Change::OwnFieldTtlSyntax) {
         return parse_options_then_fields(command, (3, 1), |options| Conditions::parse(command, options));
@@ -190,7 +186,7 @@ impl FieldAccess {
         self,
         command: &Command,
         now_ms: i64,
-        version: Version,
+        version: Model,
     ) -> Result<(FieldOptions, FieldWords), Reply> {
         if !version.has(Change::OwnFieldTtlSyntax) {
             return self.parse_redis_syntax(command, now_ms, version);
@@ -203,7 +199,7 @@ impl FieldAccess {
         self,
         command: &Command,
         now_ms: i64,
-        version: Version,
+        version: Model,
     ) -> Result<(FieldOptions, FieldWords), Reply> {
         let (name, flag, width) = self.grammar();
         let only_one =
@@ -253,7 +249,7 @@ impl FieldAccess {
         self,
         command: &Command,
         mut words: Range<usize>,
-        version: Version,
+        version: Model,
     ) -> Option<FieldOptions> {
         let mut options = FieldOptions::default();
         let agrees = |known: &mut Option<bool>, wanted| known.replace(wanted) != Some(!wanted);

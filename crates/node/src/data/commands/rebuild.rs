@@ -1,6 +1,6 @@
 //! The commands that recreate a key: for an AOF rewrite without RDB preamble, and for atomic slot migration.
 
-use rcsim_protocol::{Change, Command, Version};
+use rcsim_protocol::{Change, Command, Model};
 
 use crate::data::keyspace::{
     Bytes, ConsumerGroup, EntryId, HashValue, KeyEntry, ProducerLimits, StreamValue, Value,
@@ -14,7 +14,7 @@ const ELEMENTS: usize = 64;
 pub(in crate::data) fn commands_to_recreate_key(
     key: &[u8],
     entry: &KeyEntry,
-    version: Version,
+    version: Model,
 ) -> Vec<Command> {
     let mut commands = match &entry.value {
         Value::String(value) => vec![Command::new([&b"SET"[..], key, value])],
@@ -41,7 +41,7 @@ pub(super) fn set_field_with_ttl_commands(
     key: &[u8],
     (field, value): (&[u8], &[u8]),
     at_ms: i64,
-    (set, version): (&str, Version),
+    (set, version): (&str, Model),
 ) -> Vec<Command> {
     let time = at_ms.to_string().into_bytes();
     if version.has(Change::OwnFieldTtlPropagation) {
@@ -55,7 +55,7 @@ pub(super) fn set_field_with_ttl_commands(
 }
 
 /// The commands that recreate a hash, fields with a TTL first. A version without field TTLs drops the TTLs.
-fn commands_for_hash(key: &[u8], hash: &HashValue, version: Version) -> Vec<Command> {
+fn commands_for_hash(key: &[u8], hash: &HashValue, version: Model) -> Vec<Command> {
     let expiry = |field: &[u8]| hash.expiry(field).filter(|_| version.has(Change::FieldsExpire));
     let timed = hash.iter().filter_map(|(field, value)| {
         Some(set_field_with_ttl_commands(key, (field, value), expiry(field)?, ("HMSET", version)))
@@ -81,7 +81,7 @@ fn batch_commands<const N: usize>(
     elements.chunks(ELEMENTS).map(command).collect()
 }
 
-fn commands_for_stream(key: &[u8], stream: &StreamValue, version: Version) -> Vec<Command> {
+fn commands_for_stream(key: &[u8], stream: &StreamValue, version: Model) -> Vec<Command> {
     let text = |id: EntryId| id.to_string().into_bytes();
     let mut commands: Vec<Command> = stream
         .range(EntryId::MIN, EntryId::MAX)

@@ -1,6 +1,6 @@
 //! XINFO: information about a stream, its groups and their consumers.
 
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Model, Reply};
 
 use super::KeyContext;
 use super::stream_groups::no_such_group_error;
@@ -165,7 +165,7 @@ fn describe_group_in_full(
     group: &ConsumerGroup,
     stream: &StreamValue,
     most: usize,
-    version: Version,
+    version: Model,
 ) -> Vec<(&'static str, Reply)> {
     let knows_activity = version.has(Change::ConsumersAreActive);
     let pending = group.pending().iter().take(most).map(|(id, delivery)| {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_protocol::{Change, Settings, Version};
+use rcsim_protocol::{Change, Model, Settings};
 
 use super::damage::DataDamage;
 use super::files::{FileNames, FileSet};
@@ -55,7 +55,7 @@ pub(super) fn read_data_files(
     names: &FileNames,
     settings: &Settings,
     skip_expired_before_ms: Option<i64>,
-    server: Version,
+    server: Model,
 ) -> Result<(FileSet, Source), DataDamage> {
     let files = match disk.get(&names.path(&names.manifest_name())) {
         Some(text) => FileSet::parse(text).ok_or(DataDamage::BadManifest)?,
@@ -81,14 +81,14 @@ fn load_rdb(
     bytes: &[u8],
     skip_expired_before_ms: Option<i64>,
     settings: &Settings,
-    server: Version,
+    server: Model,
 ) -> Result<Loaded, DataDamage> {
     let loaded = rdb::load(bytes, skip_expired_before_ms, server);
     loaded.and_then(|loaded| loaded.within(settings.cluster_databases.into())).map_err(DataDamage::Snapshot)
 }
 
 /// Parses one AOF file, which may start with an RDB preamble. Expired keys of the preamble are kept (RB-6).
-fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Version) -> LogSource {
+fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Model) -> LogSource {
     let parse_from =
         |start| parse_aof(bytes, start, name, &settings.rename_command, CommandTable::of(server));
     let file = |base, replay| LogSource { name: name.to_owned(), length: bytes.len() as u64, base, replay };

@@ -6,7 +6,7 @@
 use litemap::LiteMap;
 use std::sync::Arc;
 
-use rcsim_protocol::{Command, Reply, Version};
+use rcsim_protocol::{Command, Model, Reply};
 
 use super::run::Compiled;
 use super::running::{Code, RunningScript};
@@ -56,7 +56,7 @@ pub(super) struct KnownFunctions {
 impl KnownFunctions {
     /// Compiles these libraries, reusing unchanged ones. A library that fails to load is skipped, and the first error
     /// is returned.
-    fn recompile(&self, functions: &Functions, version: Version) -> (KnownFunctions, Result<(), Reply>) {
+    fn recompile(&self, functions: &Functions, version: Model) -> (KnownFunctions, Result<(), Reply>) {
         let mut known = KnownFunctions { of: functions.clone(), ..KnownFunctions::default() };
         let mut all_right = Ok(());
         for (name, text) in functions.libraries() {

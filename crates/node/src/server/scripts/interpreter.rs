@@ -12,7 +12,7 @@ use mlua::state::{GcIncParams, GcMode};
 use mlua::{
     Error, Function, HookTriggers, IntoLuaMulti, Lua, LuaOptions, Result, StdLib, Table, Value, VmState,
 };
-use rcsim_protocol::{Change, Reply, Version};
+use rcsim_protocol::{Change, Model, Reply};
 
 use super::clock::PORTION;
 use super::libraries::{self, SharedJsonSettings};
@@ -176,7 +176,7 @@ static SANDBOX: LazyLock<Compiled> = LazyLock::new(|| {
 /// A Lua state with the sandbox in it.
 pub(super) struct Interpreter {
     pub(super) lua: Lua,
-    pub(super) version: Version,
+    pub(super) version: Model,
     /// The writable tables behind the read-only `_G`, `redis` and `math` of a script.
     pub(super) globals: Table,
     pub(super) redis: Table,
@@ -187,7 +187,7 @@ pub(super) struct Interpreter {
 }
 
 impl Interpreter {
-    pub(super) fn new(kind: CodeKind, version: Version) -> Result<Interpreter> {
+    pub(super) fn new(kind: CodeKind, version: Model) -> Result<Interpreter> {
         // Lua 5.1 has coroutines in its base library, which is always loaded.
         let standard = StdLib::TABLE | StdLib::STRING | StdLib::MATH;
         let lua = Lua::new_with(standard, LuaOptions::new().catch_rust_panics(false))?;
@@ -301,7 +301,7 @@ impl ScriptFailure {
     }
 
     /// Builds the error reply, with the script's SHA-1 or the function's name, and the line number.
-    pub(super) fn reply(&self, (called, code): (&str, &str), version: Version) -> Reply {
+    pub(super) fn reply(&self, (called, code): (&str, &str), version: Model) -> Reply {
         let text = &self.text;
         Reply::error(match self.line {
             Some(line) if version.has(Change::FailedScriptIsUnnamed) => {

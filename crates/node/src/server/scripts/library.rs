@@ -6,7 +6,7 @@ use std::cell::RefCell;
 
 use litemap::LiteMap;
 use mlua::{Function, Lua, MultiValue, Scope, Table, Value};
-use rcsim_protocol::{Change, Reply, Version};
+use rcsim_protocol::{Change, Model, Reply};
 
 use super::ScriptArguments;
 use super::functions::Registered;
@@ -45,7 +45,7 @@ pub(super) fn unknown_function() -> Reply {
 }
 
 /// Compiles a library, and runs it to learn which functions it registers.
-pub(super) fn read(text: &[u8], version: Version) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
+pub(super) fn read(text: &[u8], version: Model) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
     // Strip the shebang line but keep its newline, so that line numbers stay the same.
     let code = &text[text.iter().position(|byte| *byte == b'\n').unwrap_or(0)..];
     let compiled = Compiled::new(code, LIBRARY)
@@ -187,7 +187,7 @@ impl Registration {
 
     /// Adds this function to those that the library has registered. Redis checks the name here, and calls it a library
     /// name in the error.
-    fn add_to(self, functions: &mut Vec<Registration>, version: Version) -> Result<(), String> {
+    fn add_to(self, functions: &mut Vec<Registration>, version: Model) -> Result<(), String> {
         if !version.has(Change::ScriptEnginesAreNamed) {
             let known = functions.iter().map(|function| &function.name);
             self.check_name(known).map_err(|error| error.replace("Function names", "Library names"))?;

@@ -78,7 +78,7 @@ mod run {
 #[cfg(target_family = "wasm")]
 mod library {
     use litemap::LiteMap;
-    use rcsim_protocol::{Reply, Version};
+    use rcsim_protocol::{Model, Reply};
 
     use super::functions::Registered;
     use super::run::{Compiled, REFUSAL};
@@ -87,7 +87,7 @@ mod library {
         Reply::err(REFUSAL)
     }
 
-    pub(super) fn read(_: &[u8], _: Version) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
+    pub(super) fn read(_: &[u8], _: Model) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
         Err(unknown_function())
     }
 }
@@ -95,7 +95,7 @@ mod library {
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rcsim_protocol::{Command, Reply, Version};
+use rcsim_protocol::{Command, Model, Reply};
 use sha1_smol::Sha1;
 
 use crate::command_table::Declaration;
@@ -217,7 +217,7 @@ impl Server {
         let script = command.word(1).unwrap_or_default();
         // A bad shebang is ignored here: EVAL reports it later, in the words of the server version.
         let shebang = match declaration.name {
-            "eval" | "eval_ro" => Shebang::parse(script, Version::default()).ok(),
+            "eval" | "eval_ro" => Shebang::parse(script, Model::default()).ok(),
             "evalsha" | "evalsha_ro" => self.scripts.get(script).map(|script| script.shebang),
             "fcall" | "fcall_ro" => self.scripts.functions.flags(script),
             _ => None,

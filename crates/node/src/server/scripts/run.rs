@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 
 use mlua::{Error, Lua, MultiValue, Scope, Table, Value};
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Model, Reply};
 
 pub(crate) use super::interpreter::Compiled;
 use super::interpreter::{
@@ -160,7 +160,7 @@ fn execute(
 pub(super) fn outcome_to_reply(
     outcome: Result<Value, ScriptFailure>,
     (called, code): (&str, &str),
-    version: Version,
+    version: Model,
 ) -> Reply {
     match outcome {
         Ok(value) => to_reply(&value, version),
@@ -204,7 +204,7 @@ fn call_or_error(lua: &Lua, link: &RefCell<NodeLink<'_>>, words: &MultiValue) ->
     }
 }
 
-fn to_command_argument(value: &Value, version: Version) -> Option<Vec<u8>> {
+fn to_command_argument(value: &Value, version: Model) -> Option<Vec<u8>> {
     match value {
         Value::String(text) => Some(text.as_bytes().to_vec()),
         Value::Integer(number) => Some(format_number_argument(*number as f64, version).into_bytes()),
@@ -214,7 +214,7 @@ fn to_command_argument(value: &Value, version: Version) -> Option<Vec<u8>> {
 }
 
 /// Formats a Lua number as a command argument.
-fn format_number_argument(number: f64, version: Version) -> String {
+fn format_number_argument(number: f64, version: Model) -> String {
     match () {
         () if number.is_nan() => "-nan".to_owned(),
         () if version.has(Change::ScoresAreShort) => float_text(number, version),

@@ -1,7 +1,7 @@
 //! The shebang line of a script, such as `#!lua flags=no-writes,allow-stale`. A function declares the same flags when
 //! it is registered.
 
-use rcsim_protocol::{Change, Reply, Version};
+use rcsim_protocol::{Change, Model, Reply};
 
 use crate::command_table::flags::Flags;
 
@@ -18,7 +18,7 @@ pub(crate) struct Shebang {
 }
 
 impl Shebang {
-    pub(super) fn parse(script: &[u8], version: Version) -> Result<Shebang, Reply> {
+    pub(super) fn parse(script: &[u8], version: Model) -> Result<Shebang, Reply> {
         if !script.starts_with(b"#!") {
             return Ok(Shebang::default());
         }

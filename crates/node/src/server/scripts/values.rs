@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use mlua::{Lua, Result, Table, Value};
-use rcsim_protocol::{Change, Reply, Version};
+use rcsim_protocol::{Change, Model, Reply};
 
 use super::interpreter::{MAX_OUTPUT, text_of, too_large};
 use crate::text::numbers::{float_text, format_17g};
@@ -71,14 +71,14 @@ pub(super) fn from_reply(lua: &Lua, reply: Reply, speaks_resp3: bool) -> Result<
 }
 
 /// Converts a script's return value to the client's reply.
-pub(super) fn to_reply(value: &Value, version: Version) -> Reply {
+pub(super) fn to_reply(value: &Value, version: Model) -> Reply {
     let size = Cell::new(0);
     let reply = value_to_reply(value, 0, version, &size);
     if size.get() > MAX_OUTPUT { Reply::err(text_of(&too_large("a reply"))) } else { reply }
 }
 
 /// Converts a Lua value to a reply, adding its bytes to `size`. Stops once `size` is over the limit.
-fn value_to_reply(value: &Value, depth: usize, version: Version, size: &Cell<usize>) -> Reply {
+fn value_to_reply(value: &Value, depth: usize, version: Model, size: &Cell<usize>) -> Reply {
     if size.get() > MAX_OUTPUT {
         return Reply::Null;
     }
@@ -102,7 +102,7 @@ fn truncate_to_integer(number: f64) -> i64 {
 }
 
 /// Converts a table by its special field (`err`, `ok`, `map` …), or else as an array up to the first nil.
-fn table_to_reply(table: &Table, depth: usize, version: Version, size: &Cell<usize>) -> Reply {
+fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Cell<usize>) -> Reply {
     size.set(size.get() + TABLE_OVERHEAD);
     let inner = |value: &Value| value_to_reply(value, depth, version, size);
     let field = |name: &str| {
@@ -141,7 +141,7 @@ fn table_to_reply(table: &Table, depth: usize, version: Version, size: &Cell<usi
     Reply::Array(items.map(|item| inner(&item)).collect())
 }
 
-fn double_to_reply(number: f64, version: Version) -> Reply {
+fn double_to_reply(number: f64, version: Model) -> Reply {
     let is_short = version.has(Change::ScoresAreShort);
     let text = if is_short { float_text(number, version) } else { format_17g(number) };
     Reply::Double(text.into())

@@ -127,7 +127,7 @@ pub(super) fn reuse_address(script: &mut Script<'_, '_>, model: &mut Model) {
     script.add_for(isolate(&one), length_ms);
     script.add(restart_at(host(&one), Address::New));
     script.wait(10);
-    script.restart_with(&other, RestartChange { settings: Vec::new(), old_address_of: Some(one) });
+    script.restart_with(&other, RestartChange { old_address_of: Some(one), ..RestartChange::default() });
     script.wait(length_ms);
 }
 
@@ -142,7 +142,7 @@ pub(super) fn change_port(script: &mut Script<'_, '_>, model: &mut Model) {
         script.add(Action::Crash(host(&master)));
         script.wait(10);
         let settings = vec![(setting.to_owned(), port.to_owned())];
-        script.restart_with(&master, RestartChange { settings, old_address_of: None });
+        script.restart_with(&master, RestartChange { settings, ..RestartChange::default() });
         settle(script);
         model.write(script);
         let (node, moved) = (

@@ -18,7 +18,7 @@ mod list;
 mod tracking;
 mod unblock;
 
-use rcsim_protocol::{Change, Command, Reply, Version};
+use rcsim_protocol::{Change, Command, Model, Reply};
 
 pub(crate) use self::claims::LibraryInfo;
 
@@ -82,7 +82,7 @@ pub(super) enum Class {
 }
 
 impl Class {
-    fn parse(command: &Command, index: usize, version: Version) -> Result<Class, Reply> {
+    fn parse(command: &Command, index: usize, version: Model) -> Result<Class, Reply> {
         if command.is(index, "primary") && version.has(Change::ClientFiltersAreShared) {
             return Ok(Class::Master);
         }

@@ -1,7 +1,7 @@
 //! The Lua library `cmsgpack`: MessagePack encoding and decoding.
 
 use mlua::{Error, Lua, MultiValue, Result, Table, Value};
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{Change, Model};
 
 use super::add;
 use super::arguments::{LuaArguments, array_index, as_number, truncate};
@@ -10,7 +10,7 @@ use crate::server::scripts::interpreter::{MAX_OUTPUT, too_large};
 /// Tables nested deeper than this are packed as nil.
 const DEEPEST: usize = 16;
 
-pub(super) fn library(lua: &Lua, version: Version) -> Result<Table> {
+pub(super) fn library(lua: &Lua, version: Model) -> Result<Table> {
     let pack = lua.create_table()?;
     add(lua, &pack, "pack", |given| {
         if given.len() == 0 {

@@ -26,7 +26,7 @@ mod redis;
 mod structures;
 
 use mlua::{Lua, MultiValue, Result, Table};
-use rcsim_protocol::{Change, Version};
+use rcsim_protocol::{Change, Model};
 
 use super::interpreter::{MAX_OUTPUT, count_steps, is_too_large, read_clock};
 use arguments::LuaArguments;
@@ -41,11 +41,7 @@ pub(super) use redis::{add_settings, redis};
 const CODED_BYTES_PER_STEP: u64 = 2;
 
 /// Creates the libraries that need no access to the node.
-pub(super) fn create_helper_libraries(
-    lua: &Lua,
-    json: &SharedJsonSettings,
-    version: Version,
-) -> Result<Table> {
+pub(super) fn create_helper_libraries(lua: &Lua, json: &SharedJsonSettings, version: Model) -> Result<Table> {
     let libraries = lua.create_table()?;
     libraries.raw_set("bit", bits::library(lua)?)?;
     libraries.raw_set("cjson", json_text::library(lua, json)?)?;

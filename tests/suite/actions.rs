@@ -1,0 +1,130 @@
+//! Actions and origins that the released types have no variant or field for.
+
+use rcsim_observe::{Summary, Verdict};
+use rcsim_runner::Options;
+use rcsim_scenario::{ActionKind, Origin, Plan, Scenario, Span};
+use serde_json::{Value, json};
+
+use crate::committed::parse;
+
+/// One second of a cluster with these timeline entries. The scenario must survive being saved.
+fn scenario(timeline: &str) -> Scenario {
+    let text = format!(
+        r#"{{ "name": "x", "cluster": {{ "version": "valkey-9.1" }}, "until": "1s", "timeline": [{timeline}] }}"#
+    );
+    let scenario = parse(&text, "x.json");
+    assert_eq!(parse(&scenario.to_json(), "saved.json"), scenario);
+    scenario
+}
+
+fn run(timeline: &str) -> Summary {
+    rcsim_runner::run(&scenario(timeline), &Options::seeded(1))
+}
+
+#[test]
+fn a_session_keeps_its_transaction_open_for_a_later_entry() {
+    let run = run(r#"
+        { "at": "100ms", "session": { "node": "n1", "name": "a", "commands": ["MULTI", "SET b 'x y'"] } },
+        { "at": "200ms", "command": { "node": "n1", "argv": ["GET", "b"] }, "reply": "(nil)" },
+        { "at": "300ms", "session": { "node": "n1", "name": "a", "commands": ["EXEC"] } },
+        { "at": "400ms", "command": { "node": "n1", "argv": ["GET", "b"] }, "reply": "x y" }"#);
+    assert_eq!(run.verdict, Verdict::Passed, "{:?}", run.findings);
+    assert_eq!((&*run.faults[0].id, run.faults[0].effect["commands"]), ("session-1", 2));
+}
+
+#[test]
+fn both_spellings_of_a_session_give_one_action_and_only_the_older_reads_the_name() {
+    let plan = Plan::of(&scenario(
+        r#"
+        { "at": "0s", "command": { "node": "n1", "argv": ["session:random-a", "PING"] } },
+        { "at": "0s", "session": { "node": "n1", "name": "random-a", "commands": ["PING"], "tracked": false } },
+        { "at": "0s", "session": { "node": "n1", "name": "random-a", "commands": ["PING"] } }"#,
+    ));
+    assert_eq!(plan[0].action, plan[1].action);
+    assert_ne!(plan[1].action, plan[2].action);
+}
+
+#[test]
+fn the_library_executes_each_extension() {
+    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension()) {
+        let example = serde_json::from_str(kind.help().example).expect("it is JSON");
+        let entry = Scenario::named("x").entry_at(Span::ZERO, example, &rcsim_runner::vocabulary());
+        let mut cluster = rcsim::Simulation::builder().build().expect("the defaults are valid");
+        cluster.act(entry.expect("the example is valid").action);
+        let ledger = cluster.last_fault().expect("it has acted");
+        assert_eq!((ledger.action_kind(), ledger.started_ns.len()), (Some(kind), 1));
+    }
+}
+
+#[test]
+fn the_word_of_an_extension_stays_usable_as_an_id() {
+    let text = r#"{ "name": "x", "until": "1s", "timeline": [{ "at": "100ms", "id": "session", "crash": "n4" }],
+        "expect": [{ "eventually": "cluster-ok", "within": "100ms", "of": "session" }] }"#;
+    assert_eq!(rcsim_runner::run(&parse(text, "x.json"), &Options::seeded(1)).verdict, Verdict::Passed);
+}
+
+/// n1 crashes because of a known bug (X-30), which may excuse only drawn expectations.
+#[test]
+#[ignore = "slow"]
+fn no_id_excuses_the_expectation_of_a_user() {
+    let ids = "mine nemesis nemesis-mine nemesis-2-command nemesis-2-audit nemesis-2-move-slot nemesis-2-random-commands \
+        random-a session session:a end-of:a targets-of:a zone:a real-8000 expect r-done r-n1-restart X";
+    for wrong in [
+        r#""command": { "node": "n1", "argv": ["PING"] }, "reply": "wrong""#,
+        r#""check": [{ "role": { "node": "n1", "is": "replica" } }]"#,
+        r#""cli": "-h n1 PING", "prints": ["wrong"]"#,
+    ] {
+        let mut scenario = scenario(&format!(
+            r#"{{ "at": "200ms", "command": {{ "node": "n1", "argv": ["session:a", "MULTI", "CLUSTER SETSLOT 0 STABLE", "EXEC"] }} }},
+               {{ "at": "300ms", {wrong}, "must-fire": false }}"#
+        ));
+        for id in ids.split(' ') {
+            id.clone_into(&mut scenario.timeline[1].id);
+            // Only the library allows a colon.
+            let renamed =
+                if id.contains(':') { scenario.clone() } else { parse(&scenario.to_json(), "x.json") };
+            assert_eq!(
+                rcsim_runner::run(&renamed, &Options::seeded(1)).verdict,
+                Verdict::Violated,
+                "{id}: {wrong}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_entry_keeps_its_origin_and_its_options_under_any_name() {
+    for origin in [r#""user""#, r#""nemesis""#, r#""audit""#, r#"{ "drill": "flush" }"#] {
+        let common = format!(r#""must-fire": false, "origin": {origin}"#);
+        let mut scenario = scenario(&format!(
+            r#"{{ "at": "0s", "crash": "n1", "child": true, {common} }},
+               {{ "at": "0s", "stop": "n2", "for": "1ms", {common} }},
+               {{ "at": "0s", "restart": "n3", "settings": {{ "appendonly": "yes" }}, {common} }}"#
+        ));
+        let facts = |scenario: &Scenario| {
+            let entries = Plan::of(scenario).to_vec().into_iter();
+            Vec::from_iter(entries.map(|it| (it.origin, it.aim, it.restart_change, it.predecessors)))
+        };
+        let before = facts(&scenario);
+        assert!(before.iter().all(|it| (it.0 == Origin::User) == origin.contains("user")));
+        scenario.rename_entries(|id| format!("nemesis-1-{id}"));
+        assert_eq!(facts(&parse(&scenario.to_json(), "x.json")), before);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_plan_from_before_the_key_origin_gets_the_same_origins() {
+    let template = parse(r#"{ "name": "x", "nemesis": { "faults": "everything" } }"#, "x.json");
+    let mut origins = Vec::new();
+    for seed in 1..=100 {
+        let plan = rcsim_runner::plan(&template, seed);
+        let mut old: Value = serde_json::from_str(&plan.to_json()).expect("it is JSON");
+        for entry in old.get_mut("timeline").and_then(Value::as_array_mut).into_iter().flatten() {
+            origins
+                .push(entry.as_object_mut().and_then(|it| it.shift_remove("origin")).expect("it is drawn"));
+        }
+        assert_eq!(parse(&old.to_string(), "old.json").cluster.origins, plan.cluster.origins, "seed {seed}");
+    }
+    assert!(origins.contains(&json!("nemesis")) && origins.iter().any(Value::is_object));
+}
