@@ -28,7 +28,7 @@ git ls-files -z --cached --others --exclude-standard '*.'{js,mjs,cjs,ts,mts,cts}
 project=$(mktemp -d)
 trap 'rm -rf "$project"' EXIT
 cp -r packages/npm/tests packages/npm/user-project/package{,-lock}.json "$project"
-cp tests/compatibility/npm-package.test.mts "$project/tests"
+cp tests/compatibility/npm-package*.test.mts "$project/tests"
 cp -r crates/client-suite/adapters "$project"
 cd "$project"
 npm ci
@@ -36,7 +36,7 @@ npm install --no-save "$packed"/rcsim-*.tgz
 
 npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2022 adapters/*.mjs
 npx tsc -p tests --noEmit false --outDir compiled
-node --test tests/node/*.test.mjs compiled/npm-package.test.mjs
+node --test tests/node/*.test.mjs compiled/npm-package*.test.mjs
 # Their default of 5 s for a test is too short on a busy machine. Jest applies its limit to hooks too.
 jest=(npx jest --testTimeout=120000)
 vitest=(npx vitest run --testTimeout=120000 --hookTimeout=120000)

@@ -54,6 +54,8 @@ mod bugs;
 mod committed;
 #[path = "../compatibility/library.rs"]
 mod compatibility;
+#[path = "../compatibility/0.3/orders.rs"]
+mod compatibility_0_3;
 mod conformance;
 mod crash_walk;
 mod determinism;
@@ -95,8 +97,11 @@ mod recorded;
 mod recorded_state;
 #[cfg(feature = "slow-tests")]
 mod redis_rs;
+#[macro_use]
 #[path = "../compatibility/surface/mod.rs"]
 mod released_api;
+#[path = "../compatibility/0.3/surface.rs"]
+mod released_api_0_3;
 mod releases;
 mod repository;
 mod scenarios;

@@ -33,6 +33,8 @@ mod binary;
 #[cfg(feature = "slow-tests")]
 #[path = "../../../../tests/compatibility/command_line.rs"]
 mod compatibility;
+#[path = "../../../../tests/compatibility/0.3/command_line.rs"]
+mod compatibility_0_3;
 mod compose_projects;
 mod documented;
 mod earlier_versions;
