@@ -18,6 +18,8 @@ const MOST_NAMED: usize = 4;
 const MOST_REASONS: usize = 3;
 /// A reason names at most this many problems of a combination.
 const MOST_PROBLEMS: usize = 2;
+/// Means that differ by more than this factor are no tie, even if the difference may be chance.
+const TIE_FACTOR: f64 = 1.05;
 const WITHOUT_EXPECTATIONS: &str =
     "to rank by the figures alone, remove the expectations, as with --set 'expect=[]'";
 
@@ -70,8 +72,24 @@ impl<'a> Choice<'a> {
         self.columns.iter().all(|column| column.runs.len() as u64 >= self.test.fewest_seeds())
     }
 
+    /// Why no combination can be called the best, if so.
+    pub(super) fn obstacle(&self) -> Option<String> {
+        if self.columns.iter().any(|it| it.until != self.columns[0].until) {
+            return Some("the rows end at different times; use --until instead of --vary until".to_owned());
+        }
+        if self.lacks_figures() {
+            let mut runs = self.columns.iter().flat_map(|column| column.runs.values());
+            let next = match runs.any(|run| run.cost.is_none()) {
+                true => "an earlier release stored these runs, so run again with a new --out",
+                false => "`rcsim run` says why",
+            };
+            return Some(format!("neither time down nor requests were measured; {next}"));
+        }
+        self.doubt_about_expectations().map(|doubt| format!("{doubt}; {WITHOUT_EXPECTATIONS}"))
+    }
+
     /// Whether several combinations passed, and one that leads has neither a time down nor requests to be ranked by.
-    pub(super) fn lacks_figures(&self) -> bool {
+    fn lacks_figures(&self) -> bool {
         let is_blank =
             |it: &Column<'_>| it.values(Measure::Down).is_empty() && it.values(Measure::NotServed).is_empty();
         self.columns.iter().filter(|it| it.passes()).count() > 1
@@ -79,7 +97,7 @@ impl<'a> Choice<'a> {
     }
 
     /// Why passing may be no merit here, if so: a combination may miss the expectations by avoiding a failure.
-    pub(super) fn doubt_about_expectations(&self) -> Option<String> {
+    fn doubt_about_expectations(&self) -> Option<String> {
         let first = self.columns.first()?;
         let misses = |column: &&Column<'_>| {
             column.runs.values().any(|run| run.cost.as_ref().is_some_and(RunCost::misses_an_expectation))
@@ -122,24 +140,17 @@ impl<'a> Choice<'a> {
         let Some(first) = self.columns.first().filter(|first| !first.runs.is_empty()) else {
             return vec![("best", "unknown: no run has finished".to_owned())];
         };
-        let costs =
-            || self.columns.iter().flat_map(|column| column.runs.values()).map(|run| run.cost.as_ref());
-        if self.lacks_figures() {
-            let next = match costs().any(|cost| cost.is_none()) {
-                true => "an earlier release stored these runs, so run again with a new --out",
-                false => "`rcsim run` says why",
-            };
-            return vec![("best", format!("unknown: neither time down nor requests were measured; {next}"))];
-        }
-        if let Some(doubt) = self.doubt_about_expectations() {
-            return vec![("best", format!("unknown: {doubt}; {WITHOUT_EXPECTATIONS}"))];
+        if let Some(obstacle) = self.obstacle() {
+            return vec![("best", format!("unknown: {obstacle}"))];
         }
         let mut lines = vec![("best", self.best_in_words(first)), ("cost", self.cost(first))];
         let reasons = self.reasons();
         lines.extend((!reasons.is_empty()).then(|| ("why", reasons.join("; "))));
         lines.extend(self.trade_off(first).map(|text| ("but", text)));
         lines.extend(self.noise(first).map(|text| ("noise", text)));
-        let has_degraded_links = costs().flatten().any(|cost| cost.has_degraded_links);
+        let mut costs =
+            self.columns.iter().flat_map(|it| it.runs.values()).filter_map(|run| run.cost.as_ref());
+        let has_degraded_links = costs.any(|cost| cost.has_degraded_links);
         lines.extend(has_degraded_links.then(|| ("note", DEGRADED_LINKS.to_owned())));
         lines
     }
@@ -268,10 +279,16 @@ impl<'a> Choice<'a> {
         self.columns[1..self.best].iter().all(is_equal)
     }
 
-    /// Whether one of the best beats another in some measure, and only a doubt about an earlier one keeps that one in.
+    /// Whether the best are no tie: one beats another in some measure, or their means are far apart.
     fn leaders_differ(&self) -> bool {
         let leaders = &self.columns[..self.best];
-        let beats = |one, other| Measure::ALL.iter().any(|measure| self.test.is_worse(*measure, other, one));
+        let beats = |one: &Column<'_>, other: &Column<'_>| {
+            Measure::ALL.into_iter().any(|measure| {
+                let means = one.mean(measure).zip(other.mean(measure));
+                self.test.is_worse(measure, other, one)
+                    || means.is_some_and(|(own, others)| others > own * TIE_FACTOR)
+            })
+        };
         leaders.iter().any(|one| leaders.iter().any(|other| beats(one, other)))
     }
 

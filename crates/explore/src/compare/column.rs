@@ -6,6 +6,7 @@ use rcsim_observe::summary::Availability;
 use rcsim_protocol::SharedSort;
 use rcsim_report::unjudged::id_ranges;
 use rcsim_runner::KnownWeaknesses;
+use rcsim_scenario::Span;
 
 use super::cost::{FaultCost, Outcome};
 use super::measure::{Measure, mean};
@@ -27,6 +28,8 @@ pub(super) struct Column<'a> {
     pub(super) name: String,
     /// By seed.
     pub(super) runs: BTreeMap<u64, &'a RunFigures>,
+    /// The end of its runs, unless the comparison gives all combinations the same.
+    pub(super) until: Option<Span>,
     known_weaknesses: KnownWeaknesses,
 }
 
@@ -245,6 +248,8 @@ impl Comparison {
             variant,
             name: names.as_ref().map_or_else(|| format!("#{}", index + 1), |names| names[index].clone()),
             runs: of(index).map(|((_, seed), run)| (*seed, run)).collect(),
+            until: (self.until.is_none() && !variant.scenario.draws_everything())
+                .then_some(variant.scenario.until),
             known_weaknesses: self.known_weaknesses,
         };
         self.variants.iter().enumerate().map(column).collect()

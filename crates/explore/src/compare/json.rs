@@ -17,7 +17,7 @@ impl Comparison {
         let columns = self.columns(runs);
         let (faults, choice) = (Fault::all_of(&columns), Choice::among(columns.clone()));
         let ranking: Vec<usize> = choice.columns.iter().map(|column| column.index).collect();
-        let is_known = !choice.lacks_figures() && choice.doubt_about_expectations().is_none();
+        let is_known = choice.obstacle().is_none();
         let best = ranking.iter().take(choice.best).filter(|index| is_known && columns[**index].passes());
         let conclusion: Map<String, Value> =
             choice.conclusion().into_iter().map(|(label, text)| (label.to_owned(), text.into())).collect();

@@ -164,6 +164,25 @@ fn a_small_difference_counts_if_every_pair_has_it_and_there_are_enough_seeds() {
 }
 
 #[test]
+fn a_large_difference_that_may_be_chance_is_no_tie() {
+    let text = conclusion(invented(2, 8, |index, seed| {
+        (0, RunCost { served: if index == 1 && seed < 4 { 65 } else { 79 }, ..down_for(1_000) })
+    }));
+    assert!(text.contains("undecided; so far x=a leads") && text.contains("use more"), "{text}");
+}
+
+#[test]
+fn rows_that_end_at_different_times_have_no_best() {
+    let (mut comparison, runs) = invented(2, 8, |index, _| (0, down_for(1_000 << index)));
+    let early = rcsim_scenario::Span::from_nanos(1_000_000_000);
+    comparison.variants[0].scenario.until = early;
+    assert!(comparison.conclusion(&runs, 200).contains("unknown: the rows end at different times"));
+    assert_eq!(comparison.to_json(&runs)["best"], serde_json::json!([]));
+    comparison.until = Some(early);
+    assert_eq!(comparison.to_json(&runs)["best"], serde_json::json!([0]));
+}
+
+#[test]
 fn a_shorter_outage_does_not_win_while_more_lost_writes_are_in_doubt() {
     let losing_in = |runs: u64| {
         conclusion(invented(2, 12, |index, seed| match index {
