@@ -11,6 +11,8 @@ use crate::{import, source};
 
 /// An old trace may have gigabytes.
 const INSPECTED_BYTES: u64 = 256 * 1024;
+/// Keys of a scenario that no other output has.
+const MAIN_KEYS: [&str; 5] = ["\"cluster\"", "\"timeline\"", "\"nemesis\"", "\"expect\"", "\"until\""];
 
 /// Whether the file begins like one that `rcsim run` takes.
 pub(super) fn is_scenario(path: &Path) -> bool {
@@ -20,9 +22,16 @@ pub(super) fn is_scenario(path: &Path) -> bool {
     }
     let text = source::lossy_text(&bytes);
     match without_comments(&text).strip_prefix('{') {
-        Some(fields) => begins_with_scenario_key(fields),
-        None => import::has_services(&text) || is_fuzzer_file(&text),
+        Some(fields) => begins_with_scenario_key(fields) || has_main_key(&text),
+        // A page contains its scenario.
+        None if text.starts_with("<!doctype html>") => false,
+        None => import::has_services(&text) || is_fuzzer_file(&text) || has_main_key(&text),
     }
+}
+
+/// Finds a scenario with a misspelt first key, or with other text before it, such as a Markdown fence.
+fn has_main_key(text: &str) -> bool {
+    MAIN_KEYS.iter().any(|key| text.split(key).skip(1).any(|rest| rest.trim_start().starts_with(':')))
 }
 
 fn begins_with_scenario_key(fields: &str) -> bool {

@@ -60,8 +60,11 @@ fn no_output_replaces_another_even_if_neither_exists() {
 
 #[test]
 fn only_a_scenario_replaces_a_scenario_even_a_broken_one() {
-    let setup = r#"printf '// mine\n{ "format": 1, /* a */ "cluster": [' > broken; echo 'services:' > c.yml"#;
+    let setup = r#"printf '// mine\n{ "format": 1, /* a */ "cluster": [' > broken; echo 'services:' > c.yml
+        echo '{ "nmae": "x", "until": "1s" }' > misspelt; printf '```json\n{ "timeline" : [] }' > fenced"#;
     let lines = [
+        "run my.json --html misspelt",
+        "run my.json --html fenced",
         "run --html my.json",
         "explore my.json --html my.json",
         "run my.json --trace broken",
