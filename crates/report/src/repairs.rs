@@ -26,7 +26,10 @@ fn in_words(repair: &Repair, run: &Summary) -> String {
         Some(count) => format!(", but lost {}", counted_with_commas(count, noun)),
         None => "; lost writes were not measured".to_owned(),
     };
-    format!("{steps}: a copy of this run then recovered within {}{loss}", rounded(repair.took_ns))
+    let closes_slots = !Impact::of(run).open_slots.is_empty()
+        && repair.steps.iter().any(|(_, step)| matches!(step, RepairStep::Fix(..)));
+    let limit = if closes_slots { "; this closes open slots, but does not continue a reshard" } else { "" };
+    format!("{steps}: a copy of this run then recovered within {}{loss}{limit}", rounded(repair.took_ns))
 }
 
 fn step_in_words(step: &RepairStep, names: &Names) -> String {

@@ -258,3 +258,11 @@ fn a_cause_leaves_out_the_password_of_its_command() {
     let timeline = json!([command("n1", "CONFIG SET masterauth s3cret min-replicas-to-write 3")]);
     assert_begins_with(&scenario(json!({}), timeline), &[], &["masterauth … min-replicas-to-write"]);
 }
+
+#[test]
+fn the_repair_of_a_killed_reshard_does_not_promise_to_finish_it() {
+    let timeline =
+        json!([{ "at": "1s", "cli": RESHARD }, { "when": { "event": "slot-opened" }, "crash": "cli" }]);
+    let report = run_text(&with_client(scenario(json!({}), timeline), "plain").to_string(), &["-q"]).stdout;
+    assert!(report.contains("--cluster fix") && report.contains("does not continue a reshard"), "{report}");
+}
