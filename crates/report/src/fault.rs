@@ -4,6 +4,7 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, ActionSubject};
 use rcsim_protocol::phrases::enumerated;
 
+use crate::passwords::without_passwords;
 use crate::sentence::{Interest, Sentence, Symbol, say};
 
 /// Maximum length of a command line in a story, in characters.
@@ -26,7 +27,7 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         (_, Some(line)) if is_program(ledger) => (verb, beginning(line)),
         (_, Some(messages)) if verb.is_empty() => (verb, format!("{rest} for {messages}: {list}")),
         (_, None) if verb.is_empty() => (verb, format!("{rest}: {list}")),
-        (_, Some(details)) => (verb, format!("{rest} {details}")),
+        (_, Some(details)) => (verb, format!("{rest} {}", without_passwords(details))),
         (_, None) => (verb, rest.to_owned()),
     };
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
@@ -60,9 +61,10 @@ fn reason(ledger: &FaultLedger, kind: ActionKind) -> String {
 
 /// The beginning of a command line. The report shows all of it above the program's output.
 pub(crate) fn beginning(says: &str) -> String {
+    let says = without_passwords(says);
     match says.char_indices().nth(LONGEST_COMMAND) {
         Some((end, _)) => format!("{}…", says[..end].trim_end()),
-        None => says.to_owned(),
+        None => says,
     }
 }
 

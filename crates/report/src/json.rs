@@ -13,6 +13,7 @@ use crate::client_failures;
 use crate::ending;
 use crate::history;
 use crate::losses;
+use crate::passwords::without_passwords;
 use crate::time::millis_json;
 use crate::unjudged::outcomes_json;
 use crate::verdict::{Membership, VerdictText};
@@ -97,7 +98,7 @@ fn program(program: &ProgramRun) -> Value {
     json!({
         "id": program.id,
         "terminal": program.terminal,
-        "line": program.line,
+        "line": without_passwords(&program.line),
         "started_ms": millis_json(Millis::from_ns(program.started_ns)),
         "ended_ms": program.ended.map_or(Value::Null, |end| millis_json(Millis::from_ns(end.at_ns))),
         "status": program.ended.map(|end| end.status),

@@ -81,6 +81,7 @@ pub mod ndjson;
 pub mod node_states;
 mod outline;
 pub mod paint;
+pub mod passwords;
 mod programs;
 pub mod reason_text;
 pub mod repairs;

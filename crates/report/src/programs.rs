@@ -4,6 +4,7 @@ use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Summary, Verdict};
 
 use crate::paint::{Paint, Style};
+use crate::passwords::without_passwords;
 use crate::sentence::Interest;
 use crate::time::{second_digits, stamp};
 
@@ -42,7 +43,8 @@ fn succeeded(program: &ProgramRun) -> bool {
 fn transcript(program: &ProgramRun, digits: usize, whole: bool, paint: &dyn Paint) -> Vec<String> {
     let heading =
         format!("program {} on the terminal {}, {}", program.id, program.terminal, times(program, digits));
-    let mut lines = vec![paint.paint(Style::Heading, &heading), format!("  $ {}", program.line)];
+    let mut lines =
+        vec![paint.paint(Style::Heading, &heading), format!("  $ {}", without_passwords(&program.line))];
     lines.extend(printed(program, whole, if succeeded(program) { OF_A_SUCCESS } else { LINES_AT_EACH_END }));
     lines
 }

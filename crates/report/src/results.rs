@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use crate::attributions::{cause_line, exemption_lines};
 use crate::binaries;
 use crate::losses;
+use crate::passwords::without_passwords;
 use crate::programs::{LINES_AT_EACH_END, printed};
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::time::{millis_json, second_digits};
@@ -53,7 +54,7 @@ fn finding_json(similar: &SimilarFindings<'_>, run: &Summary, binaries: &BinaryR
 /// A program with its output, if it has ended.
 fn program_json(program: &ProgramRun, until_ns: u64) -> Option<Value> {
     let ended = program.ended.filter(|end| end.at_ns <= until_ns)?;
-    let typed = format!("{} $ {}", program.terminal, program.line);
+    let typed = format!("{} $ {}", program.terminal, without_passwords(&program.line));
     let printed = printed(program, false, LINES_AT_EACH_END).join("\n");
     Some(json!({ "t": millis_json(Millis::from_ns(ended.at_ns)), "typed": typed, "printed": printed }))
 }

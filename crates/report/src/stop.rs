@@ -10,6 +10,7 @@ use crate::fault::PROGRAM_ENTRY;
 use crate::fitted::{fitted, wrap};
 use crate::narration::{StoryLine, finding_line, narrate};
 use crate::paint::{Paint, Style};
+use crate::passwords::without_passwords;
 use crate::programs::{LINES_AT_EACH_END, shortened};
 use crate::sentence::{Interest, Symbol};
 use crate::time::{second_digits, stamp};
@@ -54,7 +55,7 @@ impl LessonSection<'_> {
     pub fn programs(&self, paint: &dyn Paint) -> Vec<String> {
         let told = |program: &ProgramRun| {
             let time = stamp(program.started_ns, second_digits(self.run));
-            let typed = format!(" {time}  {} $ {}", program.terminal, program.line);
+            let typed = format!(" {time}  {} $ {}", program.terminal, without_passwords(&program.line));
             let mut lines = wrap(&typed, self.width, "      ");
             lines[0] = lines[0].replacen(&time, &paint.paint(Style::Dim, &time), 1);
             let output = shortened(program, false, LINES_AT_EACH_END, "");

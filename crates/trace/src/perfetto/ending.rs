@@ -5,6 +5,7 @@ use std::io::Write;
 
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ClientFailure, ClientFailureKind, Event, Record, Summary};
+use rcsim_report::passwords::without_passwords;
 
 use super::tracks::{Annotations, Lanes, number, text};
 use super::{PerfettoTrace, rank};
@@ -89,7 +90,13 @@ impl<W: Write> PerfettoTrace<W> {
                 .extend(program.ended.map(|end| number("status", u64::from(end.status.unsigned_abs()))));
             let end_ns = program.ended.map_or(summary.sim_ns, |end| end.at_ns);
             let mut lanes = Lanes::new(group, 0, &program.terminal);
-            lanes.slice(&mut self.writer, program.started_ns, end_ns, &program.line, annotations);
+            lanes.slice(
+                &mut self.writer,
+                program.started_ns,
+                end_ns,
+                &without_passwords(&program.line),
+                annotations,
+            );
         }
     }
 
@@ -114,8 +121,8 @@ impl<W: Write> PerfettoTrace<W> {
 }
 
 fn fault_name(ledger: &FaultLedger) -> String {
-    let says = ledger.says.as_deref().unwrap_or_default();
-    let words = [ledger.kind.as_str(), says, &ledger.targets.join(" ")];
+    let says = without_passwords(ledger.says.as_deref().unwrap_or_default());
+    let words = [ledger.kind.as_str(), &says, &ledger.targets.join(" ")];
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 

@@ -115,7 +115,7 @@ impl<'a> Execution<'a> {
     pub(super) fn cause(self) -> Cause {
         let targets = self.targets();
         let (who, was) = (self.hosts(&targets), agreeing(targets.len(), "was", "were"));
-        let says = self.ledger.says.as_deref().map(|says| beginning(&without_passwords(says)));
+        let says = self.ledger.says.as_deref().map(beginning);
         let sides: Vec<String> =
             self.sides().into_iter().filter(|it| !it.is_empty()).map(|it| self.hosts(it)).collect();
         let what = match self.kind {
@@ -171,13 +171,6 @@ impl<'a> Execution<'a> {
             None => few(names),
         }
     }
-}
-
-fn without_passwords(command: &str) -> String {
-    const OPTIONS: [&str; 6] = ["-a", "--pass", "auth", "requirepass", "masterauth", "primaryauth"];
-    let words = command.split(' ').zip([""].into_iter().chain(command.split(' ')));
-    let is_option = |word: &str| OPTIONS.iter().any(|option| word.eq_ignore_ascii_case(option));
-    words.map(|(word, before)| if is_option(before) { "…" } else { word }).collect::<Vec<_>>().join(" ")
 }
 
 /// `n1, n2 and 29 more`.
