@@ -269,6 +269,21 @@ fn rb_2_a_slow_snapshot_may_lack_only_what_came_after_its_fork() {
     });
 }
 
+#[test]
+fn rb_2_only_a_clock_that_fell_behind_makes_a_snapshot_older() {
+    both_sides(["old-snapshot", "unknown"], |is_bug| {
+        let mut desk = written(LedgerBench::new(), false);
+        desk.world.places[0].node.snapshot_began_ms = Some(0);
+        desk.event(2 * SECOND, 0, Event::RdbSaved { size: 9 });
+        desk.world.places[0].node.snapshot_began_ms = Some(3000);
+        desk.world.places[0].clock_error_ns = if is_bug { 2_000_000_000 } else { -2_000_000_000 };
+        desk.event(30 * SECOND, 0, Event::RdbSaved { size: 9 });
+        desk.restart(31 * SECOND, Event::Crashed);
+        desk.event(32 * SECOND, 0, Event::DataLoaded { from: DataSource::Snapshot, keys: 3, cut: 0 });
+        desk
+    });
+}
+
 /// The first master has saved its write with `rdb-del-sync-files` on, with or without a full sync before that.
 fn saved_while_deleting(has_synced: bool, is_diskless: bool) -> LedgerBench {
     let deleting = LedgerBench::with(|node| {
