@@ -193,6 +193,13 @@ pub(super) fn whole_lines(text: &str) -> &str {
     text.rfind('\n').map_or("", |end| &text[..=end])
 }
 
+/// Compares the scenarios by their meaning, because earlier releases wrote a plan without its origins.
+fn has_same_variants(one: &Value, other: &Value) -> bool {
+    let parse = |json: &Value| rcsim_scenario::parse(&json.to_string(), "", &rcsim_runner::vocabulary()).ok();
+    let scenarios = |head: &Value| head["variants"].as_array()?.iter().map(parse).collect::<Option<Vec<_>>>();
+    one["variants"] == other["variants"] || scenarios(one).is_some_and(|it| Some(it) == scenarios(other))
+}
+
 pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compared, ResultsError> {
     let mut done = Compared::new();
     for (index, line) in text.lines().enumerate() {
@@ -202,7 +209,8 @@ pub(super) fn read(text: &str, definition: &Value, path: &str) -> Result<Compare
             return Err(ResultsError::OtherServers { path, line: line_number });
         }
         if value.get("comparison").is_some()
-            && ["comparison", "version", "variants", "until"].iter().any(|key| value[key] != definition[key])
+            && (["comparison", "version", "until"].iter().any(|key| value[key] != definition[key])
+                || !has_same_variants(&value, definition))
         {
             return Err(ResultsError::Other { path, line: line_number });
         }
