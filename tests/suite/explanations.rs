@@ -141,10 +141,3 @@ fn el_14_no_voter_is_left() {
     // It is a step, too, and the story begins with the crash.
     assert!(told.contains("refuses to vote for n2") && told.contains("is killed (kill -9)"), "{told}");
 }
-
-#[test]
-fn the_verdict_has_words_for_every_invariant() {
-    for invariant in rcsim_runner::invariants() {
-        assert!(rcsim_report::verdict::violation_in_words(invariant.id).is_some(), "{}", invariant.id);
-    }
-}

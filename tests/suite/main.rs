@@ -5,7 +5,6 @@
 //! | `architecture` | do the crates use only what they may; do citations, links and headers hold? |
 //! | `actions` | do newer actions work and survive saving, and is an entry's name without meaning? |
 //! | `answers` | do the clients confirm the closing lines of a report, and does its advice work? |
-//! | `invariants` | has every invariant its section, and its row in the table? |
 //! | `scenarios` | does every committed scenario pass, with its golden fingerprint? |
 //! | `determinism` | is a run a value, with and without observers, with one and with several threads, codec or not? |
 //! | `explanations` | does the explanation of every finding go back to the timeline, and name what decided? |
@@ -76,7 +75,6 @@ mod golden;
 #[path = "../golden/compare.rs"]
 mod golden_file;
 mod histories;
-mod invariants;
 mod judge;
 mod linearizability;
 mod long;

@@ -8,7 +8,7 @@
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
-use rcsim_observe::{Attribution, Explanation, Finding, Place};
+use rcsim_observe::{Attribution, Explanation, Finding, FindingFacts, Place};
 use rcsim_protocol::{SharedSort, Slot, SlotSet};
 
 use crate::bugs::bug;
@@ -23,8 +23,9 @@ use crate::weaknesses::{Mark, detectors, may_be_evidence};
 #[derive(Clone, Default)]
 pub(crate) struct Attributor {
     findings: Vec<Finding>,
+    facts: Vec<FindingFacts>,
     attributions: Vec<Attribution>,
-    reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, String)>,
+    reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, Option<String>)>,
     waiting: Vec<Waiting>,
     received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
@@ -75,6 +76,10 @@ impl Attributor {
     /// The findings since the last call.
     pub(crate) fn take_findings(&mut self) -> Vec<Finding> {
         std::mem::take(&mut self.findings)
+    }
+
+    pub(crate) fn facts(&self) -> &[FindingFacts] {
+        &self.facts
     }
 
     pub(crate) fn attributions(&self) -> &[Attribution] {
@@ -189,7 +194,7 @@ impl Attributor {
         at_ns: u64,
         scene: Scene<'_>,
     ) {
-        let Violation { invariant, mut places, text, is_unique_by_text, .. } = violation;
+        let Violation { invariant, mut places, text, case, effect, slot, key, crash, .. } = violation;
         places.shared_sort();
         places.dedup();
         let attribution = found.map(|(explanation, mark)| {
@@ -203,11 +208,13 @@ impl Attributor {
             Some(Explanation::Weakness(id)) => Some(id),
             Some(_) => return attribution.into_iter().for_each(|it| self.count_exemption(it)),
         };
-        let variant = if is_unique_by_text { text.clone() } else { String::new() };
-        if self.reported.insert((invariant.id, known_as, places.clone(), variant)) {
+        if self.reported.insert((invariant.id, known_as, places.clone(), crash.clone())) {
             let led_by = scene.facts.journal.leading_to(&places, at_ns);
             let (id, kind) = (invariant.id.to_owned(), invariant.kind);
-            self.findings.push(Finding { id, kind, at_ns, places, text, known_as, led_by });
+            let finding = Finding { id, kind, at_ns, places, text, known_as, led_by };
+            let effect = Some(effect);
+            self.facts.push(FindingFacts { effect, slot, key, crash, ..FindingFacts::new(&finding, case) });
+            self.findings.push(finding);
             self.attributions.extend(attribution);
         }
     }

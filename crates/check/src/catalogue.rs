@@ -1,5 +1,6 @@
-//! The description of an invariant: id, statement, the rules behind it, and the cost of checking it.
+//! The description of an invariant: all that the judge, the reports and the manual know about it.
 
+pub(crate) use rcsim_observe::finding_facts::Evidence;
 use rcsim_observe::{EventKind, FindingKind, Observable};
 
 /// How the cost of checking an invariant grows.
@@ -29,7 +30,7 @@ impl Cost {
 /// The description of an invariant, and the events that its checker needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InvariantInfo {
-    /// Its id, `S1` … `L13`.
+    /// Its id, such as `S9` or `L4`.
     pub id: &'static str,
     /// Its name.
     pub name: &'static str,
@@ -47,15 +48,30 @@ pub struct InvariantInfo {
     pub needs: &'static [Observable],
     /// The events that its checker receives.
     pub events: &'static [EventKind],
+    /// The nodes that its checker must be able to look into.
+    pub scope: Scope,
+    /// A violation as a clause of the verdict: `no replica took over in time`.
+    pub effect: &'static str,
+    /// The events from which `rcsim explain` starts.
+    pub evidence: Evidence,
+    /// Its heading in `docs/invariants.md`, which others may share.
+    pub section: &'static str,
+    /// Its paragraphs on that page, in Markdown, without its id and name.
+    pub manual: &'static str,
 }
 
-/// Invariants that one node keeps or breaks alone, or two nodes with the same data.
-const ABOUT_SINGLE_NODES: &[&str] =
-    &["S1", "S2", "S3", "S5", "S6", "S7", "S14", "S15", "S17", "S21", "S26", "S27", "S28"];
+/// Which nodes an invariant is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// One node keeps or breaks it alone, or two nodes with the same data. It is judged even if other nodes are hidden.
+    SingleNodes,
+    /// It needs the state of every member.
+    AllMembers,
+}
 
 impl InvariantInfo {
     /// Whether it can only be judged if all members of the cluster are simulated.
     pub fn is_about_all_members(&self) -> bool {
-        !ABOUT_SINGLE_NODES.contains(&self.id)
+        self.scope == Scope::AllMembers
     }
 }

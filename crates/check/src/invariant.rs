@@ -1,17 +1,36 @@
 //! The interface of an invariant checker, with the types that every checker needs.
 
 pub(crate) mod once;
+pub(crate) mod replies;
 pub(crate) mod settled;
 
+use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{Operation, Record};
 
 pub(crate) use self::settled::SettledState;
-pub(crate) use crate::catalogue::{Cost, InvariantInfo};
+pub(crate) use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
 use crate::facts::Facts;
 pub(crate) use crate::scene::Scene;
-pub(crate) use crate::violation::{Findings, Violation};
+pub(crate) use crate::violation::{Clause, Findings, Violation};
 
-/// The description of a checker. The list of all invariants implements this.
+/// Lists checkers, each with the module that has its `DESCRIPTION`.
+macro_rules! register {
+    ($($module:ident => $checker:ty,)+) => {
+        $(impl Described for $checker {
+            fn description(&self) -> &'static InvariantInfo {
+                &$module::DESCRIPTION
+            }
+        })+
+
+        /// A new checker of each kind.
+        pub(crate) fn registered() -> Vec<Box<dyn Invariant>> {
+            vec![$(Box::<$checker>::default()),+]
+        }
+    };
+}
+pub(crate) use register;
+
+/// The description of a checker. [`register`] implements this.
 pub(crate) trait Described {
     fn description(&self) -> &'static InvariantInfo;
 }
@@ -46,6 +65,15 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
     fn observe_operations(
         &mut self,
         _operations: &[Operation],
+        _scene: Scene<'_>,
+        _findings: &mut dyn Findings,
+    ) {
+    }
+
+    /// Handles all commands that server binaries got from the timeline, with their replies, once at the end of the run.
+    fn observe_exchanges(
+        &mut self,
+        _exchanges: &[Exchange],
         _scene: Scene<'_>,
         _findings: &mut dyn Findings,
     ) {

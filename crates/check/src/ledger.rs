@@ -44,7 +44,7 @@ use rcsim_observe::{
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{NodeIx, SharedSort, Slot, key_slot};
 
-use crate::catalogue::{Cost, InvariantInfo};
+use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
 use crate::change::ValueChange;
 use crate::facts::claims::Claims;
 use crate::turn::Turn;
@@ -72,7 +72,31 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerChange,
     needs: WriteLedger::NEEDS,
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "writes were lost that Redis should have kept",
+    evidence: Evidence::Last(&[&[
+        EventKind::Promoted,
+        EventKind::Reconfigured,
+        EventKind::DataLoaded,
+        EventKind::Started,
+        EventKind::KeysDropped,
+        EventKind::KeysChanged,
+        EventKind::KeysMigrated,
+        EventKind::SlotsMoved,
+    ]]),
+    section: "Data",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+* (a) An acknowledged write is lost only for one of the [allowed causes](clients.md#causes-of-lost-writes).
+* (b) A CLUSTER FAILOVER without FORCE or TAKEOVER loses no write if both nodes keep running, unless the master has
+  already given up the failover ([W-X-14](known-weaknesses.md#W-X-14)).
+* (c) A slot migration loses no write unless there is a crash, a failover or a failed MIGRATE. With MIGRATESLOTS it
+  loses none even then, if the source learns in time that the migration has ended.
+
+rcsim follows a missing write to the event that removed its last authoritative copy. Each allowed cause is an exemption
+of the same name, and only `late-write` and `expired-early` need no such event.";
 
 /// The keys that were evicted, with the time of the last eviction in ns.
 pub type Evictions = BTreeMap<Arc<[u8]>, u64>;

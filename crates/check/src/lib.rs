@@ -52,11 +52,11 @@ mod weaknesses;
 
 pub use blind_spots::BlindSpots;
 pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
-pub use catalogue::{Cost, InvariantInfo};
+pub use catalogue::{Cost, InvariantInfo, Scope};
 pub use checks::{Checks, Setup};
 pub use invariants::{describe, invariants};
 pub use ledger::{Evictions, WriteLedger};
-pub use safety::equal_data::SLOTS_UNKNOWN;
+pub use safety::equal_data::is_unlocated;
 pub use service::SlotService;
 pub use stale_reads::{StaleRead, stale_reads};
 pub use weaknesses::{Detector, detectors, weakness_names};

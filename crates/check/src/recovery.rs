@@ -6,7 +6,7 @@
 mod life;
 mod writes;
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -54,7 +54,38 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ProgramAsked,
         EventKind::ProgramEnded,
     ],
+    scope: Scope::SingleNodes,
+    effect: "the append-only file did not restore the data",
+    evidence: Evidence::Moment(&[EventKind::DataLoaded, EventKind::DataDamaged, EventKind::Started]),
+    section: "Restarts and membership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A master that restarts from its own disk can load its files. It gets back its writes in order up to some point, and
+never a part of a transaction.
+
+| The node loads | Writes that must be there |
+|---|---|
+| an AOF with `appendfsync always`, or any AOF after a clean shutdown | all |
+| an AOF with `everysec` | all but those of the last 2.2 s in which the process ran, plus one round trip |
+| an AOF with `no` | all, unless the host lost power |
+| a snapshot | all from before its start |
+
+With `rdb-del-sync-files`, a master without persistence deletes its snapshot after a full sync from the disk
+([CF-40](rules/18-configuration.md#CF-40)). It may then restart empty, until it saves a snapshot for another reason.
+A snapshot that it saves before the deletion, for example by `SAVE` during the transfer, does not count: it has the
+same file name, and is deleted instead. rcsim infers the deletion from the settings, so a snapshot that is missing for
+another reason passes too.
+
+rcsim looks for the writes that the last process acknowledged to simulated clients since it became a master. It skips
+cache fills, keys that may have expired, keys that several workloads share, and list elements that an unanswered pop may
+have taken.
+
+Each missing write needs its own cause. The exemptions cover faulty disks (`slow-disk`, `failed-fsync`, `lying-disk`),
+later changes to the key (`key-changed`, `operator-ttl`) and downgrades (`newer-snapshot`). An operator's command counts
+only for its own keys, and a TTL that it sets only after it has run out. MIGRATE and the commands on a server binary
+count for the whole slot.";
 
 /// The detail of a violation: an acknowledged write that the loaded data lacks.
 pub(crate) struct Missing {
@@ -162,12 +193,13 @@ impl Recovery {
         // A command that is still in flight may have been executed before the process ended.
         let in_flight = scene.world.unfinished_operations();
         let comparison = writes::compare(&life, is_log, self.writes.iter().chain(&in_flight), node, scene);
-        let mut rank = 0;
+        let (mut rank, (file, file_case)) = (0, file_name(is_log));
         for write in &comparison.missing {
             let writes::ByOthers { changed_by, expired_by, .. } = write.by_others;
             rank += u64::from(changed_by.or(expired_by).is_none());
-            let mut report = |problem, how: String| {
-                let text = format!("{name} has loaded its {} without {write}, {how}.", file_name(is_log));
+            let mut report = |problem, how: &str, case: &str| {
+                let text = format!("{name} has loaded its {file} without {write}, {how}.");
+                let case = format!("N has loaded its {file_case} without {write}, {case}.");
                 let missing = Missing {
                     problem,
                     invoked_ns: write.invoked_ns,
@@ -179,23 +211,27 @@ impl Recovery {
                     is_all_gone: comparison.newest.is_none(),
                     cut,
                 };
-                let mut violation =
-                    Violation::new(&DESCRIPTION, vec![place], text).of_slot(write.slot).with(missing);
+                let mut violation = Violation::new(&DESCRIPTION, vec![place], text)
+                    .in_case(case)
+                    .of_slot(write.slot)
+                    .with(missing);
                 if let Problem::Overdue(Deadline { by_ns, is_timed: true, .. }) = problem {
                     violation = violation.late(write.told_ns, by_ns);
                 }
                 findings.report(scene, violation.of_key(write.key.as_bytes()));
             };
             if write.is_torn {
-                report(Problem::PartOfTransaction, "but with another part of its transaction".to_owned());
+                let case = "but with another part of its transaction";
+                report(Problem::PartOfTransaction, "but with another part of its transaction", case);
             }
             if let Some(later) = comparison.newest.as_ref().filter(|it| write.told_ns < it.invoked_ns) {
-                report(Problem::Gap, format!("but with the later write {later}"));
+                let case = format!("but with the later write {later}");
+                report(Problem::Gap, &format!("but with the later write {later}"), &case);
             }
-            if let Some((deadline, why)) =
+            if let Some((deadline, why, case)) =
                 life.missed_deadline(write.invoked_ns, write.told_ns, is_log, scene)
             {
-                report(Problem::Overdue(deadline), why);
+                report(Problem::Overdue(deadline), &why, &case);
             }
         }
     }
@@ -222,9 +258,24 @@ impl Recovery {
             }
             _ => "it contains bytes that are not a command".to_owned(),
         };
-        let text = format!("{} cannot load its {}: {reason}.", scene.place_name(place), file_name(is_log));
+        let case = match (foreign, why) {
+            (Some((_, writer, reader)), _) => {
+                &format!("{reader} cannot read the snapshot format of {writer}")
+            }
+            (_, DamageCause::BadManifest) => "its manifest is invalid",
+            (_, DamageCause::MissingFile) => "a file is missing",
+            (_, DamageCause::EndsEarlyBeforeOthers) => {
+                "a file ends in the middle of a command, and another one follows"
+            }
+            (_, DamageCause::Snapshot) if is_log => "its base file is damaged",
+            (_, DamageCause::Snapshot) => "it is damaged",
+            _ => "it contains bytes that are not a command",
+        };
+        let (file, file_case) = file_name(is_log);
+        let text = format!("{} cannot load its {file}: {reason}.", scene.place_name(place));
+        let case = format!("N cannot load its {file_case}: {case}.");
         let detail = Unloadable { why, is_log, foreign_ns: foreign.map(|(at_ns, ..)| at_ns) };
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).with(detail));
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case).with(detail));
     }
 }
 
@@ -241,8 +292,9 @@ fn foreign_writer(place: Place, is_log: bool, scene: Scene<'_>) -> Option<(u64, 
     })
 }
 
-fn file_name(is_log: bool) -> &'static str {
-    if is_log { "append-only file" } else { "snapshot" }
+/// The file's name in a text, and in a case.
+fn file_name(is_log: bool) -> (&'static str, &'static str) {
+    if is_log { ("append-only file", "append-only file") } else { ("snapshot", "snapshot") }
 }
 
 #[cfg(test)]

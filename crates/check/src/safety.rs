@@ -20,6 +20,7 @@ pub(crate) mod manual_gate;
 pub(crate) mod no_crash;
 pub(crate) mod one_vote;
 pub(crate) mod replica_migration;
+pub(crate) mod reply_type;
 pub(crate) mod restartability;
 pub(crate) mod sane_successor;
 pub(crate) mod saved_changes;
@@ -27,3 +28,39 @@ pub(crate) mod service_gate;
 pub(crate) mod sound_stream;
 pub(crate) mod successor_epoch;
 pub(crate) mod wait_count;
+pub(crate) mod whole_transaction;
+
+use crate::invariant::settled::WhenSettled;
+use crate::invariant::{Described, Invariant, InvariantInfo, register};
+
+register! {
+    one_vote => one_vote::OneVote,
+    durable_vote => durable_vote::DurableVote,
+    elected_epoch => elected_epoch::ElectedEpoch,
+    majority => majority::Majority,
+    epochs => epochs::Epochs,
+    legal_vote => legal_vote::LegalVote,
+    coherence => coherence::Coherence,
+    downgrade => downgrade::Downgrade,
+    double_service => double_service::DoubleService,
+    sane_successor => sane_successor::SaneSuccessor,
+    key_placement => WhenSettled<key_placement::KeyPlacement>,
+    deletes => deletes::Deletes,
+    equal_data => equal_data::EqualData,
+    restartability => restartability::Restartability,
+    closure => closure::Closure,
+    cycles => cycles::Cycles,
+    founded_fail => founded_fail::FoundedFail,
+    manual_gate => manual_gate::ManualGate,
+    no_crash => no_crash::NoCrash,
+    service_gate => service_gate::ServiceGate,
+    replica_migration => replica_migration::ReplicaMigration,
+    election_order => election_order::ElectionOrder,
+    founded_pfail => founded_pfail::FoundedPfail,
+    saved_changes => saved_changes::SavedChanges,
+    successor_epoch => successor_epoch::SuccessorEpoch,
+    sound_stream => sound_stream::SoundStream,
+    wait_count => wait_count::WaitCount,
+    whole_transaction => whole_transaction::WholeTransaction,
+    reply_type => reply_type::ReplyType,
+}

@@ -27,6 +27,9 @@ pub(crate) trait Findings {
 /// A test of whether a violation still holds.
 pub(crate) type Condition = Arc<dyn Fn(Scene<'_>) -> bool + Send + Sync>;
 
+/// A part of a violation's text, and the matching part of its [case](Violation::in_case).
+pub(crate) type Clause = (String, &'static str);
+
 /// A violated invariant.
 #[derive(Clone)]
 pub(crate) struct Violation {
@@ -35,6 +38,8 @@ pub(crate) struct Violation {
     pub(crate) places: Vec<Place>,
     /// The expected and the actual state, for users.
     pub(crate) text: String,
+    pub(crate) case: String,
+    pub(crate) effect: &'static str,
     pub(crate) slot: Option<Slot>,
     pub(crate) key: Option<Vec<u8>>,
     pub(crate) epoch: Option<Epoch>,
@@ -43,8 +48,7 @@ pub(crate) struct Violation {
     pub(crate) persists: Option<Condition>,
     /// Whether the time limit also runs during faults, so that no fault excuses a state that persists.
     pub(crate) is_due_despite_faults: bool,
-    /// Whether another text at the same places is another finding.
-    pub(crate) is_unique_by_text: bool,
+    pub(crate) crash: Option<String>,
     detail: Option<Arc<dyn Any + Send + Sync>>,
 }
 
@@ -64,15 +68,23 @@ impl Violation {
             invariant,
             places,
             text,
+            case: "violated".to_owned(),
+            effect: invariant.effect,
             slot: None,
             key: None,
             epoch: None,
             miss: None,
             persists: None,
             is_due_despite_faults: false,
-            is_unique_by_text: false,
+            crash: None,
             detail: None,
         }
+    }
+
+    /// Names the way in which the invariant was violated, if there are several. Findings are grouped by it, and sweeps
+    /// store it, so **it never changes**, even if it reads like the text. A word such as `too-early` will do for a new one.
+    pub(crate) fn in_case(self, case: impl Into<String>) -> Violation {
+        Violation { case: case.into(), ..self }
     }
 
     pub(crate) fn of_slot(self, slot: Slot) -> Violation {
@@ -110,8 +122,14 @@ impl Violation {
         Violation { is_due_despite_faults: true, ..self }
     }
 
-    pub(crate) fn unique_by_text(self) -> Violation {
-        Violation { is_unique_by_text: true, ..self }
+    /// A server died with this signature. Another signature at the same places is another finding.
+    pub(crate) fn of_crash(self, signature: String) -> Violation {
+        Violation { crash: Some(signature), ..self }
+    }
+
+    /// Replaces the invariant's clause for the verdict.
+    pub(crate) fn with_effect(self, effect: &'static str) -> Violation {
+        Violation { effect, ..self }
     }
 
     /// Adds further facts, as a type that the checker declares.

@@ -164,5 +164,5 @@ fn finding<'a>(
 ) -> Option<&'a Finding> {
     let outcome = SeedResult::of(scenario, options, run, Coverage::default());
     let chosen = choose(&outcome, id)?;
-    run.findings.iter().find(|finding| Signature::of(finding, &run.names) == chosen.signature)
+    run.findings.iter().find(|finding| Signature::of(run, finding) == chosen.signature)
 }

@@ -304,13 +304,15 @@ mod tests {
 
     #[test]
     fn a_near_miss_gets_a_suggestion() {
+        let last = rcsim_runner::invariants().last().expect("there are invariants").id;
+        let range = format!("the first code of this kind is L1, and the last is {last}");
         for (code, expected) in [
             ("S-10", "did you mean S10?"),
             ("RC207", "did you mean RC0207?"),
             ("w-el-5", "did you mean W-EL-05?"),
             ("el5", "did you mean EL-05 or EL-5?"),
             ("promotd", "did you mean promoted?"),
-            ("L99", "the first code of this kind is L1, and the last is L13"),
+            ("L99", range.as_str()),
             ("8", "`rcsim lookup` lists the kinds of codes"),
             ("W", "`rcsim lookup` lists the kinds of codes"),
             ("", "`rcsim lookup` lists the kinds of codes"),

@@ -8,7 +8,6 @@
 //! | `builds` | makes one run on one of the two builds |
 //! | `replies` | the first reply in which the two runs of a pair differ |
 //! | `counters` | the fields of INFO that are compared |
-//! | `contracts` | replies that are wrong in any build |
 //! | `timeouts` | blocking commands that were never answered |
 //! | `setbacks` | what is compared by its number, such as full syncs |
 //! | `suspects` | which differences get a trial |
@@ -25,7 +24,6 @@
 
 mod builds;
 mod conclusion;
-mod contracts;
 mod counters;
 mod evidence;
 pub(crate) mod frequency;

@@ -120,7 +120,7 @@ impl SweepReport<'_> {
                 Some(name) => {
                     (format!("{signature} (the known weakness W-{name})"), Some(self.example(group)))
                 }
-                // Such a signature is the example with placeholders for its names and numbers.
+                // The example says more than the case.
                 None => (format!("{}: {}", signature.id, example_text(group)), None),
             };
             let found = format!("    found in {}", often(group.runs));

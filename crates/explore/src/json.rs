@@ -66,7 +66,7 @@ fn finding(signature: &Signature, group: &FindingGroup, command: &dyn Fn(u64) ->
     json!({
         "signature": signature.to_string(),
         "id": signature.id,
-        "cause": match &signature.cause { Cause::Weakness(name) => name, Cause::Text(text) => text },
+        "cause": match &signature.cause { Cause::Weakness(name) => name, Cause::Case(text) => text },
         "kind": group.kind.name(),
         "seeds": group.runs.count,
         "times": group.times,

@@ -87,7 +87,7 @@ impl SeedResult {
     pub fn of(scenario: &Scenario, options: &Options, run: &Summary, coverage: Coverage) -> SeedResult {
         let mut groups: BTreeMap<(Signature, Weight), GroupedFinding> = BTreeMap::new();
         for finding in &run.findings {
-            let signature = Signature::of(finding, &run.names);
+            let signature = Signature::of(run, finding);
             let weight = match excuse(scenario, options, finding) {
                 None => Weight::Counts,
                 Some(Excuse::KnownWeakness) => Weight::KnownWeakness,
@@ -289,7 +289,7 @@ impl GroupedFinding {
         object.insert("id".to_owned(), self.signature.id.clone().into());
         let (key, cause) = match &self.signature.cause {
             Cause::Weakness(name) => ("weakness", name),
-            Cause::Text(text) => ("cause", text),
+            Cause::Case(text) => ("cause", text),
         };
         object.insert(key.to_owned(), cause.clone().into());
         object.insert("weight".to_owned(), self.weight.name().into());
@@ -303,7 +303,7 @@ impl GroupedFinding {
     fn from_json(value: &Value) -> Option<GroupedFinding> {
         let cause = match (text(value, "weakness"), text(value, "cause")) {
             (Some(name), None) => Cause::Weakness(name.to_owned()),
-            (None, Some(cause)) => Cause::Text(cause.to_owned()),
+            (None, Some(cause)) => Cause::Case(cause.to_owned()),
             _ => return None,
         };
         let weight = text(value, "weight")?;

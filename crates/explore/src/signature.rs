@@ -1,22 +1,18 @@
 //! The signature of a finding, by which findings from different runs are grouped.
 //!
 //! Runs with different seeds differ in the affected nodes, the time and the number of findings, although the cause is
-//! the same. The signature contains only the invariant, and the known weakness or the text without names and numbers.
+//! the same. The signature contains only the invariant, and the known weakness or the case, never the text.
 //! It depends on the finding alone, so it is the same on all machines. Sweeps group findings by it, merging uses it,
 //! and shrinking preserves it.
-//!
-//! [`rcsim_report::statement`] removes the names and numbers.
 
 use std::fmt;
 
 use rcsim_observe::{Finding, Names, Summary};
 use rcsim_protocol::SharedSort;
-use rcsim_report::statement;
+use rcsim_report::{case_of, crash_in, masked};
 
 /// The id of findings about rcsim itself: a run that ended in a panic.
 pub const BUG: &str = "bug";
-/// The cause of a crash begins with this.
-pub(crate) const CRASHED: &str = "N crashed: ";
 
 /// Identifies findings with the same cause.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,16 +28,16 @@ pub struct Signature {
 pub enum Cause {
     /// The id of the known weakness of Redis 7.0.15 (`EL-05`).
     Weakness(String),
-    /// The finding's text without names and numbers.
-    Text(String),
+    /// The finding's [case](case_of).
+    Case(String),
 }
 
 impl Signature {
-    /// The signature of a finding, in a run with these names.
-    pub fn of(finding: &Finding, names: &Names) -> Signature {
+    /// The signature of one of a run's findings.
+    pub fn of(run: &Summary, finding: &Finding) -> Signature {
         let cause = match finding.known_as {
             Some(weakness) => Cause::Weakness(weakness.to_owned()),
-            None => Cause::Text(statement(&finding.text, names)),
+            None => Cause::Case(case_of(run, finding)),
         };
         Signature { id: finding.id.clone(), cause }
     }
@@ -49,14 +45,14 @@ impl Signature {
     /// The signature of a panic inside rcsim.
     pub fn of_bug(message: &str) -> Signature {
         let first_line = message.lines().next().unwrap_or_default();
-        Signature { id: BUG.to_owned(), cause: Cause::Text(statement(first_line, &Names::default())) }
+        Signature { id: BUG.to_owned(), cause: Cause::Case(masked(first_line, &Names::default())) }
     }
 
     /// The known weakness, if it is one.
     pub fn weakness(&self) -> Option<&str> {
         match &self.cause {
             Cause::Weakness(name) => Some(name),
-            Cause::Text(_) => None,
+            Cause::Case(_) => None,
         }
     }
 }
@@ -66,27 +62,25 @@ impl fmt::Display for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.cause {
             Cause::Weakness(name) => write!(f, "{} as {name}", self.id),
-            Cause::Text(text) => write!(f, "{}: {text}", self.id),
+            Cause::Case(text) => write!(f, "{}: {text}", self.id),
         }
     }
 }
 
-/// A written signature for a heading: `S14 (replication prefix)`. The text with its placeholders is left out, except
-/// for the place of a crash.
+/// A written signature for a heading: `S1 ("one vote" was violated)`. The case is left out, except for the place of
+/// a crash.
 pub fn signature_title(signature: &str) -> String {
-    let Some((id, text)) = signature.split_once(": ") else { return signature.to_owned() };
-    let invariant = rcsim_runner::invariants().iter().find(|invariant| invariant.id == id);
-    match (text.strip_prefix(CRASHED), invariant) {
-        (Some(place), _) => format!("{id} (a server crashed: {})", place.trim_end_matches('.')),
-        (None, Some(invariant)) => format!("{id} ({})", invariant.name),
+    let Some((id, case)) = signature.split_once(": ") else { return signature.to_owned() };
+    match (crash_in(case), rcsim_runner::describe(id)) {
+        (Some(place), _) => format!("{id} (a server crashed: {place})"),
+        (None, Some(invariant)) => format!("{id} (\"{}\" was violated)", invariant.name),
         (None, None) => id.to_owned(),
     }
 }
 
 /// The signatures of a run without duplicates, in order.
 pub fn signatures(run: &Summary) -> Vec<Signature> {
-    let mut all: Vec<Signature> =
-        run.findings.iter().map(|finding| Signature::of(finding, &run.names)).collect();
+    let mut all: Vec<Signature> = run.findings.iter().map(|finding| Signature::of(run, finding)).collect();
     all.shared_sort();
     all.dedup();
     all
@@ -95,32 +89,13 @@ pub fn signatures(run: &Summary) -> Vec<Signature> {
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
-    use rcsim_observe::FindingKind;
 
     use super::*;
 
     #[test]
-    fn a_known_weakness_is_the_whole_cause() {
-        let finding = |text: &str, known_as| Finding {
-            id: "L4".to_owned(),
-            kind: FindingKind::Liveness,
-            at_ns: 7,
-            places: Vec::new(),
-            text: text.to_owned(),
-            known_as,
-            led_by: Vec::new(),
-        };
-        let of = |text: &str, known_as| Signature::of(&finding(text, known_as), &Names::default());
-        assert_eq!(of("n1 failed", Some("EL-05")), of("n2 stayed away", Some("EL-05")));
-        assert_ne!(of("n1 failed", Some("EL-05")), of("n1 failed", None));
-        assert_eq!(of("n1 failed", Some("EL-05")).to_string(), "L4 as EL-05");
-        assert_eq!(of("n1 failed", None).to_string(), "L4: N failed");
-    }
-
-    #[test]
     fn a_title_has_no_placeholders() {
         for (signature, title) in [
-            ("S14: At offset # of N", "S14 (replication prefix)"),
+            ("S14: At offset # of N", "S14 (\"replication prefix\" was violated)"),
             ("S21: N crashed: SIGSEGV in clusterCron.", "S21 (a server crashed: SIGSEGV in clusterCron)"),
             ("expect-2: expected: N is up", "expect-2"),
             ("L4 as EL-05", "L4 as EL-05"),
@@ -139,8 +114,8 @@ mod tests {
     proptest! {
         #[test]
         fn what_has_no_accidents_left_stays_as_it_is(text in "[a-z0-9 ,.:N#-]{0,80}") {
-            let once = statement(&text, &Names::default());
-            prop_assert_eq!(statement(&once, &Names::default()), once);
+            let once = masked(&text, &Names::default());
+            prop_assert_eq!(masked(&once, &Names::default()), once);
         }
     }
 }

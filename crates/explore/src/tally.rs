@@ -7,7 +7,6 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::FindingKind;
 use rcsim_protocol::SharedSort;
-use rcsim_report::verdict::violation_in_words;
 
 use crate::coverage::{CoverageTotals, Runs};
 use crate::damage::{DamageTotals, in_seeds};
@@ -135,7 +134,7 @@ impl Tally {
         known.shared_sort_by_key(|(name, id, runs)| (std::cmp::Reverse(runs.count), *name, *id));
         let mut clauses = Vec::new();
         for (name, id, runs) in known.iter().take(WEAKNESSES_NAMED) {
-            let effect = violation_in_words(id).unwrap_or("an invariant was violated");
+            let effect = rcsim_runner::describe(id).map_or("an invariant was violated", |it| it.effect);
             clauses
                 .push(format!("{effect} ({id}) because of the known weakness W-{name} {}", in_seeds(*runs)));
         }

@@ -46,7 +46,7 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
             ),
             found(
                 "S1",
-                Cause::Text("N voted twice in epoch #.".to_owned()),
+                Cause::Case("N voted twice in epoch #.".to_owned()),
                 Weight::Counts,
                 FindingKind::Safety,
                 format!("n{seed} voted twice in epoch {seed}."),

@@ -27,7 +27,7 @@ impl FindingKind {
 /// A promise, when and where it was broken, and the last events before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Finding {
-    /// The invariant's id, `S1` … `L13`, or `expect-3` for the scenario's third expectation.
+    /// The invariant's id, such as `S9` or `L4`, or `expect-3` for the scenario's third expectation.
     pub id: String,
     /// What kind of promise it is.
     pub kind: FindingKind,

@@ -3,6 +3,7 @@
 use crate::binaries::Unjudged;
 use crate::circumstances::Circumstances;
 use crate::finding::Finding;
+use crate::finding_facts::JudgedFacts;
 use crate::impact::Impact;
 use crate::record::{Place, Record};
 
@@ -22,6 +23,8 @@ pub struct Judgement {
     pub(crate) impact: Option<Impact>,
     /// See `Circumstances::of`.
     pub(crate) circumstances: Circumstances,
+    /// See `JudgedFacts::of`.
+    pub(crate) facts: JudgedFacts,
 }
 
 impl Judgement {
@@ -32,6 +35,7 @@ impl Judgement {
         entries: Vec::new(),
         impact: None,
         circumstances: Circumstances::NONE,
+        facts: JudgedFacts::NONE,
     };
 
     /// Combines its parts.

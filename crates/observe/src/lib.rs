@@ -18,6 +18,7 @@
 //! | [`aspect`] | the parts of a snapshot that can be shown as a table |
 //! | [`data`] | digests of a node's data |
 //! | [`finding`] | a violation, with the last events before it |
+//! | [`finding_facts`] | a finding's case, slot, key, entry and crash signature |
 //! | [`summary`] | the results of a run |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
@@ -41,6 +42,7 @@ pub mod data;
 pub mod ending;
 pub mod event;
 pub mod finding;
+pub mod finding_facts;
 pub mod fsync;
 pub mod history;
 pub mod impact;
@@ -66,6 +68,7 @@ pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, St
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
 pub use finding::{Finding, FindingKind};
+pub use finding_facts::{FindingFacts, JudgedFacts};
 pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,

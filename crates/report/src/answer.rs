@@ -17,7 +17,7 @@ mod writes;
 
 use litemap::LiteMap;
 use rcsim_observe::impact::SLOW_REQUEST_NS;
-use rcsim_observe::{Impact, Place, Summary};
+use rcsim_observe::{Impact, JudgedFacts, Place, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, enumerated, with_commas};
 
@@ -280,10 +280,8 @@ fn stopped_nodes(run: &Summary) -> Vec<String> {
 /// The expectations that were not checked, as quoted sentences, by reason.
 fn unchecked_expectations(run: &Summary) -> LiteMap<&str, Vec<String>> {
     let mut groups: LiteMap<&str, Vec<String>> = LiteMap::new();
-    for expectation in run.expectations.iter().filter(|it| it.held.is_none()) {
-        if let Some(reason) = expectation.seen.strip_prefix("not checked: ") {
-            groups.entry(reason).or_default().push(format!("\"{}\"", expectation.text));
-        }
+    for expectation in &JudgedFacts::of(run).unchecked {
+        groups.entry(&expectation.reason).or_default().push(format!("\"{}\"", expectation.title));
     }
     groups
 }
@@ -294,7 +292,7 @@ fn not_judged(run: &Summary, has_details: bool) -> AnswerRow {
     let mut lines: Vec<String> = UnjudgedGroup::all_of(run).iter().map(line).collect();
     let mut open = run.expectations.iter().filter(|it| it.held.is_none()).count() as u64;
     for (reason, texts) in unchecked_expectations(run) {
-        open -= texts.len() as u64;
+        open = open.saturating_sub(texts.len() as u64);
         let noun = agreeing(texts.len(), "expectation", "expectations");
         let list = if has_details { enumerated(&texts, "and") } else { shortened_list(texts) };
         lines.push(format!("the {noun} {list}, because {reason}"));

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Attribution, Explanation, Finding, Record, Summary};
+use rcsim_observe::{Attribution, Explanation, Finding, JudgedFacts, Record, Summary};
 use rcsim_protocol::Gather;
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
@@ -12,7 +12,6 @@ use crate::narration::{named, narrate};
 use crate::ndjson::record_to_json;
 use crate::sentence::Interest;
 use crate::time::{millis_json, second_digits, stamp};
-use crate::verdict::violation_in_words;
 
 /// The line under a finding that a known weakness explains: `cause: at T+20.000s, n1 crashes`.
 pub(crate) fn cause_line(run: &Summary, finding: &Finding) -> Option<String> {
@@ -33,7 +32,7 @@ pub(crate) fn exemption_lines(run: &Summary) -> Vec<String> {
         "exempt: {cases} in which Redis gives no guarantee ({names}); `rcsim lookup NAME` explains each"
     )];
     for (name, it) in exemptions() {
-        let effect = violation_in_words(it.invariant).unwrap_or("an invariant was violated");
+        let effect = JudgedFacts::of(run).effect(it.invariant);
         let times = if it.count > 1 { format!(" {} times, first", it.count) } else { String::new() };
         let on = if it.places.is_empty() {
             String::new()

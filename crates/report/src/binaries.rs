@@ -1,7 +1,7 @@
 //! The server binaries of a run in reports: their releases and hashes, and their crashes.
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{BinaryReport, Crash, Finding, Names, Unjudged, UsedBinary};
+use rcsim_observe::{BinaryReport, Crash, Finding, FindingFacts, Names, Summary, Unjudged, UsedBinary};
 use serde_json::{Value, json};
 
 use crate::narration::named;
@@ -30,11 +30,17 @@ pub fn lines(report: &BinaryReport, names: &Names) -> Vec<String> {
 }
 
 /// The server's own report on the crash behind a finding; empty for other findings.
-pub(crate) fn crash_lines(report: &BinaryReport, finding: &Finding, has_details: bool) -> Vec<String> {
+pub(crate) fn crash_lines(
+    run: &Summary,
+    report: &BinaryReport,
+    finding: &Finding,
+    has_details: bool,
+) -> Vec<String> {
+    let signature = FindingFacts::of(run, finding).and_then(|facts| facts.crash.as_ref());
     let is_meant = |crash: &&Crash| {
         crash.at_ns == finding.at_ns
             && finding.places == [crash.place]
-            && finding.text.contains(&crash.report.signature)
+            && signature == Some(&crash.report.signature)
     };
     let Some(Crash { report, .. }) = report.crashes.iter().find(is_meant) else { return Vec::new() };
     let mut lines: Vec<String> = report.lines.iter().map(|line| format!("its log: {line}")).collect();
@@ -81,11 +87,11 @@ pub fn json(report: &BinaryReport, names: &Names) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::{CrashReport, Place, Summary};
+    use rcsim_observe::{CrashReport, Place};
     use rcsim_protocol::Version;
 
     use super::*;
-    use crate::{Plain, RunInfo, example, human, statement, to_json};
+    use crate::{Plain, RunInfo, case_of, example, human, to_json};
 
     /// A run in which n2 crashes with a control character in its report, and S14 cannot be judged.
     fn crashed_run() -> (Summary, BinaryReport) {
@@ -97,14 +103,17 @@ mod tests {
         run.findings.truncate(1);
         let finding = &mut run.findings[0];
         (finding.id, finding.places) = ("S21".to_owned(), vec![Place(1)]);
-        finding.text = format!("n2 crashed: {}.", crash.signature);
+        let facts = FindingFacts {
+            crash: Some(crash.signature.clone()),
+            ..FindingFacts::new(finding, String::new())
+        };
         let mut binary = UsedBinary::new("./server", "Valkey", "9.9.9", &"ab".repeat(32), Version::default());
         binary.places = vec![Place(0), Place(1)];
         let mut report = BinaryReport::default();
         report.binaries.push(binary);
         report.crashes.push(Crash::new(finding.at_ns, Place(1), crash));
         report.unjudged_invariants.push(Unjudged::new("S14", "name", "hidden"));
-        (run, report)
+        (example::with_facts(run, vec![facts]), report)
     }
 
     #[test]
@@ -133,9 +142,7 @@ mod tests {
 
     #[test]
     fn crashes_are_similar_only_at_the_same_source_line() {
-        let names = example::summary().names;
-        let of = |node, line| statement(&format!("{node} crashed: assertion 'x' at db.c:{line}."), &names);
-        assert_eq!(of("n1", 42), of("n2", 42));
-        assert_ne!(of("n1", 42), of("n1", 43));
+        let (run, _) = crashed_run();
+        assert_eq!(case_of(&run, &run.findings[0]), "N crashed: assertion 'a == 1' at db.c:42.");
     }
 }

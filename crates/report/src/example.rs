@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_observe::finding_facts::Evidence;
 use rcsim_observe::impact::{
     DownCause, Downtime, FaultImpact, FaultOutcome, Impact, Latency, RequestInterval, Requests, ShardDowntime,
 };
@@ -10,7 +11,7 @@ use rcsim_observe::summary::{
     Availability, ClientTotals, ExpectationResult, Failover, FaultLedger, Millis, Names, NodeSummary,
     ProgramEnd, ProgramRun, Said, Summary, Verdict,
 };
-use rcsim_observe::{Attribution, Explanation, Judgement, Unjudged};
+use rcsim_observe::{Attribution, EventKind, Explanation, FindingFacts, JudgedFacts, Judgement, Unjudged};
 use rcsim_observe::{
     ClientFailure, ClientFailureKind, Consistency, Content, Example, Measure, Object, Operation,
     OperationKind, OperationOutcome, Unchecked, Witness,
@@ -58,7 +59,20 @@ fn at(micros: u64, place: Option<u32>, event: Event) -> Record {
 
 fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
     let judgement = Judgement::new(unjudged, attributions).of_invariants(vec!["S1", "S3", "L1"]);
+    let invariants = vec![
+        ("S3", "two replicas were elected in one epoch", Evidence::Last(&[&[EventKind::Promoted]])),
+        ("L4", "no replica took over in time", Evidence::NoSuccessor),
+    ];
+    let judgement = JudgedFacts { invariants, ..JudgedFacts::default() }.attach_to(judgement);
     at(60_000_000, None, Event::Judged { judgement: judgement.into() })
+}
+
+/// The run with these facts of its findings.
+pub(crate) fn with_facts(mut run: Summary, findings: Vec<FindingFacts>) -> Summary {
+    let facts = JudgedFacts { findings, ..JudgedFacts::of(&run).clone() };
+    let judgement = facts.attach_to(run.judgement().clone()).into();
+    run.records.last_mut().expect("the run is judged").event = Event::Judged { judgement };
+    run
 }
 
 /// The run with these figures.

@@ -157,7 +157,7 @@ impl<'a> Explanation<'a> {
         }
         remarks.extend(shown.remarks);
         let at = stamp(finding.at_ns, second_digits(run.summary));
-        let title = format!("why {}, at {at}", finding_in_words(finding));
+        let title = format!("why {}, at {at}", finding_in_words(run.summary, finding));
         Explanation { run, title, remarks, happened: true, causality, refusals }
     }
 

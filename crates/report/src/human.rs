@@ -163,7 +163,7 @@ impl RunReport<'_> {
             count => format!(", {count} times"),
         };
         let at = stamp(finding.at_ns, digits);
-        let head = format!("✗ {} at {at}{times}", finding_in_words(finding));
+        let head = format!("✗ {} at {at}{times}", finding_in_words(self.summary, finding));
         let nodes: Vec<String> =
             similar_findings.places().into_iter().map(|place| names.place(place)).collect();
         let nodes = if nodes.is_empty() {
@@ -173,7 +173,7 @@ impl RunReport<'_> {
         };
         let mut lines = vec![format!("{}{nodes}", self.paint.paint(Style::Bad, &head))];
         lines.push(format!("    {}", finding.text));
-        let crash = binaries::crash_lines(&self.about.binaries, finding, self.has_details());
+        let crash = binaries::crash_lines(self.summary, &self.about.binaries, finding, self.has_details());
         lines.extend(crash.into_iter().map(|line| format!("    {line}")));
         if self.has_details() {
             let other = |other: &&Finding| format!("    {} {}", stamp(other.at_ns, digits), other.text);

@@ -110,7 +110,7 @@ pub use node_states::{NodeStates, RecordedRun};
 pub use paint::{Paint, Plain, Style};
 pub use results::results;
 pub use sentence::{Interest, Sentence, Symbol, sentence};
-pub use similar_findings::statement;
+pub use similar_findings::{case_of, crash_in, masked};
 pub use stop::LessonSection;
 pub use time::rounded;
 pub use unjudged::UnjudgedGroup;

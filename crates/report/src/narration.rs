@@ -204,7 +204,7 @@ pub(crate) fn short_story(summary: &Summary) -> Vec<StoryLine> {
 }
 
 fn with_results(mut lines: Vec<StoryLine>, summary: &Summary) -> Vec<StoryLine> {
-    lines.extend(summary.findings.iter().map(|finding| finding_line(finding, &summary.names)));
+    lines.extend(summary.findings.iter().map(|finding| finding_line(summary, finding)));
     lines.shared_sort_by_key(|line| line.at_ns);
     lines.extend(last_line(summary));
     lines
@@ -224,12 +224,12 @@ fn last_line(summary: &Summary) -> Option<StoryLine> {
     Some(StoryLine { at_ns: end_ns, last_ns: end_ns, who: vec![WORLD.to_owned()], sentence, again: 0 })
 }
 
-pub(crate) fn finding_line(finding: &Finding, names: &Names) -> StoryLine {
+pub(crate) fn finding_line(run: &Summary, finding: &Finding) -> StoryLine {
     let who = match finding.places.is_empty() {
         true => vec![WORLD.to_owned()],
-        false => finding.places.iter().map(|place| names.place(*place)).collect(),
+        false => finding.places.iter().map(|place| run.names.place(*place)).collect(),
     };
-    let rest = finding_in_words(finding);
+    let rest = finding_in_words(run, finding);
     let (symbol, interest, why) = (Symbol::Violation, Interest::Story, finding.text.clone());
     let sentence = Sentence { symbol, interest, subjects: Vec::new(), verb: "", rest, why };
     StoryLine { at_ns: finding.at_ns, last_ns: finding.at_ns, who, sentence, again: 0 }

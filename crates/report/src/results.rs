@@ -44,7 +44,7 @@ fn finding_json(similar: &SimilarFindings<'_>, run: &Summary, binaries: &BinaryR
         "cause": cause_line(run, finding),
         "number": run.findings.iter().position(|other| std::ptr::eq(other, finding)),
     });
-    let crash = binaries::crash_lines(binaries, finding, true);
+    let crash = binaries::crash_lines(run, binaries, finding, true);
     if !crash.is_empty() {
         object["crash"] = json!(crash);
     }

@@ -1,19 +1,19 @@
 //! Groups similar findings, so that a report shows each group once with its nodes and its size.
 //!
-//! Findings are similar if they concern the same invariant and the same known weakness (or none), and their texts
-//! only differ in nodes, slots or times. To compare them, each text is reduced to a *statement*: names of nodes and
-//! clients and node ids become `N`, and a sequence of names becomes a single `N`; words with a digit (times, epochs,
-//! slots, keys, counts) become `#`; quoted text becomes `"…"`. Rule ids such as `EL-5` stay.
+//! Findings are similar if they have the same invariant, the same known weakness (or none), and the same case. A case may
+//! include data of the run, such as a key, which is masked: names of nodes and clients and node ids become `N`, and a
+//! sequence of names becomes a single `N`; words with a digit become `#`; quoted text becomes `"…"`. Rule ids such as
+//! `EL-5` stay.
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{Finding, Names, Place, Summary};
+use rcsim_observe::{Finding, FindingFacts, Names, Place, Summary};
 use rcsim_protocol::SharedSort;
 
 const NAME: &str = "N";
 const NUMBER: &str = "#";
-/// The words between the node and the signature in a finding of S21.
-pub(crate) const CRASHED: &str = " crashed: ";
+/// The case of a crash is its signature between these. Stored sweeps have this spelling.
+const AROUND_CRASH: [&str; 2] = ["N crashed: ", "."];
 
 /// Similar findings, in order of time.
 pub(crate) struct SimilarFindings<'a> {
@@ -42,7 +42,7 @@ pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
     let mut groups: Vec<SimilarFindings<'_>> = Vec::new();
     let mut known: BTreeMap<_, usize> = BTreeMap::new();
     for finding in &run.findings {
-        let kind = (&finding.id, finding.known_as, statement(&finding.text, &run.names));
+        let kind = (&finding.id, finding.known_as, case_of(run, finding));
         match known.get(&kind) {
             Some(index) => groups[*index].others.push(finding),
             None => {
@@ -54,14 +54,24 @@ pub(crate) fn similar_findings(run: &Summary) -> Vec<SimilarFindings<'_>> {
     groups
 }
 
-/// The text of a finding without names, numbers and quotations.
-pub fn statement(text: &str, names: &Names) -> String {
-    // The signature of a crash has no details of the run, and its line number tells two assertions apart.
-    if let Some((node, signature)) = text.split_once(CRASHED)
-        && contains_a_name(node, names)
-    {
-        return format!("{NAME}{CRASHED}{signature}");
+/// The key by which a finding is grouped with others of its id, in one run and across runs.
+pub fn case_of(run: &Summary, finding: &Finding) -> String {
+    match FindingFacts::of(run, finding) {
+        // The signature of a crash has no details of the run, and its line number tells two assertions apart.
+        Some(FindingFacts { crash: Some(signature), .. }) => AROUND_CRASH.join(signature),
+        Some(facts) => masked(&facts.case, &run.names),
+        // A user's own finding has only its text.
+        None => masked(&finding.text, &run.names),
     }
+}
+
+/// The signature in the [case](case_of) of a crash; `None` for other cases.
+pub fn crash_in(case: &str) -> Option<&str> {
+    Some(case.strip_prefix(AROUND_CRASH[0])?.trim_end_matches(AROUND_CRASH[1]))
+}
+
+/// A text without names, numbers and quotations.
+pub fn masked(text: &str, names: &Names) -> String {
     let mut words: Vec<String> = Vec::new();
     for word in without_quotations(text).split_whitespace() {
         let word = without_accidents(word, names);
@@ -166,7 +176,7 @@ mod tests {
     }
 
     fn cause(text: &str) -> String {
-        statement(text, &names())
+        masked(text, &names())
     }
 
     #[test]
@@ -203,13 +213,15 @@ mod tests {
             known_as,
             ..run.findings[0].clone()
         };
-        let findings = vec![
+        let findings = [
             finding("Slot 7 belongs to n1.", &[3, 0], None),
             finding("Slot 7 belongs to nobody.", &[1], None),
             finding("Slot 9 belongs to n2.", &[1, 3], None),
             finding("Slot 9 belongs to n2.", &[1], Some("SL-04")),
         ];
-        run.findings = findings;
+        let facts = findings.iter().map(|it| FindingFacts::new(it, it.text.clone())).collect();
+        run.findings = findings.into_iter().map(|it| Finding { text: String::new(), ..it }).collect();
+        let run = crate::example::with_facts(run, facts);
         let groups = similar_findings(&run);
         let counts: Vec<usize> = groups.iter().map(SimilarFindings::count).collect();
         assert_eq!(counts, [2, 1, 1]);

@@ -42,7 +42,7 @@ impl LessonSection<'_> {
         let records: Vec<Record> =
             self.records.iter().filter(|record| !self.is_told_otherwise(record)).cloned().collect();
         let mut told = narrate(&records, &self.run.names, &self.run.faults, Interest::Story);
-        told.extend(self.findings().map(|finding| finding_line(finding, &self.run.names)));
+        told.extend(self.findings().map(|finding| finding_line(self.run, finding)));
         told.shared_sort_by_key(|line| line.at_ns);
         told.iter_mut().for_each(without_fault_id);
         let hidden = told.len().saturating_sub(LINES_SHOWN);

@@ -1,6 +1,6 @@
 //! The invariants that a run did not judge, in words and as JSON.
 
-use rcsim_observe::{InvariantOutcome, Summary, Unjudged, Verdict};
+use rcsim_observe::{InvariantOutcome, JudgedFacts, Summary, Unjudged, Verdict};
 use rcsim_protocol::phrases::{agreeing, enumerated};
 use serde_json::{Value, json};
 
@@ -30,7 +30,7 @@ impl UnjudgedGroup<'_> {
         groups
     }
 
-    /// The invariants by name: `"no crash" (S21) and recovery (L1-L3, L5)`.
+    /// The invariants by name: `the invariant "no crash" (S21) and recovery (L1-L3, L5)`.
     pub fn subject(&self) -> String {
         self.names(true)
     }
@@ -41,7 +41,7 @@ impl UnjudgedGroup<'_> {
             true => format!(" ({})", id_ranges(&mut invariants.iter().map(|it| it.id.as_str()))),
             false => String::new(),
         };
-        let named = |it: &&Unjudged| format!("\"{}\"{}", it.title, ids(&[it]));
+        let named = |it: &&Unjudged| format!("the invariant \"{}\"{}", it.title, ids(&[it]));
         let (liveness, safety) = self.by_kind();
         let mut parts: Vec<String> = match safety.len() {
             0..=NAMED => safety.iter().map(named).collect(),
@@ -98,7 +98,7 @@ fn follows(id: &str, earlier: &str) -> bool {
 /// What the user can do to have more judged; `None` if the length of the run is not the obstacle.
 pub(crate) fn next_step(run: &Summary) -> Option<&'static str> {
     // More time is of no use to a run that reached another limit.
-    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && it.reason.starts_with("the run ended");
+    let lacked_time = |it: &Unjudged| it.missing_ns.is_some() && !JudgedFacts::of(run).is_aborted;
     (run.verdict != Verdict::Unknown && run.judgement().unjudged.iter().any(lacked_time)).then_some(
         "next: to judge the rest, leave out `until`, add `\"end\": \"judged\"`, or give a later `--until`",
     )
@@ -118,13 +118,19 @@ mod tests {
     #[test]
     fn invariants_with_the_same_reason_share_a_clause() {
         for (ids, clauses) in [
-            ("S4:a S8:b", "\"name\" (S4) was not judged, because a; \"name\" (S8) was not judged, because b"),
+            (
+                "S4:a S8:b",
+                "the invariant \"name\" (S4) was not judged, because a; the invariant \"name\" (S8) was not judged, because b",
+            ),
             ("L1:a L2:a L3:a L5:a", "recovery (L1-L3, L5) was not judged, because a"),
             (
                 "L1:3000 L2:40200",
                 "recovery (L1, L2) was not judged, because the run ended 40200 ms too early",
             ),
-            ("S10:a L4:a", "\"name\" (S10) and \"name\" (L4) were not judged, because a"),
+            (
+                "S10:a L4:a",
+                "the invariant \"name\" (S10) and the invariant \"name\" (L4) were not judged, because a",
+            ),
             (
                 "S1:a S2:a S9:a L9:a L10:a",
                 "3 safety invariants (S1, S2, S9) and recovery (L9, L10) were not judged, because a",

@@ -18,7 +18,6 @@ use crate::paint::Style;
 use crate::sentence::zone_risk;
 use crate::unjudged::{UnjudgedGroup, id_ranges};
 pub use membership::Membership;
-pub use violations::violation_in_words;
 pub(crate) use violations::{finding_in_words, known_weaknesses};
 
 /// With more reasons why invariants were not judged, the sentence has only the ids, and the details have the reasons.

@@ -3,8 +3,10 @@
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
 use rcsim_check::{BlindSpots, Checks, Setup, SlotService, WriteLedger};
+use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Finding, Loss, Operation, Record, RecordedWrite, Unjudged, WorldView,
+    Attribution, Crash, Ending, Event, Finding, JudgedFacts, Loss, Operation, Record, RecordedWrite,
+    Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{PlannedEntry, Scenario};
@@ -22,8 +24,8 @@ pub(crate) struct Judge {
     /// The number of operations that `checks` has seen.
     operations_checked: usize,
     crashes: Vec<Crash>,
-    /// How the run ends, as a clause for the invariants that it leaves unjudged.
-    end_cause: &'static str,
+    /// Why the run ends before its time, as a clause for the invariants that it leaves unjudged.
+    abort: Option<&'static str>,
 }
 
 impl Judge {
@@ -38,7 +40,7 @@ impl Judge {
             findings: Vec::new(),
             operations_checked: 0,
             crashes: Vec::new(),
-            end_cause: "the run ended",
+            abort: None,
         };
         judge.checks.tick(view);
         judge.ledger.start(view);
@@ -112,6 +114,11 @@ impl Judge {
         self.ledger.losses()
     }
 
+    /// Judges the replies of server binaries, once, before [`Judge::finish`].
+    pub(crate) fn check_replies(&mut self, exchanges: &[Exchange], view: &dyn WorldView) {
+        self.checks.observe_exchanges(exchanges, view);
+    }
+
     /// Ends the run: does the final checks and returns all findings, in order of time.
     pub(crate) fn finish(&mut self, operations: &[Operation], view: &dyn WorldView) -> Vec<Finding> {
         self.check_new_operations(operations, view);
@@ -141,6 +148,16 @@ impl Judge {
         self.checks.attributions()
     }
 
+    /// The facts for the reports, without those of expectations.
+    pub(crate) fn facts(&self) -> JudgedFacts {
+        JudgedFacts {
+            findings: self.checks.finding_facts().to_vec(),
+            invariants: rcsim_check::invariants().iter().map(|it| (it.id, it.effect, it.evidence)).collect(),
+            unchecked: Vec::new(),
+            is_aborted: self.abort.is_some(),
+        }
+    }
+
     /// The crashes of server binaries so far.
     pub(crate) fn crashes(&self) -> &[Crash] {
         &self.crashes
@@ -153,12 +170,12 @@ impl Judge {
 
     /// After [`Judge::finish`]: all invariants that were not judged, with the reasons.
     pub(crate) fn unjudged(&self, view: &dyn WorldView) -> Vec<Unjudged> {
-        self.checks.not_judged(self.end_cause, view)
+        self.checks.not_judged(self.abort.unwrap_or("the run ended"), view)
     }
 
     /// Notes why the run ends before its time, as a clause for users.
     pub(crate) fn note_abort(&mut self, cause: &'static str) {
-        self.end_cause = cause;
+        self.abort = Some(cause);
     }
 
     /// Whether the time limits of the invariants are stopped.

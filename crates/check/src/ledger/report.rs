@@ -36,6 +36,7 @@ impl WriteLedger {
             let first_write = first.and_then(|first| Some((first.by?, first.invoked_ns)));
             let (key, now_ns) = (loss.key.as_bytes(), loss.noticed_ns);
             let violation = Violation::new(&DESCRIPTION, places, text).of_key(key).of_slot(key_slot(key));
+            let violation = violation.in_case(case(&loss));
             let unreplicated_imports = Arc::clone(&unreplicated_imports);
             let violation = violation.with(LostWrite { loss, fate, first_write, unreplicated_imports });
             findings.report(Scene { now_ns, ..scene }, violation);
@@ -57,4 +58,20 @@ fn describe(loss: &Loss, count: u64) -> String {
     format!(
         "{count} acknowledged writes are lost: {why} ({part}); the first is {command} {key} = {value}{waited}"
     )
+}
+
+fn case(loss: &Loss) -> String {
+    let cause = match loss.cause {
+        LossCause::ManualFailover => {
+            "the write is missing after a manual failover, which must never lose data"
+        }
+        LossCause::CleanMigration => {
+            "the write is missing after an undisturbed slot migration, which must never lose data"
+        }
+        LossCause::Unknown => "no fault, setting or command in this run explains the loss",
+        allowed => allowed.word(),
+    };
+    let waited = if loss.replicas > Some(0) { ", for which WAIT returned #" } else { "" };
+    let Loss { command, key, value, .. } = loss;
+    format!("# acknowledged writes are lost: {cause} (#); the first is {command} {key} = {value}{waited}")
 }

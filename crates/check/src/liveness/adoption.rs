@@ -17,7 +17,7 @@ use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::{is_master_with_slots, master_of};
 use crate::invariant::once::{settling, state_ok_bound};
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L8",
@@ -34,7 +34,22 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Reason(EventKind::Reconfigured),
     ],
     events: &[EventKind::Promoted, EventKind::Reconfigured, EventKind::Started, EventKind::ReplicationUp],
+    scope: Scope::AllMembers,
+    effect: "no spare replica moved to a master without replicas in time",
+    evidence: Evidence::Last(&[
+        &[EventKind::Promoted, EventKind::Reconfigured],
+        &[EventKind::MigrationDeclined],
+    ]),
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A master with slots whose replicas have all failed gets one from another master, if some master has more than
+`cluster-migration-barrier`. The limit is **that of L2, plus 5 s, two cron periods and one heartbeat round**. A replica
+has to migrate if its own view selects it ([RM-5](rules/12-replica-migration.md#RM-5)), but never migrates if its master
+has failed or has no address. No replica migrates twice in a row, unless another replica of its new master has come back
+or joined it (`spare-again`).";
 
 /// The cron skips masters with these flags when it counts replicas (CR-6). The migration skips none (RM-5).
 const SKIPPED: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0 | NodeFlags::HANDSHAKE.0);
@@ -74,8 +89,12 @@ impl SettledState for Adoption {
                 } else if let Some(first) = self.moved.insert(me, (record.at_ns, master)) {
                     let text =
                         format!("{} migrates to a master without replicas again.", scene.place_name(place));
+                    let case = "N migrates to a master without replicas again.";
                     let detail = Misadoption::Repeated { moves: [first, (record.at_ns, master)] };
-                    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).with(detail));
+                    findings.report(
+                        scene,
+                        Violation::new(&DESCRIPTION, vec![place], text).in_case(case).with(detail),
+                    );
                 }
             }
             // This replica may have followed the master since before its demotion, and so was never reconfigured.
@@ -118,20 +137,29 @@ impl Adoption {
         let name = scene.place_name(place);
         // A running candidate decides by its own view, but the replica of a failed master never migrates (CR-6).
         let master = node.peer(candidate).and_then(|seen| node.peer(seen.master?));
-        let what = if candidate == node.me() {
-            format!("{name}, which should migrate to it, does not")
+        let (what, case) = if candidate == node.me() {
+            (
+                format!("{name}, which should migrate to it, does not"),
+                "N, which should migrate to it, does not",
+            )
         } else if scene.find_running(candidate).is_none()
             || master.is_some_and(|it| it.flags.any(NodeFlags::FAIL))
         {
             let candidate = scene.name(candidate);
-            format!("{name} expects {candidate} to migrate to it, but that replica or its master is down")
+            (
+                format!(
+                    "{name} expects {candidate} to migrate to it, but that replica or its master is down"
+                ),
+                "N expects N to migrate to it, but that replica or its master is down",
+            )
         } else {
             return None;
         };
         let text = format!("{} has slots and no replica, and {what}.", scene.place_name(home));
+        let case = format!("N has slots and no replica, and {case}.");
         let persists =
             move |scene: Scene<'_>| scene.all_running().all(|(_, it)| master_of(it) != Some(orphan));
-        let violation = Violation::new(&DESCRIPTION, vec![place, home], text);
+        let violation = Violation::new(&DESCRIPTION, vec![place, home], text).in_case(case);
         Some(violation.with(Misadoption::Missing { candidate }).overdue(settling(scene.facts), persists))
     }
 

@@ -10,7 +10,7 @@ use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::time_limits::{LONGEST_WAIT_NS, SECOND_NS};
 use crate::invariant::once::{Once, convergence_bound, settling};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L13",
@@ -24,7 +24,25 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::Replication), Observable::Fact(Fact::NodeTable)],
     events: &[EventKind::SyncAborted],
+    scope: Scope::AllMembers,
+    effect: "a replica did not catch up with its master in time",
+    evidence: Evidence::Last(&[
+        &[EventKind::ReplicationDown, EventKind::SyncAborted, EventKind::Reconfigured, EventKind::Started],
+        &[EventKind::AddressChanged],
+    ]),
+    section: "Agreement among the nodes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A replica that knows the address of its running master and can reach it connects, and reaches the master's offset,
+within **`repl-timeout`, plus twice `repl-diskless-sync-delay`, plus 5 s and eight round trips** (75 s by default). The
+run waits beyond the limit of L1 only for a replica that is behind, and at most ten minutes. A sync that is still in
+progress by then is not judged, unless it has already failed twice. If the replica has to wait for a background save or
+an AOF rewrite, it gets `repl-diskless-sync-delay` plus 5 s after that.
+
+Real replicas retry forever in four cases, which are exempt: `replication-denied`, `unreadable-snapshot`,
+`replica-output-limit` and `failed-save`.";
 
 /// The round trips from a connection attempt to the first command of the stream (RP-9), with two to spare.
 const HANDSHAKE_TRIPS: u64 = 8;
@@ -127,13 +145,19 @@ impl Lag {
             let reason = format!("{replica} was still catching up with {master} after {waited_ms} ms");
             return findings.not_judged(&DESCRIPTION, reason);
         }
-        let state = match (node.replication_up(), node.master_refusal()) {
-            (true, _) => format!("it is at offset {offset}, and {master} was at {}", self.target),
-            (false, Some(error)) => format!("{master} still refuses it with `{error}`"),
-            (false, None) => "its replication link is down".to_owned(),
+        let (state, case) = match (node.replication_up(), node.master_refusal()) {
+            (true, _) => (
+                format!("it is at offset {offset}, and {master} was at {}", self.target),
+                "it is at offset #, and N was at #",
+            ),
+            (false, Some(error)) => {
+                (format!("{master} still refuses it with `{error}`"), "N still refuses it with \"…\"")
+            }
+            (false, None) => ("its replication link is down".to_owned(), "its replication link is down"),
         };
         let text = format!("{replica} can reach its master {master}, but after {waited_ms} ms {state}.");
-        let violation = Violation::new(&DESCRIPTION, vec![self.replica, self.master], text);
+        let case = format!("N can reach its master N, but after # ms {case}.");
+        let violation = Violation::new(&DESCRIPTION, vec![self.replica, self.master], text).in_case(case);
         findings.report(scene, violation.with(self).overdue(since_ns, move |scene| self.persists(scene)));
     }
 }

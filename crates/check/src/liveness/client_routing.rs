@@ -13,7 +13,7 @@ use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::disputed_slots;
 use crate::invariant::once::state_ok_bound;
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
 /// Redirections that a client follows.
 const REDIRECTIONS: usize = 5;
@@ -28,7 +28,17 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "redirections did not lead clients to the owner of a slot",
+    evidence: Evidence::OF_SLOTS,
+    section: "Agreement among the nodes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+After **the limits of L1 and L2**, a client with a stale slot map needs at most 5 redirections and one map refresh for a
+request. rcsim follows the redirections from every node, for every slot that has a running owner. A client that is tied
+to a node on the minority side of a partition is not covered.";
 
 #[derive(Clone, Default)]
 pub(crate) struct ClientRouting;
@@ -54,10 +64,14 @@ fn walk(group: &ClusterGroup<'_>, scene: Scene<'_>, findings: &mut dyn Findings)
                 scene.place_name(*place),
                 names.join(", ")
             );
+            let case = "A client that asks N for slot # is redirected again and again: N, N.";
             let mut places = scene.places_of(way);
             places.push(*place);
             let dispute = Dispute::new(&history, places.clone());
-            findings.report(scene, Violation::new(&DESCRIPTION, places, text).of_slot(slot).with(dispute));
+            findings.report(
+                scene,
+                Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(slot).with(dispute),
+            );
         }
     }
 }

@@ -12,7 +12,7 @@ use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::slot_history::{Dispute, SlotHistory, histories};
 use crate::facts::slot_maps::disputed_slots;
 use crate::invariant::once::settling;
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L1",
@@ -24,7 +24,18 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "the nodes did not agree on the slot owners in time",
+    evidence: Evidence::OF_SLOTS,
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+All nodes agree on the slot owners within **one heartbeat round, plus one for each new owner**. The new owners are the
+masters that own slots which an out-of-date node still claims. Each takes a round because a heartbeat is answered with
+only one UPDATE ([PK-16.2](rules/06-packets.md#PK-16)). Every slot on which the views differ needs its own explanation.
+A node need not learn of an owner that fell silent before its claim was heard (`silent-owner`).";
 
 #[derive(Clone, Default)]
 pub(crate) struct Convergence;
@@ -61,6 +72,7 @@ fn compare(
     let Some(&(reference, expected)) = views.iter().min_by_key(rank) else { return };
     let name = |owner: Option<NodeIx>| owner.map_or("no node".to_owned(), |owner| scene.name(owner));
     for &(place, owner) in views.iter().filter(|(_, owner)| *owner != expected) {
+        let [one, other] = [expected, owner].map(|it| it.map_or("no node", |_| "N"));
         let text = format!(
             "Slot {slot} belongs to {} in the view of {} and to {} in the view of {}.",
             name(expected),
@@ -68,13 +80,14 @@ fn compare(
             name(owner),
             scene.place_name(place)
         );
+        let case = format!("Slot # belongs to {one} in the view of N and to {other} in the view of N.");
         let mut places = scene.places_of([expected, owner].into_iter().flatten());
         places.extend(views.iter().filter(|it| it.0 == reference || it.1 == owner).map(|it| it.0));
         let still_differs = move |scene: Scene<'_>| {
             let both = scene.running(place).zip(scene.running(reference));
             both.is_some_and(|(one, other)| one.owner(slot) != other.owner(slot))
         };
-        let violation = Violation::new(&DESCRIPTION, places, text).of_slot(slot);
+        let violation = Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(slot);
         let dispute = Dispute::new(history, [place, reference]);
         findings.report(scene, violation.overdue(settling(scene.facts), still_differs).with(dispute));
     }

@@ -18,7 +18,7 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::failure_flags::{SILENT, has_flag};
 use crate::facts::quorum::reaches_majority;
 use crate::facts::{Facts, SilentProcess};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L3",
@@ -32,7 +32,26 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::Fail)],
     events: &[EventKind::LinkDown, EventKind::NodeAdded, EventKind::Pfail, EventKind::ManualFailoverPaused],
+    scope: Scope::AllMembers,
+    effect: "a dead node was not detected in time",
+    evidence: Evidence::Last(&[
+        &[EventKind::Crashed, EventKind::PoweredOff, EventKind::Exited, EventKind::Paused],
+        &[EventKind::Pfail, EventKind::FailQuorumMissing],
+    ]),
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+When a node dies silently, every connected node flags it as PFAIL within **1.5 node timeouts plus three cron periods
+plus one round trip**. Once a majority of the masters with slots has done so, FAIL follows within **two node timeouts or
+one heartbeat round, whichever is shorter**.
+
+The FAIL message is sent only once, and gossip has no time limit ([GS-2](rules/05-gossip.md#GS-2),
+[GS-5](rules/05-gossip.md#GS-5)). So a node is exempt if an event, such as a broken link or its restart, kept that
+message from it (`missed-fail-message`). During a manual failover, a master does not check whether the replica that is
+taking over still responds. If that replica dies, the master's limit starts when it gives up the failover
+([CR-6.4](rules/04-handshake-and-cron.md#CR-6)).";
 
 /// The flag that a dead node must get next; also the detail of a violation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,24 +146,25 @@ impl Detection {
     ) -> Option<(ExpectedFlag, u64)> {
         let running = scene.all_running().map(|(place, _)| place);
         let mut blind: Vec<Place> = running.filter(|place| flag.is_missing(*place, dead, scene)).collect();
-        let (what, then) = if flag == ExpectedFlag::Suspicion {
+        let ((what, case), then) = if flag == ExpectedFlag::Suspicion {
             let heard = blind.iter().filter_map(|place| self.heard.get(&(*place, dead)).copied());
             if let Some(heard_ns) =
                 heard.filter(|at_ns| at_ns + flag.limit_ns(scene.facts) > scene.now_ns).min()
             {
                 return Some((flag, heard_ns));
             }
-            ("suspect it", Some((ExpectedFlag::Failure, scene.now_ns)))
+            (("suspect it", "suspect it"), Some((ExpectedFlag::Failure, scene.now_ns)))
         } else {
             let owners = scene.facts.claims.true_owners();
             let suspecting = owners.iter().filter(|owner| has_flag(**owner, dead, SILENT, scene)).count();
             blind.retain(|place| suspecting > owners.len() / 2 && reaches_majority(*place, dead, scene));
-            ("mark it FAIL", None)
+            (("mark it FAIL", "mark it FAIL"), None)
         };
         for place in blind {
             let (name, dead_name) = (scene.place_name(place), scene.place_name(home));
             let text = format!("{dead_name} stopped responding, and {name} did not {what} in time.");
-            let violation = Violation::new(&DESCRIPTION, vec![place, home], text).with(flag);
+            let case = format!("N stopped responding, and N did not {case} in time.");
+            let violation = Violation::new(&DESCRIPTION, vec![place, home], text).in_case(case).with(flag);
             findings
                 .report(scene, violation.overdue(since_ns, move |scene| flag.is_missing(place, dead, scene)));
         }

@@ -1,14 +1,14 @@
 //! L9: masters that know each other get distinct config epochs.
 
 use litemap::LiteMap;
-use rcsim_observe::{Fact, FindingKind, Observable, Place};
+use rcsim_observe::{EventKind, Fact, FindingKind, Observable, Place};
 use rcsim_protocol::Epoch;
 
 use crate::facts::Facts;
 use crate::facts::group::{ClusterGroup, groups};
 use crate::facts::own_role::is_master;
 use crate::invariant::once::{Once, settling};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L9",
@@ -20,7 +20,20 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "masters kept the same config epoch",
+    evidence: Evidence::Last(&[&[
+        EventKind::EpochCollision,
+        EventKind::ConfigEpochChanged,
+        EventKind::Promoted,
+    ]]),
+    section: "Agreement among the nodes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+Running masters that know each other have different `configEpoch` values within **one heartbeat round for each master
+whose epoch collides with another**.";
 
 #[derive(Clone, Default)]
 pub(crate) struct DistinctEpochs {
@@ -48,7 +61,8 @@ impl Invariant for DistinctEpochs {
         for (epoch, places) in shared {
             let names: Vec<String> = places.iter().map(|place| scene.place_name(*place)).collect();
             let text = format!("{} still share configEpoch {epoch}.", names.join(", "));
-            findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_epoch(epoch));
+            let case = "N still share configEpoch #.";
+            findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_case(case).in_epoch(epoch));
         }
     }
 

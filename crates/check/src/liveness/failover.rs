@@ -13,7 +13,7 @@ use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::quorum::reaches_enough_voters;
 use crate::invariant::once::Once;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 mod link_ages;
 
@@ -51,7 +51,30 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ClockJumped,
         EventKind::NodeAdded,
     ],
+    scope: Scope::AllMembers,
+    effect: "no replica took over in time",
+    evidence: Evidence::NoSuccessor,
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+If a master is flagged FAIL, it has an eligible replica, and a majority of the masters with slots is up, all its slots
+get a new owner. The limit is **that of L3, plus the election delay, plus the election rounds**. The delay is 1 s, plus
+1 s times the replica's rank. rcsim allows one round for each failed shard and one extra, each of four node timeouts but
+at least 4 s.
+
+A replica must not consider its data too old if `cluster-replica-validity-factor` is 0. Nor may it if its replication
+link came up or went down within the [allowed age](rules/10-election.md#EL-5) plus one node timeout
+([EL-3](rules/10-election.md#EL-3)), unless it has since restarted or got another master. A link that is up at time 0
+counts as having come up when it last delivered data, which for a binary is during
+[the warm-up](simulated-machine.md#time-0). A missing failover counts as a known weakness only if every replica has an
+obstacle, such as old data ([W-EL-11](known-weaknesses.md#W-EL-11)) or a missed epoch of its master
+([W-EL-05](known-weaknesses.md#W-EL-05)).
+
+No failover is required if the cluster has only two masters with slots ([FD-17](rules/07-failure-detection.md#FD-17)),
+or if after CLUSTER FORGET too few masters know the replica or can mark its master FAIL. A replica that joins the
+cluster after its master has failed never learns the slots, and is exempt (`late-replica`).";
 
 /// Data ages are measured in whole seconds; the error in ms (EL-3).
 const ROUNDING_MS: i64 = 2000;
@@ -178,19 +201,24 @@ impl FailoverInTime {
     fn judge_refusal(&self, place: Place, limit_ms: i64, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(settings) = scene.world.node(place).map(NodeView::settings) else { return };
         let has_no_limit = settings.cluster_replica_validity_factor == 0;
-        let objection = match self.link_ages.greatest_age_ms(place, scene) {
-            _ if has_no_limit => "cluster-replica-validity-factor 0 allows any age".to_owned(),
+        let (objection, case) = match self.link_ages.greatest_age_ms(place, scene) {
+            _ if has_no_limit => (
+                "cluster-replica-validity-factor 0 allows any age".to_owned(),
+                "cluster-replica-validity-factor # allows any age",
+            ),
             // The time that detecting the failure takes does not count (EL-3).
-            Some(age_ms) if age_ms - settings.cluster_node_timeout + ROUNDING_MS < limit_ms => {
-                format!("its replication link was up {age_ms} ms ago, and one node timeout does not count")
-            }
+            Some(age_ms) if age_ms - settings.cluster_node_timeout + ROUNDING_MS < limit_ms => (
+                format!("its replication link was up {age_ms} ms ago, and one node timeout does not count"),
+                "its replication link was up # ms ago, and one node timeout does not count",
+            ),
             _ => return,
         };
         let text = format!(
             "{} starts no election because it takes its data for older than {limit_ms} ms, but {objection}.",
             scene.place_name(place)
         );
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+        let case = format!("N starts no election because it takes its data for older than # ms, but {case}.");
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
     }
 }
 
@@ -211,13 +239,20 @@ impl FailedMaster {
             Candidate::new(place, node, fed_ns, link_ages.refusal(place).cloned())
         };
         let candidates: Vec<_> = able.map(candidate).collect();
-        let why = match candidates.iter().find(|it| it.refusal.is_none() || it.premature_ns > 0) {
-            Some(able) => format!("{} could have replaced it", scene.place_name(able.place)),
+        let (why, case) = match candidates.iter().find(|it| it.refusal.is_none() || it.premature_ns > 0) {
+            Some(able) => (
+                format!("{} could have replaced it", scene.place_name(able.place)),
+                "N could have replaced it",
+            ),
             None if candidates.is_empty() => return,
-            None => "its replicas cannot start an election, because their data is too old".to_owned(),
+            None => (
+                "its replicas cannot start an election, because their data is too old".to_owned(),
+                "its replicas cannot start an election, because their data is too old",
+            ),
         };
         let name = scene.place_name(self.place);
         let text = format!("{name} failed and no replica has taken its slots in time; {why}.");
+        let case = format!("N failed and no replica has taken its slots in time; {case}.");
         let places: Vec<_> = candidates.iter().map(|it| it.place).chain([self.place]).collect();
         let (vacancy, epoch) =
             (Vacancy { master, place: self.place, failed_ns: self.since_ns, candidates }, self.epoch);
@@ -225,7 +260,7 @@ impl FailedMaster {
             let persists = move |scene: Scene<'_>| {
                 !untaken(master, epoch, &SlotSet::range(slot, slot), scene).is_empty()
             };
-            let violation = Violation::new(&DESCRIPTION, places.clone(), text.clone());
+            let violation = Violation::new(&DESCRIPTION, places.clone(), text.clone()).in_case(&case);
             violation.overdue(self.start_ns(scene.facts), persists).with(vacancy.clone())
         });
     }

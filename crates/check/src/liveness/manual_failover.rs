@@ -16,7 +16,7 @@ use rcsim_protocol::{NodeIx, Slot};
 use crate::facts::Facts;
 use crate::facts::own_role::master_of;
 use crate::facts::time_limits::TimeLimits;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L7",
@@ -52,7 +52,26 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::AofRewritten,
         EventKind::NodeRemoved,
     ],
+    scope: Scope::AllMembers,
+    effect: "a manual failover did not end in time",
+    evidence: Evidence::Last(&[&[
+        EventKind::ManualFailoverRequested,
+        EventKind::ManualFailoverPaused,
+        EventKind::ManualFailoverTimedOut,
+        EventKind::ElectionStarted,
+    ]]),
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A manual failover succeeds or is aborted, and the master unblocks its clients, within **the manual failover timeout plus
+two cron periods**. That timeout is 5 s, unless `cluster-manual-failover-timeout` changes it. The limit starts again
+when the same replica repeats its request, and after the process was paused, stalled or loading data. Another replica's
+request does not restart it ([W-MF-05](known-weaknesses.md#W-MF-05)).
+
+If another command has run meanwhile, it may have been a CLIENT PAUSE. rcsim then recognises the failover's own pause by
+its length of two timeouts, and does not judge a longer one.";
 
 /// A manual failover that has not ended on one of its two nodes. Times are in ns.
 #[derive(Clone, Copy)]
@@ -184,7 +203,8 @@ impl ManualFailoverEnds {
             }
         } else if is_paused || writable.due_ns == Some(looks_ns[1]) {
             let text = format!("{name} gave up a manual failover, but kept its clients' writes paused.");
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+            let case = "N gave up a manual failover, but kept its clients' writes paused.";
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
         }
     }
 }
@@ -197,11 +217,17 @@ impl Pending {
 
     fn violation(self, place: Place, scene: Scene<'_>) -> Violation {
         let (name, ms) = (scene.place_name(place), (scene.now_ns - self.since_ns) / 1_000_000);
-        let text = match self.replica {
-            Some(_) => {
-                format!("{name} paused its clients for a manual failover and has not ended it after {ms} ms.")
-            }
-            None => format!("{name} was told to take over and has neither won nor given up after {ms} ms."),
+        let (text, case) = match self.replica {
+            Some(_) => (
+                format!(
+                    "{name} paused its clients for a manual failover and has not ended it after {ms} ms."
+                ),
+                "N paused its clients for a manual failover and has not ended it after # ms.",
+            ),
+            None => (
+                format!("{name} was told to take over and has neither won nor given up after {ms} ms."),
+                "N was told to take over and has neither won nor given up after # ms.",
+            ),
         };
         let due_ns = scene.now_ns;
         let persists = move |scene: Scene<'_>| {
@@ -213,7 +239,10 @@ impl Pending {
                         || matches!(it.event, Event::ManualFailoverEnded | Event::ManualFailoverTimedOut)
                 })
         };
-        Violation::new(&DESCRIPTION, vec![place], text).overdue(self.since_ns, persists).despite_faults()
+        Violation::new(&DESCRIPTION, vec![place], text)
+            .in_case(case)
+            .overdue(self.since_ns, persists)
+            .despite_faults()
     }
 }
 

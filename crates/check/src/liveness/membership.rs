@@ -12,7 +12,7 @@ use crate::facts::Facts;
 use crate::facts::failure_flags::SILENT;
 use crate::facts::time_limits::CRON_NS;
 use crate::invariant::once::{Once, settling};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L10",
@@ -37,7 +37,27 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::PoweredOff,
         EventKind::Exited,
     ],
+    scope: Scope::AllMembers,
+    effect: "the nodes did not agree on the members of the cluster in time",
+    evidence: Evidence::Last(&[&[
+        EventKind::NodeAdded,
+        EventKind::NodeRemoved,
+        EventKind::HandshakeCompleted,
+    ]]),
+    section: "Agreement among the nodes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+Within **one heartbeat round**, node A knows node B if and only if B knows A. In the same time, nodes stop treating an
+ID as healthy if a process with a new ID answers at its address. Since Valkey 8.1, a node that is known only one way
+gets another MEET ([DV-9](rules/20-later-versions.md#DV-9)), so such a pair gets five more [handshake
+timeouts](rules/04-handshake-and-cron.md#HS-8) and another round (`meet-is-repeated`). If no node that B knows can
+introduce A, membership may stay one-sided after CLUSTER RESET (`reset`) or a change of address (`lost-address`).
+
+Unfinished handshakes disappear within **the node timeout (but at least 1 s) plus one cron period**
+([HS-8](rules/04-handshake-and-cron.md#HS-8)). rcsim allows another 0.5 s for short blocking calls, and restarts this
+limit after the process has stalled or loaded data.";
 
 /// The detail of a violation in which the second node does not know the first.
 pub(crate) struct OneSided;
@@ -105,10 +125,13 @@ impl Membership {
             }
             let name = scene.place_name(place);
             let text = format!("{name} has a handshake that has neither completed nor timed out.");
+            let case = "N has a handshake that has neither completed nor timed out.";
             let persists =
                 move |scene: Scene<'_>| scene.running(place).is_some_and(|it| it.peer(node).is_some());
-            findings
-                .report(scene, Violation::new(&DESCRIPTION, vec![place], text).overdue(*since_ns, persists));
+            findings.report(
+                scene,
+                Violation::new(&DESCRIPTION, vec![place], text).in_case(case).overdue(*since_ns, persists),
+            );
             false
         });
     }
@@ -126,20 +149,26 @@ fn handshake_due_ns(place: Place, since_ns: u64, facts: &Facts) -> Option<u64> {
 fn judge_entry(place: Place, listed: NodeIx, scene: Scene<'_>) -> Option<Violation> {
     let home = scene.world.place_of(listed).filter(|home| *home != place && scene.connected(place, *home))?;
     let (node, there) = (scene.running(place)?, scene.running(home)?);
-    let violation = |text| Violation::new(&DESCRIPTION, vec![place, home], text);
+    let violation =
+        |(text, case): Clause| Violation::new(&DESCRIPTION, vec![place, home], text).in_case(case);
     let names = || (scene.place_name(place), scene.place_name(home));
     if there.me() == listed {
         let (name, other) = (there.peer(node.me()).is_none() && node.peer(listed).is_some()).then(names)?;
         return Some(
-            violation(format!("{name} knows {other}, but that node does not know it.")).with(OneSided),
+            violation((
+                format!("{name} knows {other}, but that node does not know it."),
+                "N knows N, but that node does not know it.",
+            ))
+            .with(OneSided),
         );
     }
     let seen =
         node.peer(listed).filter(|it| !it.flags.any(SILENT | NodeFlags::NOADDR | NodeFlags::HANDSHAKE))?;
     let (name, other) = scene.world.has_address(home, seen.address).then(names)?;
     let id = scene.world.id(listed).short();
-    Some(violation(format!(
-        "{name} takes the node ID {id} for healthy, although {other} runs under another ID now."
+    Some(violation((
+        format!("{name} takes the node ID {id} for healthy, although {other} runs under another ID now."),
+        "N takes the node ID N for healthy, although N runs under another ID now.",
     )))
 }
 

@@ -12,7 +12,7 @@ use rcsim_protocol::{NodeIx, Slot, SlotSet};
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::{Dispute, SlotHistory, histories, replacements};
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L11",
@@ -28,7 +28,24 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::SlotClosed),
     ],
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "slots stayed without a working owner",
+    evidence: Evidence::OF_SLOTS,
+    section: "Agreement among the nodes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+Unless an administrator's operation is unfinished, no slot stays in one of these states beyond **the limit of L1**:
+
+* No master owns it.
+* Only a dead master claims it, although a running node has replaced that master.
+* It is *half open*: one node of a migration has lost its mark while the other still has one, or a node marked the slot
+  only because it found keys of it at startup.
+
+A migration that was simply left unfinished is no violation, because the operator may come back to it. Its slot is open
+on both nodes, or only on the one that got SETSLOT first. The exemptions are `deleted-slot`, `unannounced-promotion`,
+`dissolved-shard` and `both-marks`.";
 
 #[derive(Clone, Default)]
 pub(crate) struct OrphanSlots;
@@ -72,7 +89,8 @@ fn report_unclaimed(scene: Scene<'_>, findings: &mut dyn Findings) {
     for history in histories(unclaimed(&scene.facts.claims.ever_claimed, None, scene), scene) {
         let places = scene.places_of(history.moves.iter().find_map(|it| it.taker.or(it.loser)));
         let text = format!("Slot {} had an owner, and no node claims it any more.", history.slot);
-        let violation = Violation::new(&DESCRIPTION, places, text).of_slot(history.slot);
+        let case = "Slot # had an owner, and no node claims it any more.";
+        let violation = Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(history.slot);
         findings.report(scene, violation.with(Dispute::new(&history, [])));
     }
 }
@@ -90,7 +108,9 @@ fn report_held_by_the_dead(scene: Scene<'_>, findings: &mut dyn Findings) {
                 scene.place_name(place),
                 scene.place_name(heir)
             );
-            let violation = Violation::new(&DESCRIPTION, vec![place, heir], text).of_slot(history.slot);
+            let case = "Slot # belongs to N, which is dead, and N, its successor, does not claim it.";
+            let violation =
+                Violation::new(&DESCRIPTION, vec![place, heir], text).in_case(case).of_slot(history.slot);
             findings.report(scene, violation.with(Dispute::new(&history, [])));
         }
     }
@@ -128,8 +148,13 @@ fn half_open(place: Place, slot: Slot, mark: SlotMark, other: NodeIx, scene: Sce
             "{name} marked slot {slot} as importing because it found keys of that slot at startup, and nothing \
              clears the mark."
         );
+        let case = "N marked slot # as importing because it found keys of that slot at startup, and nothing \
+                 clears the mark.";
         return Some(
-            Violation::new(&DESCRIPTION, vec![place], text).of_slot(slot).with(FoundKeys(found.clone())),
+            Violation::new(&DESCRIPTION, vec![place], text)
+                .in_case(case)
+                .of_slot(slot)
+                .with(FoundKeys(found.clone())),
         );
     }
     let (word, lost) = match mark {
@@ -148,8 +173,14 @@ fn half_open(place: Place, slot: Slot, mark: SlotMark, other: NodeIx, scene: Sce
          finish.",
         scene.name(other)
     );
+    let case = format!(
+        "N has slot # marked as {word}, but its partner N has lost its mark, so the migration \
+                 cannot finish."
+    );
     let detail = LostMark { history, node: other, place: home, mark: lost, set_ns };
-    is_lost.then(|| Violation::new(&DESCRIPTION, vec![home, place], text).of_slot(slot).with(detail))
+    is_lost.then(|| {
+        Violation::new(&DESCRIPTION, vec![home, place], text).in_case(case).of_slot(slot).with(detail)
+    })
 }
 
 /// When a command set this mark, if no command has ended it since.

@@ -13,7 +13,7 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::Facts;
 use crate::facts::group::groups;
 use crate::invariant::once::{convergence_bound, settling};
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L6",
@@ -30,7 +30,24 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::Reconfigured),
     ],
     events: &[EventKind::SlotsMoved, EventKind::Promoted, EventKind::NodeRemoved],
+    scope: Scope::AllMembers,
+    effect: "the roles of masters and replicas did not settle in time",
+    evidence: Evidence::LastOfShard(&[
+        &[EventKind::Reconfigured, EventKind::Promoted, EventKind::SlotsMoved],
+        &[EventKind::Started],
+    ]),
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+Within **the limit of L1 plus one cron period**, every replica directly replicates a running master with slots. A
+replaced master becomes a replica of its successor. A master that gives away its last slot with CLUSTER SETSLOT becomes
+a replica too, unless `cluster-allow-replica-migration` is off. Replicas of a dead master without a successor fall under
+[L4](#L4) instead.
+
+A Valkey replica that can replace its dead master without slots also gets the time of a failover
+(`election-without-slots`). No replica has to follow a successor that does not answer either (`silent-successor`).";
 
 /// What is wrong with the role of a node: the detail of a violation.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -82,7 +99,7 @@ impl SettledState for Roles {
             let Some(role) = WrongRole::of(place, is_dispossessed, scene) else { continue };
             let text = format!("{} {}.", scene.place_name(place), role.describe(scene));
             let persists = move |scene: Scene<'_>| WrongRole::of(place, is_dispossessed, scene) == Some(role);
-            let violation = Violation::new(&DESCRIPTION, vec![place], text).with(role);
+            let violation = Violation::new(&DESCRIPTION, vec![place], text).in_case(role.case()).with(role);
             findings.report(scene, violation.overdue(settling(scene.facts), persists));
         }
     }
@@ -126,6 +143,16 @@ impl WrongRole {
             WrongRole::FollowsGone(master) => (master, "gone"),
         };
         format!("replicates {}, which is {what}", scene.name(master))
+    }
+
+    fn case(self) -> &'static str {
+        match self {
+            WrongRole::Emptied => "N lost its slots and has not become a replica.",
+            WrongRole::Masterless => "N is a replica without a master.",
+            WrongRole::FollowsReplica(_) => "N replicates N, which is a replica itself.",
+            WrongRole::FollowsReplaced(_) => "N replicates N, which is dead and was replaced.",
+            WrongRole::FollowsGone(_) => "N replicates N, which is gone.",
+        }
     }
 }
 

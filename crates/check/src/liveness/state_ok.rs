@@ -4,7 +4,7 @@
 //! for as long as L5 allows, which makes the state fail too (FD-14, ST-3), so the later of the two counts. The only
 //! place of a violation is the node that reports `fail`.
 
-use rcsim_observe::{Fact, FindingKind, NodeView, Observable, Place};
+use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place};
 use rcsim_protocol::{SLOT_COUNT, Slot, SlotSet};
 
 use crate::facts::Facts;
@@ -14,7 +14,9 @@ use crate::facts::quorum::is_connected_to_majority;
 use crate::facts::slot_history::{Dispute, histories};
 use crate::facts::slot_maps::owners;
 use crate::invariant::once::{settling, state_ok_bound};
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{
+    Clause, Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation,
+};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L2",
@@ -27,7 +29,19 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::ClusterState)],
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "a node did not return to cluster_state:ok in time",
+    evidence: Evidence::Last(&[&[EventKind::StateFail, EventKind::StateHeld], &[EventKind::SlotsMoved]]),
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+If every slot has a running owner, every node on the majority side reports `cluster_state:ok` within **the limit of L1,
+plus the node timeout (at least 2 s, at most 5 s), plus one cron period**. The second term covers the longer of a
+master's two delays, after a start ([ST-2](rules/08-cluster-state.md#ST-2)) and after rejoining the majority
+([ST-7](rules/08-cluster-state.md#ST-7)). A running master may stay flagged FAIL until the limit of [L5](#L5), so the
+sum begins with that limit if it is longer than L1's.";
 
 #[derive(Clone, Default)]
 pub(crate) struct StateOk;
@@ -54,24 +68,30 @@ impl SettledState for StateOk {
 
 /// Each slot without a running owner in the node's view is enough to keep it down, and needs its own explanation.
 fn report(place: Place, node: &dyn NodeView, scene: Scene<'_>, findings: &mut dyn Findings) {
-    let violation = |reason: String| {
+    let violation = |(reason, case): Clause| {
         let name = scene.place_name(place);
         let text =
             format!("{name} still reports cluster_state:fail although every slot has a live owner{reason}.");
+        let case = format!("N still reports cluster_state:fail although every slot has a live owner{case}.");
         let is_down = move |scene: Scene<'_>| scene.running(place).is_some_and(|node| !node.state_ok());
-        Violation::new(&DESCRIPTION, vec![place], text).overdue(settling(scene.facts), is_down)
+        Violation::new(&DESCRIPTION, vec![place], text).in_case(case).overdue(settling(scene.facts), is_down)
     };
     let served = owners(node).into_iter().filter(|(owner, _)| scene.find_running(*owner).is_some());
     let unserved =
         served.fold(SlotSet::range(Slot::FIRST, Slot::LAST), |rest, (_, slots)| rest.without(&slots));
     if unserved.is_empty() {
-        findings.report(scene, violation(String::new()));
+        findings.report(scene, violation(Clause::default()));
     }
     for history in histories(unserved, scene) {
         let slot = history.slot;
         let reason = match node.owner(slot) {
-            Some(owner) => format!(" (slot {slot} belongs to {} in its view)", scene.name(owner)),
-            None => format!(" (slot {slot} has no owner in its view)"),
+            Some(owner) => (
+                format!(" (slot {slot} belongs to {} in its view)", scene.name(owner)),
+                " (slot # belongs to N in its view)",
+            ),
+            None => {
+                (format!(" (slot {slot} has no owner in its view)"), " (slot # has no owner in its view)")
+            }
         };
         let owning = scene.all_running().filter(|(_, view)| view.owner(slot) == Some(view.me()));
         let views: Vec<Place> = [place].into_iter().chain(owning.map(|(home, _)| home)).collect();

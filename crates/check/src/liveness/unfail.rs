@@ -10,7 +10,7 @@ use rcsim_protocol::NodeFlags;
 use crate::facts::Facts;
 use crate::facts::failure_flags::{has_flag, wrong_flags};
 use crate::invariant::once::Once;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "L5",
@@ -27,7 +27,24 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::FailReceived),
     ],
     events: &[EventKind::Fail, EventKind::FailReceived],
+    scope: Scope::AllMembers,
+    effect: "a FAIL flag was not cleared in time",
+    evidence: Evidence::Last(&[
+        &[EventKind::Fail, EventKind::FailReceived],
+        &[EventKind::Started, EventKind::Resumed],
+    ]),
+    section: "Recovery after a failure",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+When a failed node is reachable again, the others clear its FAIL flag. For a replica or a master without slots, the
+limit is **one heartbeat round plus one round trip**. For a master that still has its slots, it is **two node timeouts
+plus one heartbeat round**.
+
+Only a PONG clears the flag, and gossip from nodes that have cleared theirs can postpone the PING. In that case L5 and
+L2 get one more heartbeat round (`ping-put-off`), except in Valkey 9, which ignores such gossip
+([DV-101](rules/20-later-versions.md#DV-101)).";
 
 #[derive(Clone, Default)]
 pub(crate) struct Unfail {
@@ -64,11 +81,12 @@ impl Invariant for Unfail {
             for (place, marked) in wrong_flags(with_slots, scene) {
                 let (name, marked_name) = (scene.place_name(place), scene.place_name(marked));
                 let text = format!("{name} still marks {marked_name} as FAIL although that node responds.");
+                let case = "N still marks N as FAIL although that node responds.";
                 let persists = move |scene: Scene<'_>| {
                     let node = scene.facts.identity(marked);
                     node.is_some_and(|node| has_flag(place, node, NodeFlags::FAIL, scene))
                 };
-                let violation = Violation::new(&DESCRIPTION, vec![place, marked], text);
+                let violation = Violation::new(&DESCRIPTION, vec![place, marked], text).in_case(case);
                 findings.report(scene, violation.overdue(start_ns, persists));
             }
         }

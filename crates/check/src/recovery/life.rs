@@ -208,18 +208,20 @@ impl Life {
     }
 
     /// The deadline of a write that the disk had to keep (AO-10), and the reason as a clause.
+    /// The last value is the violation's case.
     pub(super) fn missed_deadline(
         &self,
         invoked_ns: u64,
         told_ns: u64,
         is_log: bool,
         scene: Scene<'_>,
-    ) -> Option<(Deadline, String)> {
+    ) -> Option<(Deadline, String, String)> {
         let awaited = |due_ns| Deadline { due_ns, by_ns: 0, is_awaited: true, is_timed: false };
         if !is_log {
             let snapshot = self.snapshot.as_ref().filter(|it| told_ns < it.began_ns)?;
             let why = "which it had acknowledged before the save".to_owned();
-            return Some((awaited(snapshot.saved_ns), why));
+            let case = "which it had acknowledged before the save".to_owned();
+            return Some((awaited(snapshot.saved_ns), why, case));
         }
         let (age_ns, window_ns) = (self.awake_after(told_ns), EVERYSEC_NS + scene.facts.timing.round_trip_ns);
         let after = |limit_ns: u64, is_timed| {
@@ -237,12 +239,19 @@ impl Life {
         };
         let ms = self.ended_ns.saturating_sub(told_ns) / 1_000_000;
         let overdue = deadline.map(|it| {
-            (it, format!("which it had acknowledged {ms} ms before it went down, with appendfsync {policy}"))
+            let why =
+                format!("which it had acknowledged {ms} ms before it went down, with appendfsync {policy}");
+            (
+                it,
+                why,
+                format!("which it had acknowledged # ms before it went down, with appendfsync {policy}"),
+            )
         });
         overdue.or_else(|| {
             let deadline =
                 Deadline { due_ns: self.ended_ns, ..after(0, false).filter(|_| self.is_shut_down)? };
-            Some((deadline, "which it had acknowledged before its shutdown".to_owned()))
+            let case = "which it had acknowledged before its shutdown".to_owned();
+            Some((deadline, "which it had acknowledged before its shutdown".to_owned(), case))
         })
     }
 

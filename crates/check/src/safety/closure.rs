@@ -5,7 +5,7 @@
 //! alone. Valkey trusts the gossip in a MEET before the handshake is complete (HS-5), so there the MEET itself joins the
 //! two groups. Not observed: which node sent the gossip.
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use std::collections::{BTreeMap, BTreeSet};
 
 use litemap::LiteMap;
@@ -34,7 +34,20 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Started,
         EventKind::IdentityChanged,
     ],
+    scope: Scope::AllMembers,
+    effect: "a node was added that should have stayed outside",
+    evidence: Evidence::Moment(&[EventKind::NodeAdded, EventKind::Started]),
+    section: "Restarts and membership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A node learns of a new member only through an administrator's CLUSTER MEET, or through gossip from a member that it
+trusts. A Valkey node trusts the sender of a MEET even before their handshake is complete. After CLUSTER FORGET, gossip
+does not add the node again until its ban ends, by the clock of the node that ran the command. The ban does not stop a
+real Valkey replica from adding a node that an open slot in its master's snapshot names
+([DV-104](rules/20-later-versions.md#DV-104)); rcsim accepts such an entry if it has no role yet. Each node ID belongs
+to at most one running process, although Redis does not enforce that ([W-HS-05](known-weaknesses.md#W-HS-05)).";
 
 /// How long a forgotten node is banned (GS-14), in ms by the clock of the node that forgot it.
 const BAN_MS: i64 = 60_000;
@@ -161,16 +174,20 @@ impl Closure {
         let banned = self.bans.get(&(place, node)).is_some_and(|end| end.is_ahead(place, node, scene))
             && !came_with_snapshot(place, node, scene);
         let stranger = scene.facts.identity(place).is_some_and(|me| self.root(me) != self.root(node));
-        let objection = match (banned, stranger) {
-            (true, _) => format!("added {name}, although CLUSTER FORGET still bans that node"),
-            (_, true) => {
-                format!("heard of {name} and added it, although no member of its cluster ever met it")
-            }
+        let (objection, case) = match (banned, stranger) {
+            (true, _) => (
+                format!("added {name}, although CLUSTER FORGET still bans that node"),
+                "N added N, although CLUSTER FORGET still bans that node.",
+            ),
+            (_, true) => (
+                format!("heard of {name} and added it, although no member of its cluster ever met it"),
+                "N heard of N and added it, although no member of its cluster ever met it.",
+            ),
             _ => return,
         };
         let text = format!("{} {objection}.", scene.place_name(place));
         let places = scene.places_of([node]).into_iter().chain([place]).collect();
-        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_case(case));
     }
 }
 
@@ -197,7 +214,8 @@ fn judge_identity(place: Place, scene: Scene<'_>, findings: &mut dyn Findings) {
     if let Some((other, _)) = twin {
         let (name, twin) = (scene.place_name(place), scene.place_name(other));
         let text = format!("{name} and {twin} both run under the id {}.", scene.world.id(me).short());
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place, other], text));
+        let case = "N both run under the id N.";
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place, other], text).in_case(case));
     }
 }
 

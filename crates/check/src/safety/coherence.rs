@@ -4,7 +4,7 @@
 //! every view is checked completely.
 
 use crate::facts::own_role::is_replica;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Slot, SlotSet};
@@ -26,7 +26,28 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Promoted,
         EventKind::Started,
     ],
+    scope: Scope::SingleNodes,
+    effect: "a node's slot map contradicted its node table",
+    evidence: Evidence::Last(&[&[
+        EventKind::RoleSeen,
+        EventKind::SlotsMoved,
+        EventKind::Reconfigured,
+        EventKind::Promoted,
+        EventKind::Started,
+    ]]),
+    section: "Slot ownership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+On every node, the table of slot owners agrees with the slot bitmaps of the members, and only masters own slots. A Redis
+master that becomes a replica closes its open slots; in Valkey they belong to the shard
+([DV-12](rules/20-later-versions.md#DV-12)).
+
+In versions with shard IDs, slots do not lose their owner when it begins to follow its own replica
+([DV-8](rules/20-later-versions.md#DV-8)). This is checked only while the observing node is certain to know the shard
+IDs of both. It must not have added a node or seen either of them change its role, and neither may have moved to another
+master or removed a node.";
 
 #[derive(Clone, Default)]
 pub(crate) struct Coherence;
@@ -86,7 +107,8 @@ fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, finding
     if let Some((slot, _)) = node.migrating().into_iter().chain(node.importing()).next() {
         let name = scene.place_name(place);
         let text = format!("{name} became a replica, but still marks slot {slot} as migrating or importing.");
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+        let case = "N became a replica, but still marks slot # as migrating or importing.";
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
     }
 }
 
@@ -102,8 +124,11 @@ fn judge_release(
     let Some(successor) = master_of(owner).filter(|it| master_of(*it) == Some(owner)) else { return };
     if view.series().has(Change::SuccessorIsKnown) && has_one_shard_id(place, [owner, successor], scene) {
         let (owner, successor) = (scene.name(owner), scene.name(successor));
-        let what = format!(
-            "the slots of {owner} lost their owner when it became a replica of its own replica {successor}"
+        let what = (
+            format!(
+                "the slots of {owner} lost their owner when it became a replica of its own replica {successor}"
+            ),
+            "the slots of N lost their owner when it became a replica of its own replica N",
         );
         findings.report(scene, violation(place, &what, scene));
     }
@@ -132,11 +157,17 @@ fn has_one_shard_id(place: Place, pair: [NodeIx; 2], scene: Scene<'_>) -> bool {
 fn wrong_owner(place: Place, view: &dyn NodeView, owner: NodeIx, scene: Scene<'_>) -> Option<Violation> {
     let seen = view.peer(owner).filter(|seen| !seen.slots.is_empty())?;
     if seen.flags.any(NodeFlags::SLAVE) || !seen.flags.any(NodeFlags::MASTER) {
-        let what = format!("{} owns {} slots but is not a master", scene.name(owner), seen.slots.len());
+        let what = (
+            format!("{} owns {} slots but is not a master", scene.name(owner), seen.slots.len()),
+            "N owns # slots but is not a master",
+        );
         return Some(violation(place, &what, scene).with(OwnerIsNoMaster(owner)));
     }
     let stray = view.stray_slot(&seen.slots, owner)?;
-    let what = format!("slot {stray} is listed for {}, but the slot map disagrees", scene.name(owner));
+    let what = (
+        format!("slot {stray} is listed for {}, but the slot map disagrees", scene.name(owner)),
+        "slot # is listed for N, but the slot map disagrees",
+    );
     Some(violation(place, &what, scene).of_slot(stray))
 }
 
@@ -154,15 +185,22 @@ fn judge_slots(
                 slots = slots.without(&seen.slots);
                 continue;
             }
-            Some(_) => format!("slot {slot} is not listed for its owner {}", scene.name(owner)),
-            None => format!("slot {slot} belongs to {}, which is not in the node table", scene.name(owner)),
+            Some(_) => (
+                format!("slot {slot} is not listed for its owner {}", scene.name(owner)),
+                "slot # is not listed for its owner N",
+            ),
+            None => (
+                format!("slot {slot} belongs to {}, which is not in the node table", scene.name(owner)),
+                "slot # belongs to N, which is not in the node table",
+            ),
         };
         return findings.report(scene, violation(place, &what, scene).of_slot(slot));
     }
 }
 
-fn violation(place: Place, what: &str, scene: Scene<'_>) -> Violation {
+fn violation(place: Place, (what, case): &Clause, scene: Scene<'_>) -> Violation {
     Violation::new(&DESCRIPTION, vec![place], format!("In the view of {}, {what}.", scene.place_name(place)))
+        .in_case(format!("In the view of N, {case}."))
 }
 
 #[cfg(test)]

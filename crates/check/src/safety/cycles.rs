@@ -9,7 +9,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{NodeIx, SharedSort};
 
 use crate::facts::Facts;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S18",
@@ -21,7 +21,16 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Event(EventKind::RoleSeen)],
     events: &[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted, EventKind::Started],
+    scope: Scope::AllMembers,
+    effect: "replicas replicated each other in a cycle",
+    evidence: Evidence::Last(&[&[EventKind::RoleSeen, EventKind::Reconfigured, EventKind::Promoted]]),
+    section: "Restarts and membership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+No node sees a replication cycle, such as two nodes that are replicas of each other, for longer than one heartbeat
+round. A stale packet can create one for a moment ([PK-14](rules/06-packets.md#PK-14)).";
 
 /// The detail of a violation: a member of the cycle.
 pub(crate) struct Replica(pub(crate) NodeIx);
@@ -103,8 +112,9 @@ fn report(place: Place, cycle: &[NodeIx], scene: Scene<'_>, findings: &mut dyn F
         names.join(", "),
         place = scene.place_name(place)
     );
+    let case = "In the view of N, the replicas N replicate each other in a cycle.";
     let places = scene.places_of(cycle.iter().copied()).into_iter().chain([place]).collect();
-    findings.report(scene, Violation::new(&DESCRIPTION, places, text).with(Replica(cycle[0])));
+    findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_case(case).with(Replica(cycle[0])));
 }
 
 fn heard(place: Place, node: NodeIx, scene: Scene<'_>) -> bool {

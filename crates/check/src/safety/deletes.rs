@@ -7,7 +7,7 @@ use rcsim_observe::reason::BindCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S13",
@@ -19,7 +19,16 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::SlotsMoved), Observable::Event(EventKind::KeysDropped)],
     events: &[EventKind::KeysDropped],
+    scope: Scope::AllMembers,
+    effect: "a master deleted keys without a valid reason",
+    evidence: Evidence::Moment(&[EventKind::KeysDropped]),
+    section: "Data",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A bus message makes a master delete the keys of a slot only if it sees a new owner with a higher epoch, or is a Valkey
+master that has granted the slot in an atomic migration.";
 
 #[derive(Clone, Default)]
 pub(crate) struct Deletes;
@@ -52,8 +61,10 @@ impl Invariant for Deletes {
                     scene.name(to),
                     history.slot
                 );
+                let case = "N, at epoch #, deleted # keys because N claimed slots from # at epoch #.";
                 let places = [place].into_iter().chain(scene.places_of([to])).collect();
-                let violation = Violation::new(&DESCRIPTION, places, text).of_slot(history.slot);
+                let violation =
+                    Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(history.slot);
                 findings.report(scene, violation.with(Dispute::new(history, [place])));
             }
         }

@@ -12,7 +12,7 @@ use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::facts::Facts;
 use crate::facts::quorum::reaches_own_majority;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S9",
@@ -52,7 +52,31 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Healed,
         EventKind::LinkDown,
     ],
+    scope: Scope::AllMembers,
+    effect: "two masters accepted writes for the same slot",
+    evidence: Evidence::Last(&[
+        &[EventKind::Promoted, EventKind::ConfigEpochChanged],
+        &[EventKind::Pfail, EventKind::StateFail],
+    ]),
+    section: "Slot ownership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+If two nodes accept writes for the same slot, the one with the lower `configEpoch` has to stop in time, however the
+other got its epoch:
+
+| Situation | Limit |
+|---|---|
+| It is cut off from the majority of the masters. | 1.5 node timeouts, two cron periods and one round trip after it last heard them |
+| It is cut off, but a third node reaches both sides, or a majority in its own outdated view comes back. | the same, or one heartbeat round if that is longer |
+| It is cut off, but reaches the other node and a majority in its own outdated view. | the first limit, or one heartbeat round if that is longer |
+| It still reaches the majority. | two heartbeat rounds |
+| Both have the same `configEpoch`. | one heartbeat round |
+
+Each limit starts again after a pause, a stall or a start of the node's process. The last two also start again when the
+two nodes regain contact. While they have none, two exemptions may apply: `successor-out-of-reach`, and
+`epoch-without-vote` after a command such as TAKEOVER.";
 
 /// The detail of a violation.
 pub(crate) struct Standoff {
@@ -252,6 +276,7 @@ fn report(
     let cut_off = isolation.map_or(String::new(), |it| {
         format!(", and {name} has been cut off from the majority for {} ms", ms_since(it.heard_ns))
     });
+    let case = isolation.map_or("", |_| ", and N has been cut off from the majority for # ms");
     let was_connected = !conflict.is_apart;
     let persists = move |scene: Scene<'_>| {
         both_serve(pair, scene)
@@ -265,9 +290,10 @@ fn report(
             new.epoch,
             ms_since(conflict.since_ns)
         );
+let case = format!("N at epoch # and N at epoch # have both accepted writes for slot # for # ms{case}.");
         // A conflict may begin after the end of its limit.
         let (start_ns, end_ns) = conflict.limit_ns;
-        Violation::new(&DESCRIPTION, vec![lower, higher], text)
+        Violation::new(&DESCRIPTION, vec![lower, higher], text).in_case(case)
             .overdue(start_ns, persists)
             .late(start_ns, scene.now_ns - end_ns)
             .despite_faults()

@@ -8,7 +8,7 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx, SlotSet};
 
 use crate::facts::slot_history::{Dispute, histories};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S8",
@@ -22,7 +22,21 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Reason(EventKind::SlotsMoved)],
     events: &[EventKind::SlotsMoved],
+    scope: Scope::AllMembers,
+    effect: "slots went to a master with an outdated claim",
+    evidence: Evidence::Moment(&[EventKind::SlotsMoved]),
+    section: "Slot ownership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A claim or an UPDATE message takes a slot from its owner only if the new one has a higher config epoch, or if the old
+owner's latest packet did not claim the slot. The old owner's claim counts once it is a heartbeat round old, because a
+younger one may not have arrived. A node that accepts a claim records its epoch, and the slots in a replica's heartbeat
+are no claim. In Valkey, the source of an atomic slot migration accepts its target's claim at any epoch.
+
+A server binary does not show the epoch of a demoted master that still has slots, so rcsim follows it from the packets.
+[If that fails](binaries.md#invariants-that-may-not-be-judged), an apparent violation is not judged.";
 
 #[derive(Clone, Default)]
 pub(crate) struct Downgrade;
@@ -74,8 +88,10 @@ impl Invariant for Downgrade {
                 scene.name(from),
                 scene.name(to)
             );
+            let case = "N reassigned # slots (the first is #) from N at epoch # to N, whose epoch # is not \
+                 higher.";
             let places = [place].into_iter().chain(scene.places_of([from, to])).collect();
-            let violation = Violation::new(&DESCRIPTION, places, text).of_slot(history.slot);
+            let violation = Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(history.slot);
             // A binary's event has the epoch from before its turn, which may have been lowered ahead of this message.
             match view.is_binary() && recorded(from).is_some_and(|after| after < to_epoch) {
                 true => findings.report(scene, violation.with(LowEpoch(from))),
@@ -92,7 +108,8 @@ fn hearsay(place: Place, owner: NodeIx, (count, first): (u32, u16), scene: Scene
         scene.place_name(place),
         scene.name(owner)
     );
-    Violation::new(&DESCRIPTION, vec![place], text)
+    let case = "N gave # slots (the first is #) to N because a replica of that node listed them.";
+    Violation::new(&DESCRIPTION, vec![place], text).in_case(case)
 }
 
 /// A node that forgets the epoch of a claim would give the slots to the next older claim.
@@ -102,7 +119,9 @@ fn unrecorded(place: Place, owner: NodeIx, claimed: Epoch, recorded: Epoch, scen
         scene.place_name(place),
         scene.name(owner)
     );
-    Violation::new(&DESCRIPTION, vec![place], text).with(LowEpoch(owner))
+    let case = "N gave slots to N because of a claim at epoch #, but keeps # as that node's config \
+                 epoch.";
+    Violation::new(&DESCRIPTION, vec![place], text).in_case(case).with(LowEpoch(owner))
 }
 
 /// The slots that a master has claimed long enough for all nodes to know.

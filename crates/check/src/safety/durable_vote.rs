@@ -1,6 +1,6 @@
 //! S2: a vote is sent only after it is durable on the voter's disk.
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -12,7 +12,17 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteSent],
+    scope: Scope::SingleNodes,
+    effect: "a vote was sent before it was saved",
+    evidence: Evidence::Moment(&[EventKind::VoteSent]),
+    section: "Elections and epochs",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A master saves its vote durably in `nodes.conf` before it sends it. Real servers violate this if the disk falsely
+confirms an fsync ([W-X-27](known-weaknesses.md#W-X-27)), or if other output is already queued on the connection
+([W-X-20](known-weaknesses.md#W-X-20)).";
 
 #[derive(Clone, Default)]
 pub(crate) struct DurableVote;
@@ -24,11 +34,16 @@ impl Invariant for DurableVote {
         if durable.is_none_or(|durable| durable < *epoch) {
             let disk =
                 durable.map_or("no readable file".to_owned(), |durable| format!("vote epoch {durable}"));
+            let case = durable.map_or("no readable file", |_| "vote epoch #");
             let text = format!(
                 "{place} sent a vote for epoch {epoch} while its disk has {disk}.",
                 place = scene.place_name(place)
             );
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_epoch(*epoch));
+            let case = format!("N sent a vote for epoch # while its disk has {case}.");
+            findings.report(
+                scene,
+                Violation::new(&DESCRIPTION, vec![place], text).in_case(case).in_epoch(*epoch),
+            );
         }
     }
 }

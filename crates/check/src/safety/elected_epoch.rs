@@ -8,7 +8,7 @@ use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 use rcsim_protocol::Epoch;
 
 use crate::facts::counted_votes::Win;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S3",
@@ -20,7 +20,16 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::ElectionWon)],
     events: &[EventKind::ElectionWon],
+    scope: Scope::SingleNodes,
+    effect: "two replicas were elected in one epoch",
+    evidence: Evidence::Last(&[&[EventKind::Promoted]]),
+    section: "Elections and epochs",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+No two nodes win an election in the same epoch. This does not cover epochs that come from a collision, CLUSTER FAILOVER
+TAKEOVER or an *epoch bump*, in which a node takes a new epoch without an election.";
 
 /// The first win of each epoch.
 #[derive(Clone, Default)]
@@ -36,7 +45,8 @@ impl Invariant for ElectedEpoch {
         if first.node != win.node {
             let (one, other) = (scene.name(first.node), scene.name(win.node));
             let text = format!("{one} and {other} were both elected in epoch {epoch}.");
-            let violation = Violation::new(&DESCRIPTION, vec![first.place, win.place], text);
+            let case = "N were both elected in epoch #.";
+            let violation = Violation::new(&DESCRIPTION, vec![first.place, win.place], text).in_case(case);
             findings.report(scene, violation.in_epoch(epoch).with(vec![first.clone(), win]));
         }
     }

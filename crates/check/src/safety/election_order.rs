@@ -10,7 +10,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S24",
@@ -35,7 +35,18 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Promoted,
         EventKind::Reconfigured,
     ],
+    scope: Scope::AllMembers,
+    effect: "a replica did not let a replica with more data go first",
+    evidence: Evidence::Last(&[&[EventKind::ElectionStarted], &[EventKind::ElectionScheduled]]),
+    section: "Waiting before acting",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A replica delays its election by at least 1 s if a sibling has announced a higher replication offset
+([EL-6](rules/10-election.md#EL-6), [EL-7](rules/10-election.md#EL-7)). Valkey versions that scale this delay with the
+node timeout may wait less. This is checked if the replica has read a packet from that sibling since the announcement,
+or if no fault can have held the announcement up.";
 
 /// The delay of one rank, in ms (EL-6).
 const RANK_MS: i64 = 1000;
@@ -71,7 +82,9 @@ impl Invariant for ElectionOrder {
             Event::ElectionStarted { manual: false, .. } => {
                 if let Some((sibling, text)) = self.overtaken_sibling(place, node, scene) {
                     let places = vec![place, sibling];
-                    findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+                    let case = "N asked for votes at offset # after only # ms, although N had announced the higher \
+                 offset #.";
+                    findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_case(case));
                 }
             }
             _ => _ = self.schedules.remove(&place),

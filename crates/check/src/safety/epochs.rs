@@ -12,7 +12,7 @@ use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
 
 use crate::facts::past_events::is_end;
 use crate::facts::promises::Forgotten;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S5",
@@ -51,8 +51,32 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::IdentityChanged,
     ],
+    scope: Scope::SingleNodes,
+    effect: "a node's epoch went backwards or was inconsistent",
+    evidence: Evidence::Moment(&[
+        EventKind::ConfigEpochChanged,
+        EventKind::EpochCollision,
+        EventKind::VoteGranted,
+        EventKind::ElectionStarted,
+        EventKind::Promoted,
+        EventKind::Reconfigured,
+        EventKind::SlotsMoved,
+        EventKind::RoleSeen,
+        EventKind::Started,
+    ]),
+    section: "Elections and epochs",
+    manual: MANUAL,
 };
 
+const MANUAL: &str = "\
+While a node runs, its epochs never decrease, except through CLUSTER RESET HARD, and its `configEpoch` is never greater
+than its `currentEpoch`. After a crash, only `currentEpoch` and a replica's `configEpoch` may fall back
+([BS-7](rules/04-handshake-and-cron.md#BS-7)). A restart never raises a replica's `configEpoch`.
+
+An epoch that a master takes by a bump or after a collision must be greater than the last one in which it voted, because
+a candidate may have won that election.";
+
+/// Like the names of the other epochs, it is part of cases, and must not change.
 const CONFIG_EPOCH: &str = "its own configEpoch";
 
 #[derive(Clone, Copy)]
@@ -91,8 +115,9 @@ impl Invariant for Epochs {
         else {
             return;
         };
-        let violation = |what: String| {
+        let violation = |what: String, case: &str| {
             Violation::new(&DESCRIPTION, vec![place], format!("On {}, {what}.", scene.place_name(place)))
+                .in_case(format!("On N, {case}."))
         };
         let mut found = Vec::new();
         match record.event {
@@ -103,7 +128,8 @@ impl Invariant for Epochs {
                 let what = || {
                     format!("the new configEpoch {epoch} is not higher than its last vote, in epoch {vote}")
                 };
-                found.extend((epoch <= vote).then(|| violation(what())));
+                let case = "the new configEpoch # is not higher than its last vote, in epoch #";
+                found.extend((epoch <= vote).then(|| violation(what(), case)));
             }
             _ => (),
         }
@@ -122,28 +148,25 @@ impl Epochs {
         node: &dyn NodeView,
         look: OwnEpochs,
         scene: Scene<'_>,
-        violation: &dyn Fn(String) -> Violation,
+        violation: &dyn Fn(String, &str) -> Violation,
     ) -> Vec<Violation> {
-        let changed = |name, how, was: Epoch, is: Epoch| {
-            violation(format!("{name} {how} from {was} to {is} across a restart"))
+        let changed = |name, was: Epoch, is: Epoch| {
+            let (how, case) = if is < was { ("fell", "fell") } else { ("rose", "rose") };
+            let case = format!("{name} {case} from # to # across a restart");
+            violation(format!("{name} {how} from {was} to {is} across a restart"), &case)
         };
         let mut found = Vec::new();
         if let Some(promise) = scene.facts.promises.due(place).filter(|it| it.ids.last() == Some(&look.node))
         {
-            let lost =
-                |vote| changed("lastVoteEpoch", "fell", vote, look.vote).in_epoch(vote).with(Forgotten::Vote);
+            let lost = |vote| changed("lastVoteEpoch", vote, look.vote).in_epoch(vote).with(Forgotten::Vote);
             found.extend(promise.lost_votes(node).map(lost));
             let saved = promise.config_epoch.filter(|saved| look.is_master && look.config < *saved);
-            found.extend(
-                saved.map(|was| changed(CONFIG_EPOCH, "fell", was, look.config).with(Forgotten::OwnEpoch)),
-            );
+            found.extend(saved.map(|was| changed(CONFIG_EPOCH, was, look.config).with(Forgotten::OwnEpoch)));
         }
         // A replica's line in nodes.conf has the epoch of its master, which it must not take for its own (EP-8).
         let highest = self.highest.get(&look.node).filter(|_| !look.is_master && look.shows_own_config);
         let highest = highest.filter(|highest| **highest < look.config);
-        found.extend(
-            highest.map(|was| changed(CONFIG_EPOCH, "rose", *was, look.config).with(Forgotten::OwnEpoch)),
-        );
+        found.extend(highest.map(|was| changed(CONFIG_EPOCH, *was, look.config).with(Forgotten::OwnEpoch)));
         found
     }
 
@@ -154,18 +177,17 @@ impl Epochs {
         mut look: OwnEpochs,
         record: &Record,
         scene: Scene<'_>,
-        violation: &dyn Fn(String) -> Violation,
+        violation: &dyn Fn(String, &str) -> Violation,
     ) -> Vec<Violation> {
         let mut found = Vec::new();
         if look.shows_own_config && look.current < look.config {
-            found.push(violation(format!(
-                "currentEpoch {} is below {CONFIG_EPOCH} {}",
-                look.current, look.config
-            )));
+            let what = format!("currentEpoch {} is below {CONFIG_EPOCH} {}", look.current, look.config);
+            found.push(violation(what, "currentEpoch # is below its own configEpoch #"));
         }
         if let Some(before) = self.last.get(&place).filter(|before| before.node == look.node) {
             let fell = |name, was: Epoch, is: Epoch| {
-                (is < was).then(|| violation(format!("{name} fell from {was} to {is}")))
+                let case = || format!("{name} fell from # to #");
+                (is < was).then(|| violation(format!("{name} fell from {was} to {is}"), &case()))
             };
             found.extend(fell("currentEpoch", before.current, look.current));
             found.extend(fell("lastVoteEpoch", before.vote, look.vote));

@@ -14,7 +14,7 @@ use rcsim_protocol::arguments::quoted;
 use rcsim_protocol::{Offset, ReplicationId, Slot, SlotSet};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S14",
@@ -26,10 +26,33 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::DataDigest)],
     events: &[EventKind::StreamMark, EventKind::ReplicationUp],
+    scope: Scope::SingleNodes,
+    effect: "nodes at the same replication offset had different data",
+    evidence: Evidence::LastInSlot(&[
+        &[EventKind::KeysDropped, EventKind::KeysChanged],
+        &[EventKind::Promoted, EventKind::Reconfigured, EventKind::ReplicationUp],
+    ]),
+    section: "Data",
+    manual: MANUAL,
 };
 
-/// The last clause of a finding of S14 that cannot say where the data differ.
-pub const SLOTS_UNKNOWN: &str = "rcsim cannot tell in which slots";
+const MANUAL: &str = "\
+Two nodes with the same replication ID and offset have the same data. A replica's data results from a prefix of its
+master's writes, so its offset is never higher than the master's. For the comparison, all nodes report their data at the
+same offsets, in the event `stream-mark`. Keys whose TTL has passed are ignored, and so are stream consumers without
+pending entries ([DV-80](rules/20-later-versions.md#DV-80)).
+
+When two nodes differ, each differing slot needs its own explanation. To find those slots, rcsim needs both nodes at the
+same offset again. If that never happens, it reports the difference without a slot. Such a difference may hide others, so
+S14 is then also listed as not judged. The same holds for a node whose data change while its offset stays the same.";
+
+/// The last part of the case of a difference that has no slot.
+const UNLOCATED: &str = "; rcsim cannot tell in which slots.";
+
+/// Whether this is the case of a finding of S14 that cannot say where the data differ.
+pub fn is_unlocated(case: &str) -> bool {
+    case.ends_with(UNLOCATED)
+}
 
 /// Number of offsets that are kept, for all streams together. The last offset of a stream stays, because the nodes
 /// of an idle shard are still there. A replica that lags behind the others is compared when it catches up.
@@ -111,7 +134,7 @@ impl EqualData {
         if gap == 0 || before == Some((gap, true)) {
             return;
         }
-        let violation = |part: &str, difference: Difference| {
+        let violation = |part: &str, case: &str, difference: Difference| {
             let (one, other) = (scene.place_name(place), scene.place_name(by));
             let (seconds, millis) = (at_ns / 1_000_000_000, at_ns / 1_000_000 % 1_000);
             let text = match place == by {
@@ -124,24 +147,39 @@ impl EqualData {
                      that of {other} had {first}{part}."
                 ),
             };
-            Violation::new(&DESCRIPTION, vec![by, place], text).with(difference)
+            let nodes = match place == by {
+                true => {
+                    "The data of N has changed since # without a replicated write: at offset # of \
+                     replication ID N, its checksum was N and is now N"
+                }
+                false => {
+                    "At offset # of replication ID N, the data of N has the checksum N, but that of N had N"
+                }
+            };
+            Violation::new(&DESCRIPTION, vec![by, place], text)
+                .in_case([nodes, case].concat())
+                .with(difference)
         };
         let located = locate(by, place, gap, scene);
         self.reported.insert((by, place), (gap, located.is_some()));
         match located {
             Some((slots, is_in_keys)) => {
                 let in_slot = |slot| {
-                    let key = different_key([by, place], slot, scene).unwrap_or_default();
-                    violation(&format!("; they differ in slot {slot}{key}"), Difference::InSlot)
+                    let (key, case) = different_key([by, place], slot, scene).unwrap_or_default();
+                    let case = format!("; they differ in slot #{case}.");
+                    violation(&format!("; they differ in slot {slot}{key}"), &case, Difference::InSlot)
                 };
                 findings.report_slots(scene, slots, &in_slot);
                 if !is_in_keys {
-                    findings.report(scene, violation("; their functions differ", Difference::OutsideSlots));
+                    let case = "; their functions differ.";
+                    findings
+                        .report(scene, violation("; their functions differ", case, Difference::OutsideSlots));
                 }
             }
             None if before == Some((gap, false)) => (),
             None => {
-                findings.report(scene, violation(&format!("; {SLOTS_UNKNOWN}"), Difference::Somewhere(at_ns)))
+                let part = "; rcsim cannot tell in which slots";
+                findings.report(scene, violation(part, UNLOCATED, Difference::Somewhere(at_ns)))
             }
         }
     }
@@ -181,7 +219,7 @@ fn locate(one: Place, other: Place, gap: u64, scene: Scene<'_>) -> Option<(SlotS
 }
 
 /// A clause about the first key of a slot in which two nodes differ.
-fn different_key(places: [Place; 2], slot: Slot, scene: Scene<'_>) -> Option<String> {
+fn different_key(places: [Place; 2], slot: Slot, scene: Scene<'_>) -> Option<Clause> {
     let mut digests: BTreeMap<Vec<u8>, [Option<u64>; 2]> = BTreeMap::new();
     for (side, place) in places.into_iter().enumerate() {
         for (key, digest) in scene.world.node(place)?.key_digests(slot)? {
@@ -191,8 +229,14 @@ fn different_key(places: [Place; 2], slot: Slot, scene: Scene<'_>) -> Option<Str
     }
     let (key, sums) = digests.into_iter().find(|(_, [one, other])| one != other)?;
     Some(match sums.iter().position(Option::is_none) {
-        Some(side) => format!(": {} lacks the key {}", scene.place_name(places[side]), quoted(&key)),
-        None => format!(": the key {} has another value or TTL", quoted(&key)),
+        Some(side) => (
+            format!(": {} lacks the key {}", scene.place_name(places[side]), quoted(&key)),
+            ": N lacks the key \"…\"",
+        ),
+        None => (
+            format!(": the key {} has another value or TTL", quoted(&key)),
+            ": the key \"…\" has another value or TTL",
+        ),
     })
 }
 
@@ -219,8 +263,9 @@ fn report_if_ahead_of_master(
             scene.place_name(*master),
             theirs.offset
         );
+        let case = "N is at offset # of replication ID N, but its master N has written only up to #.";
         let places = vec![place, *master];
-        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_case(case));
     }
 }
 
@@ -256,7 +301,7 @@ mod tests {
         bench.event(0, mark(100, 2));
         let text = &bench.findings.iter().find(|finding| finding.id == "S14").expect("it is found").text;
         assert!(text.contains("has changed since T+02.580s without a replicated write"), "{text}");
-        assert!(text.contains(SLOTS_UNKNOWN), "{text}");
+        assert!(is_unlocated(&bench.checks.finding_facts()[0].case), "{text}");
     }
 
     #[test]

@@ -13,7 +13,7 @@ use rcsim_protocol::{Change, Gather, NodeFlags, NodeIx};
 
 use crate::facts::failure_flags::SILENT;
 use crate::facts::own_role::{is_master, is_master_with_slots};
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S19",
@@ -43,7 +43,22 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::NodeRemoved,
         EventKind::Started,
     ],
+    scope: Scope::AllMembers,
+    effect: "a node was marked FAIL without a proper majority",
+    evidence: Evidence::Moment(&[EventKind::Fail, EventKind::FailReceived]),
+    section: "Failure detection, manual failover and crashes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+Every FAIL flag originates at a node that had itself flagged the failed node as PFAIL. That node also needs failure
+reports from a majority of the masters that own slots at that moment, none older than two node timeouts. Each FAIL
+message needs such a quorum at its sender. Since Valkey 8.1, a node that answers with an unexpected ID is flagged FAIL
+without a quorum ([DV-34](rules/20-later-versions.md#DV-34)).
+
+Real servers also count masters without slots ([W-FD-01](known-weaknesses.md#W-FD-01)) and, for two node timeouts,
+masters that have become replicas ([W-X-8](known-weaknesses.md#W-X-8)). rcsim does not see when a master refreshes its
+report, so it checks the age only of reports from such replicas.";
 
 /// What a FAIL lacks: the detail of a violation.
 pub(crate) enum Unfounded {
@@ -119,8 +134,10 @@ impl Invariant for FoundedFail {
             Event::FailReceived { subject, from } => {
                 view.clear(subject);
                 if !self.accept_message(place, scene.world.place_of(from), subject) {
-                    let what =
-                        format!(" after a message from {}, which had no quorum for that", scene.name(from));
+                    let what = (
+                        format!(" after a message from {}, which had no quorum for that", scene.name(from)),
+                        " after a message from N, which had no quorum for that",
+                    );
                     findings.report(scene, violation(place, subject, &what, scene));
                 }
             }
@@ -151,10 +168,11 @@ impl Suspicions {
         (self.own.remove(&subject), self.copied.remove(&subject))
     }
 
-    fn judge_suspicion(&mut self, subject: NodeIx) -> Option<(String, Unfounded)> {
+    fn judge_suspicion(&mut self, subject: NodeIx) -> Option<(Clause, Unfounded)> {
         let (is_own, was_copied) = self.clear(subject);
         let what = " without suspecting it (PFAIL) first";
-        (!is_own).then(|| (what.to_owned(), Unfounded::Suspicion { subject, was_copied }))
+        let case = " without suspecting it (PFAIL) first";
+        (!is_own).then(|| ((what.to_owned(), case), Unfounded::Suspicion { subject, was_copied }))
     }
 
     /// Compares the node's own account of a FAIL with its table at that event.
@@ -164,7 +182,7 @@ impl Suspicions {
         subject: NodeIx,
         (reports, own_vote, needed_there): (u32, bool, u32),
         scene: Scene<'_>,
-    ) -> Option<(String, Unfounded)> {
+    ) -> Option<(Clause, Unfounded)> {
         let (me, turn) = (view.me(), scene.turn);
         let is_demotion = |event: &Event| matches!(event, Event::Reconfigured { was_master: true, .. });
         let leads = |node: NodeIx| match node == me {
@@ -198,13 +216,16 @@ impl Suspicions {
             ", but that needs failure reports from {needed} masters with slots. \
              Reports counted: {counted}; from masters with slots: {strict}"
         );
-        Some((what, detail))
+        let case = ", but that needs failure reports from # masters with slots. Reports counted: #; from \
+                 masters with slots: #";
+        Some(((what, case), detail))
     }
 }
 
-fn violation(place: Place, subject: NodeIx, what: &str, scene: Scene<'_>) -> Violation {
+fn violation(place: Place, subject: NodeIx, (what, case): &Clause, scene: Scene<'_>) -> Violation {
     let text = format!("{} marked {} FAIL{what}.", scene.place_name(place), scene.name(subject));
     Violation::new(&DESCRIPTION, [place].into_iter().chain(scene.world.place_of(subject)).collect(), text)
+        .in_case(format!("N marked N FAIL{case}."))
 }
 
 #[cfg(test)]

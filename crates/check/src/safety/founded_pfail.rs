@@ -3,7 +3,7 @@
 //! Any packet proves that its sender is alive, even while the PONGs are missing (FD-2). The silence is measured by the
 //! node's own clock.
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Record};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -16,7 +16,20 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::Pfail)],
     events: &[EventKind::Pfail],
+    scope: Scope::AllMembers,
+    effect: "a node suspected a node that it had just heard from",
+    evidence: Evidence::Last(&[&[EventKind::Pfail]]),
+    section: "Waiting before acting",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A node flags a peer as PFAIL only after a whole node timeout of silence. Any packet proves that the peer is alive, even
+if its PONGs are missing ([FD-2](rules/07-failure-detection.md#FD-2)). A packet from the same millisecond as the PFAIL
+does not count, because it may have been read afterwards.
+
+A server binary may be three cron periods early. Only PING, PONG and MEET count for it, and its PFAIL is not judged if
+the process has stalled since the packet.";
 
 const MILLISECOND_NS: i64 = 1_000_000;
 
@@ -48,8 +61,9 @@ impl Invariant for FoundedPfail {
             scene.place_name(place),
             scene.name(*subject)
         );
+        let case = "N flagged N as PFAIL only # ms after a packet from it, but the node timeout is # ms.";
         let places = [Some(place), scene.world.place_of(*subject)].into_iter().flatten().collect();
-        findings.report(scene, Violation::new(&DESCRIPTION, places, text));
+        findings.report(scene, Violation::new(&DESCRIPTION, places, text).in_case(case));
     }
 }
 

@@ -13,7 +13,7 @@ use rcsim_protocol::{Offset, SlotSet};
 use crate::facts::group::groups;
 use crate::facts::own_role::is_master;
 use crate::facts::slot_history::{SlotHistory, histories};
-use crate::invariant::{Cost, Findings, InvariantInfo, Scene, SettledState, Violation};
+use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S12",
@@ -25,7 +25,21 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::NodeTable), Observable::Fact(Fact::Keys)],
     events: &[EventKind::Promoted, EventKind::SlotsMoved],
+    scope: Scope::AllMembers,
+    effect: "a master kept keys of a slot that it does not own",
+    evidence: Evidence::Last(&[
+        &[EventKind::SlotsMoved, EventKind::Promoted, EventKind::Reconfigured],
+        &[EventKind::SlotOpened, EventKind::SlotClosed],
+        &[EventKind::KeysMigrated, EventKind::MigrateFailed, EventKind::DataLoaded],
+    ]),
+    section: "Data",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A master holds a key only if it owns or imports the key's slot, and a key exists on two masters only if the slot is open
+on one of them. This is checked one heartbeat round after the last change in the cluster, for slots that have an owner.
+The exemptions are `reassigned-slot`, `deleted-slot`, `split-shard` and `paused-cleanup`.";
 
 #[derive(Clone, Default)]
 pub(crate) struct KeyPlacement {
@@ -78,9 +92,13 @@ impl SettledState for KeyPlacement {
                     node.key_count(slot),
                     scene.name(owner)
                 );
+                let case = "N has # keys of slot #, which belongs to N, and does not import it.";
                 let places = scene.places_of([owner]).into_iter().chain([holder]).collect();
                 let detail = StrayKeys { holder, history, handovers: Arc::clone(&self.handovers) };
-                findings.report(scene, Violation::new(&DESCRIPTION, places, text).of_slot(slot).with(detail));
+                findings.report(
+                    scene,
+                    Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(slot).with(detail),
+                );
             }
         }
     }

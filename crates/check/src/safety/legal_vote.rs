@@ -9,7 +9,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 mod races;
 
@@ -31,7 +31,18 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::VoteGranted),
     ],
     events: &[EventKind::ElectionStarted, EventKind::VoteGranted, EventKind::SlotsMoved, EventKind::LinkUp],
+    scope: Scope::SingleNodes,
+    effect: "a node granted a vote that it should have refused",
+    evidence: Evidence::Moment(&[EventKind::VoteGranted]),
+    section: "Elections and epochs",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+Only a master with slots votes, only in its current epoch, and only for a candidate that has asked in that epoch. The
+candidate's master must be flagged FAIL, unless the request is forced, as in a manual failover. The voter must know no
+owner with a newer epoch for any slot that the candidate claims ([EL-14](rules/10-election.md#EL-14)). A slot that
+SETSLOT NODE assigned without an import is exempt for one heartbeat round (`unconfirmed-assignment`).";
 
 /// The detail of a vote for slots that have a newer owner.
 pub(crate) struct NewerOwner {
@@ -82,10 +93,14 @@ impl Invariant for LegalVote {
 impl LegalVote {
     /// A vote in an epoch in which the candidate did not ask: the request was older than the voter's epoch. The
     /// candidate's own state counts too, because its request can arrive while its event still waits for a disk write.
-    fn old_request(&self, vote: Vote<'_>, scene: Scene<'_>) -> Option<String> {
+    fn old_request(&self, vote: Vote<'_>, scene: Scene<'_>) -> Option<Clause> {
         let latest = scene.find_running(vote.candidate)?.1.candidacy()?.epoch;
-        (latest != vote.epoch && !self.requests.contains_key(&(vote.candidate, vote.epoch)))
-            .then(|| "the candidate did not ask for votes in that epoch".to_owned())
+        (latest != vote.epoch && !self.requests.contains_key(&(vote.candidate, vote.epoch))).then(|| {
+            (
+                "the candidate did not ask for votes in that epoch".to_owned(),
+                "the candidate did not ask for votes in that epoch",
+            )
+        })
     }
 
     /// Reports the requested slots that another node owns and claims with a greater epoch.
@@ -100,8 +115,11 @@ impl LegalVote {
                 scene.turn.slots(vote.voter, owner).intersection(&request.slots).intersection(&claim.slots);
             let name = scene.name(owner);
             findings.report_slots(scene, slots, &|slot: Slot| {
-                let why = format!(
-                    "slot {slot} belongs to {name} at epoch {theirs}, above the {asked} of the request"
+                let why = (
+                    format!(
+                        "slot {slot} belongs to {name} at epoch {theirs}, above the {asked} of the request"
+                    ),
+                    "slot # belongs to N at epoch #, above the # of the request",
                 );
                 let detail = NewerOwner { voter: vote.place, owner, raced: self.races.at(vote.place) };
                 vote.violation(&why, scene).with(detail)
@@ -112,20 +130,26 @@ impl LegalVote {
 
 impl Vote<'_> {
     /// Why the voter's own table forbids the vote.
-    fn objection(self, scene: Scene<'_>) -> Option<String> {
+    fn objection(self, scene: Scene<'_>) -> Option<Clause> {
         let (Vote { voter, candidate, master, .. }, turn) = (self, scene.turn);
         let current = voter.current_epoch();
         Some(if !turn.is_master(voter, voter.me()) {
-            "it is a replica".to_owned()
+            ("it is a replica".to_owned(), "it is a replica")
         } else if turn.slots(voter, voter.me()).is_empty() {
-            "it has no slots".to_owned()
+            ("it has no slots".to_owned(), "it has no slots")
         // No event tells if a later packet of a binary's turn has raised its epoch.
         } else if current < self.epoch || current > self.epoch && !voter.is_binary() {
-            format!("its currentEpoch is {current}")
+            (format!("its currentEpoch is {current}"), "its currentEpoch is #")
         } else if voter.peer(candidate).is_none() || turn.is_master(voter, candidate) {
-            "it does not see the candidate as a replica".to_owned()
+            (
+                "it does not see the candidate as a replica".to_owned(),
+                "it does not see the candidate as a replica",
+            )
         } else if !self.forced && !turn.has_failed(voter, master) {
-            format!("{} is not FAIL in its view and the request was not forced", scene.name(master))
+            (
+                format!("{} is not FAIL in its view and the request was not forced", scene.name(master)),
+                "N is not FAIL in its view and the request was not forced",
+            )
         } else {
             return None;
         })
@@ -141,11 +165,12 @@ impl Vote<'_> {
         at_loss.or_else(|| Some(self.voter.peer(owner)?.config_epoch))
     }
 
-    fn violation(self, why: &str, scene: Scene<'_>) -> Violation {
+    fn violation(self, (why, case): &Clause, scene: Scene<'_>) -> Violation {
         let (voter, candidate) = (scene.place_name(self.place), scene.name(self.candidate));
         let text = format!("{voter} voted for {candidate} in epoch {} although {why}.", self.epoch);
+        let case = format!("N voted for N in epoch # although {case}.");
         let places = scene.places_of([self.candidate]).into_iter().chain([self.place]).collect();
-        Violation::new(&DESCRIPTION, places, text)
+        Violation::new(&DESCRIPTION, places, text).in_case(case)
     }
 }
 

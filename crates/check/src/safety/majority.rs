@@ -6,7 +6,7 @@
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 
 use crate::facts::counted_votes::Win;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S4",
@@ -23,7 +23,17 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         Observable::Event(EventKind::ElectionWon),
     ],
     events: &[EventKind::ElectionWon],
+    scope: Scope::AllMembers,
+    effect: "a replica was elected without a proper majority",
+    evidence: Evidence::Moment(&[EventKind::ElectionWon]),
+    section: "Elections and epochs",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+The winner of an election has votes for its epoch from a majority of the masters with slots. This must be true both of
+the slot owners in its view and of the nodes in that view that really own slots. A winner that has not yet heard of a
+new master's slots is exempt (`changed-electorate`).";
 
 #[derive(Clone, Default)]
 pub(crate) struct Majority;
@@ -43,9 +53,11 @@ impl Invariant for Majority {
                 win.masters,
                 win.masters / 2 + 1
             );
+            let case = "N won the election in epoch # with votes from # of the # masters with slots, but a \
+                 majority is #.";
             findings.report(
                 scene,
-                Violation::new(&DESCRIPTION, vec![place], text).in_epoch(epoch).with(vec![win]),
+                Violation::new(&DESCRIPTION, vec![place], text).in_case(case).in_epoch(epoch).with(vec![win]),
             );
         }
     }

@@ -12,7 +12,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::Offset;
 
 use crate::facts::own_role::master_of;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S20",
@@ -39,7 +39,25 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::ElectionStarted,
         EventKind::Promoted,
     ],
+    scope: Scope::AllMembers,
+    effect: "a manual failover went ahead without its safeguards",
+    evidence: Evidence::Last(&[
+        &[EventKind::ElectionStarted, EventKind::Promoted],
+        &[EventKind::ManualFailoverTimedOut, EventKind::ManualFailoverPaused],
+    ]),
+    section: "Failure detection, manual failover and crashes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+In a manual failover without FORCE or TAKEOVER, the master pauses its clients and announces its replication offset. It
+then acknowledges no write until it is demoted or the failover times out. The replica asks for votes only when it has
+reached that offset. If both offsets are 0, it must actually have the master's keys
+([W-X-26](known-weaknesses.md#W-X-26)).
+
+A PING at offset 0 is not a write. A paused master may also propagate the deletion of a lost slot, or a step of an
+atomic slot migration (`own-commands`). In Valkey, the paused target of such a migration passes its source's SELECT on
+to its replicas (`imported-select`).";
 
 /// The detail of a violation in which one of the nodes is not at the announced offset.
 pub(crate) struct Mismatch {
@@ -109,7 +127,8 @@ impl ManualGate {
         let (handover, name) = (self.handovers.get(&place)?, scene.place_name(place));
         let Some((record, announced)) = &handover.announced else {
             let text = format!("{name} asks for votes before its master announced an offset.");
-            return Some(Violation::new(&DESCRIPTION, vec![handover.master, place], text));
+            let case = "N asks for votes before its master announced an offset.";
+            return Some(Violation::new(&DESCRIPTION, vec![handover.master, place], text).in_case(case));
         };
         let reached = without_first_ping(node.announced_offset(), *announced);
         if reached == *announced {
@@ -118,7 +137,8 @@ impl ManualGate {
         let text = format!(
             "{name} asks for votes at offset {reached}, but its paused master announced offset {announced}."
         );
-        self.mismatch(place, handover, reached, text, scene)
+        let case = "N asks for votes at offset #, but its paused master announced offset #.";
+        self.mismatch(place, handover, reached, (text, case), scene)
     }
 
     fn judge_promotion(&self, place: Place, handover: &Handover, scene: Scene<'_>) -> Option<Violation> {
@@ -130,7 +150,8 @@ impl ManualGate {
             "{} took over at the announced offset {announced}, but its master kept writing up to offset {reached}.",
             scene.place_name(place)
         );
-        (reached > announced).then(|| self.mismatch(place, handover, reached, text, scene))?
+        let case = "N took over at the announced offset #, but its master kept writing up to offset #.";
+        (reached > announced).then(|| self.mismatch(place, handover, reached, (text, case), scene))?
     }
 
     fn mismatch(
@@ -138,7 +159,7 @@ impl ManualGate {
         place: Place,
         handover: &Handover,
         reached: Offset,
-        text: String,
+        (text, case): Clause,
         scene: Scene<'_>,
     ) -> Option<Violation> {
         let (announcement, announced) = handover.announced.as_ref()?;
@@ -152,7 +173,7 @@ impl ManualGate {
         let source =
             exact.or_else(|| earlier().find(|(record, offset)| is_pause(record) && offset < announced));
         let source = source.map(|(record, _)| record.clone());
-        let mut violation = Violation::new(&DESCRIPTION, vec![handover.master, place], text);
+        let mut violation = Violation::new(&DESCRIPTION, vec![handover.master, place], text).in_case(case);
         if let Some(pause) = source.as_ref().filter(|it| is_pause(it) && reached > *announced) {
             // The pause is set for twice the timeout (MF-11).
             let end_ns = pause.at_ns + 2 * scene.facts.timing.manual_failover_ns;
@@ -181,8 +202,12 @@ fn judge_keys(master: Place, replica: Place, announcement: &Record, scene: Scene
         scene.place_name(replica),
         scene.place_name(master)
     );
+    let case = "N asks for votes before it has synchronised: it has # keys and its master N has #, but \
+                 both are at offset #.";
     (mine != theirs).then(|| {
-        Violation::new(&DESCRIPTION, vec![master, replica], text).with(Unsynced(announcement.clone()))
+        Violation::new(&DESCRIPTION, vec![master, replica], text)
+            .in_case(case)
+            .with(Unsynced(announcement.clone()))
     })
 }
 

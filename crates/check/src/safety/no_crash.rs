@@ -4,7 +4,7 @@
 //! none for a crash that a DEBUG command ordered, or for a server that gives up on its disk on purpose. The model has no
 //! reports: where a real server is known to crash, it ends with an event.
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, FindingKind, Record};
 
@@ -18,7 +18,28 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[],
     events: &[EventKind::Exited, EventKind::InvalidReply],
+    scope: Scope::SingleNodes,
+    effect: "a server crashed",
+    evidence: Evidence::Moment(&[EventKind::Exited, EventKind::InvalidReply]),
+    section: "Failure detection, manual failover and crashes",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A server does not die from a failed assertion or a signal, and does not hang until rcsim's watchdog kills it. A
+[sanitizer's report](instrumented-builds.md#sanitizers) counts as a crash, and so does a [binary](binaries.md#findings)
+that sends a client invalid RESP. The finding names the assertion and its source line, or the signal and the running
+function, and `rcsim explore` groups crashes by these.
+
+Three kinds of crash do not count:
+
+* a crash that a `DEBUG` command asks for;
+* a replica that stops because it cannot write its AOF ([AO-11](rules/16-persistence-and-startup.md#AO-11));
+* an assertion that fails on a damaged `nodes.conf`, which violates [S15](#S15) instead.
+
+Where a real server is known to crash, a simulated node stops with the event `exited`. That counts as a crash only for
+[W-X-29](known-weaknesses.md#W-X-29), [W-X-30](known-weaknesses.md#W-X-30), [W-X-31](known-weaknesses.md#W-X-31) and
+[W-X-35](known-weaknesses.md#W-X-35).";
 
 #[derive(Clone, Default)]
 pub(crate) struct NoCrash;
@@ -27,23 +48,24 @@ impl Invariant for NoCrash {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
         if let Event::InvalidReply { client, excerpt } = &record.event {
-            // Sweeps ignore quoted text, so they group these findings although the bytes differ.
             let text = format!("{} sent invalid RESP to {client}: `{excerpt}`.", scene.place_name(place));
-            let violation = Violation::new(&DESCRIPTION, vec![place], text);
-            return findings.report(scene, violation);
+            let case = format!("N sent invalid RESP to {client}: \"…\".");
+            let violation = Violation::new(&DESCRIPTION, vec![place], text).in_case(case);
+            return findings.report(scene, violation.with_effect("a server sent invalid RESP"));
         }
         let signature = scene.world.crash_report(place).map(|report| report.signature.as_str());
-        let text = match (signature, failed_assertion(&record.event)) {
+        let signature = match (signature, failed_assertion(&record.event)) {
             (Some(signature), _) => signature.to_owned(),
             (None, Some(reason)) => format!("an assertion failed, because {reason}"),
             (None, None) => return,
         };
-        let text = format!("{} crashed: {text}.", scene.place_name(place));
-        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).unique_by_text());
+        let text = format!("{} crashed: {signature}.", scene.place_name(place));
+        findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).of_crash(signature));
     }
 }
 
-/// Why an assertion failed, for nodes without a crash report.
+/// Why an assertion failed, for nodes without a crash report. It stands for the report's signature, by which sweeps
+/// group crashes, so it must not change.
 fn failed_assertion(event: &Event) -> Option<&'static str> {
     let Event::Exited { why } = event else { return None };
     match why {

@@ -3,7 +3,7 @@
 //! Votes are counted by node id: CLUSTER RESET HARD creates a new id, and the count starts again. The voter is the
 //! first place of a violation.
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
 use rcsim_protocol::{Epoch, NodeIx};
@@ -18,7 +18,15 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Event(EventKind::VoteSent)],
     events: &[EventKind::VoteGranted, EventKind::VoteSent],
+    scope: Scope::SingleNodes,
+    effect: "a master voted twice in one epoch",
+    evidence: Evidence::Moment(&[EventKind::VoteSent]),
+    section: "Elections and epochs",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A node with a given ID votes at most once in each epoch, even if it restarts in between.";
 
 /// The detail of a violation.
 pub(crate) struct FirstVote {
@@ -48,14 +56,17 @@ impl Invariant for OneVote {
                     let name = |node: Option<NodeIx>| {
                         node.map_or("an unknown node".to_owned(), |node| scene.name(node))
                     };
+                    let [one, other] = [before, candidate].map(|it| it.map_or("an unknown node", |_| "N"));
                     let text = format!(
                         "{place} voted twice in epoch {epoch}: for {} and for {}.",
                         name(before),
                         name(candidate),
                         place = scene.place_name(place)
                     );
+                    let case = format!("N voted twice in epoch #: for {one} and for {other}.");
                     let concerned = scene.places_of([Some(voter), before, candidate].into_iter().flatten());
-                    let violation = Violation::new(&DESCRIPTION, concerned, text).in_epoch(epoch);
+                    let violation =
+                        Violation::new(&DESCRIPTION, concerned, text).in_case(case).in_epoch(epoch);
                     findings.report(scene, violation.with(FirstVote { at_ns }));
                 }
             }

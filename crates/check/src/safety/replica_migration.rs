@@ -15,7 +15,7 @@ use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::own_role::master_of;
 use crate::facts::time_limits::CRON_NS;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S23",
@@ -44,7 +44,18 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::NodeRemoved,
         EventKind::ClockJumped,
     ],
+    scope: Scope::AllMembers,
+    effect: "a replica migrated to another master when it should have stayed",
+    evidence: Evidence::Last(&[&[EventKind::Reconfigured], &[EventKind::Fail, EventKind::FailReceived]]),
+    section: "Waiting before acting",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A replica migrates only to a master that has had no working replica for 5 s. It leaves at least
+`cluster-migration-barrier` working replicas behind, none of them with a smaller node ID
+([RM-2](rules/12-replica-migration.md#RM-2), [RM-5](rules/12-replica-migration.md#RM-5),
+[RM-6](rules/12-replica-migration.md#RM-6)).";
 
 /// The history of one process's node table.
 #[derive(Clone, Default)]
@@ -83,12 +94,13 @@ impl Invariant for ReplicaMigration {
             }
             Event::Reconfigured { master, cause, .. } => {
                 if cause == ReconfigureCause::Migration
-                    && let Some(why) =
+                    && let Some((why, case)) =
                         table.short_wait(master, local_ns).or_else(|| table.wrong_choice(node, scene))
                 {
                     let text =
                         format!("{} migrated to {} {why}.", scene.place_name(place), scene.name(master));
-                    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+                    let case = format!("N migrated to N {case}.");
+                    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
                 }
                 table.master = Some(master);
             }
@@ -115,13 +127,17 @@ impl TableHistory {
         }
     }
 
-    fn short_wait(&self, orphan: NodeIx, local_ns: i64) -> Option<String> {
+    fn short_wait(&self, orphan: NodeIx, local_ns: i64) -> Option<Clause> {
         let waited_ns = self.orphaned_ns.get(&orphan).map_or(0, |since_ns| local_ns - since_ns);
-        (waited_ns < (ORPHANED_FOR_NS - CRON_NS).cast_signed())
-            .then(|| format!("only {} ms after that master had lost its last replica", waited_ns / 1_000_000))
+        (waited_ns < (ORPHANED_FOR_NS - CRON_NS).cast_signed()).then(|| {
+            (
+                format!("only {} ms after that master had lost its last replica", waited_ns / 1_000_000),
+                "only # ms after that master had lost its last replica",
+            )
+        })
     }
 
-    fn wrong_choice(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
+    fn wrong_choice(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<Clause> {
         let old_master = self.master?;
         // A node that changed later in the turn may or may not have counted. A binary's events have no certain order.
         let unordered = scene.turn.earlier().filter(|_| node.is_binary());
@@ -134,12 +150,18 @@ impl TableHistory {
         let (name, barrier) = (scene.name(old_master), node.settings().cluster_migration_barrier);
         let count = left.len() + changed.len();
         if (count as i64) < i64::from(barrier) {
-            return Some(format!(
-                "although {name} keeps only {count} working replicas, and cluster-migration-barrier is {barrier}"
+            return Some((
+                format!(
+                    "although {name} keeps only {count} working replicas, and cluster-migration-barrier is {barrier}"
+                ),
+                "although N keeps only # working replicas, and cluster-migration-barrier is #",
             ));
         }
         let chosen = left.into_iter().find(|peer| scene.world.id(*peer) < scene.world.id(node.me()))?;
-        Some(format!("although {}, another replica of {name}, has a smaller node ID", scene.name(chosen)))
+        Some((
+            format!("although {}, another replica of {name}, has a smaller node ID", scene.name(chosen)),
+            "although N, another replica of N, has a smaller node ID",
+        ))
     }
 }
 

@@ -9,7 +9,7 @@ use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Record};
 
 use crate::facts::promises::Forgotten;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use saved_views::SavedViews;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -42,7 +42,24 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Started,
         EventKind::Exited,
     ],
+    scope: Scope::SingleNodes,
+    effect: "a node did not restart with its saved configuration",
+    evidence: Evidence::Last(&[&[EventKind::Exited, EventKind::Started, EventKind::IdentityChanged]]),
+    section: "Restarts and membership",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+After a crash at any instant, a node can load its `nodes.conf` and keeps its ID. The epochs and the last vote in that
+file are at least as high as those of every vote that it gave and every election that it won. If only the process was
+killed, it also gets back the role, the slot owners, their config epochs and the open slots that it last saved. That
+part is checked only for simulated nodes, and only if the last save was complete.
+
+Unless the server itself wrote a bad file ([W-X-24](known-weaknesses.md#W-X-24), [W-X-57](known-weaknesses.md#W-X-57)),
+damage counts as a known weakness only at the first start after a power loss that hit unsynced changes. A forgotten vote
+must be missing on the disk too, and a refused file must be one that rcsim cannot parse either. Overwriting never
+empties a file, so an empty one counts only if the disk lied, or if the server replaced it without an fsync
+([W-X-58](known-weaknesses.md#W-X-58)).";
 
 #[derive(Clone, Default)]
 pub(crate) struct Restartability {
@@ -52,15 +69,20 @@ pub(crate) struct Restartability {
 impl Invariant for Restartability {
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(place) = record.place else { return };
-        let violation = |what: &str| {
+        let violation = |what: &str, case: &str| {
             Violation::new(&DESCRIPTION, vec![place], format!("{} {what}.", scene.place_name(place)))
+                .in_case(case)
         };
-        let forgot = |what: String| violation(&format!("restarted and has forgotten {what}"));
+        let forgot = |(what, case): Clause| {
+            let case = format!("N restarted and has forgotten {case}.");
+            violation(&format!("restarted and has forgotten {what}"), &case)
+        };
         if let Some(what) = self.saved_views.observe(place, &record.event, scene) {
             findings.report(scene, forgot(what));
         }
         if let Event::Exited { why: ExitCause::ConfigCorrupt } = record.event {
-            let unreadable = violation("cannot read its nodes.conf and does not come up");
+            let case = "N cannot read its nodes.conf and does not come up.";
+            let unreadable = violation("cannot read its nodes.conf and does not come up", case);
             findings.report(scene, unreadable.with(Forgotten::Everything));
         }
         let Event::Started { fresh, .. } = record.event else { return };
@@ -69,16 +91,22 @@ impl Invariant for Restartability {
         };
         if !promise.ids.contains(&node.me()) {
             let (new, old) = (scene.world.id(node.me()).short(), scene.world.id(promise.ids[0]).short());
-            let renamed = violation(&format!("restarted with the node ID {new}, but had {old} before"));
+            let case = "N restarted with the node ID N, but had N before.";
+            let renamed = violation(&format!("restarted with the node ID {new}, but had {old} before"), case);
             return findings.report(scene, renamed.with(Forgotten::Identity { is_empty: fresh }));
         }
         for vote in promise.lost_votes(node) {
-            let lost =
-                forgot(format!("its vote in epoch {vote}: lastVoteEpoch is {}", node.last_vote_epoch()));
+            let lost = forgot((
+                format!("its vote in epoch {vote}: lastVoteEpoch is {}", node.last_vote_epoch()),
+                "its vote in epoch #: lastVoteEpoch is #",
+            ));
             findings.report(scene, lost.in_epoch(vote).with(Forgotten::Vote));
         }
         if let Some(own) = promise.config_epoch.filter(|own| node.current_epoch() < *own) {
-            let lost = forgot(format!("its own epoch {own}: currentEpoch is {}", node.current_epoch()));
+            let lost = forgot((
+                format!("its own epoch {own}: currentEpoch is {}", node.current_epoch()),
+                "its own epoch #: currentEpoch is #",
+            ));
             findings.report(scene, lost.with(Forgotten::OwnEpoch));
         }
     }

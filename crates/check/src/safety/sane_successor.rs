@@ -13,7 +13,7 @@ use rcsim_protocol::{NodeIx, Settings};
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::past_events::has_flushed_data;
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S11",
@@ -42,7 +42,25 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::ClockJumped,
     ],
+    scope: Scope::AllMembers,
+    effect: "a replica with missing or outdated data was elected",
+    evidence: Evidence::Last(&[
+        &[EventKind::Promoted],
+        &[EventKind::ReplicationDown, EventKind::SyncAborted, EventKind::Reconfigured, EventKind::Started],
+    ]),
+    section: "Data",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A replica that replaces its master has completed at least one sync with it, and has not lost its data since. If
+`cluster-replica-validity-factor` is above 0, that data is no older than the replication ping period plus (validity
+factor + 1) node timeouts plus 2 s. Its age counts from the loss of the replication link, or from the first PING that a
+silent link failed to deliver. Real servers start the count again when a silent link is closed
+([W-X-40](known-weaknesses.md#W-X-40)).
+
+CLUSTER FAILOVER FORCE and TAKEOVER do not look at the data, and are exempt (`forced-failover`). A plain CLUSTER
+FAILOVER is checked by [S20](#S20).";
 
 /// Ages are counted in whole seconds, with an error of one second at each end (CK-5).
 const GRANULARITY_MS: u64 = 2_000;
@@ -202,8 +220,17 @@ impl SaneSuccessor {
         let violation = |data, flaw: &str| {
             let text =
                 format!("{} replaced {}, but {flaw}.", scene.place_name(place), scene.name(old_master));
+            let case = match data {
+                SuccessorData::Missing => "N replaced N, but never had that master's data, or has lost it.",
+                SuccessorData::Foreign => "N replaced N, but has the data of another master.",
+                SuccessorData::Old => "N replaced N, but its data is # ms old; the limit is # ms.",
+            };
             let places = scene.places_of([old_master]).into_iter().chain([place]).collect();
-            Violation::new(&DESCRIPTION, places, text).with(Succession { successor: place, old_master, data })
+            Violation::new(&DESCRIPTION, places, text).in_case(case).with(Succession {
+                successor: place,
+                old_master,
+                data,
+            })
         };
         let violation = match self.has.get(&place) {
             None => violation(SuccessorData::Missing, "never had that master's data, or has lost it"),

@@ -5,7 +5,7 @@
 //! it looks at an unsaved change when the node has its next event, and at the end of the run.
 
 use crate::facts::own_role::is_replica;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use litemap::LiteMap;
 use rcsim_observe::reason::{
     AddressSource, BindCause, CloseCause, Departure, EpochCause, OpenCause, PromotionCause, ReconfigureCause,
@@ -42,7 +42,23 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::PoweredOff,
         EventKind::Exited,
     ],
+    scope: Scope::SingleNodes,
+    effect: "a node did not save a change in nodes.conf",
+    evidence: Evidence::Last(&[&[EventKind::ConfigSaved]]),
+    section: "Saved changes and promotions",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A node saves `nodes.conf` within three cron periods and a round trip after a change of roles, slot owners, open slots,
+members or its own config epoch ([BS-6](rules/04-handshake-and-cron.md#BS-6)). After a promotion, an epoch bump or
+collision, or a claim that moves slots, the save includes an fsync. Valkey sometimes omits it for a promotion
+([W-X-38](known-weaknesses.md#W-X-38)). Changes that real servers do not save, such as a node that gossip has added, are
+not checked.
+
+Time in which the process is paused, stalled or loading data does not count, and a disk fault extends the limit by the
+delay that it can cause. For a server binary, a save shortly before the change counts too, because rcsim sees the change
+only at the end of the event loop iteration.";
 
 /// The kinds of saves; one with an fsync counts for both.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -56,6 +72,7 @@ enum Save {
 pub(crate) struct UnsavedChange {
     /// The change, in words that follow "after".
     what: &'static str,
+    case: &'static str,
     pub(crate) at_ns: u64,
     pub(crate) needs_fsync: bool,
 }
@@ -86,11 +103,11 @@ impl Invariant for SavedChanges {
                 self.unsaved.remove(&(place, save));
                 self.saved_ns.insert((place, save), record.at_ns);
             }
-        } else if let Some((save, what)) = required_save(&record.event)
+        } else if let Some((save, what, case)) = required_save(&record.event)
             && !is_replicated_mark(record, scene)
             && !self.may_have_saved_first(place, save, scene)
         {
-            let change = UnsavedChange { what, at_ns: record.at_ns, needs_fsync: save == Save::Fsync };
+            let change = UnsavedChange { what, case, at_ns: record.at_ns, needs_fsync: save == Save::Fsync };
             self.unsaved.entry((place, save)).or_insert(change);
         }
     }
@@ -134,7 +151,10 @@ impl SavedChanges {
                 change.what,
                 change.at_ns / 1_000_000
             );
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).with(change));
+            let omitted = if save == Save::Fsync { "fsync" } else { "save" };
+            let case = format!("N did not {omitted} nodes.conf after {} at # ms.", change.case);
+            findings
+                .report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case).with(change));
         }
     }
 }
@@ -145,38 +165,41 @@ fn is_replicated_mark(record: &Record, scene: Scene<'_>) -> bool {
 }
 
 /// The save that every server version makes after this event, and the change in words (BS-6).
-fn required_save(event: &Event) -> Option<(Save, &'static str)> {
+/// The change is named twice: for the text, and for the case.
+fn required_save(event: &Event) -> Option<(Save, &'static str, &'static str)> {
     Some(match *event {
         Event::Promoted {
             cause: PromotionCause::Election | PromotionCause::ManualFailover | PromotionCause::Takeover,
             ..
-        } => (Save::Fsync, "its promotion"),
+        } => (Save::Fsync, "its promotion", "its promotion"),
         Event::ConfigEpochChanged { cause: EpochCause::Bump | EpochCause::Collision, .. } => {
-            (Save::Fsync, "it took a new config epoch")
+            (Save::Fsync, "it took a new config epoch", "it took a new config epoch")
         }
         Event::SlotsMoved { cause: BindCause::Claim | BindCause::Update, .. } => {
-            (Save::Fsync, "it learned of a new slot owner")
+            (Save::Fsync, "it learned of a new slot owner", "it learned of a new slot owner")
         }
         Event::ConfigEpochChanged { cause: EpochCause::Command, .. } => {
-            (Save::Write, "it got a config epoch")
+            (Save::Write, "it got a config epoch", "it got a config epoch")
         }
         Event::SlotsMoved { cause: BindCause::Command, .. } => {
-            (Save::Write, "a command changed a slot owner")
+            (Save::Write, "a command changed a slot owner", "a command changed a slot owner")
         }
         Event::Reconfigured { cause: ReconfigureCause::SlotsTaken | ReconfigureCause::Command, .. } => {
-            (Save::Write, "it got a new master")
+            (Save::Write, "it got a new master", "it got a new master")
         }
-        Event::RoleSeen { .. } => (Save::Write, "it learned of another node's new role"),
+        Event::RoleSeen { .. } => {
+            (Save::Write, "it learned of another node's new role", "it learned of another node's new role")
+        }
         Event::SlotOpened { cause: OpenCause::Command | OpenCause::Replicated, .. }
         | Event::SlotClosed {
             cause: CloseCause::Stable | CloseCause::Given | CloseCause::Assigned, ..
-        } => (Save::Write, "CLUSTER SETSLOT"),
-        Event::HandshakeCompleted { .. } => (Save::Write, "a handshake"),
+        } => (Save::Write, "CLUSTER SETSLOT", "CLUSTER SETSLOT"),
+        Event::HandshakeCompleted { .. } => (Save::Write, "a handshake", "a handshake"),
         Event::NodeRemoved { why: Departure::Forget | Departure::Reset, .. } => {
-            (Save::Write, "it removed a node")
+            (Save::Write, "it removed a node", "it removed a node")
         }
         Event::AddressChanged { source: AddressSource::Packet, .. } => {
-            (Save::Write, "a node's address changed")
+            (Save::Write, "a node's address changed", "a node's address changed")
         }
         _ => return None,
     })

@@ -15,7 +15,7 @@ use rcsim_observe::{
 
 use crate::facts::own_role::is_master;
 use crate::facts::time_limits::SECOND_NS;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use stale_state::{StaleStates, lacks_majority};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
@@ -52,7 +52,22 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Fail,
         EventKind::FailReceived,
     ],
+    scope: Scope::AllMembers,
+    effect: "a master served clients when it should have refused them",
+    evidence: Evidence::Last(&[&[EventKind::StateOk], &[EventKind::StateFail, EventKind::Started]]),
+    section: "Waiting before acting",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+A node that sees the cluster as down acknowledges no write. It reports `cluster_state:fail` within three cron periods
+after its own table shows no majority of reachable masters, or a slot owner flagged FAIL while full coverage is required
+([ST-3](rules/08-cluster-state.md#ST-3), [ST-5](rules/08-cluster-state.md#ST-5)).
+
+A master keeps the state `fail` for 2 s after it has started and loaded its data
+([ST-2](rules/08-cluster-state.md#ST-2)). After rejoining the majority, it keeps it for the node timeout, but for at
+least 0.5 s and at most 5 s ([ST-7](rules/08-cluster-state.md#ST-7)). These delays may be up to three cron periods too
+short. If the delay after a start looks too short but a stall hides when it began, S22 is not judged.";
 
 /// The delay after a start, in ns (ST-2).
 const BOOT_NS: i64 = 2 * SECOND_NS.cast_signed();
@@ -97,8 +112,8 @@ impl Invariant for ServiceGate {
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some((place, node)) = scene.node_of(record) else { return };
-        if let Some(what) = self.stale_states.observe(place, &record.event, scene) {
-            report(place, &what, scene, findings);
+        if let Some((what, case)) = self.stale_states.observe(place, &record.event, scene) {
+            report(place, &what, case, scene, findings);
         }
         let (gate, local_ns) = (self.gates.entry(place).or_default(), scene.local_ns(place));
         match record.event {
@@ -146,8 +161,8 @@ impl Invariant for ServiceGate {
 
     fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
         for place in scene.facts.places() {
-            if let Some(what) = self.stale_states.judge(place, scene) {
-                report(place, &what, scene, findings);
+            if let Some((what, case)) = self.stale_states.judge(place, scene) {
+                report(place, &what, case, scene, findings);
             }
         }
     }
@@ -167,7 +182,9 @@ impl Invariant for ServiceGate {
                 .is_some_and(|since| since < operation.invoked_ns);
             if was_down && has_written(operation) {
                 let what = format!("acknowledged {} while it saw the cluster as down", operation.kind.name());
-                report(place, &what, scene, findings);
+                let case =
+                    format!("N acknowledged {} while it saw the cluster as down.", operation.kind.name());
+                report(place, &what, &case, scene, findings);
             }
         }
     }
@@ -204,11 +221,11 @@ impl Hold {
         scene: Scene<'_>,
         findings: &mut dyn Findings,
     ) {
-        let (delay_ms, cause) = match self {
-            Hold::Boot { .. } => (BOOT_NS / 1_000_000, "its start"),
+        let (delay_ms, (cause, case)) = match self {
+            Hold::Boot { .. } => (BOOT_NS / 1_000_000, ("its start", "its start")),
             Hold::Minority | Hold::Rejoin => {
                 let delay_ms = node.settings().cluster_node_timeout.clamp(REJOIN_MS.0, REJOIN_MS.1);
-                (delay_ms, "it had rejoined the majority")
+                (delay_ms, ("it had rejoined the majority", "it had rejoined the majority"))
             }
         };
         // The start of the delay after a minority already lies one cron run back.
@@ -225,7 +242,8 @@ impl Hold {
         let what = format!(
             "began to serve clients at most {waited_ms} ms after {cause}, but must wait {delay_ms} ms"
         );
-        report(place, &what, scene, findings);
+        let case = format!("N began to serve clients at most # ms after {case}, but must wait # ms.");
+        report(place, &what, &case, scene, findings);
     }
 }
 
@@ -248,9 +266,9 @@ fn has_written(operation: &Operation) -> bool {
     has_written
 }
 
-fn report(place: Place, what: &str, scene: Scene<'_>, findings: &mut dyn Findings) {
+fn report(place: Place, what: &str, case: &str, scene: Scene<'_>, findings: &mut dyn Findings) {
     let text = format!("{} {what}.", scene.place_name(place));
-    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+    findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 //! The winner of an election takes the epoch in which it was elected. A later epoch may be that of another election
 //! (EL-18). After a TAKEOVER the node must outrank the master that it replaces, or the others ignore its claim.
 
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use litemap::LiteMap;
 use rcsim_observe::reason::{EpochCause, PromotionCause};
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Record};
@@ -30,7 +30,17 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Promoted,
         EventKind::Started,
     ],
+    scope: Scope::SingleNodes,
+    effect: "a promoted replica took the wrong config epoch",
+    evidence: Evidence::Last(&[&[EventKind::Promoted, EventKind::ConfigEpochChanged]]),
+    section: "Saved changes and promotions",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+The winner of an election takes that election's epoch as its config epoch, unless it already has a higher one
+([EL-18](rules/10-election.md#EL-18)). After CLUSTER FAILOVER TAKEOVER, the node's config epoch is not lower than its
+former master's.";
 
 /// The epoch of each process's last election.
 #[derive(Clone, Default)]
@@ -47,8 +57,12 @@ impl Invariant for SuccessorEpoch {
             _ => (),
         }
         let elected = self.elections.get(&place).copied();
-        let mismatch =
-            |elected, epoch| format!("was elected in epoch {elected}, but took the config epoch {epoch}");
+        let mismatch = |elected, epoch| {
+            (
+                format!("was elected in epoch {elected}, but took the config epoch {epoch}"),
+                "N was elected in epoch #, but took the config epoch #.",
+            )
+        };
         let problem = match record.event {
             Event::ConfigEpochChanged { epoch, cause: EpochCause::Election } => {
                 elected.filter(|elected| *elected != epoch).map(|elected| mismatch(elected, epoch))
@@ -63,14 +77,14 @@ impl Invariant for SuccessorEpoch {
             } => outranked(place, epoch, old_master, scene),
             _ => None,
         };
-        if let Some(problem) = problem {
+        if let Some((problem, case)) = problem {
             let text = format!("{} {problem}.", scene.place_name(place));
-            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text));
+            findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
         }
     }
 }
 
-fn outranked(place: Place, epoch: Epoch, old_master: NodeIx, scene: Scene<'_>) -> Option<String> {
+fn outranked(place: Place, epoch: Epoch, old_master: NodeIx, scene: Scene<'_>) -> Option<Clause> {
     let node = scene.world.node(place)?;
     let old_epoch = node.peer(old_master)?.config_epoch;
     // A bump exceeds all known epochs, so a higher one is news from later in a binary's turn.
@@ -78,7 +92,10 @@ fn outranked(place: Place, epoch: Epoch, old_master: NodeIx, scene: Scene<'_>) -
     let is_news = node.is_binary() && scene.turn.earlier().any(is_bump);
     (epoch < old_epoch && !is_news).then(|| {
         let name = scene.name(old_master);
-        format!("took over with the config epoch {epoch}, although its master {name} had {old_epoch}")
+        (
+            format!("took over with the config epoch {epoch}, although its master {name} had {old_epoch}"),
+            "N took over with the config epoch #, although its master N had #.",
+        )
     })
 }
 

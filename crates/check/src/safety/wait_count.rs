@@ -4,13 +4,13 @@
 //! a replica that has acknowledged it must have the same value. A node whose data may have been replaced since counts too.
 
 use rcsim_observe::{
-    Event, Fact, FindingKind, Observable, Operation, OperationKind, OperationOutcome, Place,
+    Event, EventKind, Fact, FindingKind, Observable, Operation, OperationKind, OperationOutcome, Place,
 };
 use rcsim_protocol::key_slot;
 
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::past_events::is_end;
-use crate::invariant::{Cost, Findings, Invariant, InvariantInfo, Scene, Violation};
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S29",
@@ -21,7 +21,17 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[Observable::Fact(Fact::Keys)],
     events: &[],
+    scope: Scope::AllMembers,
+    effect: "WAIT counted a replica that did not have the write",
+    evidence: Evidence::Last(&[&[EventKind::ReplicationDown, EventKind::ReplicationUp, EventKind::Promoted]]),
+    section: "Replication",
+    manual: MANUAL,
 };
+
+const MANUAL: &str = "\
+When WAIT returns a number after a client's SET or INCR, at least that many replicas have the write. rcsim looks shortly
+after the reply, and only if the master still has that value. A node that has died, changed its role or synced since the
+write is assumed to have had it. The exemption is `replica-obeys-maxmemory`.";
 
 #[derive(Clone, Default)]
 pub(crate) struct WaitCount;
@@ -62,8 +72,9 @@ fn check(operation: &Operation, scene: Scene<'_>) -> Option<Violation> {
         let text = format!(
             "WAIT on {name} returned {counted} for a write to `{key_name}`, but only {copies} had it."
         );
+        let case = "WAIT on N returned # for a write to \"…\", but only # had it.";
         let places = [master].into_iter().chain(replicas).collect();
-        Violation::new(&DESCRIPTION, places, text).of_slot(key_slot(key)).of_key(key)
+        Violation::new(&DESCRIPTION, places, text).in_case(case).of_slot(key_slot(key)).of_key(key)
     })
 }
 

@@ -1,7 +1,9 @@
 //! Runs all checkers on a fake world.
 
+use rcsim_observe::binaries::Exchange;
 use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{Event, Finding, PeerView, Place, Process, Record};
+use rcsim_protocol::{Command, Reply};
 use rcsim_protocol::{Epoch, NodeIx, Version};
 
 use super::{FakeNode, FakeWorld, promoted};
@@ -59,6 +61,18 @@ impl CheckBench {
         let at_ns = self.world.now_ns;
         let records: Vec<Record> = events.into_iter().map(|event| Record { at_ns, place, event }).collect();
         (0..records.len()).for_each(|index| self.checks.observe(&records, index, &self.world));
+        self.take_findings();
+    }
+
+    /// The first node answers these commands, each after the number of its connection.
+    pub(crate) fn replies(&mut self, lines: Vec<(u32, &str, Reply)>) {
+        let exchanges = Vec::from_iter(lines.into_iter().map(|(connection, line, reply)| {
+            let node = self.world.place_name(Place(0));
+            let mut exchange = Exchange::new(node, connection, 0, 0, Command::new(line.split(' ')));
+            exchange.reply = Some((0, reply));
+            exchange
+        }));
+        self.checks.observe_exchanges(&exchanges, &self.world);
         self.take_findings();
     }
 

@@ -4,22 +4,28 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use rcsim_observe::binaries::Exchange;
-use rcsim_observe::{BinaryReport, Finding, FindingKind, Summary, Verdict};
-use rcsim_runner::{REPLY_ID, SLOTS_UNKNOWN};
+use rcsim_observe::{BinaryReport, Finding, FindingFacts, FindingKind, Summary, Verdict};
+use rcsim_report::crash_in;
+use rcsim_runner::REPLY_ID;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
-use super::{contracts, setbacks};
+use super::setbacks;
 use crate::compare::RunFigures;
 use crate::outcome::{GroupedFinding, RunConclusion, SeedResult, Weight};
 use crate::shrink::{has_only_drawn_entries, is_drawn_expectation};
-use crate::signature::{CRASHED, Cause, signature_title};
+use crate::signature::{Cause, signature_title};
 
 /// An outage counts as longer if it exceeds one and a half times the other build's by this, in µs. Election delays
 /// alone vary by half a second.
 const OUTAGE_MARGIN_US: u64 = 1_000_000;
 /// The invariant that a crash violates.
 const NO_CRASH: &str = "S21";
+/// Two marks as earlier releases stored them, each with the word that selects it and its present name.
+const RENAMED: [(&str, &str, &str); 2] = [
+    ("transaction: EXEC ran other commands than the client sent", "transaction", "S30: violated"),
+    ("reply-type: a blocking command returned the wrong type", "reply-type", "S31: violated"),
+];
 
 /// One of the two builds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +64,7 @@ impl Side {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Kind {
     Crash,
-    /// A violated invariant that no known weakness explains, or a broken [contract](super::contracts).
+    /// A violated invariant that no known weakness explains.
     Finding,
     Expectation,
     /// A second or later unexplained violation of one invariant. The first may be one that the base shares.
@@ -96,6 +102,7 @@ impl Kind {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Mark {
     pub(super) kind: Kind,
+    /// A fixed key, which the files of a gate store: a signature, an id, or the name of a setback.
     pub(super) name: String,
 }
 
@@ -117,14 +124,14 @@ impl Mark {
         }
     }
 
-    /// Whether the report of a single run does not show it: an impossible, missing or surplus reply, or an omission.
+    /// Whether the report of a single run does not show it: a missing or surplus reply, or an omission.
     pub fn needs_a_gate(&self) -> bool {
-        contracts::NAMES.contains(&self.name.as_str()) || setbacks::is_lapse(&self.name)
+        setbacks::is_lapse(&self.name)
     }
 
     /// Whether it is a finding that cannot say where the data differ.
     pub(super) fn is_unlocated(&self) -> bool {
-        self.name.contains(SLOTS_UNKNOWN)
+        rcsim_runner::is_unlocated(&self.name)
     }
 
     /// Whether it is a failure that a sound server never shows.
@@ -165,6 +172,7 @@ impl Mark {
     pub(super) fn is_named(&self, name: &str) -> bool {
         self.name == name
             || self.to_string() == name
+            || RENAMED.iter().any(|(old, word, new)| self.name == *new && [*old, *word].contains(&name))
             || self.id().split('/').any(|part| part == without_numbers(name))
     }
 
@@ -182,9 +190,9 @@ impl Mark {
         let id = without_numbers(&found.signature.id);
         let text = match &found.signature.cause {
             Cause::Weakness(name) => return Mark::new(Kind::Weakness, format!("{id} as {name}")),
-            Cause::Text(text) => text,
+            Cause::Case(text) => text,
         };
-        let is_crash = text.starts_with(CRASHED);
+        let is_crash = crash_in(text).is_some();
         let kind = match (found.weight, found.kind) {
             (Weight::KnownWeakness | Weight::Expected, _) => Kind::Weakness,
             (Weight::Counts, FindingKind::Expectation) => Kind::Expectation,
@@ -219,7 +227,8 @@ impl Mark {
 
     pub(super) fn from_json(value: &Value) -> Option<Mark> {
         let (kind, _) = Kind::WORDS.into_iter().find(|(_, word)| value[0] == *word)?;
-        Some(Mark::new(kind, value[1].as_str()?))
+        let name = value[1].as_str()?;
+        Some(Mark::new(kind, RENAMED.iter().find(|(old, ..)| *old == name).map_or(name, |(.., new)| new)))
     }
 }
 
@@ -286,10 +295,10 @@ impl Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, without_numbers(id)));
-        let judgement = run.judgement();
-        let of_reply = |it: &Finding| Some((Mark::of_reply(judgement.entry_of(it)?), it.text.clone()));
+        let of_reply = |it: &Finding| {
+            Some((Mark::of_reply(FindingFacts::of(run, it)?.entry.as_ref()?), it.text.clone()))
+        };
         let replies = run.findings.iter().filter_map(of_reply).filter(|_| !has_only_drawn_entries(plan));
-        let replies = Vec::from_iter(replies.chain(contracts::breaches(&report.exchanges)));
         Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
@@ -406,6 +415,14 @@ impl Shown {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_stored_impossible_reply_is_the_mark_of_its_invariant() {
+        let stored = json!(["finding", "transaction: EXEC ran other commands than the client sent"]);
+        let mark = Mark::from_json(&stored).expect("it is a mark");
+        assert_eq!(mark, Mark::new(Kind::Finding, "S30: violated"));
+        assert_eq!(["transaction", "S30", "reply-type"].map(|name| mark.is_named(name)), [true, true, false]);
+    }
 
     #[test]
     fn a_crash_is_the_same_when_a_patch_shifts_its_line_or_its_offset() {

@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn runs_with_one_fingerprint_are_not_identical_if_their_marks_or_setbacks_differ() {
         let setbacks = [("replies without a command".to_owned(), 1)].into();
-        let marks = [(Mark::new(Kind::Finding, "reply-type"), String::new())].into();
+        let marks = [(Mark::new(Kind::Finding, "S31: violated"), String::new())].into();
         for run in [Shown { setbacks, ..Shown::default() }, Shown { marks, ..Shown::default() }] {
             assert!(Pair::new(run.clone(), run.clone()).is_identical());
             assert!(!Pair::new(run, Shown::default()).is_identical());
@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn a_finding_that_says_where_the_data_differ_is_tried_first() {
-        let names = [format!("S14: a; {}.", rcsim_runner::SLOTS_UNKNOWN), "S14: a; they differ.".to_owned()];
+        let names = ["S14: a; rcsim cannot tell in which slots.", "S14: a; they differ."];
         let [unlocated, located] = names.map(|name| Mark::new(Kind::Finding, name));
         let marks = [&unlocated, &located].map(|mark| (mark.clone(), String::new())).into();
         let pair = Pair::new(Shown { marks, ..Shown::default() }, Shown::default());

@@ -172,7 +172,7 @@ fn a_wrong_reply_that_the_base_shares_hides_no_other() {
 
 /// A run that violates S12 this often, always in the same words.
 fn violating(times: u64) -> Shown {
-    let signature = Signature { id: "S12".to_owned(), cause: Cause::Text("stray keys".to_owned()) };
+    let signature = Signature { id: "S12".to_owned(), cause: Cause::Case("stray keys".to_owned()) };
     let (weight, kind) = (Weight::Counts, FindingKind::Safety);
     let found = GroupedFinding { signature, weight, kind, times, at_ns: 0, example: String::new() };
     let empty = SeedResult::empty(1, RunConclusion::Judged(Verdict::Violated));
@@ -205,7 +205,10 @@ fn an_annotation_names_the_invariant_and_a_junit_test_keeps_its_signature() {
     let definition = definition(1);
     let (gated, _) = try_run(&gate_of(&definition), &ONE_JOB, None, &shows).expect("it runs");
     let checks = report_of(&definition, &gated).checks(None);
-    assert!(annotations(&checks).starts_with("::error title=regression%3A S14 (replication prefix)::"));
+    assert!(
+        annotations(&checks)
+            .starts_with("::error title=regression%3A S14 (\"replication prefix\" was violated)::")
+    );
     assert!(junit("x", &checks).contains(r#" name="S14: N has #""#));
 }
 

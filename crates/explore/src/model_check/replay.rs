@@ -170,7 +170,7 @@ impl<'a> Attempt<'a> {
         // Later findings would come from the recovery after the last step.
         let shown =
             summary.findings.iter().filter(|finding| finding.at_ns <= self.now + GAP).find(|finding| {
-                let signature = Signature::of(finding, &summary.names);
+                let signature = Signature::of(&summary, finding);
                 // Without a safeguard, the detectors may find no evidence for the weakness that the search names.
                 let is_unnamed = signature.weakness().is_none() && !self.setup.behaviour.without.is_empty();
                 // The search does not remember that an earlier winner counted late votes (W-X-13); the checkers do.

@@ -6,8 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Event, EventKind, Finding, FindingKind, Loss, LossCause, Place, Record};
-use rcsim_protocol::{Gather, Slot};
+use rcsim_observe::finding_facts::Evidence;
+use rcsim_observe::{
+    Event, EventKind, Finding, FindingFacts, FindingKind, JudgedFacts, Loss, LossCause, Place, Record,
+};
+use rcsim_protocol::Gather;
 
 use super::obstacles::Obstacles;
 use super::{lost_writes, refusal};
@@ -23,109 +26,6 @@ const PLACES: usize = 6;
 pub(super) const ONLY_RELATED: &str =
     "cause unknown: the steps below are the last events that concern this invariant at these nodes";
 const NOTHING_RELATED: &str = "cause unknown: no event at these nodes is known to concern this finding";
-/// The words before the slot in a finding of S14. A [`Finding`] has no field for it.
-const BEFORE_SLOT: &str = "; they differ in slot ";
-
-/// How to find the evidence for an invariant.
-enum Evidence {
-    /// An event of these kinds at the time of the finding.
-    Moment(&'static [EventKind]),
-    /// At each place, the last event of each group; at any place if the finding names none.
-    Last(&'static [&'static [EventKind]]),
-    /// The same, and also at the places of the nodes' masters.
-    LastOfShard(&'static [&'static [EventKind]]),
-    /// The reasons why no replica of a failed master took over.
-    NoSuccessor,
-}
-
-/// The history of slots in the nodes' views: owners, migrating and importing marks, and restarted nodes.
-const OF_SLOTS: Evidence = Evidence::Last(&[
-    &[K::SlotsMoved, K::Promoted],
-    &[K::SlotOpened, K::SlotClosed],
-    &[K::Crashed, K::PoweredOff, K::Exited, K::Started],
-]);
-
-fn evidence(id: &str) -> Option<Evidence> {
-    use Evidence::{Last, LastOfShard, Moment, NoSuccessor};
-    Some(match id {
-        "S1" | "S2" => Moment(&[K::VoteSent]),
-        "S3" => Last(&[&[K::Promoted]]),
-        "S4" => Moment(&[K::ElectionWon]),
-        "S5" => Moment(&[
-            K::ConfigEpochChanged,
-            K::EpochCollision,
-            K::VoteGranted,
-            K::ElectionStarted,
-            K::Promoted,
-            K::Reconfigured,
-            K::SlotsMoved,
-            K::RoleSeen,
-            K::Started,
-        ]),
-        "S6" => Moment(&[K::VoteGranted]),
-        "S7" => Last(&[&[K::RoleSeen, K::SlotsMoved, K::Reconfigured, K::Promoted, K::Started]]),
-        "S8" => Moment(&[K::SlotsMoved]),
-        "S9" => Last(&[&[K::Promoted, K::ConfigEpochChanged], &[K::Pfail, K::StateFail]]),
-        "S10" => Last(&[&[
-            K::Promoted,
-            K::Reconfigured,
-            K::DataLoaded,
-            K::Started,
-            K::KeysDropped,
-            K::KeysChanged,
-            K::KeysMigrated,
-            K::SlotsMoved,
-        ]]),
-        "S11" => Last(&[&[K::Promoted], &[K::ReplicationDown, K::SyncAborted, K::Reconfigured, K::Started]]),
-        "S12" => Last(&[
-            &[K::SlotsMoved, K::Promoted, K::Reconfigured],
-            &[K::SlotOpened, K::SlotClosed],
-            &[K::KeysMigrated, K::MigrateFailed, K::DataLoaded],
-        ]),
-        "S13" => Moment(&[K::KeysDropped]),
-        "S14" => {
-            Last(&[&[K::KeysDropped, K::KeysChanged], &[K::Promoted, K::Reconfigured, K::ReplicationUp]])
-        }
-        "S15" => Last(&[&[K::Exited, K::Started, K::IdentityChanged]]),
-        "S16" => Moment(&[K::NodeAdded, K::Started]),
-        "S17" => Moment(&[K::DataLoaded, K::DataDamaged, K::Started]),
-        "S18" => Last(&[&[K::RoleSeen, K::Reconfigured, K::Promoted]]),
-        "S19" => Moment(&[K::Fail, K::FailReceived]),
-        "S20" => {
-            Last(&[&[K::ElectionStarted, K::Promoted], &[K::ManualFailoverTimedOut, K::ManualFailoverPaused]])
-        }
-        "S21" => Moment(&[K::Exited, K::InvalidReply]),
-        "S22" => Last(&[&[K::StateOk], &[K::StateFail, K::Started]]),
-        "S23" => Last(&[&[K::Reconfigured], &[K::Fail, K::FailReceived]]),
-        "S24" => Last(&[&[K::ElectionStarted], &[K::ElectionScheduled]]),
-        "S25" => Last(&[&[K::Pfail]]),
-        "S26" => Last(&[&[K::ConfigSaved]]),
-        "S27" => Last(&[&[K::Promoted, K::ConfigEpochChanged]]),
-        "S28" => Moment(&[K::ReplicationError]),
-        "S29" => Last(&[&[K::ReplicationDown, K::ReplicationUp, K::Promoted]]),
-        "L1" | "L11" | "L12" => OF_SLOTS,
-        "L2" => Last(&[&[K::StateFail, K::StateHeld], &[K::SlotsMoved]]),
-        "L3" => {
-            Last(&[&[K::Crashed, K::PoweredOff, K::Exited, K::Paused], &[K::Pfail, K::FailQuorumMissing]])
-        }
-        "L4" => NoSuccessor,
-        "L5" => Last(&[&[K::Fail, K::FailReceived], &[K::Started, K::Resumed]]),
-        "L6" => LastOfShard(&[&[K::Reconfigured, K::Promoted, K::SlotsMoved], &[K::Started]]),
-        "L7" => Last(&[&[
-            K::ManualFailoverRequested,
-            K::ManualFailoverPaused,
-            K::ManualFailoverTimedOut,
-            K::ElectionStarted,
-        ]]),
-        "L8" => Last(&[&[K::Promoted, K::Reconfigured], &[K::MigrationDeclined]]),
-        "L9" => Last(&[&[K::EpochCollision, K::ConfigEpochChanged, K::Promoted]]),
-        "L10" => Last(&[&[K::NodeAdded, K::NodeRemoved, K::HandshakeCompleted]]),
-        "L13" => {
-            Last(&[&[K::ReplicationDown, K::SyncAborted, K::Reconfigured, K::Started], &[K::AddressChanged]])
-        }
-        _ => return None,
-    })
-}
 
 pub(super) struct FindingEvidence {
     /// The records that show the violation.
@@ -143,13 +43,13 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
         FindingKind::Expectation => "S10",
         _ => &finding.id,
     };
-    let mut remarks = Vec::new();
-    let mut records: BTreeSet<usize> = match evidence(id) {
+    let (evidence, mut remarks) = (JudgedFacts::of(run.summary).evidence(id), Vec::new());
+    let mut records: BTreeSet<usize> = match evidence {
         Some(Evidence::Moment(kinds)) => at_the_moment(run, finding, before, kinds).into_iter().gather(),
         Some(Evidence::Last(groups)) if finding.places.is_empty() => {
             groups.iter().filter_map(|kinds| last(run, before, None, kinds)).gather()
         }
-        Some(Evidence::Last(groups)) => {
+        Some(Evidence::Last(groups) | Evidence::LastInSlot(groups)) => {
             last_words(run, before, &places(run, &finding.places, before), groups)
         }
         Some(Evidence::LastOfShard(groups)) => {
@@ -167,7 +67,7 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
         let cause = first_loss(run, finding).map(|loss| loss.cause);
         remarks = lost_writes::of(run, run.losses.iter().filter(|loss| Some(loss.cause) == cause)).remarks;
     }
-    let is_traced = match evidence(id) {
+    let is_traced = match evidence {
         Some(Evidence::Moment(_) | Evidence::NoSuccessor) => !records.is_empty(),
         _ if id == "S10" => first_loss(run, finding).is_some_and(|loss| loss.cause != LossCause::Unknown),
         _ => false,
@@ -176,7 +76,9 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
     if is_unknown {
         // Some write is always the last one, so only one in the finding's own slot is shown.
         records.retain(|record| run.records[*record].event.kind() != K::KeysChanged);
-        records.extend(last_change_in_slot(run, finding, before));
+        if let Some(Evidence::LastInSlot(_)) = evidence {
+            records.extend(last_change_in_slot(run, finding, before));
+        }
     }
     if records.is_empty() {
         records = last_of_interest(run, finding, before);
@@ -191,15 +93,13 @@ pub(super) fn of(run: RecordedRun<'_>, finding: &Finding) -> FindingEvidence {
 
 /// The last change of keys at a finding's places, in the slot in which their data differ; if there is none, the last flush.
 fn last_change_in_slot(run: RecordedRun<'_>, finding: &Finding, before: usize) -> Option<usize> {
-    let (_, rest) = finding.text.split_once(BEFORE_SLOT)?;
-    let number: usize = rest.split([':', '.']).next()?.parse().ok()?;
-    let is_meant = |slot: Slot| slot.index() == number;
+    let meant = FindingFacts::of(run.summary, finding)?.slot?;
     let latest = |is_wanted: &dyn Fn(&Event) -> bool| {
         run.records[..before].iter().rposition(|record| {
             is_wanted(&record.event) && record.place.is_some_and(|place| finding.places.contains(&place))
         })
     };
-    latest(&|event| matches!(event, Event::KeysChanged { slot: Some(slot), .. } if is_meant(*slot)))
+    latest(&|event| matches!(event, Event::KeysChanged { slot: Some(slot), .. } if *slot == meant))
         .or_else(|| latest(&|event| matches!(event, Event::KeysChanged { slot: None, gone: 1.., .. })))
 }
 

@@ -1,15 +1,38 @@
 //! The ways in which an expectation can be missed, and the resulting verdict.
 
-use rcsim_observe::Finding;
 use rcsim_observe::summary::Verdict;
+use rcsim_observe::{Finding, FindingFacts, FindingKind, Loss};
 
 /// A missed expectation.
 #[derive(Debug)]
 pub(crate) struct MissedExpectation {
     /// The finding for it.
     pub(crate) finding: Finding,
+    pub(crate) facts: FindingFacts,
     /// The minimum verdict of the run.
     pub(crate) verdict: Verdict,
+}
+
+impl MissedExpectation {
+    /// Sweeps store `expected` and `seen` in the case, so their phrases must not change.
+    pub(super) fn new(id: String, at_ns: u64, expected: &str, seen: &str, miss: Miss) -> MissedExpectation {
+        let (kind, text) = (FindingKind::Expectation, format!("expected: {expected}; found: {seen}"));
+        let finding =
+            Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() };
+        let facts = FindingFacts::new(&finding, format!("expected: {expected}; found: {seen}"));
+        MissedExpectation { finding, facts, verdict: miss.verdict() }
+    }
+
+    /// Moves the finding to the time and place of the first loss, and adds its cause, so that its explanation starts
+    /// there.
+    pub(super) fn trace_to(&mut self, loss: &Loss) {
+        let (finding, cause) = (&mut self.finding, loss.cause.sentence());
+        finding.at_ns = loss.noticed_ns;
+        finding.places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
+        finding.text = format!("{}; cause of the first loss: {cause}", finding.text);
+        self.facts =
+            FindingFacts::new(finding, format!("{}; cause of the first loss: {cause}", self.facts.case));
+    }
 }
 
 /// The way in which an expectation was missed.

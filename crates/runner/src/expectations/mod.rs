@@ -34,7 +34,7 @@ mod unobservable;
 
 use rcsim_check::{BlindSpots, WriteLedger, history, stale_reads};
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
-use rcsim_observe::{Consistency, Finding, FindingKind, Loss, LossCause, Operation, Record, Unjudged};
+use rcsim_observe::{Consistency, Finding, Loss, LossCause, Operation, Record, Unjudged};
 use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Ratio, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
@@ -280,11 +280,11 @@ impl Expectations {
                 (Err(_), None, Some(reason), _) => all.add_unjudged(&item.label, text, reason),
                 (Err(_), None, None, Some(crash)) => all.add_spoilt(&item.label, text, crash),
                 (Err(seen), None, None, None) => {
-                    let found = finding(format!("{}{}", item.label, miss.suffix()), at_ns, &text, &seen);
-                    let found = match item.first_loss(end) {
-                        Some(loss) => because_of(&loss, found),
-                        None => found,
-                    };
+                    let id = format!("{}{}", item.label, miss.suffix());
+                    let mut found = MissedExpectation::new(id, at_ns, &text, &seen, miss);
+                    if let Some(loss) = item.first_loss(end) {
+                        found.trace_to(&loss);
+                    }
                     all.add_missed(text, seen, miss, found);
                 }
             }
@@ -296,8 +296,9 @@ impl Expectations {
                 (Err(_), Some(reason), _) => all.add_unjudged(REPLY_ID, text, reason),
                 (Err(_), None, Some(crash)) => all.add_spoilt(REPLY_ID, text, crash),
                 (Err(seen), None, None) => {
-                    let found = finding(REPLY_ID.to_owned(), at_ns, &text, &seen);
-                    all.entries.push((found.text.clone(), entry));
+                    let mut found =
+                        MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, Miss::Broken);
+                    found.facts.entry = Some(entry);
                     all.add_missed(text, seen, Miss::Broken, found);
                 }
             }
@@ -315,8 +316,6 @@ pub(crate) struct ExpectationResults {
     pub(crate) unjudged: Vec<Unjudged>,
     /// Whether one of `unjudged` keeps the run from passing.
     pub(crate) is_inconclusive: bool,
-    /// For each finding about a reply or a program, its text and the id of its entry.
-    pub(crate) entries: Vec<(String, String)>,
 }
 
 impl ExpectationResults {
@@ -324,10 +323,10 @@ impl ExpectationResults {
         self.results.push(ExpectationResult { text, held: Some(true), seen });
     }
 
-    fn add_missed(&mut self, text: String, seen: String, miss: Miss, finding: Finding) {
+    fn add_missed(&mut self, text: String, seen: String, miss: Miss, missed: MissedExpectation) {
         let is_open = matches!(miss, Miss::Unseen | Miss::Undecided);
         self.results.push(ExpectationResult { text, held: (!is_open).then_some(false), seen });
-        self.missed.push(MissedExpectation { finding, verdict: miss.verdict() });
+        self.missed.push(missed);
     }
 
     fn add_unjudged(&mut self, id: &str, text: String, reason: String) {
@@ -354,17 +353,6 @@ impl ExpectationResults {
         let seen = format!("not checked: {reason}");
         self.unjudged.push(Unjudged::new(id, &text, reason));
         self.results.push(ExpectationResult { text, held: None, seen });
-    }
-}
-
-/// Moves the finding to the time and place of the first loss, and adds its cause, so that its explanation starts
-/// there.
-fn because_of(loss: &Loss, found: Finding) -> Finding {
-    Finding {
-        at_ns: loss.noticed_ns,
-        places: loss.acknowledged_by.into_iter().chain([loss.owner]).collect(),
-        text: format!("{}; cause of the first loss: {}", found.text, loss.cause.sentence()),
-        ..found
     }
 }
 
@@ -563,9 +551,4 @@ fn shown(id: &str, findings: &[Finding]) -> Result<String, String> {
         0 => Err("it did not occur".to_owned()),
         times => Ok(format!("occurred {}", sentence::often(times as u64))),
     }
-}
-
-fn finding(id: String, at_ns: u64, expected: &str, seen: &str) -> Finding {
-    let (kind, text) = (FindingKind::Expectation, format!("expected: {expected}; found: {seen}"));
-    Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() }
 }

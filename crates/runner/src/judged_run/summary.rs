@@ -7,7 +7,7 @@ use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{ClientFailure, Event, Judgement, Operation, Record};
+use rcsim_observe::{ClientFailure, Event, JudgedFacts, Judgement, Operation, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
@@ -81,6 +81,7 @@ impl Collected {
         let Collected { expectations, client_failures, failovers, mut records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         let (scenario, view) = (world.scenario(), world.at(now_ns));
+        judge.check_replies(world.binaries().exchanges(), &view);
         let mut findings = judge.finish(&operations, &view);
         let (losses, ending, evictions) = (judge.losses(), judge.ending(&view), judge.ledger().evictions());
         let client_failures = client_failures.unwrap_or_else(|| world.client_failures(now_ns));
@@ -93,7 +94,7 @@ impl Collected {
 
         let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
         let mut verdict = verdict(counting, &faults);
-        let (mut results, mut unjudged, mut entries) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut results, mut unjudged, mut missed) = (Vec::new(), Vec::new(), Vec::new());
         if let Some(expectations) = expectations {
             let judged = expectations.finish(&RunEnd {
                 world,
@@ -107,17 +108,23 @@ impl Collected {
                 blind_spots: judge.blind_spots(),
                 unjudged_invariants: &judge.unjudged_invariants(&view),
             });
-            let (missed, is_inconclusive);
-            ExpectationResults { results, missed, unjudged, is_inconclusive, entries } = judged;
+            let is_inconclusive;
+            ExpectationResults { results, missed, unjudged, is_inconclusive } = judged;
             // A run that was shortened on purpose may end before its cluster exists.
             let is_void = options.until_ns.is_none() && is_void(&results, &ending, world.programs());
             if is_void || is_inconclusive {
                 verdict = verdict.max(Verdict::Vacuous);
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);
-            findings.extend(missed.into_iter().map(|missed| missed.finding));
-            findings.shared_sort_by_key(|finding| finding.at_ns);
         }
+        let (mut facts, mut entries) =
+            (JudgedFacts { unchecked: unjudged.clone(), ..judge.facts() }, Vec::new());
+        for missed in missed {
+            entries.extend(missed.facts.entry.clone().map(|entry| (missed.finding.text.clone(), entry)));
+            facts.findings.push(missed.facts);
+            findings.push(missed.finding);
+        }
+        findings.shared_sort_by_key(|finding| finding.at_ns);
 
         let failovers = failovers.finish(world);
         let measured = Results {
@@ -131,7 +138,7 @@ impl Collected {
             .of_entries(entries)
             .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
-        let judgement = Circumstances { blocks: view.blocks(), values }.attach_to(judgement);
+        let judgement = Circumstances { blocks: view.blocks(), values }.attach_to(facts.attach_to(judgement));
         records.push(Record {
             at_ns: now_ns,
             place: None,

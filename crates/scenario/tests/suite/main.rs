@@ -9,15 +9,18 @@ mod limits;
 mod options;
 mod round_trip;
 
+use std::sync::LazyLock;
+
 use rcsim_scenario::Vocabulary;
 
 /// All events there are, and some findings and weaknesses.
 fn vocabulary() -> Vocabulary<'static> {
-    const FINDINGS: &[&str] = &[
-        "S1", "S2", "S3", "S4", "S5", "S6", "S7", "S8", "S9", "S10", "S11", "S12", "S13", "S14", "S15",
-        "S16", "S17", "S18", "S19", "S20", "S21", "S22", "S23", "S24", "S25", "S26", "S27", "S28", "S29",
-        "L1", "L2", "L3", "L4", "L5", "L6", "L7", "L8", "L9", "L10", "L11", "L12", "L13",
-    ];
+    // This crate does not know the invariants, so it takes any ID of their form.
+    static FINDINGS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+        let ids =
+            ['S', 'L'].into_iter().flat_map(|kind| (1..99).map(move |number| format!("{kind}{number}")));
+        ids.map(|id| &*id.leak()).collect()
+    });
     const WEAKNESSES: &[&str] = &[
         "AO-15", "BT-7", "EL-03", "EL-04", "EL-05", "EL-06", "EL-07", "EL-11", "EL-15", "EP-09", "FD-01",
         "FD-02", "FD-07", "HS-02", "HS-04", "HS-07", "MI-01", "MI-02", "MI-06", "MI-09", "NC-02", "NC-12",
@@ -28,7 +31,7 @@ fn vocabulary() -> Vocabulary<'static> {
     ];
     Vocabulary {
         events: rcsim_observe::event_names(),
-        findings: FINDINGS,
+        findings: &FINDINGS,
         weaknesses: WEAKNESSES,
         real_servers: false,
     }

@@ -177,9 +177,13 @@ impl Binaries {
         self.servers.keeps_inputs
     }
 
-    /// The list for the commands of `command` entries; `None` if the run does not keep them.
-    pub(crate) fn exchanges(&mut self) -> Option<&mut Vec<Exchange>> {
-        self.servers.keeps_exchanges.then_some(&mut self.exchanges)
+    /// The commands of `command` entries, with their replies.
+    pub(crate) fn exchanges(&self) -> &[Exchange] {
+        &self.exchanges
+    }
+
+    pub(crate) fn exchanges_mut(&mut self) -> &mut Vec<Exchange> {
+        &mut self.exchanges
     }
 
     /// Adds to [`BinaryReport::surplus_replies`].
@@ -288,8 +292,10 @@ impl Binaries {
     pub(crate) fn report(&self, read_files: impl Fn(Place) -> Vec<(String, Vec<u8>)>) -> BinaryReport {
         let mut report = BinaryReport::default();
         (report.binaries, report.notes) = (self.used_binaries.clone(), self.notes.clone());
-        report.exchanges.clone_from(&self.exchanges);
-        report.surplus_replies.clone_from(&self.surplus_replies);
+        if self.servers.keeps_exchanges {
+            report.exchanges.clone_from(&self.exchanges);
+            report.surplus_replies.clone_from(&self.surplus_replies);
+        }
         report.missed_fsyncs = self.missed_fsyncs;
         report.omissions.clone_from(&self.omissions);
         for (place, node) in (0..).map(Place).zip(&self.nodes) {

@@ -2,6 +2,7 @@
 
 use rcsim_observe::Place;
 use rcsim_observe::binaries::BinaryReport;
+use rcsim_observe::binaries::Exchange;
 
 use crate::host::Hosts;
 use crate::io::{Io, host_of};
@@ -37,6 +38,11 @@ impl<'a> BinariesView<'a> {
     /// The log of a node's binaries: all of it if the run keeps files, otherwise its end.
     pub fn log(self, place: Place) -> &'a [u8] {
         self.io.binaries.log(place)
+    }
+
+    /// The commands that binaries got from `command` entries, with their replies, in the order of sending.
+    pub fn exchanges(self) -> &'a [Exchange] {
+        self.io.binaries.exchanges()
     }
 
     /// The binaries that nodes have run so far, with notes and kept files.

@@ -9,6 +9,7 @@ use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
 use crate::facts::own_role::{is_master, is_master_with_slots};
 use crate::scene::Scene;
+use crate::violation::Clause;
 
 /// The parts of a view that every change saves.
 #[derive(Clone)]
@@ -33,7 +34,7 @@ pub(super) struct SavedViews {
 
 impl SavedViews {
     /// Handles an event; at a start, returns what the node has lost, in words that follow "has forgotten".
-    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) -> Option<String> {
+    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) -> Option<Clause> {
         let node = scene.world.node(place);
         match event {
             // A server binary may have read packets before it shows its start.
@@ -93,20 +94,34 @@ impl SavedView {
         }
     }
 
-    fn lost_in(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<String> {
+    fn lost_in(&self, node: &dyn NodeView, scene: Scene<'_>) -> Option<Clause> {
         if self.is_master != is_master(node) {
-            return Some(format!("that it is a {}", if self.is_master { "master" } else { "replica" }));
+            let (role, case) = if self.is_master {
+                ("master", "that it is a master")
+            } else {
+                ("replica", "that it is a replica")
+            };
+            return Some((format!("that it is a {role}"), case));
         }
         let still_open = open_slots(node);
         if let Some((slot, _)) =
             self.open_slots.iter().find(|open| self.is_master && !still_open.contains(open))
         {
-            return Some(format!("that slot {slot} is migrating or importing"));
+            return Some((
+                format!("that slot {slot} is migrating or importing"),
+                "that slot # is migrating or importing",
+            ));
         }
         self.owners.iter().find_map(|(owner, epoch, slots)| match node.stray_slot(slots, *owner) {
-            Some(slot) => Some(format!("that {} owns slot {slot}", scene.name(*owner))),
-            None => (node.peer(*owner)?.config_epoch < *epoch)
-                .then(|| format!("that {} has the config epoch {epoch}", scene.name(*owner))),
+            Some(slot) => {
+                Some((format!("that {} owns slot {slot}", scene.name(*owner)), "that N owns slot #"))
+            }
+            None => (node.peer(*owner)?.config_epoch < *epoch).then(|| {
+                (
+                    format!("that {} has the config epoch {epoch}", scene.name(*owner)),
+                    "that N has the config epoch #",
+                )
+            }),
         })
     }
 }

@@ -10,18 +10,24 @@ use rcsim_protocol::NodeFlags;
 use crate::facts::failure_flags::SILENT;
 use crate::facts::own_role::is_master_with_slots;
 use crate::scene::Scene;
+use crate::violation::Clause;
 
-const NO_MAJORITY: &str = "it reached no majority of the masters with slots";
+/// Why a node should see the cluster as down.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Down {
+    NoMajority,
+    FailedOwner,
+}
 
 /// The nodes whose state contradicts their table: since when, in ns, and why the state should be `fail`.
 #[derive(Clone, Default)]
 pub(super) struct StaleStates {
-    since: LiteMap<Place, (u64, &'static str)>,
+    since: LiteMap<Place, (u64, Down)>,
 }
 
 impl StaleStates {
     /// Handles an event that may have changed a node's table or state. Returns the node's mistake, if it has made one.
-    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) -> Option<String> {
+    pub(super) fn observe(&mut self, place: Place, event: &Event, scene: Scene<'_>) -> Option<Clause> {
         if let Event::Started { .. } = event {
             self.since.remove(&place);
         }
@@ -35,21 +41,31 @@ impl StaleStates {
     }
 
     /// The mistake of a node whose process has run freely for several iterations since the contradiction began.
-    pub(super) fn judge(&self, place: Place, scene: Scene<'_>) -> Option<String> {
+    pub(super) fn judge(&self, place: Place, scene: Scene<'_>) -> Option<Clause> {
         let (since_ns, why) = *self.since.get(&place)?;
         let ms = (scene.now_ns - since_ns) / 1_000_000;
+        let (why, case) = match why {
+            Down::NoMajority => (
+                "it reached no majority of the masters with slots",
+                "N kept cluster_state:ok for # ms, although it reached no majority of the masters with slots.",
+            ),
+            Down::FailedOwner => (
+                "it had flagged a slot owner as FAIL",
+                "N kept cluster_state:ok for # ms, although it had flagged a slot owner as FAIL.",
+            ),
+        };
         scene
             .has_run_freely(place, since_ns)
-            .then(|| format!("kept cluster_state:ok for {ms} ms, although {why}"))
+            .then(|| (format!("kept cluster_state:ok for {ms} ms, although {why}"), case))
     }
 }
 
 /// Whether a node's table shows no majority of reachable masters with slots.
 pub(super) fn lacks_majority(node: &dyn NodeView) -> bool {
-    reason_to_be_down(node) == Some(NO_MAJORITY)
+    reason_to_be_down(node) == Some(Down::NoMajority)
 }
 
-fn reason_to_be_down(node: &dyn NodeView) -> Option<&'static str> {
+fn reason_to_be_down(node: &dyn NodeView) -> Option<Down> {
     let (mut owners, mut reachable, mut has_failed_owner) = (0, 0, false);
     for seen in node.table().into_iter().filter_map(|peer| node.peer(peer)) {
         if is_master_with_slots(&seen) {
@@ -59,10 +75,9 @@ fn reason_to_be_down(node: &dyn NodeView) -> Option<&'static str> {
         }
     }
     if reachable <= owners / 2 {
-        return Some(NO_MAJORITY);
+        return Some(Down::NoMajority);
     }
-    (has_failed_owner && node.settings().cluster_require_full_coverage)
-        .then_some("it had flagged a slot owner as FAIL")
+    (has_failed_owner && node.settings().cluster_require_full_coverage).then_some(Down::FailedOwner)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Pairs the commands on a binary's console connections with their replies, in a run that keeps them.
+//! Pairs the commands on a binary's console connections with their replies.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -25,15 +25,9 @@ struct Waiting {
 
 impl OpenExchanges {
     pub(super) fn note_commands(&mut self, socket: SocketId, commands: &[Command], cx: &mut HostContext<'_>) {
-        if cx.io.binaries.exchanges().is_none() {
-            return;
-        }
         let node = cx.io.directory.name(host_of(cx.place())).to_owned();
         let (now_ns, history) = (cx.now().0, cx.schedule.fingerprint().finish().0);
-        let (waiting, Some(exchanges)) = (self.0.entry(socket).or_default(), cx.io.binaries.exchanges())
-        else {
-            return;
-        };
+        let (waiting, exchanges) = (self.0.entry(socket).or_default(), cx.io.binaries.exchanges_mut());
         for command in commands {
             waiting.is_unpaired |= ends_pairing(command);
             if !waiting.is_unpaired {
@@ -49,8 +43,8 @@ impl OpenExchanges {
             return;
         };
         let (place, now) = (cx.place(), cx.now());
-        match waiting.indexes.pop_front().zip(cx.io.binaries.exchanges()) {
-            Some((index, exchanges)) => exchanges[index].reply = Some((now.0, reply.clone())),
+        match waiting.indexes.pop_front() {
+            Some(index) => cx.io.binaries.exchanges_mut()[index].reply = Some((now.0, reply.clone())),
             None if waiting.is_unpaired => {}
             None => cx.io.binaries.note_surplus_reply(place, now),
         }

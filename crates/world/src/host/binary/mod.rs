@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `connections` | listening ports, TCP connections, and the console |
 //! | `sessions` | the console connections that stay open |
-//! | `exchanges` | pairs the console's commands with their replies, for a gate |
+//! | `exchanges` | pairs the console's commands with their replies |
 //! | `send_buffers` | the room that sockets have for writes |
 //! | `quirks` | the rare behaviours of Linux that the seed has chosen |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
