@@ -336,8 +336,11 @@ mod tests {
         run.expectations.push(rcsim_observe::summary::ExpectationResult {
             text: "n1 is a replica".to_owned(),
             held: None,
-            seen: "not checked: a server had crashed".to_owned(),
+            seen: String::new(),
         });
+        let unchecked =
+            vec![rcsim_observe::Unjudged::new("expect-1", "n1 is a replica", "a server had crashed")];
+        let run = example::with_facts(run, JudgedFacts { unchecked, ..JudgedFacts::default() });
         let line = "the expectation \"n1 is a replica\", because a server had crashed".to_owned();
         let row = not_judged(&run, false);
         assert!(row.lines.contains(&line), "{row:?}");

@@ -87,7 +87,7 @@ pub fn json(report: &BinaryReport, names: &Names) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use rcsim_observe::{CrashReport, Place};
+    use rcsim_observe::{CrashReport, JudgedFacts, Place};
     use rcsim_protocol::Version;
 
     use super::*;
@@ -113,7 +113,7 @@ mod tests {
         report.binaries.push(binary);
         report.crashes.push(Crash::new(finding.at_ns, Place(1), crash));
         report.unjudged_invariants.push(Unjudged::new("S14", "name", "hidden"));
-        (example::with_facts(run, vec![facts]), report)
+        (example::with_facts(run, JudgedFacts { findings: vec![facts], ..JudgedFacts::default() }), report)
     }
 
     #[test]

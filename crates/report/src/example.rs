@@ -11,7 +11,7 @@ use rcsim_observe::summary::{
     Availability, ClientTotals, ExpectationResult, Failover, FaultLedger, Millis, Names, NodeSummary,
     ProgramEnd, ProgramRun, Said, Summary, Verdict,
 };
-use rcsim_observe::{Attribution, EventKind, Explanation, FindingFacts, JudgedFacts, Judgement, Unjudged};
+use rcsim_observe::{Attribution, EventKind, Explanation, JudgedFacts, Judgement, Unjudged};
 use rcsim_observe::{
     ClientFailure, ClientFailureKind, Consistency, Content, Example, Measure, Object, Operation,
     OperationKind, OperationOutcome, Unchecked, Witness,
@@ -67,9 +67,9 @@ fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
     at(60_000_000, None, Event::Judged { judgement: judgement.into() })
 }
 
-/// The run with these facts of its findings.
-pub(crate) fn with_facts(mut run: Summary, findings: Vec<FindingFacts>) -> Summary {
-    let facts = JudgedFacts { findings, ..JudgedFacts::of(&run).clone() };
+/// The run with these facts, and its own invariants.
+pub(crate) fn with_facts(mut run: Summary, facts: JudgedFacts) -> Summary {
+    let facts = JudgedFacts { invariants: JudgedFacts::of(&run).invariants.clone(), ..facts };
     let judgement = facts.attach_to(run.judgement().clone()).into();
     run.records.last_mut().expect("the run is judged").event = Event::Judged { judgement };
     run

@@ -165,6 +165,8 @@ fn closing_mark(text: &str, mark: &str) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_observe::JudgedFacts;
+
     use super::*;
 
     fn names() -> Names {
@@ -221,7 +223,7 @@ mod tests {
         ];
         let facts = findings.iter().map(|it| FindingFacts::new(it, it.text.clone())).collect();
         run.findings = findings.into_iter().map(|it| Finding { text: String::new(), ..it }).collect();
-        let run = crate::example::with_facts(run, facts);
+        let run = crate::example::with_facts(run, JudgedFacts { findings: facts, ..JudgedFacts::default() });
         let groups = similar_findings(&run);
         let counts: Vec<usize> = groups.iter().map(SimilarFindings::count).collect();
         assert_eq!(counts, [2, 1, 1]);

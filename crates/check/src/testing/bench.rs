@@ -1,5 +1,6 @@
 //! Runs all checkers on a fake world.
 
+use rcsim_observe::WorldView;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::reason::PromotionCause;
 use rcsim_observe::{Event, Finding, PeerView, Place, Process, Record};
