@@ -6,7 +6,7 @@ mod histogram;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::AnswerRow;
-use rcsim_report::markup::{COLORS, text};
+use rcsim_report::markup::{document, text};
 use rcsim_report::{Plain, Style, rounded};
 use rcsim_runner::{Keep, Options, Servers};
 
@@ -19,7 +19,6 @@ use crate::sweep_definition::SweepDefinition;
 use histogram::{Unit, histogram};
 
 const STYLE: &str = include_str!("page/page.css");
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
 
 /// A figure that each run has.
 struct Figure<'a> {
@@ -54,14 +53,7 @@ pub fn page(
         judged(&report),
         format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
     ];
-    format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
-         <title>{name} – rcsim explore</title>\n<style>\n{COLORS}{STYLE}</style>\n</head>\n\
-         <body>\n<main>\n{}</main>\n</body>\n</html>\n",
-        sections.concat()
-    )
+    document(&format!("{} – rcsim explore", description.scenario.name), STYLE, &sections.concat())
 }
 
 fn answer(rows: &[AnswerRow]) -> String {

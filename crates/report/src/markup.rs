@@ -1,9 +1,25 @@
-//! What pages share: text from users inside HTML, and colours.
+//! What pages share: their frame, text from users inside HTML, and colours.
 
 use crate::escape::in_line;
 
 /// The colours of all pages as CSS variables, for light and dark screens.
 pub const COLORS: &str = include_str!("colors.css");
+
+/// If a page forgets to escape a text, that can still neither run a script nor load anything.
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
+
+/// A whole page that loads nothing and runs no script. `title` is plain text, `style` is CSS that may use [`COLORS`],
+/// and `content` is HTML.
+pub fn document(title: &str, style: &str, content: &str) -> String {
+    format!(
+        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
+         <title>{}</title>\n<style>\n{COLORS}{style}</style>\n</head>\n\
+         <body>\n<main>\n{content}</main>\n</body>\n</html>\n",
+        text(title)
+    )
+}
 
 /// Text for an element or a quoted attribute of HTML. Control characters are [escaped](crate::escape).
 pub fn text(text: &str) -> String {
@@ -24,6 +40,13 @@ pub fn text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_document_has_its_policy_before_any_text_from_users() {
+        let page = document("</title>", "", "");
+        let (head, _) = page.split_once("<title>&lt;/title&gt;</title>").expect("the title is escaped");
+        assert!(head.contains("\"Content-Security-Policy\" content=\"default-src 'none';"), "{head}");
+    }
 
     #[test]
     fn text_ends_neither_its_element_nor_its_attribute() {

@@ -1,6 +1,6 @@
 //! The report as a page without scripts: the verdict, the table, and the story of each test that did not simply pass.
 
-use rcsim_report::markup::{COLORS, text};
+use rcsim_report::markup::{document, text};
 
 use super::{Report, story, title};
 use crate::{Outcome, TestResult};
@@ -34,17 +34,15 @@ impl Report<'_> {
         told.retain(|(_, result)| result.outcome() != Outcome::Passed);
         told.sort_by_key(|(_, result)| result.outcome() != Outcome::Failed);
         let sections: String = told.into_iter().map(|(index, result)| self.section(index, result)).collect();
-        format!(
-            "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
-             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-             <title>{client}: rcsim test-client</title>\n<style>{COLORS}{STYLE}</style>\n<h1>{client}</h1>\n\
-             <p class=\"verdict {}\">{}</p>\n<p>Options: {}. Servers: {}.</p>\n{}{sections}</html>\n",
+        let content = format!(
+            "<h1>{client}</h1>\n<p class=\"verdict {}\">{}</p>\n<p>Options: {}. Servers: {}.</p>\n{}{sections}",
             self.verdict().name(),
             conclusion.join("<br>"),
             text(options),
             text(self.servers),
-            self.html_table(),
-        )
+            self.html_table()
+        );
+        document(&format!("{}: rcsim test-client", self.client()), STYLE, &content)
     }
 
     fn html_table(&self) -> String {

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use rcsim_report::markup::{COLORS, text};
+use rcsim_report::markup::{document, text};
 
 use super::choice::Choice;
 use super::column::{Column, Fault, Percentiles};
@@ -12,7 +12,6 @@ use super::table::{self, Table};
 use super::{Compared, Comparison, RunFigures, Variant};
 
 const STYLE: &str = include_str!("page.css");
-const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; base-uri 'none'; form-action 'none'";
 const HOW_TO_READ: &str = "The line spans the 5th to the 95th percentile, its thick part covers the middle half of the runs, and \
  the mark is the median.";
 const LEGEND: &str = "Means. “Down” is the time in which some slot was not served, “served” the share of requests that \
@@ -37,8 +36,8 @@ impl Comparison {
     pub fn page(&self, runs: &Compared, commands: &PageCommands<'_>) -> String {
         let choice = Choice::among(self.columns(runs));
         let columns = &choice.columns[..];
-        let scenario = text(self.variants.first().map_or("", |variant| &variant.scenario.name));
-        let (varied, subject) = (text(&self.varied()), text(&self.subject(runs)));
+        let scenario = self.variants.first().map_or("", |variant| &variant.scenario.name);
+        let (varied, subject) = (self.varied(), text(&self.subject(runs)));
         let sections = [
             section("Conclusion", &self.conclusion_part(&choice, runs)),
             faults(columns),
@@ -47,13 +46,8 @@ impl Comparison {
             section("Repeat this comparison", &format!("<p><code>{}</code></p>\n", text(&commands.again))),
         ]
         .concat();
-        format!(
-            "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-             <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-             <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
-             <title>{varied} compared: {scenario}</title>\n<style>\n{COLORS}{STYLE}</style>\n</head>\n<body>\n<main>\n\
-             <h1>{varied} compared</h1>\n<p>{subject}</p>\n{sections}</main>\n</body>\n</html>\n"
-        )
+        let content = format!("<h1>{} compared</h1>\n<p>{subject}</p>\n{sections}", text(&varied));
+        document(&format!("{varied} compared: {scenario}"), STYLE, &content)
     }
 
     /// The first screen: the answer, and the figures that it rests on.
