@@ -1,5 +1,6 @@
 //! The address under which clients reach the nodes, where it is not the one that the gateway listens on.
 
+use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 use std::str::FromStr;
 
@@ -44,6 +45,14 @@ impl FromStr for Announcement {
             announcement.ports.push(port.ok_or(format!("\"{word}\" is not a port: ports are 1 to 65535"))?);
         }
         Ok(announcement)
+    }
+}
+
+impl fmt::Display for Announcement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.host.contains(':') { write!(f, "[{}]", self.host) } else { f.write_str(&self.host) }?;
+        let mut ports = self.ports.iter().enumerate();
+        ports.try_for_each(|(index, port)| write!(f, "{}{port}", if index == 0 { ':' } else { ',' }))
     }
 }
 

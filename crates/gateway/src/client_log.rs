@@ -96,7 +96,7 @@ impl ClientLog {
         if let Received::Reply(_, Reply::Error(text)) = received {
             activity.count_error(text);
         }
-        let node = &activity.node;
+        let (node, mut is_redirection) = (&activity.node, false);
         let (symbol, what, why) = match received {
             Received::Opened(_) => (Symbol::Rest, format!("connect to {node}"), String::new()),
             Received::Refused(_) => (Symbol::Down, format!("cannot connect to {node}"), String::new()),
@@ -104,17 +104,21 @@ impl ClientLog {
             // Libraries try optional CLIENT subcommands on every connection, and ignore the error.
             Received::Reply(_, Reply::Error(text)) if !text.ends_with("Try CLIENT HELP.") => {
                 let (code, rest) = text.split_once(' ').unwrap_or((text, ""));
+                is_redirection = matches!(code, "MOVED" | "ASK");
                 (Symbol::Down, format!("get the error {code} from {node}"), rest.to_owned())
             }
             Received::Reply(..) => return,
         };
-        self.add_line(client_line(at_ns, symbol, what, why));
+        self.add(client_line(at_ns, symbol, what, why), is_redirection);
     }
 
-    /// Adds a line, or counts it as a repetition. Redirections that differ only in their slot are repetitions too.
+    /// Adds a line, or counts it as a repetition.
     pub(crate) fn add_line(&mut self, line: StoryLine) {
-        let is_redirection =
-            ["MOVED", "ASK"].iter().any(|code| line.sentence.rest.contains(&format!("error {code} ")));
+        self.add(line, false);
+    }
+
+    /// Redirections that differ only in their slot are repetitions too.
+    fn add(&mut self, line: StoryLine, is_redirection: bool) {
         let is_same = |other: &&mut StoryLine| {
             other.sentence.rest == line.sentence.rest
                 && (is_redirection || other.sentence.why == line.sentence.why)

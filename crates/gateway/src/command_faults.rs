@@ -3,13 +3,15 @@
 //! A fault strikes when a node has executed the command, and its reply is about to reach the client.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
 
 use rcsim_protocol::{Command, Reply};
 use rcsim_report::{StoryLine, Symbol};
 use serde_json::Value;
 
 use crate::client_log::client_line;
-use crate::command_filter::{CommandFilter, Request};
+use crate::command_filter::{ANY, CommandFilter, Request};
+use crate::order::OrderedEntry;
 
 /// The writes that may wait for long. They are always watched, because a fault may be ordered meanwhile.
 const BLOCKING_WRITES: [&str; 9] =
@@ -27,7 +29,7 @@ pub(crate) struct CommandFaults {
 }
 
 /// A fault that waits for a command.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CommandFault {
     filter: CommandFilter,
     /// The number of matching commands that must still be executed.
@@ -52,11 +54,21 @@ struct WatchedConnection {
 pub(crate) struct Triggered {
     /// The client gets no reply, and its connection is closed.
     pub(crate) loses_reply: bool,
-    pub(crate) entries: Vec<Value>,
+    pub(crate) entries: Vec<OrderedEntry>,
     pub(crate) lines: Vec<StoryLine>,
 }
 
 impl CommandFault {
+    /// The order `lose-reply`.
+    pub(crate) fn losing_reply(command: &str, key: Option<&str>) -> CommandFault {
+        let filter = match (CommandFilter::named(command), key) {
+            (filter, Some(prefix)) if command == ANY => filter.with_key_prefix(prefix),
+            (filter, Some(key)) => filter.with_key(key),
+            (filter, None) => filter,
+        };
+        CommandFault { filter, remaining: 1, loses_reply: true, entry: None }
+    }
+
     /// Reads an order that has `when.command`; `Ok(None)` for any other order.
     pub(crate) fn of(order: &Value) -> Result<Option<CommandFault>, String> {
         let (Some((filter, remaining)), Some(keys)) = (CommandFilter::of(order)?, order.as_object()) else {
@@ -81,10 +93,18 @@ impl CommandFault {
     }
 
     /// Its timeline entry, if `node` executes the command.
-    pub(crate) fn entry_for(&self, node: &str) -> Option<Value> {
+    pub(crate) fn entry_for(&self, node: &str) -> Option<OrderedEntry> {
         let mut entry = self.entry.clone()?;
         replace_it(&mut entry, node);
-        Some(entry)
+        Some(OrderedEntry::of(entry))
+    }
+}
+
+impl fmt::Display for CommandFault {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut json = self.entry.clone().unwrap_or_default();
+        (json["when"], json["lose-reply"]) = (self.filter.to_json(self.remaining), self.loses_reply.into());
+        json.fmt(f)
     }
 }
 

@@ -2,13 +2,13 @@
 
 use rcsim::{keys_of, may_change_keys};
 use rcsim_protocol::{Command, Reply};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 /// The name that stands for any write, or for any command with keys where a reply is injected.
 pub(crate) const ANY: &str = "*";
 
 /// Selects commands by their name and their keys.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct CommandFilter {
     name: String,
     /// An argument that the command must have.
@@ -26,6 +26,24 @@ pub(crate) struct Request {
 }
 
 impl CommandFilter {
+    pub(crate) fn named(name: &str) -> CommandFilter {
+        CommandFilter { name: name.to_owned(), key: None, key_prefix: None }
+    }
+
+    pub(crate) fn with_key(self, key: &str) -> CommandFilter {
+        CommandFilter { key: Some(key.to_owned()), ..self }
+    }
+
+    pub(crate) fn with_key_prefix(self, prefix: &str) -> CommandFilter {
+        CommandFilter { key_prefix: Some(prefix.to_owned()), ..self }
+    }
+
+    /// The `when` of an order.
+    pub(crate) fn to_json(&self, nth: u64) -> Value {
+        let (key, nth) = (&self.key, Some(nth).filter(|nth| *nth != 1));
+        without_nulls(json!({ "command": self.name, "key": key, "key-prefix": self.key_prefix, "nth": nth }))
+    }
+
     /// Reads the `when` of an order, and returns its `nth` too. `Ok(None)` if it has no `command`.
     pub(crate) fn of(order: &Value) -> Result<Option<(CommandFilter, u64)>, String> {
         let Some(when) = order["when"].as_object() else { return Ok(None) };
@@ -73,6 +91,11 @@ impl CommandFilter {
         };
         self.key.as_ref().is_none_or(has_word) && self.key_prefix.as_ref().is_none_or(has_prefix)
     }
+}
+
+pub(crate) fn without_nulls(mut object: Value) -> Value {
+    object.as_object_mut().expect("an object").retain(|_, value| !value.is_null());
+    object
 }
 
 /// Whether a reply says that nothing was written: a pop found nothing, or a condition or a watched key was in the way.

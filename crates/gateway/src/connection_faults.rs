@@ -14,10 +14,6 @@ use crate::client_log::client_line;
 use crate::control::Started;
 
 const NO_CONNECTION: &str = "nothing has changed: no client is connected there";
-const KILL_USAGE: &str = "usage: kill-connections <node> … [rst]";
-const TRUNCATE_USAGE: &str = "usage: truncate-replies <node> …";
-const SPLIT_USAGE: &str = "usage: split-replies <node> …";
-const DROP_USAGE: &str = "usage: drop-connections <node> … <number of commands>";
 
 /// The faults that last until `heal` or `reset`.
 #[derive(Debug, Default)]
@@ -43,14 +39,10 @@ impl ConnectionFaults {
 
 impl Gateway {
     /// Closes the connections of real clients to some nodes, whatever they are used for.
-    pub(crate) fn kill_connections(&mut self, words: &[&str]) -> Result<Started, String> {
-        let (targets, resets) = match words {
-            [targets @ .., last] if last.eq_ignore_ascii_case("rst") => (targets, true),
-            targets => (targets, false),
-        };
-        let killed = self.connections_to(&self.struck_nodes(targets, KILL_USAGE)?);
+    pub(crate) fn kill_connections(&mut self, nodes: &[Place], resets: bool) -> Started {
+        let killed = self.connections_to(nodes);
         if killed.is_empty() {
-            return Ok(Started::with_remark(NO_CONNECTION.to_owned()));
+            return Started::with_remark(NO_CONNECTION.to_owned());
         }
         for connection in killed {
             if resets {
@@ -61,57 +53,50 @@ impl Gateway {
                 if resets { "kill-connections rst" } else { "kill-connections" },
             );
         }
-        Ok(Started::default())
+        Started::default()
     }
 
     /// The open connections to some nodes will break in the middle of their next output.
-    pub(crate) fn truncate_replies(&mut self, targets: &[&str]) -> Result<Started, String> {
-        let nodes = self.struck_nodes(targets, TRUNCATE_USAGE)?;
-        let connections = self.connections_to(&nodes);
+    pub(crate) fn truncate_replies(&mut self, nodes: &[Place]) -> Started {
+        let connections = self.connections_to(nodes);
         self.connection_faults.is_truncating = true;
         if connections.is_empty() {
-            return Ok(Started::with_remark(NO_CONNECTION.to_owned()));
+            return Started::with_remark(NO_CONNECTION.to_owned());
         }
         connections.into_iter().for_each(|it| self.change_client(it, &ClientConnection::truncate_output));
-        let what = format!("will get half of the next reply on each connection to {}", self.names_of(&nodes));
+        let what = format!("will get half of the next reply on each connection to {}", self.names_of(nodes));
         self.tell(Symbol::Fault, what, "truncate-replies");
-        Ok(Started::default())
+        Started::default()
     }
 
     /// From now on, all that some nodes send to real clients arrives in pieces.
-    pub(crate) fn split_replies(&mut self, targets: &[&str]) -> Result<Started, String> {
-        let nodes = self.struck_nodes(targets, SPLIT_USAGE)?;
+    pub(crate) fn split_replies(&mut self, nodes: &[Place]) -> Started {
         if nodes.is_empty() {
-            return Ok(Started::without_target());
+            return Started::without_target();
         }
-        for connection in self.connections_to(&nodes) {
+        for connection in self.connections_to(nodes) {
             self.change_client(connection, &ClientConnection::split_output);
         }
-        let what = format!("get the replies of {} in pieces", self.names_of(&nodes));
+        let what = format!("get the replies of {} in pieces", self.names_of(nodes));
         self.tell(Symbol::Fault, what, "split-replies");
         self.connection_faults.splitting.extend(nodes);
-        Ok(Started::default())
+        Started::default()
     }
 
     /// From now on, some nodes close each new connection after a number of commands.
-    pub(crate) fn drop_connections(&mut self, words: &[&str]) -> Result<Started, String> {
-        let (count, targets) = words.split_last().ok_or(format!("the node is missing; {DROP_USAGE}"))?;
-        let count: u64 = count
-            .parse()
-            .map_err(|_| format!("\"{count}\" is not a number of commands, from 0 on; {DROP_USAGE}"))?;
-        let nodes = self.struck_nodes(targets, DROP_USAGE)?;
+    pub(crate) fn drop_connections(&mut self, nodes: &[Place], count: u64) -> Started {
         if nodes.is_empty() {
-            return Ok(Started::without_target());
+            return Started::without_target();
         }
         let when = match count {
             0 => "at once".to_owned(),
             1 => "after 1 command".to_owned(),
             _ => format!("after {count} commands"),
         };
-        let what = format!("will lose each new connection to {} {when}", self.names_of(&nodes));
+        let what = format!("will lose each new connection to {} {when}", self.names_of(nodes));
         self.tell(Symbol::Fault, what, "drop-connections");
-        self.connection_faults.dropping.extend(nodes.into_iter().map(|node| (node, count)));
-        Ok(Started::default())
+        self.connection_faults.dropping.extend(nodes.iter().map(|node| (*node, count)));
+        Started::default()
     }
 
     /// Applies the faults of its node to a connection that has just been accepted.
@@ -169,13 +154,6 @@ impl Gateway {
         if std::mem::replace(&mut faults.heals, heals) < heals {
             self.heal_connections();
         }
-    }
-
-    fn struck_nodes(&self, targets: &[&str], usage: &str) -> Result<Vec<Place>, String> {
-        if targets.is_empty() {
-            return Err(format!("the node is missing; {usage}"));
-        }
-        self.places_of(targets).map_err(|why| format!("{why}; {usage}"))
     }
 
     fn names_of(&self, nodes: &[Place]) -> String {

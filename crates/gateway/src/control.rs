@@ -6,15 +6,16 @@ use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{ActionSubject, Place, Process, WorldView};
 use rcsim_protocol::served::Served;
 use rcsim_protocol::{Reply, SharedSort};
-use rcsim_scenario::{Action, Addition, Span, Target, Vocabulary, When, typed_entry};
-use serde_json::{Value, json};
+use rcsim_scenario::{Action, Addition, RolloutOrder, Span, Target, Vocabulary, When};
+use serde_json::{Map, Value, json};
 
 use crate::addresses::{first_stray_setting, moves_nodes};
 use crate::command_faults::CommandFault;
-use crate::command_filter::ANY;
+use crate::command_filter::{ANY, CommandFilter};
 use crate::gateway::CLIENTS_NAME;
+use crate::injected_replies::ReplyOrder;
 use crate::lost_writes::LostWrite;
-use crate::order::{Goal, Order};
+use crate::order::{Change, Defaults, Goal, Order, OrderedEntry, Selector, refusal};
 use crate::{Gateway, NodeActivity};
 
 /// With time on demand, each `RCSIM` order that changes the cluster advances time by this much, so that connections
@@ -22,29 +23,53 @@ use crate::{Gateway, NodeActivity};
 const TIME_PER_ORDER: Span = Span::from_millis(100);
 /// The virtual time that an order may take whose reply waits for its end.
 const END_LIMIT: Span = Span::from_secs(600);
+/// How much virtual time `RCSIM UNTIL` lets pass at most, unless the order says otherwise.
+const UNTIL_LIMIT: Span = Span::from_secs(60);
+
+/// The result of an order.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Answer {
+    #[default]
+    Done,
+    /// It has done less than its sender may think.
+    Remark(String),
+    /// The name of a new node, or a new address.
+    Created(String),
+    /// What was asked for, or an error.
+    Reply(Reply),
+}
+
+impl Answer {
+    pub(crate) fn into_reply(self) -> Reply {
+        match self {
+            Answer::Done => Reply::ok(),
+            Answer::Remark(remark) => Reply::simple(format!("OK, but {remark}")),
+            Answer::Created(name) => Reply::simple(name),
+            Answer::Reply(reply) => reply,
+        }
+    }
+}
 
 /// An order that has begun.
 #[derive(Default)]
 pub(crate) struct Started {
-    /// Set if it changed nothing.
-    remark: Option<String>,
-    /// What its reply waits for, and how long at most.
+    /// What its answer waits for, and how long at most.
     goal: Option<(Goal, Span)>,
-    /// Its reply if all goes well, instead of OK.
-    answer: Option<String>,
+    /// Its answer if all goes well.
+    answer: Answer,
 }
 
 impl Started {
     pub(crate) fn with_remark(remark: String) -> Started {
-        Started { remark: Some(remark), ..Started::default() }
+        Started::default().answering(Answer::Remark(remark))
     }
 
     pub(crate) fn without_target() -> Started {
         Started::with_remark("nothing has changed: the target matches no node".to_owned())
     }
 
-    pub(crate) fn answering(self, answer: String) -> Started {
-        Started { answer: Some(answer), ..self }
+    pub(crate) fn answering(self, answer: Answer) -> Started {
+        Started { answer, ..self }
     }
 
     pub(crate) fn until(goal: Goal, limit: Span) -> Started {
@@ -65,7 +90,10 @@ impl Gateway {
     /// # Errors
     /// A one-line description of what is wrong with the action.
     pub fn act(&mut self, line: &str) -> Result<Option<String>, String> {
-        self.start_order(line).map(|started| started.remark.or(started.answer))
+        Ok(match self.start_change(Change::parse(line)?)?.answer {
+            Answer::Remark(text) | Answer::Created(text) => Some(text),
+            Answer::Done | Answer::Reply(_) => None,
+        })
     }
 
     /// The story of the cluster and of its real clients since the last reset, in sentences.
@@ -75,76 +103,115 @@ impl Gateway {
     }
 
     /// Executes the order of a client. `None` if its reply has to wait for virtual time.
-    pub(crate) fn obey(&mut self, token: usize, order: Order) -> Option<Reply> {
-        let done = |result: Result<(), String>| Some(result.map_or_else(Reply::err, |()| Reply::ok()));
-        let (goal, limit, answer) = match order {
-            Order::Advance(span) => (None, span, None),
-            Order::Until(goal, limit) => (Some(goal), limit, None),
-            Order::Time => return Some(Reply::Integer(self.simulation.now().as_millis() as i64)),
-            Order::Nodes => return Some(Reply::bulk(self.description())),
-            Order::NodesOf(targets) => {
-                let places = self.places_of(&targets.iter().map(String::as_str).collect::<Vec<_>>());
-                return Some(places.map_or_else(Reply::err, |places| Reply::bulk(self.describe(&places))));
-            }
-            Order::Situations => return Some(crate::situation::list_reply()),
-            Order::Situation(name, key) => return Some(self.steps_reply(&name, key.as_deref())),
-            Order::Activity => {
-                let json: Value = self.activity().iter().map(NodeActivity::to_json).collect();
-                return Some(Reply::bulk(json.to_string()));
-            }
-            Order::Story => return Some(Reply::Array(self.story().into_iter().map(Reply::simple).collect())),
-            Order::Events => return Some(self.story.events(&self.simulation)),
-            Order::LostWrites => {
-                let json =
-                    self.lost_writes().map(|lost| lost.iter().map(LostWrite::to_json).collect::<Value>());
-                return Some(json.map_or_else(Reply::err, |json| Reply::bulk(json.to_string())));
-            }
-            Order::Reset => {
-                return self.obstacle_to_reset().map(Reply::err).or_else(|| done(self.try_reset()));
-            }
-            Order::Announce(announcement) => return done(self.announce(announcement)),
-            Order::Do(line) => match self.start_order(&line) {
-                Ok(Started { goal: Some((goal, limit)), answer, .. }) => (Some(goal), limit, answer),
-                Ok(Started { remark: Some(remark), .. }) => {
-                    return Some(Reply::simple(format!("OK, but {remark}")));
-                }
-                Ok(Started { answer, .. }) => return Some(answer.map_or(Reply::ok(), Reply::simple)),
-                Err(why) => return Some(Reply::err(format_args!("{why}. Try RCSIM HELP."))),
-            },
+    pub(crate) fn obey(&mut self, token: usize, order: Order) -> Option<Answer> {
+        let done = |result: Result<(), String>| result.map_or_else(Reply::err, |()| Reply::ok());
+        let json = |value: Value| Reply::bulk(value.to_string());
+        let wait = |gateway: &mut Gateway, goal, limit, answer| {
+            gateway.timed_orders.add(token, goal, limit, answer, gateway.simulation.now());
+            None
         };
-        self.timed_orders.add(token, goal, limit, answer, self.simulation.now());
-        None
+        Some(Answer::Reply(match order {
+            Order::Advance { length } => return wait(self, None, length.span(), Answer::Done),
+            Order::Until { goal, limit } => {
+                return wait(self, Some(goal), limit.map_or(UNTIL_LIMIT, |it| it.span()), Answer::Done);
+            }
+            Order::Change(change) => match self.start_change(*change) {
+                Ok(Started { goal: Some((goal, limit)), answer }) => {
+                    return wait(self, Some(goal), limit, answer);
+                }
+                Ok(Started { goal: None, answer }) => return Some(answer),
+                Err(why) => refusal(why),
+            },
+            Order::Time => Reply::Integer(self.simulation.now().as_millis() as i64),
+            Order::Nodes { nodes: None } => Reply::bulk(self.description()),
+            Order::Nodes { nodes: Some(nodes) } => {
+                self.places_of(&nodes).map_or_else(Reply::err, |places| Reply::bulk(self.describe(&places)))
+            }
+            Order::Situations => crate::situation::list_reply(),
+            Order::Situation { name, key } => self.steps_reply(&name, key.as_deref()),
+            Order::Activity => json(self.activity().iter().map(NodeActivity::to_json).collect()),
+            Order::Story => Reply::Array(self.story().into_iter().map(Reply::simple).collect()),
+            Order::Events => self.story.events(&self.simulation),
+            Order::LostWrites => self
+                .lost_writes()
+                .map_or_else(Reply::err, |lost| json(lost.iter().map(LostWrite::to_json).collect())),
+            Order::Reset => self.obstacle_to_reset().map_or_else(|| done(self.try_reset()), Reply::err),
+            Order::Announce { address } => done(self.announce(address)),
+        }))
     }
 
-    fn start_order(&mut self, line: &str) -> Result<Started, String> {
-        let words: Vec<&str> = line.split_ascii_whitespace().collect();
+    fn start_change(&mut self, change: Change) -> Result<Started, String> {
         // A heal that has already acted must not end the fault of this order.
         self.follow_awaited_heals();
         let accepting_before = self.ports.accepting_instead();
-        let mut started = match self.start_operation(&words) {
-            Some(started) => started?,
-            None => {
-                let entry = entry_of(line, &words)?;
-                if entry.get("reply").is_some() && entry.get("command").is_none() {
-                    return self.inject_reply(&entry);
-                }
-                if let Some(fault) = CommandFault::of(&entry)? {
-                    fault
-                        .entry_for(self.name_of(self.members().next().unwrap_or(Place(0))))
-                        .map(|entry| self.read_entry(entry))
-                        .transpose()?;
-                    self.command_faults.add(fault);
-                    return Ok(Started::default());
-                }
-                self.add_entry(entry)?
-            }
-        };
+        let awaits_command = matches!(
+            change,
+            Change::InjectReply { .. }
+                | Change::Injection(_)
+                | Change::LoseReply { .. }
+                | Change::OnCommand(_)
+        );
+        let mut started = self.apply(change)?;
+        if awaits_command {
+            return Ok(started);
+        }
         if self.pace.is_on_demand() {
             self.simulation.run_for(TIME_PER_ORDER);
         }
         self.update_ports();
-        started.remark = started.remark.or_else(|| self.remark_on_connects(&accepting_before));
+        if started.answer == Answer::Done && started.goal.is_none() {
+            started.answer = self.remark_on_connects(&accepting_before).map_or(Answer::Done, Answer::Remark);
+        }
         Ok(started)
+    }
+
+    fn apply(&mut self, change: Change) -> Result<Started, String> {
+        // In a list of nodes, a mistyped option looks like an unknown node.
+        let usage = change.usage().unwrap_or_default();
+        let places =
+            |nodes: Vec<Selector>| self.places_of(&nodes).map_err(|why| format!("{why}; usage: {usage}"));
+        match change {
+            Change::Entry(entry) => self.add_entry(entry),
+            Change::Rollout { order } => {
+                self.add_entry(OrderedEntry::Rollout { nodes: None, order, options: Map::new() })
+            }
+            Change::Reboot { nodes } => self.reboot(&nodes),
+            Change::Failover { node, mode } => self.fail_over(&node, mode),
+            Change::Send { nodes, command } => self.send_as_operator(&nodes, command),
+            Change::Reshard { from, to, slots } => self.reshard(&from, &to, slots),
+            Change::MoveSlot { slot, to, half } => self.move_slot(slot, &to, half),
+            Change::AddNode { replica_of } => self.add_node(replica_of.as_deref()),
+            Change::AddShard => self.add_shard(),
+            Change::RemoveNode { node } => self.remove_node(&node),
+            Change::RemoveShard { node } => self.remove_shard(&node),
+            Change::Seed { node } => self.point_seed(node.as_deref()),
+            Change::KillConnections { nodes, resets } => {
+                places(nodes).map(|it| self.kill_connections(&it, resets))
+            }
+            Change::TruncateReplies { nodes } => places(nodes).map(|it| self.truncate_replies(&it)),
+            Change::SplitReplies { nodes } => places(nodes).map(|it| self.split_replies(&it)),
+            Change::DropConnections { nodes, after } => {
+                places(nodes).map(|it| self.drop_connections(&it, after))
+            }
+            Change::AnnounceIpv6 => self.announce_ipv6(),
+            Change::InjectReply { node, count, reply } => {
+                self.inject_reply(ReplyOrder::new(&node, CommandFilter::named(ANY), reply).times(count))
+            }
+            Change::Injection(order) => self.inject_reply(order),
+            Change::LoseReply { command, key } => {
+                self.await_command(CommandFault::losing_reply(&command, key.as_deref()))
+            }
+            Change::OnCommand(fault) => self.await_command(fault),
+        }
+    }
+
+    fn await_command(&mut self, fault: CommandFault) -> Result<Started, String> {
+        // A wrong entry is refused now, while its sender listens.
+        if let Some(entry) = fault.entry_for(self.name_of(self.members().next().unwrap_or(Place(0)))) {
+            self.read_entry(&entry, Defaults::default())?;
+        }
+        self.command_faults.add(fault);
+        Ok(Started::default())
     }
 
     /// The remark for an order after which further ports accept connections that should get no answer.
@@ -158,14 +225,12 @@ impl Gateway {
     }
 
     /// Reads a timeline entry, and checks that it is possible here.
-    pub(crate) fn read_entry(&self, mut entry: Value) -> Result<Addition, String> {
+    pub(crate) fn read_entry(&self, entry: &OrderedEntry, defaults: Defaults) -> Result<Addition, String> {
         let vocabulary =
             Vocabulary { real_servers: self.real_servers.is_some(), ..rcsim_runner::vocabulary() };
-        let is_rollout = entry.get("rollout").is_some();
-        if entry.get("rollout").is_some_and(|nodes| nodes == "all") {
-            entry["rollout"] = self.ports().map(|(name, _)| name).collect();
-        }
-        let addition = self.scenario.addition_at(self.simulation.now(), entry, &vocabulary)?;
+        let all_nodes = entry.is_rollout().then(|| self.ports().map(|(name, _)| name.to_owned()).collect());
+        let json = entry.to_json(Defaults { all_nodes, ..defaults });
+        let addition = self.scenario.addition_at(self.simulation.now(), json, &vocabulary)?;
         if let Some((_, key)) =
             first_stray_setting(&addition.restart_changes, &Served::at(self.ports.simulated_ip()))
         {
@@ -187,7 +252,7 @@ impl Gateway {
                 return Err(format!("{name} has been removed"));
             }
             match action {
-                Action::Check(_) if !is_rollout => {
+                Action::Check(_) if !entry.is_rollout() => {
                     return Err(
                         "\"check\" needs the verdict of a scenario run, so it does not work here; send a \
                      command to a node instead"
@@ -207,26 +272,23 @@ impl Gateway {
     }
 
     /// Adds a timeline entry, which acts now unless it has a `when`.
-    pub(crate) fn add_entry(&mut self, mut entry: Value) -> Result<Started, String> {
-        let first_reading = self.read_entry(entry.clone())?;
+    pub(crate) fn add_entry(&mut self, mut entry: OrderedEntry) -> Result<Started, String> {
+        let first_reading = self.read_entry(&entry, Defaults::default())?;
         let first = &first_reading.entries[0];
-        if entry.get("id").is_none() {
-            let word = if entry.get("rollout").is_some() { "rollout" } else { first.action.kind().word() };
-            entry["id"] = self.simulation.next_entry_id(word).into();
-        }
+        let word = if entry.is_rollout() { "rollout" } else { first.action.kind().word() };
+        let id = Some(self.simulation.next_entry_id(word));
         // Its only effect may be on connects, which the operating system handles unseen.
         let names_clients = first.action.targets().iter().any(|target| names_host(target, CLIENTS_NAME));
         // The simulation does not see the faults that a heal ends at the gateway either.
         let heals_clients = matches!(first.action, Action::Heal) && self.has_connection_faults();
         let acts_unseen = heals_clients || (names_clients && first.action.kind().is_network_fault());
-        if acts_unseen && entry.get("must-fire").is_none() {
-            entry["must-fire"] = false.into();
+        if let OrderedEntry::Rollout { nodes, order: Some(order @ RolloutOrder::ReplicasFirst), .. } =
+            &mut entry
+        {
+            (*nodes, *order) = (Some(self.replicas_first(&first_reading).into()), RolloutOrder::Listed);
         }
-        if entry["order"] == "replicas-first" {
-            (entry["rollout"], entry["order"]) =
-                (self.replicas_first(&first_reading).into(), "listed".into());
-        }
-        let addition = self.read_entry(entry)?;
+        let defaults = Defaults { id, must_fire: acts_unseen.then_some(false), ..Defaults::default() };
+        let addition = self.read_entry(&entry, defaults)?;
         let (id, acts_now) = (addition.entries[0].id.clone(), matches!(first.when, When::At(_)));
         let exit = first.action.program().and_then(|program| program.exit).filter(|_| acts_now);
         // Earlier warnings are not about this action.
@@ -248,14 +310,14 @@ impl Gateway {
             Some(status) => Started::until_end_of(id, status.into()),
             None if !warnings.is_empty() => Started::with_remark(warnings.join("; ")),
             None if acts_now && first_reading.entries.len() == 1 => {
-                Started { remark: self.remark(&before), ..Started::default() }
+                self.remark(&before).map(Started::with_remark).unwrap_or_default()
             }
             None => Started::default(),
         })
     }
 
     /// Adds the entry of a fault that a client's command has triggered.
-    pub(crate) fn add_triggered_entry(&mut self, entry: Value) {
+    pub(crate) fn add_triggered_entry(&mut self, entry: OrderedEntry) {
         if let Err(why) = self.add_entry(entry) {
             let (now_ns, what) =
                 (self.simulation.now().as_nanos(), "trigger a fault that is not possible".to_owned());
@@ -334,32 +396,6 @@ impl Gateway {
                 servers.map(|(node, server)| describe(&node, server.address)).collect();
         }
         description.to_string()
-    }
-}
-
-/// The timeline entry that an order stands for.
-fn entry_of(line: &str, words: &[&str]) -> Result<Value, String> {
-    let json: Option<Value> = serde_json::from_str(line).ok();
-    // Orders may wait for something, which other typed entries may not.
-    if let Some(entry) = json.filter(|entry| entry.get("when").is_some()) {
-        return Ok(entry);
-    }
-    match (words.first().map(|word| word.to_ascii_lowercase()).as_deref(), words.get(1..).unwrap_or_default())
-    {
-        (Some("rollout"), []) => Ok(json!({ "rollout": "all" })),
-        (Some("rollout"), [order]) => Ok(json!({ "rollout": "all", "order": order })),
-        (Some("lose-reply"), [command]) => Ok(json!({ "when": { "command": command }, "lose-reply": true })),
-        (Some("lose-reply"), [command, key]) => {
-            let kind = if *command == ANY { "key-prefix" } else { "key" };
-            Ok(json!({ "when": { "command": command, kind: key }, "lose-reply": true }))
-        }
-        (Some("inject-reply"), [node, count, _, ..]) => {
-            let reply = words[..3].iter().fold(line, |rest, word| &rest.trim_ascii_start()[word.len()..]);
-            let (when, count) = (json!({ "command": ANY }), count.parse::<u64>().ok());
-            Ok(json!({ "when": when, "node": node, "count": count, "reply": reply.trim_ascii_start() }))
-        }
-        (Some("inject-reply"), _) => Err("usage: inject-reply <node> <count> <reply>".to_owned()),
-        _ => typed_entry(line)?.ok_or_else(|| format!("unknown order \"{}\"", line.trim())),
     }
 }
 

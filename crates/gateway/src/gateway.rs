@@ -6,7 +6,7 @@ use std::time::Duration;
 use mio::{Events, Poll, Token};
 use rcsim::{ConnectOutcome, ExternalClient, Received, Simulation};
 use rcsim_observe::{Process, Record, WorldView};
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::Command;
 use rcsim_scenario::{Scenario, Span};
 
 use crate::GatewayError;
@@ -15,6 +15,7 @@ use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
 use crate::command_faults::{CommandFaults, Triggered};
 use crate::connection_faults::ConnectionFaults;
+use crate::control::Answer;
 use crate::injected_replies::Injections;
 use crate::listening::Seed;
 use crate::mapped_addresses::MappedAddresses;
@@ -297,7 +298,7 @@ impl Gateway {
     ) -> Result<(), GatewayError> {
         let Some(connection) = connection else {
             for command in commands {
-                self.answer(token, order_port::reply(&command, token));
+                self.answer(token, Answer::Reply(order_port::reply(&command, token)));
                 if command.is(0, "QUIT") {
                     self.clients.change(token, ClientConnection::close_when_sent);
                 }
@@ -348,10 +349,10 @@ impl Gateway {
         }
     }
 
-    pub(crate) fn answer(&mut self, token: usize, reply: Reply) {
+    pub(crate) fn answer(&mut self, token: usize, answer: Answer) {
         match token {
-            OWN_TOKEN => self.order_queue.set_own_reply(reply),
-            _ => _ = self.clients.change(token, |client| client.answer(reply)),
+            OWN_TOKEN => self.order_queue.set_own_reply(answer),
+            _ => _ = self.clients.change(token, |client| client.answer(answer.into_reply())),
         }
     }
 

@@ -4,17 +4,20 @@
 //! injected reply. So that reply keeps its place in a pipeline, and the node itself aborts a transaction and uses up ASKING.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
+use std::str::FromStr;
 
 use rcsim::Received;
 use rcsim_observe::Place;
 use rcsim_protocol::resp::ReplyDecoder;
 use rcsim_protocol::{Command, Reply};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::Gateway;
 use crate::client_connection::reply_count;
-use crate::command_filter::CommandFilter;
+use crate::command_filter::{CommandFilter, without_nulls};
 use crate::control::Started;
+use crate::order::Selector;
 
 /// A command that does not exist; the error quotes it.
 const STAND_IN: &str = "RCSIM-INJECTED";
@@ -45,15 +48,44 @@ struct Injection {
 }
 
 /// A reply, and the bytes in which the user gave it.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct InjectedReply {
     pub(crate) reply: Reply,
     pub(crate) bytes: Vec<u8>,
+    /// As the order spells them.
+    text: String,
 }
 
-impl Gateway {
-    /// Executes an order that has the key `reply`.
-    pub(crate) fn inject_reply(&mut self, order: &Value) -> Result<Started, String> {
+/// An order to inject a reply.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct ReplyOrder {
+    filter: CommandFilter,
+    /// The first matching command that gets the reply, from 1 on.
+    nth: u64,
+    /// `None` for any node.
+    node: Option<Selector>,
+    /// How many commands get it; 0 withdraws the replies that wait.
+    count: u64,
+    reply: InjectedReply,
+    only_open: bool,
+}
+
+impl ReplyOrder {
+    pub(crate) fn new(node: &str, filter: CommandFilter, reply: InjectedReply) -> ReplyOrder {
+        ReplyOrder { filter, nth: 1, node: Some(node.to_owned()), count: 1, reply, only_open: false }
+    }
+
+    pub(crate) fn times(self, count: u64) -> ReplyOrder {
+        ReplyOrder { count, ..self }
+    }
+
+    /// Spares the connections that are opened later.
+    pub(crate) fn only_open(self) -> ReplyOrder {
+        ReplyOrder { only_open: true, ..self }
+    }
+
+    /// Reads an order that has the key `reply`.
+    pub(crate) fn of(order: &Value) -> Result<ReplyOrder, String> {
         let (filter, nth) =
             CommandFilter::of(order)?.ok_or("\"reply\" needs a \"when\" with a \"command\"")?;
         let mut keys = order.as_object().into_iter().flat_map(|keys| keys.keys());
@@ -62,17 +94,31 @@ impl Gateway {
                 "\"{other}\" cannot be combined with \"reply\"; only \"node\", \"count\" and \"only-open\" can"
             ));
         }
-        let reply = InjectedReply::of(order["reply"].as_str().ok_or("\"reply\" must be text")?)?;
+        let reply = InjectedReply::from_str(order["reply"].as_str().ok_or("\"reply\" must be text")?)?;
         let count =
             order.get("count").map_or(Some(1), Value::as_u64).ok_or("the count must be a whole number")?;
         let only_open = order.get("only-open").map_or(Some(false), Value::as_bool);
         let only_open = only_open.ok_or("\"only-open\" must be true or false")?;
-        let nodes = match order.get("node") {
-            Some(target) => self
-                .places_of(&[target.as_str().ok_or("\"node\" must be text")?])?
-                .into_iter()
-                .map(Some)
-                .collect(),
+        let node = order.get("node").map(|it| it.as_str().ok_or("\"node\" must be text")).transpose()?;
+        Ok(ReplyOrder { filter, nth, node: node.map(str::to_owned), count, reply, only_open })
+    }
+}
+
+impl fmt::Display for ReplyOrder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (when, only_open) = (self.filter.to_json(self.nth), self.only_open.then_some(true));
+        let (node, count, reply) = (&self.node, self.count, &self.reply.text);
+        let json =
+            json!({ "when": when, "node": node, "count": count, "reply": reply, "only-open": only_open });
+        without_nulls(json).fmt(f)
+    }
+}
+
+impl Gateway {
+    pub(crate) fn inject_reply(&mut self, order: ReplyOrder) -> Result<Started, String> {
+        let ReplyOrder { filter, nth, node, count, reply, only_open } = order;
+        let nodes = match node {
+            Some(target) => self.places_of(&[target])?.into_iter().map(Some).collect(),
             None => vec![None],
         };
         if nodes.is_empty() {
@@ -98,14 +144,31 @@ impl Gateway {
 }
 
 impl InjectedReply {
+    /// An error whose line begins with its code.
+    pub(crate) fn error(line: &str) -> InjectedReply {
+        format!("-{line}").parse().expect("any line is an error reply")
+    }
+}
+
+impl fmt::Display for InjectedReply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl FromStr for InjectedReply {
+    type Err = String;
+
     /// Reads one reply in RESP. Its last line may lack its end, and a terminal can write the ends as `\r\n`.
-    fn of(text: &str) -> Result<InjectedReply, String> {
+    fn from_str(text: &str) -> Result<InjectedReply, String> {
         let lines = if text.contains("\r\n") { text.to_owned() } else { text.replace("\\r\\n", "\r\n") };
         let bytes = if lines.ends_with("\r\n") { lines } else { lines + "\r\n" }.into_bytes();
         let mut decoder = ReplyDecoder::default();
         decoder.feed(&bytes);
         match decoder.decode() {
-            Ok(Some(reply)) if decoder.is_empty() => Ok(InjectedReply { reply, bytes }),
+            Ok(Some(reply)) if decoder.is_empty() => {
+                Ok(InjectedReply { reply, bytes, text: text.to_owned() })
+            }
             _ => Err(format!(
                 "{text:?} is not one reply in RESP; write for example -TRYAGAIN later, +OK, :1 or $2\\r\\nhi"
             )),

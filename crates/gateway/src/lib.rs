@@ -16,7 +16,7 @@
 //! |---|---|
 //! | [`Gateway`] | the main loop: sockets, time, replies |
 //! | [`BackgroundGateway`] | the same in a thread of its own, for tests |
-//! | `control` | actions on the cluster, and its description as JSON |
+//! | `control` | executes orders, and describes the cluster as JSON |
 //! | `operations`, `membership` | failover, reshard, move-slot and reboot; adding and removing nodes |
 //! | `operator` | the program that sends the commands for these |
 //! | `command_faults`, `injected_replies`, `command_filter` | faults that a client's command triggers |
@@ -29,7 +29,7 @@
 //! | `clients`, `client_connection`, `output_buffer` | the connections of real clients |
 //! | [`pace`] | maps real time to virtual time |
 //! | `real_servers` | the sockets of real servers that are members of the cluster |
-//! | `order`, `order_queue`, `timed_orders` | `RCSIM …`: commands for the gateway itself; when they run; those that let time pass |
+//! | `order`, `order_queue`, `timed_orders` | the table of `RCSIM` commands; when they run; those that let time pass |
 //! | [`Situation`] | what a client must survive, as steps of orders |
 //! | `script_stacks` | the stacks of long Lua scripts that wait |
 //! | `story` | what has happened, for clients that ask |

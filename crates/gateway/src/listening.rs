@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim::ConnectOutcome;
 use rcsim_observe::{Place, Process, WorldView};
 
-use crate::control::Started;
+use crate::control::{Answer, Started};
 use crate::ports::Destination;
 use crate::{Gateway, GatewayError};
 
@@ -72,18 +72,18 @@ impl Gateway {
         self.simulation.connect_outcome(self.external_client, place)
     }
 
-    /// The order `seed`: opens the seed port unless it is open, and points it to a node or to `any`.
-    pub(crate) fn point_seed(&mut self, target: &str) -> Result<Started, String> {
-        let seed = match target.eq_ignore_ascii_case("any") {
-            true => Seed::Any(0),
-            false => Seed::Node(self.single_place(target)?),
+    /// The order `seed`: opens the seed port unless it is open, and points it to a node or without one to any.
+    pub(crate) fn point_seed(&mut self, target: Option<&str>) -> Result<Started, String> {
+        let seed = match target {
+            None => Seed::Any(0),
+            Some(target) => Seed::Node(self.single_place(target)?),
         };
         let port = match self.ports.find(Destination::Seed) {
             Some(port) => port,
             None => self.ports.open_further(Destination::Seed, self.poll.registry())?,
         };
         self.seed = Some(seed);
-        Ok(Started::default().answering(self.ports.announcement().endpoint(port)))
+        Ok(Started::default().answering(Answer::Created(self.ports.announcement().endpoint(port))))
     }
 
     /// The node that the next connection to the seed port leads to.

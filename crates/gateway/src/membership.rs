@@ -8,7 +8,7 @@ use rcsim_scenario::{Action, Addition, Awaited, END_OF, Entry, NodeOverride, Spa
 
 use crate::Gateway;
 use crate::addresses::place_node;
-use crate::control::Started;
+use crate::control::{Answer, Started};
 use crate::operator::{Endpoint, Job};
 use crate::origin::MAX_ADDED_NODES;
 use crate::ports::Destination;
@@ -38,7 +38,7 @@ impl Gateway {
         let (name, role) = (node.name.clone(), master.as_ref().map(|master| format!(" replica-of {master}")));
         let title = format!("add-node {name}{}", role.unwrap_or_default());
         let id = self.start_job(&title, Job::Join { nodes: vec![(node, master)], members });
-        Ok(Started::until_end_of(id, 0).answering(name))
+        Ok(Started::until_end_of(id, 0).answering(Answer::Created(name)))
     }
 
     /// Adds an empty master with a replica.
@@ -47,7 +47,8 @@ impl Gateway {
         let (master, replica) = (self.start_empty_node()?, self.start_empty_node()?);
         let (name, title) = (master.name.clone(), format!("add-shard {} {}", master.name, replica.name));
         let nodes = vec![(master, None), (replica, Some(name.clone()))];
-        Ok(Started::until_end_of(self.start_job(&title, Job::Join { nodes, members }), 0).answering(name))
+        Ok(Started::until_end_of(self.start_job(&title, Job::Join { nodes, members }), 0)
+            .answering(Answer::Created(name)))
     }
 
     /// Removes a node that has neither slots nor replicas.
@@ -138,15 +139,11 @@ impl Gateway {
         let is_absent = |place: &Place| world.process(*place) != Process::Running;
         let absent: Vec<&str> = staying().filter(is_absent).map(|place| self.name_of(place)).collect();
         let remark = (!absent.is_empty())
-            .then(|| format!("OK, but nodes that do not run have not forgotten it: {}", absent.join(", ")));
+            .then(|| format!("nodes that do not run have not forgotten it: {}", absent.join(", ")));
         drop(world);
         let program = self.start_job(title, Job::Leave { master, ids, members });
         self.removals.push(Removal { program: program.clone(), nodes });
-        let started = Started::until_end_of(program, 0);
-        Ok(match remark {
-            Some(remark) => started.answering(remark),
-            None => started,
-        })
+        Ok(Started::until_end_of(program, 0).answering(remark.map_or(Answer::Done, Answer::Remark)))
     }
 
     /// The running members, if this many nodes can join them.

@@ -2,78 +2,36 @@
 
 use rcsim_observe::{EventKind, Place, Process, WorldView};
 use rcsim_protocol::{Reply, Slot};
-use rcsim_scenario::{Action, Script, Span};
-use serde_json::json;
+use rcsim_scenario::{Action, ActionKind, Script, Span, TypedAction};
 
 use crate::Gateway;
 use crate::control::Started;
 use crate::operator::{Endpoint, Job};
-use crate::order::Goal;
+use crate::order::{Defaults, FailoverMode, Goal, OrderedEntry, Selector};
 
 /// The terminal on which these operations run, one after the other.
 const TERMINAL: &str = "operator";
-/// An empty argument in the order `send`.
-pub(crate) const EMPTY_WORD: &str = "''";
 /// A replica gives up a manual failover after 5 s (MF-2).
 const FAILOVER_LIMIT: Span = Span::from_secs(6);
 
 impl Gateway {
-    /// Starts an operation; `None` if the words are no such order.
-    pub(crate) fn start_operation(&mut self, words: &[&str]) -> Option<Result<Started, String>> {
-        let usage = |usage: &str| Err(format!("usage: {usage}"));
-        Some(match (words.first()?.to_ascii_lowercase().as_str(), &words[1..]) {
-            ("failover", [node, mode @ ..]) if mode.len() <= 1 => self.fail_over(node, mode.first().copied()),
-            ("failover", _) => usage("failover <node> [force|takeover]"),
-            ("send", [nodes, words @ ..]) if !words.is_empty() => self.send_as_operator(nodes, words),
-            ("send", _) => usage("send <node>[,<node>…] <command>"),
-            ("reshard", [from, to, count]) => self.reshard(from, to, count),
-            ("reshard", _) => usage("reshard <from node> <to node> <number of slots>"),
-            ("move-slot", [slot, to]) => self.move_slot(slot, to, false),
-            ("move-slot", [slot, to, half]) if half.eq_ignore_ascii_case("half") => {
-                self.move_slot(slot, to, true)
-            }
-            ("move-slot", _) => usage("move-slot <slot> <to node> [half]"),
-            ("add-node", []) => self.add_node(None),
-            ("add-node", [master] | ["replica-of", master]) if *master != "replica-of" => {
-                self.add_node(Some(master))
-            }
-            ("add-node", _) => usage("add-node [replica-of <node>]"),
-            ("add-shard", []) => self.add_shard(),
-            ("add-shard", _) => usage("add-shard"),
-            ("remove-node", [node]) => self.remove_node(node),
-            ("remove-node", _) => usage("remove-node <node>"),
-            ("remove-shard", [node]) => self.remove_shard(node),
-            ("remove-shard", _) => usage("remove-shard <node>"),
-            ("kill-connections", words) => self.kill_connections(words),
-            ("truncate-replies", nodes) => self.truncate_replies(nodes),
-            ("split-replies", nodes) => self.split_replies(nodes),
-            ("drop-connections", words) => self.drop_connections(words),
-            ("announce-ipv6", []) => self.announce_ipv6(),
-            ("announce-ipv6", _) => usage("announce-ipv6, without arguments"),
-            ("seed", [node]) => self.point_seed(node),
-            ("seed", _) => usage("seed <node>|any"),
-            ("reboot", nodes @ [_, ..]) => self.reboot(nodes),
-            ("reboot", []) => usage("reboot <node> …"),
-            _ => return None,
-        })
-    }
-
     /// Makes a replica the master; for a master, its first replica.
-    fn fail_over(&mut self, target: &str, mode: Option<&str>) -> Result<Started, String> {
+    pub(crate) fn fail_over(&mut self, target: &str, mode: Option<FailoverMode>) -> Result<Started, String> {
         let mut node = self.single_node(target)?;
         if !self.simulation.nodes().iter().any(|other| other.name == node && other.role == "replica") {
-            let replicas = self.nodes_of(&[&format!("replica-of:{node}")])?;
+            let replicas = self.nodes_of(&[format!("replica-of:{node}")])?;
             node = replicas
                 .into_iter()
                 .next()
                 .ok_or(format!("{node} has no running replica that could take over"))?;
         }
         self.timed_orders.note_fault(&self.simulation);
-        let words = ["CLUSTER", "FAILOVER"].into_iter().chain(mode);
+        let words =
+            ["CLUSTER", "FAILOVER"].map(str::to_owned).into_iter().chain(mode.map(FailoverMode::word));
         // A node's console works in any partition, but has no password.
         let replica = self.endpoint(&node)?;
         if !replica.password.is_empty() {
-            let job = Job::FailOver { replica, words: words.map(str::to_owned).collect() };
+            let job = Job::FailOver { replica, words: words.collect() };
             return Ok(Started::until_end_of(self.start_job(&format!("failover {node}"), job), 0));
         }
         match self.simulation.command(&node, words).map_err(|error| error.to_string())? {
@@ -84,8 +42,12 @@ impl Gateway {
     }
 
     /// Sends a command to those of the targets that run, each with its password.
-    fn send_as_operator(&mut self, targets: &str, words: &[&str]) -> Result<Started, String> {
-        let mut places = self.places_of(&targets.split(',').collect::<Vec<_>>())?;
+    pub(crate) fn send_as_operator(
+        &mut self,
+        targets: &[Selector],
+        words: Vec<String>,
+    ) -> Result<Started, String> {
+        let (mut places, targets) = (self.places_of(targets)?, targets.join(","));
         places.retain(|place| self.simulation.look().process(*place) == Process::Running);
         if places.is_empty() {
             return Err(format!("{targets} selects no running node"));
@@ -93,12 +55,10 @@ impl Gateway {
         let nodes = places.into_iter().map(|place| self.endpoint_of(place)).collect::<Result<_, _>>()?;
         // The story shows the title, and an argument may be a password.
         let title = format!("send {targets} {}", words[0]);
-        let words = words.iter().map(|word| if *word == EMPTY_WORD { "" } else { word }.to_owned()).collect();
         Ok(Started::until_end_of(self.start_job(&title, Job::Send { nodes, words }), 0))
     }
 
-    fn reshard(&mut self, from: &str, to: &str, count: &str) -> Result<Started, String> {
-        let count: u16 = count.parse().map_err(|_| format!("\"{count}\" is not a number of slots"))?;
+    pub(crate) fn reshard(&mut self, from: &str, to: &str, count: u16) -> Result<Started, String> {
         let (from, to) = (self.endpoint(from)?, self.endpoint(to)?);
         let id_of = |node: &Endpoint| format!("$(redis-cli -h {} cluster myid)", node.name);
         let (from_id, to_id) = (id_of(&from), id_of(&to));
@@ -118,28 +78,23 @@ impl Gateway {
         Ok(Started::until_end_of(id, 0))
     }
 
-    fn move_slot(&mut self, slot: &str, to: &str, stops_halfway: bool) -> Result<Started, String> {
-        let number = slot
-            .parse()
-            .ok()
-            .and_then(Slot::new)
-            .ok_or(format!("\"{slot}\" is not a slot: slots are 0 to 16383"))?;
-        let (from, to) = (self.endpoint(&format!("master-of:{}", number.number()))?, self.endpoint(to)?);
+    pub(crate) fn move_slot(&mut self, slot: Slot, to: &str, stops_halfway: bool) -> Result<Started, String> {
+        let (from, to) = (self.endpoint(&format!("master-of:{slot}"))?, self.endpoint(to)?);
         if let Some((_, other)) =
-            self.open_moves().into_iter().find(|(it, other)| *it == number && *other != to.name)
+            self.open_moves().into_iter().find(|(it, other)| *it == slot && *other != to.name)
         {
             return Err(format!(
-                "slot {number} is half moved to {other}; finish that first: move-slot {number} {other}"
+                "slot {slot} is half moved to {other}; finish that first: move-slot {slot} {other}"
             ));
         }
         if from.name == to.name {
             return Ok(Started::with_remark(format!(
-                "nothing has changed: {} has slot {number} already",
+                "nothing has changed: {} has slot {slot} already",
                 to.name
             )));
         }
-        let title = format!("move-slot {number} {}{}", to.name, if stops_halfway { " half" } else { "" });
-        let id = self.start_job(&title, Job::MoveSlot { slot: number, from, to, stops_halfway });
+        let title = format!("move-slot {slot} {}{}", to.name, if stops_halfway { " half" } else { "" });
+        let id = self.start_job(&title, Job::MoveSlot { slot, from, to, stops_halfway });
         Ok(Started::until_end_of(id, 0))
     }
 
@@ -160,7 +115,7 @@ impl Gateway {
     }
 
     /// Starts the nodes that are down; the others are stopped first.
-    fn reboot(&mut self, targets: &[&str]) -> Result<Started, String> {
+    pub(crate) fn reboot(&mut self, targets: &[Selector]) -> Result<Started, String> {
         let nodes = self.nodes_of(targets)?;
         let has_process = |node: &String| {
             let process = self.simulation.place(node).map(|place| self.simulation.look().process(place));
@@ -169,11 +124,16 @@ impl Gateway {
         let (running, down): (Vec<String>, Vec<String>) = nodes.into_iter().partition(has_process);
         let mut started = Started::without_target();
         if !down.is_empty() {
-            started = self.add_entry(json!({ "restart": down }))?;
+            started = self.add_entry(OrderedEntry::on_nodes(ActionKind::Restart, down))?;
         }
         if !running.is_empty() {
-            let id = self.simulation.next_entry_id("stop");
-            self.add_entry(json!({ "stop": running, "for": "0s", "id": id }))?;
+            let id = self.simulation.next_entry_id(ActionKind::Stop.word());
+            let length = Some(Span::ZERO.to_string());
+            self.add_entry(OrderedEntry::Words(TypedAction::OnNodes {
+                action: ActionKind::Stop,
+                nodes: running,
+                length,
+            }))?;
             started = Started::until_end_of(id, 0);
         }
         Ok(started)
@@ -193,7 +153,7 @@ impl Gateway {
         self.simulation.place(&self.single_node(target)?).map_err(|error| error.to_string())
     }
 
-    pub(crate) fn places_of(&self, targets: &[&str]) -> Result<Vec<Place>, String> {
+    pub(crate) fn places_of(&self, targets: &[Selector]) -> Result<Vec<Place>, String> {
         Ok(self.nodes_of(targets)?.iter().filter_map(|name| self.simulation.place(name).ok()).collect())
     }
 
@@ -202,15 +162,16 @@ impl Gateway {
         if self.real_servers.is_none() && self.members().any(|place| self.name_of(place) == target) {
             return Ok(target.to_owned());
         }
-        match <[String; 1]>::try_from(self.nodes_of(&[target])?) {
+        match <[String; 1]>::try_from(self.nodes_of(&[target.to_owned()])?) {
             Ok([node]) => Ok(node),
             Err(nodes) => Err(format!("\"{target}\" must be one node, but matches {}", nodes.len())),
         }
     }
 
     /// The names of the nodes that these targets select now.
-    pub(crate) fn nodes_of(&self, targets: &[&str]) -> Result<Vec<String>, String> {
-        let addition = self.read_entry(json!({ "restart": targets }))?;
+    pub(crate) fn nodes_of(&self, targets: &[Selector]) -> Result<Vec<String>, String> {
+        let entry = OrderedEntry::on_nodes(ActionKind::Restart, targets.to_vec());
+        let addition = self.read_entry(&entry, Defaults::default())?;
         let targets = addition.entries.iter().flat_map(|entry| entry.action.targets());
         Ok(targets.flat_map(|target| self.simulation.nodes_of(target)).collect())
     }

@@ -9,9 +9,10 @@ use std::time::Duration;
 
 use rcsim::ConnectOutcome;
 use rcsim_observe::{Process, WorldView};
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::Reply;
 use rcsim_scenario::Span;
 
+use crate::control::Answer;
 use crate::gateway::STEPS_PER_CLOCK;
 use crate::order::Order;
 use crate::{Gateway, GatewayError, OrderError};
@@ -30,7 +31,7 @@ pub(crate) struct OrderQueue {
     /// No order is executed before this virtual time.
     earliest: Span,
     /// The reply for [`OWN_TOKEN`].
-    own_reply: Option<Reply>,
+    own_reply: Option<Answer>,
 }
 
 #[derive(Debug)]
@@ -64,7 +65,7 @@ impl OrderQueue {
         self.waiting.iter_mut().for_each(|order| order.deadline = None);
     }
 
-    pub(crate) fn set_own_reply(&mut self, reply: Reply) {
+    pub(crate) fn set_own_reply(&mut self, reply: Answer) {
         self.own_reply = Some(reply);
     }
 }
@@ -77,17 +78,29 @@ impl Gateway {
     /// [`OrderError::Refused`] with what is wrong with the order; [`OrderError::Connection`] if the operating system
     /// cannot poll the sockets.
     pub fn order(&mut self, order: &str) -> Result<String, OrderError> {
-        let reply = match Order::of(&Command::new(["RCSIM", order])).expect("it begins with RCSIM") {
+        Ok(self.answer_to(order)?.into_reply().to_string())
+    }
+
+    /// For the client suite: gives an order, and returns its remark if it has done less than asked.
+    #[doc(hidden)]
+    pub fn order_for_remark(&mut self, order: &str) -> Result<Option<String>, OrderError> {
+        Ok(if let Answer::Remark(remark) = self.answer_to(order)? { Some(remark) } else { None })
+    }
+
+    fn answer_to(&mut self, order: &str) -> Result<Answer, OrderError> {
+        let answer = match Order::parse(order) {
             Ok(order) => self.await_reply(order).map_err(io::Error::other)?,
-            Err(reply) => reply,
+            Err(reply) => Answer::Reply(reply),
         };
-        match reply {
-            Reply::Error(why) => Err(OrderError::Refused { order: order.to_owned(), why: why.into_owned() }),
-            reply => Ok(reply.to_string()),
+        match answer {
+            Answer::Reply(Reply::Error(why)) => {
+                Err(OrderError::Refused { order: order.to_owned(), why: why.into_owned() })
+            }
+            answer => Ok(answer),
         }
     }
 
-    fn await_reply(&mut self, order: Order) -> Result<Reply, GatewayError> {
+    fn await_reply(&mut self, order: Order) -> Result<Answer, GatewayError> {
         self.submit_order(OWN_TOKEN, order);
         loop {
             if let Some(reply) = self.order_queue.own_reply.take() {

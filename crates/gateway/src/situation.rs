@@ -1,9 +1,10 @@
 //! Situations: what happens to real clusters and their clients must survive, as steps of orders.
 //!
-//! `catalogue` has the situations, and `script` the means to write them. The client suite, the strategies of the packages
-//! and [`BackgroundGateway::situation`] all play the same steps.
+//! `catalogue` has the situations, and `script` and `orders` the means to write them. The client suite, the strategies of
+//! the packages and [`BackgroundGateway::situation`] all play the same steps.
 
 mod catalogue;
+mod orders;
 mod script;
 
 use rcsim_protocol::Reply;

@@ -97,8 +97,8 @@ impl Story {
         summary.records.splice(0..0, self.taken.iter().cloned());
         let explanation =
             Explanation::of(&summary, ExplanationRequest::Event { name, place: None, until_ns: u64::MAX });
-        // A remark that ends with a colon introduces steps, which the story has.
-        let remarks = explanation.remarks().iter().filter(|remark| !remark.ends_with(':'));
+        // The remarks are joined by semicolons.
+        let remarks = explanation.remarks().iter().map(|remark| remark.trim_end_matches(':'));
         let mut remarks: Vec<String> = remarks.map(|remark| in_line(remark).into_owned()).collect();
         // A served cluster records no past states, so the explanation overlooks a shard that is down as a whole.
         let is_overlooked = name == EventKind::Promoted.name() && explanation.beginnings().is_empty();

@@ -7,6 +7,7 @@ use rcsim_observe::EventKind;
 use rcsim_protocol::Reply;
 use rcsim_scenario::Span;
 
+use crate::control::Answer;
 use crate::order::Goal;
 use crate::story::{Story, last_output};
 
@@ -33,20 +34,13 @@ struct TimedOrder {
     goal: Option<Goal>,
     limit: Span,
     end_ns: u64,
-    /// The reply if all goes well, instead of OK.
-    answer: Option<String>,
+    /// The answer if all goes well and the goal has no output.
+    answer: Answer,
 }
 
 impl TimedOrders {
     /// A client waits for a time, or for a goal within a time.
-    pub(crate) fn add(
-        &mut self,
-        token: usize,
-        goal: Option<Goal>,
-        limit: Span,
-        answer: Option<String>,
-        now: Span,
-    ) {
+    pub(crate) fn add(&mut self, token: usize, goal: Option<Goal>, limit: Span, answer: Answer, now: Span) {
         let end_ns = now.saturating_add(limit).as_nanos();
         self.waiting.push(TimedOrder { token, goal, limit, end_ns, answer });
         self.next_state_check_ns = now.as_nanos();
@@ -70,7 +64,7 @@ impl TimedOrders {
     }
 
     /// The clients whose time or goal is reached, with their replies.
-    pub(crate) fn take_finished(&mut self, simulation: &Simulation, story: &Story) -> Vec<(usize, Reply)> {
+    pub(crate) fn take_finished(&mut self, simulation: &Simulation, story: &Story) -> Vec<(usize, Answer)> {
         let now_ns = simulation.now().as_nanos();
         let checks_states = now_ns >= self.next_state_check_ns;
         if checks_states {
@@ -99,7 +93,7 @@ impl TimedOrders {
                             .join("; ");
                         Some(Reply::err(format_args!(
                             "{} was not reached within {}: {why}",
-                            goal.word(),
+                            goal.phrase(),
                             order.limit
                         )))
                     }
@@ -107,8 +101,10 @@ impl TimedOrders {
                 },
             };
             match reached {
-                Some(reply) if reply.is_error() => finished.push((order.token, reply)),
-                Some(reply) => finished.push((order.token, order.answer.map_or(reply, Reply::simple))),
+                Some(reply) if reply.is_error() || order.answer == Answer::Done => {
+                    finished.push((order.token, Answer::Reply(reply)))
+                }
+                Some(_) => finished.push((order.token, order.answer)),
                 None => self.waiting.push(order),
             }
         }
@@ -130,9 +126,9 @@ impl TimedOrders {
     }
 
     /// The cluster is replaced: clients that wait for an event get an error.
-    pub(crate) fn cancel(&mut self) -> Vec<(usize, Reply)> {
+    pub(crate) fn cancel(&mut self) -> Vec<(usize, Answer)> {
         let waiting = std::mem::take(self).waiting;
-        let reply = || Reply::err("the cluster was reset in the meantime");
+        let reply = || Answer::Reply(Reply::err("the cluster was reset in the meantime"));
         waiting.into_iter().map(|order| (order.token, reply())).collect()
     }
 }

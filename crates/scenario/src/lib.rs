@@ -66,7 +66,7 @@ pub use settings::{releases_with, setting_value};
 pub use shape::is_free;
 pub use source::{Field, SourceText, TextRange, TreeData, TreeNode, escape};
 pub use suggest::{alternatives, nearest};
-pub use typed::{Addition, action_aliases, action_word, typed_entry};
+pub use typed::{Addition, TypedAction, action_aliases, action_word, typed_entry};
 pub use words::{is_host_name, is_name};
 
 use table::{SCENARIO, ValueKind};

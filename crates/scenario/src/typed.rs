@@ -1,6 +1,7 @@
 //! Parses actions that users type, such as `crash n1`.
 
 use std::collections::BTreeMap;
+use std::fmt;
 
 use rcsim_protocol::version::ServerFamily;
 use serde_json::{Value, json};
@@ -55,37 +56,115 @@ pub fn typed_entry(line: &str) -> Result<Option<Value>, String> {
             None => Ok(Some(entry)),
         };
     }
-    let (word, rest) = line.split_once(' ').unwrap_or((line, ""));
-    let word = word.to_ascii_lowercase();
-    match ServerFamily::of_tool(&word) {
-        Some(ServerFamily::Redis) => return Ok(Some(json!({ "cli": rest, "as": "you" }))),
-        Some(ServerFamily::Valkey) => {
-            return Ok(Some(json!({ "cli": format!("{word} {rest}"), "as": "you" })));
+    Ok(TypedAction::parse(line)?.map(|action| action.to_json()))
+}
+
+/// An action in words. Its nodes and its length are checked when a scenario reads it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TypedAction {
+    /// `crash n1 n2 for 5s`. A partition cuts the nodes off from all other hosts.
+    OnNodes {
+        /// What happens to them.
+        action: ActionKind,
+        /// Names or other targets.
+        nodes: Vec<String>,
+        /// The words after `for`.
+        length: Option<String>,
+    },
+    /// `cut from n1 to n2`.
+    Cut {
+        /// The senders.
+        from: Vec<String>,
+        /// The receivers.
+        to: Vec<String>,
+        /// The words after `for`.
+        length: Option<String>,
+    },
+    /// `heal`.
+    Heal,
+    /// `redis-cli -h n1 PING`, with the arguments.
+    Cli(ServerFamily, String),
+}
+
+impl TypedAction {
+    /// `None` if the line is no action in words.
+    ///
+    /// # Errors
+    /// The line looks like a one-way cut, but is invalid.
+    pub fn parse(line: &str) -> Result<Option<TypedAction>, String> {
+        let (word, rest) = line.trim().split_once(' ').unwrap_or((line.trim(), ""));
+        if let Some(family) = ServerFamily::of_tool(&word.to_ascii_lowercase()) {
+            return Ok(Some(TypedAction::Cli(family, rest.to_owned())));
         }
-        None => {}
-    }
-    let (names, length) = names_and_length(rest);
-    let is_word = |name: &str, word: &str| name.eq_ignore_ascii_case(word);
-    let mut entry = match (typed_action(&word), &names[..]) {
-        (Some(ActionKind::Heal), _) => return Ok(Some(json!({ "heal": true }))),
-        (None, _) | (_, []) => return Ok(None),
-        (Some(ActionKind::Cut), [from, senders @ .., last]) if is_word(from, "from") => {
-            match senders.iter().position(|name| is_word(name, "to")).filter(|at| *at > 0) {
-                Some(at) => {
-                    let receivers = [&senders[at + 1..], &[*last]].concat();
-                    json!({ "cut": { "from": senders[..at], "to": receivers } })
-                }
-                None => return Err("a one-way cut is written as: cut from n1 to n2".to_owned()),
+        let (nodes, length) = names_and_length(rest);
+        Ok(Some(match (typed_action(word), &nodes[..]) {
+            (Some(ActionKind::Heal), _) => TypedAction::Heal,
+            (None, _) | (_, []) => return Ok(None),
+            (Some(ActionKind::Cut), [from, names @ .., _]) if from.eq_ignore_ascii_case("from") => {
+                let at = names.iter().position(|name| name.eq_ignore_ascii_case("to")).filter(|at| *at > 0);
+                let at = at.ok_or("a one-way cut is written as: cut from n1 to n2")?;
+                TypedAction::Cut { from: names[..at].to_vec(), to: nodes[at + 2..].to_vec(), length }
             }
-        }
-        // `cut n1`, without a direction, is a released way to write `partition n1`.
-        (Some(ActionKind::Partition | ActionKind::Cut), _) => json!({ "partition": [names, ["*"]] }),
-        (Some(action), _) => json!({ action.word(): names }),
-    };
-    if let Some(length) = length {
-        entry["for"] = length.into();
+            // `cut n1`, without a direction, is a released way to write `partition n1`.
+            (Some(ActionKind::Cut), _) => {
+                TypedAction::OnNodes { action: ActionKind::Partition, nodes, length }
+            }
+            (Some(action), _) => TypedAction::OnNodes { action, nodes, length },
+        }))
     }
-    Ok(Some(entry))
+
+    /// Its timeline entry, without a time.
+    pub fn to_json(&self) -> Value {
+        let (mut entry, length) = match self {
+            TypedAction::OnNodes { action: ActionKind::Partition, nodes, length } => {
+                (json!({ "partition": [nodes, ["*"]] }), length)
+            }
+            TypedAction::OnNodes { action, nodes, length } => (json!({ action.word(): nodes }), length),
+            TypedAction::Cut { from, to, length } => (json!({ "cut": { "from": from, "to": to } }), length),
+            TypedAction::Heal => return json!({ "heal": true }),
+            TypedAction::Cli(ServerFamily::Redis, arguments) => {
+                return json!({ "cli": arguments, "as": "you" });
+            }
+            TypedAction::Cli(..) => return json!({ "cli": self.to_string(), "as": "you" }),
+        };
+        if let Some(length) = length {
+            entry["for"] = length.as_str().into();
+        }
+        entry
+    }
+
+    /// The syntax and the effect of these actions, in lines.
+    pub fn help() -> [String; 3] {
+        let has_own_line =
+            |it: &ActionKind| matches!(it, ActionKind::Partition | ActionKind::Cut | ActionKind::Heal);
+        let words: Vec<&str> = typed_actions().filter(|it| !has_own_line(it)).map(ActionKind::word).collect();
+        let partition = "blocks all traffic between these nodes and the other hosts; heal ends the partition";
+        let cut = "drops the packets in this direction only; heal ends the cut";
+        [
+            format!("{} <node> …: acts on these nodes; restart starts a node that is down.", words.join("|")),
+            format!("partition <node> …: {partition}."),
+            format!("cut from <node> to <node>: {cut}."),
+        ]
+    }
+}
+
+impl fmt::Display for TypedAction {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (words, length) = match self {
+            TypedAction::OnNodes { action, nodes, length } => {
+                (format!("{} {}", action.word(), nodes.join(" ")), length)
+            }
+            TypedAction::Cut { from, to, length } => {
+                (format!("cut from {} to {}", from.join(" "), to.join(" ")), length)
+            }
+            TypedAction::Heal => return f.write_str("heal"),
+            TypedAction::Cli(ServerFamily::Redis, arguments) => return write!(f, "redis-cli {arguments}"),
+            TypedAction::Cli(ServerFamily::Valkey, arguments) => return write!(f, "valkey-cli {arguments}"),
+        };
+        f.write_str(&words)?;
+        length.iter().try_for_each(|length| write!(f, " for {length}"))
+    }
 }
 
 /// The name of the action that a typed word means, in any case: `crash` for `crash` and for `kill`.
@@ -100,19 +179,27 @@ pub fn action_aliases(name: &str) -> &'static [&'static str] {
 
 fn typed_action(word: &str) -> Option<ActionKind> {
     let word = word.to_ascii_lowercase();
-    let found =
-        TYPED_ACTIONS.iter().find(|(action, aliases)| action.word() == word || aliases.contains(&&*word));
-    found.map(|(action, _)| *action)
+    typed_actions().find(|action| action.word() == word || action_aliases(action.word()).contains(&&*word))
+}
+
+/// An extension needs no row in [`TYPED_ACTIONS`] if its key takes nodes, as its example shows.
+fn typed_actions() -> impl Iterator<Item = ActionKind> {
+    let takes_nodes = |action: &ActionKind| {
+        let example: Value = serde_json::from_str(action.help().example).expect("an example is JSON");
+        example[action.word()].as_str().and_then(crate::parse_target).is_some()
+    };
+    let extensions = ActionKind::ALL.into_iter().filter(|action| action.is_extension()).filter(takes_nodes);
+    TYPED_ACTIONS.iter().map(|(action, _)| *action).chain(extensions)
 }
 
 /// The names in `n1, n2 and n3 for 10s`, and how long. `-9` is left out: people who type `kill` may add it.
-fn names_and_length(text: &str) -> (Vec<&str>, Option<String>) {
+fn names_and_length(text: &str) -> (Vec<String>, Option<String>) {
     let mut words: Vec<&str> = text.split([' ', '\t', ',']).filter(|word| !word.is_empty()).collect();
     let start =
         words.iter().position(|word| word.eq_ignore_ascii_case("for")).filter(|at| at + 1 < words.len());
     let length = start.map(|start| words.split_off(start)[1..].join(" "));
     words.retain(|word| !["and", "-9"].contains(word));
-    (words, length)
+    (words.into_iter().map(str::to_owned).collect(), length)
 }
 
 impl Scenario {

@@ -82,6 +82,10 @@ impl Cluster {
         self.gateway.order(order).map_err(|error| error.to_string())
     }
 
+    pub(super) fn order_for_remark(&mut self, order: &str) -> Result<Option<String>, String> {
+        self.gateway.order_for_remark(order).map_err(|error| error.to_string())
+    }
+
     pub(super) fn steps(&self, situation: &Situation, tag: &str) -> Result<Vec<Step>, String> {
         self.gateway.steps(situation, tag)
     }

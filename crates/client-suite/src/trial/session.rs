@@ -123,8 +123,7 @@ impl<'a> Session<'a> {
         self.has_met_fault |= !orders.is_empty();
         for order in orders {
             self.log.detail(format!("RCSIM {order}"));
-            if let Some(caveat) = self.cluster.order(order).map_err(Stop::Obstacle)?.strip_prefix("OK, but ")
-            {
+            if let Some(caveat) = self.cluster.order_for_remark(order).map_err(Stop::Obstacle)? {
                 self.log.tell(format!("  but {caveat}"));
             }
         }

@@ -6,12 +6,15 @@ mod failovers;
 mod outages;
 mod slots;
 
+use rcsim_scenario::ActionKind::{Crash, PowerOff};
 use serde_json::json;
 
 use super::Service::Seamless;
 use super::script::Script;
 use super::{Needs, Seeds, Situation, Symptom};
 use crate::gateway::CLIENTS_NAME;
+use crate::order::FailoverMode;
+use crate::situation::orders::{advance_s, entry, heal};
 
 type Written = Result<(), String>;
 
@@ -30,8 +33,8 @@ pub(super) static ALL: &[Situation] = &[
     situation("master-isolated", "only the client can still reach a master, which is replaced", failovers::master_isolated),
 
     situation("manual-failover", "master and replica swap roles, three times", failovers::manual_failover),
-    situation("forced-failover", "CLUSTER FAILOVER FORCE", |script| failovers::unplanned_failover(script, "force")),
-    situation("takeover", "CLUSTER FAILOVER TAKEOVER", |script| failovers::unplanned_failover(script, "takeover")),
+    situation("forced-failover", "CLUSTER FAILOVER FORCE", |script| failovers::unplanned_failover(script, FailoverMode::Force)),
+    situation("takeover", "CLUSTER FAILOVER TAKEOVER", |script| failovers::unplanned_failover(script, FailoverMode::Takeover)),
 
     situation("replica-crashes", "a replica is killed, and returns later", failovers::replica_crashes),
     situation("replica-hangs", "a replica accepts connections but never answers, just as a slot moves", failovers::replica_hangs),
@@ -64,9 +67,9 @@ pub(super) static ALL: &[Situation] = &[
     situation("only-seed-dies", "the client's only startup node dies", failovers::master_crashes).with_seeds(Seeds::OneMaster),
     situation("replica-seed", "the client's only startup node is a replica", replica_seed)
         .with_seeds(Seeds::OneReplica).before_client(),
-    situation("dead-seed", "the first startup node refuses connections", |script| addresses::lost_seed(script, "crash"))
+    situation("dead-seed", "the first startup node refuses connections", |script| addresses::lost_seed(script, Crash, Symptom::Usual))
         .before_client(),
-    situation("silent-seed", "the first startup node does not answer", |script| addresses::lost_seed(script, "power-off"))
+    situation("silent-seed", "the first startup node does not answer", |script| addresses::lost_seed(script, PowerOff, Symptom::Silence))
         .before_client(),
     situation("empty-seed", "the first startup node has left the cluster, and has no slot map", slots::node_reset)
         .before_client().needing(Needs::Requests),
@@ -86,8 +89,8 @@ pub(super) static ALL: &[Situation] = &[
     situation("client-cut-off", "the client can reach no node for a while", outages::client_cut_off),
     situation("missed-changes", "a slot moves and a master is replaced while the client is disconnected", outages::missed_changes),
     situation("too-many-clients", "a master accepts connections, and closes them at once", connections::too_many_clients),
-    situation("connections-killed", "all connections are closed, three times", |script| connections::closed(script, "close", "")),
-    situation("connections-reset", "all connections are reset, three times", |script| connections::closed(script, "reset", " rst")),
+    situation("connections-killed", "all connections are closed, three times", |script| connections::closed(script, false)),
+    situation("connections-reset", "all connections are reset, three times", |script| connections::closed(script, true)),
     situation("handshake-interrupted", "new connections are closed after up to three commands", connections::handshake_interrupted),
     situation("truncated-replies", "connections break in the middle of a reply, four times", connections::truncated_replies),
     situation("split-replies", "replies and messages arrive in pieces", connections::split_replies),
@@ -134,29 +137,29 @@ impl Situation {
 }
 
 fn healthy(script: &mut Script) -> Written {
-    script.step(Seamless, "nothing happens".to_owned(), "advance 1s".to_owned());
+    script.step(Seamless, "nothing happens".to_owned(), &[advance_s(1)]);
     Ok(())
 }
 
 fn idle(script: &mut Script) -> Written {
     let says = format!("traffic pauses and resumes only on slot {}", script.slot);
-    script.step(Seamless, says, "advance 1s".to_owned()).with(Symptom::Idle);
-    script.step(Seamless, "all slots are used again".to_owned(), "advance 1s".to_owned());
+    script.step(Seamless, says, &[advance_s(1)]).with(Symptom::Idle);
+    script.step(Seamless, "all slots are used again".to_owned(), &[advance_s(1)]);
     Ok(())
 }
 
 /// CLUSTER SLOTS lists a replica only once gossip has spread its offset.
 fn replica_seed(script: &mut Script) -> Written {
     let says = format!("{} is a replica of {}", script.replica()?, script.master);
-    script.step(Seamless, says, "advance 12s".to_owned());
+    script.step(Seamless, says, &[advance_s(12)]);
     healthy(script)
 }
 
 /// With a round trip of 30 ms, requests overlap each other and the client's fetch of the map, as they do under load.
 fn slow(script: &mut Script, write: fn(&mut Script) -> Written) -> Written {
     let order = json!({ "network": { "between": [CLIENTS_NAME, "all"], "latency": "15ms" } });
-    script.step(Seamless, "the network becomes slow".to_owned(), order.to_string());
+    script.step(Seamless, "the network becomes slow".to_owned(), &[entry(order)]);
     write(script)?;
-    script.step(Seamless, "the network is fast again".to_owned(), "heal".to_owned());
+    script.step(Seamless, "the network is fast again".to_owned(), &[heal()]);
     Ok(())
 }

@@ -1,19 +1,19 @@
-//! The means to write a situation: the nodes that play a part, and the orders that recur.
+//! The means to write a situation: the nodes that play a part, and the orders that depend on them.
 
-use rcsim_observe::WorldView;
 use rcsim_observe::summary::NodeSummary;
+use rcsim_observe::{EventKind, WorldView};
 use rcsim_protocol::{Settings, Slot, SlotSet, key_slot};
 use rcsim_scenario::{SlotRef, Target};
 use serde_json::json;
 
+use super::orders::{ALL_NODES, Orders, advance_ms, advance_s, change, entry, until, until_whole};
 use super::{Service, Step, Symptom};
 use crate::Gateway;
-use crate::operations::EMPTY_WORD;
+use crate::injected_replies::InjectedReply;
+use crate::order::{Change, FailoverMode, Goal, Order};
 
 /// The slots that a new shard gets, so that it stays a master when the key's slot moves on.
 const SLOTS_OF_NEW_SHARD: u16 = 5;
-/// Waits for the cluster give up after this much virtual time, which is enough for node timeouts of minutes.
-const PATIENCE: &str = "within 20min";
 
 /// The steps so far, and the cluster as it was before the first.
 pub(super) struct Script {
@@ -23,7 +23,7 @@ pub(super) struct Script {
     /// The key itself.
     pub(super) key: String,
     /// The master's address, as clients are told it.
-    pub(super) endpoint: String,
+    endpoint: String,
     /// The name that the next added node gets.
     pub(super) new_node: String,
     /// Those of the master.
@@ -67,9 +67,9 @@ impl Script {
         self.steps
     }
 
-    /// Adds a step. `orders` has one order in each line.
-    pub(super) fn step(&mut self, service: Service, says: String, orders: String) -> &mut Script {
-        let orders = orders.lines().map(str::to_owned).collect();
+    /// Adds a step. Its orders are printed, because users give them in any language.
+    pub(super) fn step(&mut self, service: Service, says: String, orders: &[Orders]) -> &mut Script {
+        let orders = orders.iter().flatten().map(Order::to_string).collect();
         self.steps.push(Step { says, orders, service, symptom: Symptom::Usual });
         self
     }
@@ -90,9 +90,9 @@ impl Script {
         self.replicas_of(&self.master).into_iter().next().ok_or(format!("{} has no replica", self.master))
     }
 
-    /// The key's master with its replicas, separated by blanks.
-    pub(super) fn shard(&self) -> String {
-        [vec![self.master.clone()], self.replicas_of(&self.master)].concat().join(" ")
+    /// The key's master with its replicas.
+    pub(super) fn shard(&self) -> Vec<String> {
+        [vec![self.master.clone()], self.replicas_of(&self.master)].concat()
     }
 
     /// The masters that have slots.
@@ -125,74 +125,70 @@ impl Script {
         self.nodes.iter().filter(|node| is_chosen(node)).map(|node| node.name.clone()).collect()
     }
 
-    // ---- orders, one in each line ---------------------------------------------------------------------------------
+    // ---- orders ---------------------------------------------------------------------------------------------------
 
     /// Waits until a replica has replaced the key's master.
-    pub(super) fn until_replaced(&self) -> Result<String, String> {
+    pub(super) fn until_replaced(&self) -> Result<Orders, String> {
         self.replica()?;
         match self.masters().len() {
-            3.. => Ok(format!("until promoted {PATIENCE}\nadvance 2s")),
+            3.. => Ok([until(Goal::Event(EventKind::Promoted.name())), advance_s(2)].concat()),
             _ => Err("an election needs a majority of at least three masters".to_owned()),
         }
     }
 
     /// Waits until all nodes have marked a dead one as failed.
-    pub(super) fn until_failed(&self) -> String {
+    pub(super) fn until_failed(&self) -> Orders {
         self.node_timeouts(2)
     }
 
-    /// Waits until the cluster is whole, and recent writes are on the disks.
-    pub(super) fn until_whole(&self) -> String {
-        let states =
-            ["converged", "replicas-attached", "cluster-ok"].map(|it| format!("until {it} {PATIENCE}"));
-        format!("advance 3s\n{}\nadvance 2s", states.join("\n"))
-    }
-
     /// A manual failover. A replica starts no election within four node timeouts of its last.
-    pub(super) fn fail_over(&self, node_and_mode: &str) -> String {
-        format!("{}\nfailover {node_and_mode}\n{}", self.node_timeouts(4), self.until_whole())
-    }
-
-    /// Kills a node, and starts it at a new address.
-    pub(super) fn move_node(&self, node: &str) -> String {
-        format!("crash {node}\n{}", self.start_elsewhere(node))
-    }
-
-    pub(super) fn start_elsewhere(&self, node: &str) -> String {
-        format!("{}\n{}", json!({ "restart": node, "address": "new" }), self.until_whole())
+    pub(super) fn fail_over(&self, node: &str, mode: Option<FailoverMode>) -> Orders {
+        let failover = change(Change::Failover { node: node.to_owned(), mode });
+        [self.node_timeouts(4), failover, until_whole()].concat()
     }
 
     /// Gives the added shard a few slots of another.
-    pub(super) fn fill_new_shard(&self) -> Result<String, String> {
-        Ok(format!("reshard {} {} {SLOTS_OF_NEW_SHARD}\nadvance 2s", self.other_master()?, self.new_node))
+    pub(super) fn fill_new_shard(&self) -> Result<Orders, String> {
+        let (from, to) = (self.other_master()?, self.new_node.clone());
+        Ok([change(Change::Reshard { from, to, slots: SLOTS_OF_NEW_SHARD }), advance_s(2)].concat())
     }
 
     /// Moves the key's slot, or the rest of it.
-    pub(super) fn move_slot(&self, to: &str) -> String {
-        format!("move-slot {} {to}\nadvance 1s", self.slot)
+    pub(super) fn move_slot(&self, to: &str) -> Orders {
+        self.move_slot_and(to, Vec::new())
     }
 
-    /// Sends a command to these nodes, which are separated by blanks.
-    pub(super) fn command(&self, nodes: &str, argv: &[&str]) -> String {
-        let nodes: Vec<&str> = nodes.split(' ').collect();
+    /// The same, with a fault before gossip has spread the move.
+    pub(super) fn move_slot_and(&self, to: &str, fault: Orders) -> Orders {
+        let moved = change(Change::MoveSlot { slot: self.slot, to: to.to_owned(), half: false });
+        [moved, fault, advance_s(1)].concat()
+    }
+
+    /// The redirect to the key's master.
+    pub(super) fn moved_to_master(&self) -> InjectedReply {
+        InjectedReply::error(&format!("MOVED {} {}", self.slot, self.endpoint))
+    }
+
+    /// Sends a command to these nodes.
+    pub(super) fn command(&self, nodes: Vec<String>, argv: &[&str]) -> Orders {
         // A `command` entry would get NOAUTH, and the step would do nothing.
         if !self.settings.requirepass.is_empty() {
-            let words: Vec<&str> =
-                argv.iter().map(|it| if it.is_empty() { EMPTY_WORD } else { it }).collect();
-            return format!("send {} {}", nodes.join(","), words.join(" "));
+            return change(Change::Send { nodes, command: argv.iter().map(|it| (*it).to_owned()).collect() });
         }
-        json!({ "command": { "node": nodes, "argv": argv } }).to_string()
+        entry(json!({ "command": { "node": nodes, "argv": argv } }))
     }
 
-    pub(super) fn configure(&self, nodes: &str, name: &str, value: &str) -> String {
-        self.command(nodes, &["CONFIG", "SET", name, value])
+    pub(super) fn configure(&self, node: &str, name: &str, value: &str) -> Orders {
+        self.command(vec![node.to_owned()], &["CONFIG", "SET", name, value])
     }
 
-    pub(super) fn require_coverage(&self, is_required: bool) -> String {
-        self.configure("all", "cluster-require-full-coverage", if is_required { "yes" } else { "no" })
+    pub(super) fn require_coverage(&self, is_required: bool) -> Orders {
+        self.configure(ALL_NODES, "cluster-require-full-coverage", if is_required { "yes" } else { "no" })
     }
 
-    fn node_timeouts(&self, count: i64) -> String {
-        format!("advance {}ms", self.settings.cluster_node_timeout.saturating_mul(count).saturating_add(1000))
+    fn node_timeouts(&self, count: u64) -> Orders {
+        advance_ms(
+            self.settings.cluster_node_timeout.unsigned_abs().saturating_mul(count).saturating_add(1000),
+        )
     }
 }

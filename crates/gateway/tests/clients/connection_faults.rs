@@ -120,9 +120,8 @@ fn new_connections_are_dropped_after_their_commands() {
     }
     stage.play(&["drop-connections all 0", "reset"]);
     assert_eq!(stage.client("n1").ask("PING"), "PONG");
-    for wrong in ["drop-connections n1", "drop-connections n1 -1"] {
-        stage.assert_refused(wrong, "is not a number of commands");
-    }
+    stage.assert_refused("drop-connections n1", "the number of commands is missing");
+    stage.assert_refused("drop-connections n1 -1", "is not a number of commands");
     stage.assert_refused("drop-connections 2", "the node is missing");
     stage.play(&["drop-connections n1 0", "heal"]);
     stage.assert_sound();
