@@ -13,6 +13,7 @@ use rcsim_protocol::{SharedSort, Slot, SlotSet};
 
 use crate::bugs::bug;
 use crate::catalogue::InvariantInfo;
+use crate::expected::KnownCrash;
 use crate::facts::time_limits::LONGEST_WAIT_NS;
 use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
@@ -27,6 +28,7 @@ pub(crate) struct Attributor {
     attributions: Vec<Attribution>,
     reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, Option<String>)>,
     waiting: Vec<Waiting>,
+    known_crashes: Vec<KnownCrash>,
     received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
     doubts: LiteMap<&'static str, String>,
@@ -84,6 +86,17 @@ impl Attributor {
 
     pub(crate) fn attributions(&self) -> &[Attribution] {
         &self.attributions
+    }
+
+    pub(crate) fn known_crashes(&self) -> &[KnownCrash] {
+        &self.known_crashes
+    }
+
+    /// Counts a violation only if it has a known cause. Any other is the caller's to report.
+    pub(crate) fn report_if_known(&mut self, violation: Violation, scene: Scene<'_>) -> Option<Explanation> {
+        let (explanation, mark) = explain(&violation, scene)?;
+        self.add(violation, Some((explanation, mark)), scene.now_ns, scene);
+        Some(explanation)
     }
 
     /// The reason why this invariant could be neither confirmed nor refuted, if there was one.
@@ -208,6 +221,9 @@ impl Attributor {
             Some(Explanation::Weakness(id)) => Some(id),
             Some(_) => return attribution.into_iter().for_each(|it| self.count_exemption(it)),
         };
+        if known_as.is_some() && crash.is_some() {
+            self.known_crashes.extend(KnownCrash::at(places[0], scene));
+        }
         if self.reported.insert((invariant.id, known_as, places.clone(), crash.clone())) {
             let led_by = scene.facts.journal.leading_to(&places, at_ns);
             let (id, kind) = (invariant.id.to_owned(), invariant.kind);

@@ -5,15 +5,17 @@
 //! which any record may change; and [`Checks::finish`] at the end. Time must not decrease. A record that no checker
 //! needs costs one table lookup.
 
+use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, BlindSpot, EventKind, Fact, Finding, FindingFacts, Operation, Place, Record, RecordedWrite,
-    Unjudged, WorldView,
+    Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, FindingFacts, Operation, Place, Record,
+    RecordedWrite, Unjudged, WorldView,
 };
 
 use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::InvariantInfo;
+use crate::expected::{Dependence, violation_of_audit, violation_of_drill};
 use crate::facts::Facts;
 use crate::facts::time_limits::{SECOND_NS, TimeLimits};
 use crate::invariant::Invariant;
@@ -174,6 +176,30 @@ impl Checks {
     pub fn judge_losses(&mut self, ledger: &WriteLedger, world: &dyn WorldView) {
         let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
         ledger.report(scene, &mut self.attributor);
+    }
+
+    /// Finds and counts the known cause of a flaw that an audit has just reported. `restart_ns` is that of its report.
+    pub fn explain_flaw(
+        &mut self,
+        flaw: &Flaw,
+        restart_ns: Option<u64>,
+        world: &dyn WorldView,
+    ) -> Option<Explanation> {
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
+        let violation = violation_of_audit(flaw, restart_ns, self.attributor.known_crashes());
+        self.attributor.report_if_known(violation, scene)
+    }
+
+    /// The same for a step of a drawn plan that failed at `at_ns`, which may be long ago.
+    pub fn explain_step(
+        &mut self,
+        dependence: Dependence,
+        at_ns: u64,
+        world: &dyn WorldView,
+    ) -> Option<Explanation> {
+        let scene = Scene { facts: &self.facts, world, now_ns: at_ns, turn: Turn::default() };
+        let violation = violation_of_drill(dependence, self.attributor.known_crashes(), scene);
+        self.attributor.report_if_known(violation, scene)
     }
 
     /// The findings since the last call, in order of time.

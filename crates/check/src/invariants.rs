@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use rcsim_observe::FindingKind;
 use rcsim_protocol::SharedSort;
 
+use crate::expected::EXPECTED_RESULTS;
 use crate::invariant::{Described, Invariant, InvariantInfo, register};
 use crate::{ledger, liveness, recovery, safety};
 
@@ -31,9 +32,9 @@ pub fn invariants() -> &'static [InvariantInfo] {
     &ALL
 }
 
-/// The invariant with this id, ignoring case.
+/// The invariant with this id, or `audit` or `drill`, ignoring case.
 pub fn describe(id: &str) -> Option<&'static InvariantInfo> {
-    invariants().iter().find(|description| description.id.eq_ignore_ascii_case(id))
+    invariants().iter().chain(EXPECTED_RESULTS).find(|description| description.id.eq_ignore_ascii_case(id))
 }
 
 fn order(invariant: &InvariantInfo) -> (FindingKind, usize, &'static str) {

@@ -16,6 +16,7 @@
 //! | `attribution` | turns violations into findings |
 //! | `weaknesses`, [`mod@bugs`] | the detectors of known weaknesses and exemptions; the known bugs of Redis Cluster |
 //! | `invariants`, [`history`] | the list of all invariants; linearizability |
+//! | `expected` | failed audits and drills as violations |
 //! | [`mod@stale_reads`], [`service`] | reads that missed a write; slots that are not served |
 //! | `safety`, `liveness`, [`ledger`], `recovery` | the checkers; the last two follow acknowledged writes (S10, S17) |
 //! | `invariant` | the interface of a checker |
@@ -37,6 +38,7 @@ pub mod ledger;
 pub mod service;
 pub mod stale_reads;
 
+mod expected;
 mod facts;
 mod invariant;
 mod invariants;
@@ -54,6 +56,7 @@ pub use blind_spots::BlindSpots;
 pub use bugs::{Bug, Demonstration, Observed, Presence, bug, bugs};
 pub use catalogue::{Cost, InvariantInfo, Scope};
 pub use checks::{Checks, Setup};
+pub use expected::{Dependence, EXPECTED_RESULTS};
 pub use invariants::{describe, invariants};
 pub use ledger::{Evictions, WriteLedger};
 pub use safety::equal_data::is_unlocated;

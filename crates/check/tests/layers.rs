@@ -10,7 +10,7 @@ const LAYERS: [&[&str]; 10] = [
     &["violation"],
     &["invariant"],
     &["safety", "liveness", "ledger", "recovery"],
-    &["stale_reads", "service"],
+    &["stale_reads", "service", "expected"],
     &["invariants", "history"],
     &["weaknesses", "bugs"],
     &["attribution"],

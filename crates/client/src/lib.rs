@@ -15,6 +15,7 @@
 //! | [`slot_map`] | the client's slot map |
 //! | [`program`] | programs inside the simulation: the steps of a person or a script |
 //! | [`operator`] | `redis-cli` and `redis-cli --cluster`, as such programs |
+//! | [`audit`] | a program that compares the nodes, before and after a restart |
 //! | `pool` | the connection pool: one connection per node, timeouts |
 //! | `refresh` | when to fetch a new slot map, and from which node |
 //! | `error_reply` | interprets error replies |
@@ -22,6 +23,7 @@
 //! | `keys` | the keys of a client, and how often each is used |
 //! | `planned_operation` | the commands of an operation, and how to interpret their replies |
 
+pub mod audit;
 pub mod client;
 pub mod exchange;
 pub mod operator;

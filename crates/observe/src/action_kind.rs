@@ -204,6 +204,11 @@ action_kinds! {
         example: r#"{ "at": "20s", "session": { "node": "n1", "name": "a", "commands": ["MULTI", "PING"] } }"#,
         ends: "immediately; an entry without commands closes the connection",
         story: "gets" "the command";
+    Audit = "audit", Program, None,
+        about: "Compares the nodes' tables, slots and data, before and after a reload or a shutdown of all nodes.",
+        example: r#"{ "at": "20s", "audit": "health" }"#,
+        ends: "when the audit ends",
+        story: "runs" "a program";
 }
 
 impl ActionKind {

@@ -19,6 +19,7 @@
 //! | [`data`] | digests of a node's data |
 //! | [`finding`] | a violation, with the last events before it |
 //! | [`finding_facts`] | a finding's case, slot, key, entry and crash signature |
+//! | [`audit`] | the checks of an audit, and what it has found |
 //! | [`summary`] | the results of a run |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
@@ -33,6 +34,7 @@
 
 pub mod action_kind;
 pub mod aspect;
+pub mod audit;
 pub mod binaries;
 pub mod blind_spot;
 pub mod circumstances;

@@ -2,11 +2,12 @@
 //!
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
-use rcsim_check::{BlindSpots, Checks, Setup, SlotService, WriteLedger};
+use rcsim_check::{BlindSpots, Checks, Dependence, Setup, SlotService, WriteLedger};
+use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Finding, JudgedFacts, Loss, Operation, Record, RecordedWrite,
-    Unjudged, WorldView,
+    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Operation, Record,
+    RecordedWrite, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{PlannedEntry, Scenario};
@@ -98,6 +99,26 @@ impl Judge {
         self.findings.append(&mut self.checks.take_findings());
     }
 
+    /// Finds and counts the known cause of a flaw that an audit has just reported.
+    pub(crate) fn explain_flaw(
+        &mut self,
+        flaw: &Flaw,
+        restart_ns: Option<u64>,
+        view: &dyn WorldView,
+    ) -> Option<Explanation> {
+        self.checks.explain_flaw(flaw, restart_ns, view)
+    }
+
+    /// The same for a step of a drawn plan that failed at `at_ns`.
+    pub(crate) fn explain_step(
+        &mut self,
+        dependence: Dependence,
+        at_ns: u64,
+        view: &dyn WorldView,
+    ) -> Option<Explanation> {
+        self.checks.explain_step(dependence, at_ns, view)
+    }
+
     /// The findings so far, without lost writes.
     pub(crate) fn findings(&self) -> &[Finding] {
         &self.findings
@@ -152,7 +173,11 @@ impl Judge {
     pub(crate) fn facts(&self) -> JudgedFacts {
         JudgedFacts {
             findings: self.checks.finding_facts().to_vec(),
-            invariants: rcsim_check::invariants().iter().map(|it| (it.id, it.effect, it.evidence)).collect(),
+            invariants: rcsim_check::invariants()
+                .iter()
+                .chain(rcsim_check::EXPECTED_RESULTS)
+                .map(|it| (it.id, it.effect, it.evidence))
+                .collect(),
             unchecked: Vec::new(),
             is_aborted: self.abort.is_some(),
         }

@@ -354,6 +354,7 @@ impl JudgedRun {
         let (world, _) = self.engine.parts();
         let (records, edges) = (world.take_records(), world.take_entry_starts_and_ends());
         let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
+        let audits = world.take_audit_reports();
         let mut writes = world.take_key_writes().into_iter().peekable();
         let (view, has_real_clients) = (world.at(now_ns), world.has_real_clients());
         for (index, record) in records.iter().enumerate() {
@@ -375,6 +376,7 @@ impl JudgedRun {
             Some(expectations) => {
                 let clients = ClientResults { operations: &self.operations, ledger: self.judge.ledger_mut() };
                 expectations.note(&edges, &commands, &due_checks, clients, world, now_ns);
+                expectations.note_audits(audits, &mut self.judge, world, now_ns);
             }
             None => self.replies.extend(commands),
         }

@@ -5,6 +5,7 @@
 mod action;
 mod action_keys;
 mod aim;
+mod audit;
 mod client;
 mod cluster;
 mod command;
@@ -34,6 +35,7 @@ mod zones;
 
 pub use action::{Action, ActionKind, Address, DiskContents, FsyncFault, ProgramSpec};
 pub use aim::{Aim, MessageAim};
+pub use audit::{AuditDemand, AuditShutdown};
 pub use client::{ClientSpec, Pacing, Profile, ReadsFrom, Spread, Wait, Workload};
 pub use cluster::{
     ClockSpec, Cluster, ConfigFile, Member, MemberRole, NodeOverride, PublishedPort, SlotRange,

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use rcsim_protocol::Model;
 
 use crate::model::{
-    Action, ActionKind, Aim, Edge, Expectation, Extension, Origin, ProgramSpec, RestartChange, Scenario,
-    Span, Target, When,
+    Action, ActionKind, Aim, AuditDemand, Edge, Expectation, Extension, Origin, ProgramSpec, RestartChange,
+    Scenario, Span, Target, When,
 };
 use crate::typed::Addition;
 
@@ -96,7 +96,16 @@ impl PlannedEntry {
 
     /// The program that it starts, if any.
     pub fn program(&self) -> Option<ProgramSpec<'_>> {
-        self.basic()?.program()
+        match &self.action {
+            PlannedAction::Basic(action) => action.program(),
+            PlannedAction::Extension(extension) => extension.program(),
+        }
+    }
+
+    /// What it demands, if it is an audit.
+    pub fn audit_demand(&self) -> Option<AuditDemand> {
+        let PlannedAction::Extension(Extension::Audit { demand, .. }) = self.action else { return None };
+        Some(demand)
     }
 
     /// Its expectations, if it is a `check`. Such an entry has no fault number, ledger or events.

@@ -306,7 +306,7 @@ fn undone_demotion(place: Place, scene: Scene<'_>) -> Option<(&Record, NodeIx)> 
 }
 
 /// Whether a node learned at this time that a master had become its replica.
-fn was_named_successor(place: Place, me: NodeIx, at_ns: u64, scene: Scene<'_>) -> bool {
+pub(super) fn was_named_successor(place: Place, me: NodeIx, at_ns: u64, scene: Scene<'_>) -> bool {
     scene.records(place).filter(|it| it.at_ns == at_ns).any(
         |it| matches!(it.event, Event::RoleSeen { master: Some(named), was_master: true, .. } if named == me),
     )

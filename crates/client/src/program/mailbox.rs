@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use litemap::LiteMap;
+use rcsim_observe::audit::AuditReport;
 use rcsim_protocol::{Command, Reply, Version};
 
 use super::shell::{ConnectError, ConnectionClosed};
@@ -46,6 +47,7 @@ pub(super) enum ProgramAnswer {
 #[derive(Clone, Debug)]
 pub(super) enum Note {
     Said(Outlet, String),
+    Audited(AuditReport),
     /// The program dropped a connection.
     Dropped {
         conn: u32,

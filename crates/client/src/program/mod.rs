@@ -30,6 +30,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
 use litemap::LiteMap;
+use rcsim_observe::audit::AuditReport;
 use rcsim_protocol::{Command, Reply, Version};
 
 use self::mailbox::{Mailbox, Note, ProgramAnswer, ProgramRequest};
@@ -174,6 +175,7 @@ pub struct Program {
     /// Replies that arrived while it waited for something else. They are read first.
     unread: LiteMap<u32, VecDeque<Reply>>,
     next_conn: u32,
+    audit_reports: Vec<AuditReport>,
 }
 
 /// What a program waits for.
@@ -243,6 +245,7 @@ impl Program {
             broken: BTreeSet::new(),
             unread: LiteMap::new(),
             next_conn: 0,
+            audit_reports: Vec::new(),
         }
     }
 
@@ -254,6 +257,12 @@ impl Program {
     /// The number of its next connection.
     pub fn next_connection(&self) -> u32 {
         self.next_conn
+    }
+
+    /// What an audit has reported since the last call. The released [`ProgramEffect`] cannot get a variant for it.
+    #[doc(hidden)]
+    pub fn take_audit_reports(&mut self) -> Vec<AuditReport> {
+        std::mem::take(&mut self.audit_reports)
     }
 
     /// Whether it has ended.
@@ -454,6 +463,7 @@ impl Program {
         for note in self.mailbox.take_notes() {
             match note {
                 Note::Said(outlet, text) => turn.effects.push(ProgramEffect::Said { outlet, text }),
+                Note::Audited(report) => self.audit_reports.push(report),
                 Note::Dropped { conn } => {
                     self.unread.remove(&conn);
                     if !self.broken.remove(&conn) {
@@ -477,6 +487,7 @@ impl Clone for Program {
             broken: self.broken.clone(),
             unread: self.unread.clone(),
             next_conn: self.next_conn,
+            audit_reports: self.audit_reports.clone(),
         }
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use rcsim_observe::audit::AuditReport;
 use rcsim_protocol::{Command, Reply, Span, Version};
 use thiserror::Error;
 
@@ -163,6 +164,10 @@ impl Shell {
     #[deprecated(note = "use `print_error`")]
     pub fn complain(&self, text: &str) {
         self.print_error(text);
+    }
+
+    pub(crate) fn report_audit(&self, report: AuditReport) {
+        self.mailbox.note(Note::Audited(report));
     }
 
     fn write(&self, outlet: Outlet, text: &str) {

@@ -2,8 +2,8 @@
 
 use rcsim_protocol::{Rule, RuleSet};
 use rcsim_scenario::{
-    Action, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, NetworkSpec, NodeOverride,
-    ProcessSpec, Profile, Rate, Scenario, Span, When, Wire, followed_id,
+    Action, AuditDemand, Awaited, ClientSpec, Cluster, ConfigFile, DiskSpec, Entry, Extension, NetworkSpec,
+    NodeOverride, ProcessSpec, Profile, Rate, Scenario, Span, When, Wire, followed_id,
 };
 
 use super::shrink_state::ShrinkState;
@@ -76,6 +76,9 @@ pub(super) fn expected_results(bench: &mut ShrinkState<'_>) {
 }
 
 fn expect_nothing(entry: &mut Entry) {
+    if let Ok(Extension::Audit { demand, .. }) = entry.action.extension_mut() {
+        *demand = AuditDemand::Nothing;
+    }
     match &mut entry.action {
         Action::Command { reply, .. } => *reply = None,
         Action::Cli { exit, prints, .. } | Action::Script { exit, prints, .. } => {

@@ -264,15 +264,15 @@ impl<'a, 'd> Script<'a, 'd> {
         self.add(cli(format!("op{}", self.count + 1), arguments, Vec::new()));
     }
 
-    /// Runs a shell script at a terminal of its own, and returns the id of the entry.
-    pub(super) fn shell(&mut self, source: &str) -> String {
+    /// Runs a shell script at a terminal of its own.
+    pub(super) fn shell(&mut self, source: &str) {
         let script = rcsim_scenario::Script::new(source).expect("episodes write valid scripts");
-        self.add(Action::Script {
-            script,
-            terminal: format!("op{}", self.count + 1),
-            exit: None,
-            prints: Vec::new(),
-        });
+        self.add_program(|terminal| Action::Script { script, terminal, exit: None, prints: Vec::new() });
+    }
+
+    /// Adds the action for a new terminal's name, and returns the id of the entry.
+    pub(super) fn add_program(&mut self, action: impl FnOnce(String) -> Action) -> String {
+        self.add(action(format!("op{}", self.count + 1)));
         self.last_id.clone().expect("it has just been added")
     }
 

@@ -9,7 +9,8 @@
 //! | `events` | counts events |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |
 //! | `unobservable` | finds the expectations and triggers that need something which a server binary does not show |
-//! | `known_crash` | finds the drawn expectations that a known crash of a server has made meaningless |
+//! | `audits` | turns the reports of audits into results |
+//! | `drawn` | asks the judge for the causes of failed steps in a drawn plan |
 //! | `cut_short` | finds the misses that more time could have undone |
 //! | `reply` | compares replies with patterns |
 //! | `order` | linearizability of the client history |
@@ -19,10 +20,11 @@
 //! missed expectation is a finding with the id `expect-3`, followed by `-late` for a time limit, `-unseen` for
 //! something that never happened, or `-undecided` if the budget was too small.
 
+mod audits;
 mod cut_short;
+mod drawn;
 mod events;
 mod instant;
-mod known_crash;
 mod miss;
 mod of_finding;
 mod order;
@@ -32,13 +34,16 @@ mod sentence;
 mod time_limit;
 mod unobservable;
 
-use rcsim_check::{BlindSpots, WriteLedger, history, stale_reads};
+use rcsim_check::{BlindSpots, Dependence, WriteLedger, history, stale_reads};
+use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
 use rcsim_observe::{Consistency, Finding, Loss, LossCause, Operation, Record, Unjudged};
 use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Ratio, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
+use crate::judge::Judge;
+use audits::Audits;
 use events::Sightings;
 use miss::Miss;
 pub(crate) use miss::MissedExpectation;
@@ -66,6 +71,10 @@ struct TrackedExpectation {
     checked_ns: Option<u64>,
     /// Its result at the end of the scenario's period, if the run went on.
     closed: Option<Outcome>,
+    /// The processes that it depends on, if rcsim has drawn it.
+    dependence: Option<Dependence>,
+    /// Why its miss does not count, as a clause for users.
+    known_cause: Option<String>,
 }
 
 /// When an expectation was evaluated, the way in which it was missed, and the result.
@@ -81,6 +90,7 @@ fn readable(at_ns: u64) -> Span {
 pub(crate) struct Expectations {
     items: Vec<TrackedExpectation>,
     replies: Vec<Judged>,
+    audits: Audits,
     /// The number of events so far, for `check` entries.
     sightings: Sightings,
     /// Whether the period of the scenario has ended.
@@ -93,9 +103,16 @@ impl Expectations {
     pub(crate) fn new(scenario: &Scenario) -> Expectations {
         let items = scenario.expect.iter().enumerate();
         let items = items.map(|(index, spec)| TrackedExpectation::new(spec, format!("expect-{}", index + 1)));
-        let (replies, sightings) = (Vec::new(), Sightings::for_checks_of(scenario));
-        let mut expectations =
-            Expectations { items: items.collect(), replies, sightings, is_closed: false, abort: None };
+        let (replies, audits, sightings) =
+            (Vec::new(), Audits::default(), Sightings::for_checks_of(scenario));
+        let mut expectations = Expectations {
+            items: items.collect(),
+            replies,
+            audits,
+            sightings,
+            is_closed: false,
+            abort: None,
+        };
         for item in &mut expectations.items {
             // Until there is a fault, "after the last fault" means after the start.
             item.arm_after_last_fault(0);
@@ -170,7 +187,7 @@ impl Expectations {
 
     fn note_reply(&mut self, command: &CommandResult, world: &World, now_ns: u64) {
         let entry = &world.plan()[command.entry as usize];
-        let Some(Action::Command { reply: Some(pattern), .. }) = entry.basic() else { return };
+        let Some(Action::Command { argv, reply: Some(pattern), .. }) = entry.basic() else { return };
         let label = format!("{} on {}", entry.id, command.node);
         let verdict = match &command.reply {
             None => Err("no reply".to_owned()),
@@ -178,8 +195,25 @@ impl Expectations {
             Some(reply) => Err(reply::mismatch(pattern, reply)),
         };
         let text = format!("{label} replies {}", sentence::pattern(pattern));
-        self.replies
-            .push(Judged { ended_ns: now_ns, ..Judged::new(&entry.id, text, command.at_ns, verdict) });
+        let dependence = entry.origin.is_drawn().then(|| drawn::dependence_of_command(argv, command, world));
+        self.replies.push(Judged {
+            ended_ns: now_ns,
+            dependence,
+            ..Judged::new(&entry.id, text, command.at_ns, verdict)
+        });
+    }
+
+    /// Handles the reports of audits, each after the index of its program.
+    pub(crate) fn note_audits(
+        &mut self,
+        reports: Vec<(usize, AuditReport)>,
+        judge: &mut Judge,
+        world: &World,
+        now_ns: u64,
+    ) {
+        for (program, report) in reports {
+            self.audits.note(program, report, world, judge, now_ns);
+        }
     }
 
     /// Executes a `check` entry: evaluates its expectations, or starts their time limits.
@@ -189,6 +223,9 @@ impl Expectations {
         for (index, expectation) in expectations.iter().enumerate() {
             let mut item = TrackedExpectation::new(expectation, format!("{}-{}", spec.id, index + 1));
             item.checked_ns = Some(now_ns);
+            if spec.origin.is_drawn() {
+                item.dependence = drawn::dependence_of_check(expectation, world);
+            }
             let operations = clients.operations;
             let answered = |client: &Option<String>| {
                 let client = number_of(client.as_deref(), &world.scenario().clients);
@@ -272,13 +309,11 @@ impl Expectations {
             let is_open = self.abort.is_some()
                 && item.checked_ns.is_none()
                 && cut_short::may_still_hold(&item.spec, miss, end.number_for(&item.spec));
-            let check = entry_of_check(end.world.scenario(), &item.label);
-            let crash = check.and_then(|entry| known_crash::before(&entry.id, at_ns, end));
-            match (verdict, obstacle, excuse(is_open), crash) {
+            match (verdict, obstacle, excuse(is_open), item.known_cause.clone()) {
                 (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
                 (Ok(seen), None, ..) => all.add_held(text, seen),
                 (Err(_), None, Some(reason), _) => all.add_unjudged(&item.label, text, reason),
-                (Err(_), None, None, Some(crash)) => all.add_spoilt(&item.label, text, crash),
+                (Err(_), None, None, Some(cause)) => all.add_spoilt(&item.label, text, cause),
                 (Err(seen), None, None, None) => {
                     let id = format!("{}{}", item.label, miss.suffix());
                     let mut found = MissedExpectation::new(id, at_ns, &text, &seen, miss);
@@ -289,12 +324,12 @@ impl Expectations {
                 }
             }
         }
-        let programs = if self.is_closed { Vec::new() } else { programs::judge(end.world, end.now_ns) };
-        for Judged { entry, text, at_ns, ended_ns, verdict } in self.replies.into_iter().chain(programs) {
-            match (verdict, excuse(ended_ns == end.now_ns), known_crash::before(&entry, ended_ns, end)) {
+        self.audits.finish(end.world, end.now_ns, &excuse, &mut all);
+        for Judged { entry, text, at_ns, ended_ns, verdict, known_cause, .. } in self.replies {
+            match (verdict, excuse(ended_ns == end.now_ns), known_cause) {
                 (Ok(seen), ..) => all.add_held(text, seen),
                 (Err(_), Some(reason), _) => all.add_unjudged(REPLY_ID, text, reason),
-                (Err(_), None, Some(crash)) => all.add_spoilt(REPLY_ID, text, crash),
+                (Err(_), None, Some(cause)) => all.add_spoilt(REPLY_ID, text, cause),
                 (Err(seen), None, None) => {
                     let mut found =
                         MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, Miss::Broken);
@@ -366,11 +401,23 @@ struct Judged {
     /// When the result was known. The `at_ns` of a command is the time at which it was sent.
     ended_ns: u64,
     verdict: Result<String, String>,
+    /// The processes that it depends on, if rcsim has drawn it.
+    dependence: Option<Dependence>,
+    /// Why its miss does not count, as a clause for users.
+    known_cause: Option<String>,
 }
 
 impl Judged {
     fn new(entry: &str, text: String, at_ns: u64, verdict: Result<String, String>) -> Judged {
-        Judged { entry: entry.to_owned(), text, at_ns, ended_ns: at_ns, verdict }
+        Judged {
+            entry: entry.to_owned(),
+            text,
+            at_ns,
+            ended_ns: at_ns,
+            verdict,
+            dependence: None,
+            known_cause: None,
+        }
     }
 }
 
@@ -409,6 +456,8 @@ impl TrackedExpectation {
             miss: Miss::Broken,
             checked_ns: None,
             closed: None,
+            dependence: None,
+            known_cause: None,
         }
     }
 

@@ -5,6 +5,7 @@ use rcsim_scenario::ProgramSpec;
 use rcsim_world::World;
 
 use super::Judged;
+use super::drawn::dependence_of_program;
 
 /// Number of lines that are quoted if the expected text is missing.
 const LINES_QUOTED: usize = 5;
@@ -14,7 +15,7 @@ pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
     let mut judged = Vec::new();
     for entry in world.plan().iter() {
         let Some(ProgramSpec { exit, prints, .. }) = entry.program() else { continue };
-        let runs: Vec<&ProgramRun> = world.programs().iter().filter(|run| run.id == entry.id).collect();
+        let runs = Vec::from_iter(world.programs().iter().enumerate().filter(|(_, run)| run.id == entry.id));
         if runs.is_empty() && (exit.is_some() || !prints.is_empty()) {
             judged.push(Judged::new(
                 &entry.id,
@@ -23,13 +24,19 @@ pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
                 Err("it never began".to_owned()),
             ));
         }
-        for run in runs {
+        for (index, run) in runs {
             let at_ns = run.ended.map_or(now_ns, |end| end.at_ns);
             let exit = exit.map(|exit| (format!("{} exits with {exit}", entry.id), status(run, exit)));
             let output = run.standard_output();
             let prints = prints.iter().scan(0, |from, text| Some(printed(&entry.id, &output, from, text)));
             let all = exit.into_iter().chain(prints);
-            judged.extend(all.map(|(text, verdict)| Judged::new(&entry.id, text, at_ns, verdict)));
+            let dependence = || {
+                entry.origin.is_drawn().then(|| dependence_of_program(&output, world.nodes_dialed_by(index)))
+            };
+            judged.extend(all.map(|(text, verdict)| Judged {
+                dependence: dependence(),
+                ..Judged::new(&entry.id, text, at_ns, verdict)
+            }));
         }
     }
     judged

@@ -95,7 +95,8 @@ impl Collected {
         let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
         let mut verdict = verdict(counting, &faults);
         let (mut results, mut unjudged, mut missed) = (Vec::new(), Vec::new(), Vec::new());
-        if let Some(expectations) = expectations {
+        if let Some(mut expectations) = expectations {
+            expectations.explain_misses(judge, world, now_ns);
             let judged = expectations.finish(&RunEnd {
                 world,
                 now_ns,

@@ -407,7 +407,7 @@ impl Action {
         let (terminal, title, exit, prints) = match self {
             Action::Cli { terminal, line, exit, prints, .. } => (terminal, line.title(), *exit, prints),
             Action::Script { terminal, script, exit, prints } => (terminal, script.title(), *exit, prints),
-            _ => return None,
+            _ => return self.extension()?.program(),
         };
         Some(ProgramSpec { terminal, title, exit, prints })
     }

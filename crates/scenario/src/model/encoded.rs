@@ -96,7 +96,8 @@ impl Action {
     }
 
     /// The extension that it wraps, or else the action itself.
-    pub(super) const fn extension_mut(&mut self) -> Result<&mut Extension, &mut Action> {
+    #[doc(hidden)]
+    pub const fn extension_mut(&mut self) -> Result<&mut Extension, &mut Action> {
         if self.extension().is_none() {
             return Err(self);
         }

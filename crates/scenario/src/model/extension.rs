@@ -2,10 +2,11 @@
 //!
 //! This file has all that the scenario format needs to know of them. `CONTRIBUTING.md` has the steps for a new one.
 
-use super::{ActionKind, Session, Span, Target};
-use crate::keys::{required, variants};
+use super::{ActionKind, AuditDemand, AuditShutdown, ProgramSpec, Session, Span, Target};
+use crate::keys::{required, variants, with_default};
 use crate::read::Reading;
 use crate::source::TreeNode;
+use crate::table::{NAME, ValueKind};
 
 variants! {
     /// An action that has no variant of [`Action`](super::Action). `Action::from` wraps it.
@@ -16,6 +17,17 @@ variants! {
             /// Writes several commands at once to a named connection, which stays open. The replies are not kept.
             Session = required("session", r#"{ "node": "n1", "name": "a", "commands": ["MULTI", "PING"] }"#)
         ),
+        /// A comparison of all nodes, before and after a restart.
+        Audit {
+            /// Compares the tables, slots and data of all nodes, before and after a restart. It needs DEBUG.
+            demand: AuditDemand = required("audit", r#""health""#),
+            /// How often it looks, 2 s apart, before it reports a difference.
+            rounds: u32 = with_default("rounds", "10", "3").of(ValueKind::Whole(1, 10_000)),
+            /// How it ends the nodes. Another entry has to start them again.
+            shutdown: AuditShutdown = with_default("shutdown", r#""none""#, r#""save""#),
+            /// The terminal that runs it, as for `cli`.
+            terminal: String = with_default("as", r#""auditor""#, r#""op1""#).of(NAME),
+        },
     }
 }
 
@@ -23,7 +35,7 @@ variants! {
 macro_rules! length_of {
     ($action:expr) => {
         match $action {
-            Extension::Session(_) => None,
+            Extension::Session(_) | Extension::Audit { .. } => None,
         }
     };
 }
@@ -33,6 +45,7 @@ macro_rules! targets_of {
     ($action:expr) => {
         match $action {
             Extension::Session(Session { node, .. }) => vec![node],
+            Extension::Audit { .. } => Vec::new(),
         }
     };
 }
@@ -42,6 +55,7 @@ impl Extension {
     pub fn details(&self) -> Option<String> {
         match self {
             Extension::Session(session) => Some(session.to_string()),
+            Extension::Audit { .. } => self.program().map(|program| program.title),
         }
     }
 
@@ -49,7 +63,13 @@ impl Extension {
     pub(crate) fn check(&self, value: &TreeNode, reading: &mut Reading<'_>) {
         match self {
             Extension::Session(session) => reading.check_session(session, value),
+            Extension::Audit { .. } => (),
         }
+    }
+
+    pub(crate) fn program(&self) -> Option<ProgramSpec<'_>> {
+        let Extension::Audit { terminal, .. } = self else { return None };
+        Some(ProgramSpec { terminal, title: "the audit".to_owned(), exit: None, prints: &[] })
     }
 
     pub(crate) const fn length(&self) -> Option<&Option<Span>> {

@@ -3,8 +3,9 @@
 //! Each list keeps its items only until the caller of the world takes them; the world has no history. Recording the
 //! optional details (packets and fsyncs) never changes a run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Event, Fsync, Operation, Packet, Place, Record, RecordedWrite};
 use rcsim_protocol::Reply;
@@ -60,6 +61,10 @@ pub(crate) struct Journal {
     pub(crate) bus_message_count: u64,
     /// Every program that has started at a terminal, with its output.
     pub(crate) programs: Vec<ProgramRun>,
+    /// The nodes that programs have tried to connect to, after the program's index.
+    pub(crate) dialed_nodes: BTreeSet<(usize, Place)>,
+    /// What audits have reported, after the program's index. The event of its next command or its exit follows.
+    pub(crate) audit_reports: Vec<(usize, AuditReport)>,
     /// Settings that CONFIG SET has changed but the simulation ignores, without duplicates.
     pub(crate) settings_without_effect: Vec<&'static str>,
 }

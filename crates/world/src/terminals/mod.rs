@@ -5,8 +5,10 @@
 //! | `terminal` | one terminal: its queue of programs and its connections |
 //! | `command_line` | fills node IDs, addresses and ports into command lines |
 //! | `script` | shell scripts as programs, and the servers that they start |
+//! | `audit` | sets up the audit |
 //! | `external_client` | clients outside the simulation, including those on real sockets |
 
+mod audit;
 mod command_line;
 mod external_client;
 mod script;

@@ -14,8 +14,10 @@ use rcsim_engine::{Nanos, Stream};
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::{Command, Reply};
-use rcsim_scenario::Action;
+use rcsim_scenario::PlannedAction::{self, Basic};
+use rcsim_scenario::{Action, Extension};
 
+use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
 use super::script::{answer_script_request, resolve_localhost, script_as_program};
 use crate::event::{TerminalIx, WorldEvent};
@@ -140,14 +142,16 @@ impl Terminal {
             return;
         }
         let Some((entry, custom)) = self.queue.pop_front() else { return };
-        let action = cx.io.plan[entry].basic().expect("no extension starts a program");
-        let title = action.program().map(|program| program.title).unwrap_or_default();
-        let (program, line) = match (action, custom) {
-            (Action::Cli { line, .. }, Some(program)) => (program, line.to_string()),
-            (Action::Cli { line, typed, .. }, None) => {
+        let title = cx.io.plan[entry].program().map(|program| program.title).unwrap_or_default();
+        let (program, line) = match (&cx.io.plan[entry].action, custom) {
+            (Basic(Action::Cli { line, .. }), Some(program)) => (program, line.to_string()),
+            (Basic(Action::Cli { line, typed, .. }), None) => {
                 (redis_cli_at_terminal(&expand_command_line(line, cx.io), &expand_lines(typed, cx.io)), title)
             }
-            (Action::Script { script, .. }, _) => (script_as_program(script, self.host, cx), title),
+            (Basic(Action::Script { script, .. }), _) => (script_as_program(script, self.host, cx), title),
+            (PlannedAction::Extension(Extension::Audit { rounds, shutdown, .. }), _) => {
+                (audit_as_program(*rounds, *shutdown, cx), title)
+            }
             _ => panic!("entry {entry} was queued at a terminal but is not a program"),
         };
         self.incarnation += 1;
@@ -185,10 +189,14 @@ impl Terminal {
         }
         let mut inputs = VecDeque::from([input]);
         while let Some(input) = inputs.pop_front() {
-            let Some(RunningProgram { program, .. }) = &mut self.running else { return };
+            let Some(RunningProgram { program, journal_index, .. }) = &mut self.running else { return };
             let mut effects = Vec::new();
             program.handle(cx.schedule.now().0, input, &mut |bound| self.random.below(bound), &mut effects);
             self.next_connection = program.next_connection();
+            cx.io
+                .journal
+                .audit_reports
+                .extend(program.take_audit_reports().into_iter().map(|it| (*journal_index, it)));
             for effect in effects {
                 inputs.extend(self.apply_effect(effect, cx));
             }
@@ -286,6 +294,8 @@ impl Terminal {
             // answers, and the program's own timeout ends the attempt.
             return ip.is_loopback().then_some(ProgramInput::NotConnected(number, ConnectError::Refused));
         };
+        let program = self.running.as_ref().map(|it| it.journal_index);
+        cx.io.journal.dialed_nodes.extend(program.zip(cx.io.directory.place_of(destination.0)));
         let conn = cx.io.connect(self.host, destination, SocketUse::ClientSide(number), cx.schedule);
         self.connections.insert(number, conn);
         if cx.io.addresses.ip(destination.0) != ip {

@@ -14,6 +14,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use rcsim_client::Program;
 use rcsim_engine::Nanos;
+use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record, RecordedWrite};
 use rcsim_protocol::Reply;
@@ -329,6 +330,17 @@ impl World {
     /// The programs that have started at terminals, in order, with their output.
     pub fn programs(&self) -> &[ProgramRun] {
         &self.io.journal.programs
+    }
+
+    /// The nodes that the program with this index has tried to connect to.
+    pub fn nodes_dialed_by(&self, program: usize) -> Vec<Place> {
+        let dialed = self.io.journal.dialed_nodes.range((program, Place(0))..(program + 1, Place(0)));
+        dialed.map(|(_, place)| *place).collect()
+    }
+
+    /// Takes the new reports of audits, each after the index of its program.
+    pub fn take_audit_reports(&mut self) -> Vec<(usize, AuditReport)> {
+        take(&mut self.io.journal.audit_reports)
     }
 }
 
