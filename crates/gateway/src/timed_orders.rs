@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use rcsim::Simulation;
 use rcsim_observe::EventKind;
 use rcsim_protocol::Reply;
-use rcsim_scenario::Span;
+use rcsim_scenario::{ActionKind, Plan, Span};
 
 use crate::control::Answer;
 use crate::order::Goal;
@@ -78,7 +78,8 @@ impl TimedOrders {
                 Some(Goal::State(_) | Goal::End { .. }) if !checks_states && !is_over => None,
                 // An entry that ends processes for a time ends with their restart.
                 Some(Goal::End { id, .. })
-                    if simulation.has_entry_ended(&format!("{id}-restart")) == Some(true) =>
+                    if restart_of(id, simulation.plan()).and_then(|it| simulation.has_entry_ended(it))
+                        == Some(true) =>
                 {
                     (order.goal, order.end_ns) = (None, now_ns + STARTUP_TIME.as_nanos());
                     None
@@ -139,11 +140,28 @@ fn event_count(name: &str, simulation: &Simulation) -> u64 {
     simulation.event_counts().get(name).copied().unwrap_or(0) + real
 }
 
-/// The reply if a timeline entry has ended. A rollout ends with its mark `ID-done`, a fault with `for` with `ID-restart`.
+/// The restart that the key `for` adds to an entry. Its id alone proves nothing, because users choose ids too.
+fn restart_of<'p>(id: &str, plan: &'p Plan) -> Option<&'p str> {
+    let restart = plan.entry(&format!("{id}-restart")).filter(|it| it.kind == ActionKind::Restart)?;
+    let ends_process =
+        matches!(plan.entry(id)?.kind, ActionKind::Crash | ActionKind::Stop | ActionKind::PowerOff);
+    ends_process.then_some(restart.id.as_str())
+}
+
+/// The mark after the last step of a rollout or a removal: a check of nothing.
+fn last_mark_of<'p>(id: &str, plan: &'p Plan) -> Option<&'p str> {
+    let mark = plan.entry(&format!("{id}-done"))?;
+    mark.checks()?.is_empty().then_some(mark.id.as_str())
+}
+
+/// The reply if a timeline entry has ended, with all steps that it stands for.
 fn reply_at_end(id: &str, status: i32, wants_output: bool, simulation: &Simulation) -> Result<Reply, String> {
-    let last_step =
-        ["-done", "-restart", ""].iter().find_map(|step| simulation.has_entry_ended(&format!("{id}{step}")));
-    match (last_step, simulation.programs().iter().rfind(|program| program.id == id)) {
+    let plan = simulation.plan();
+    let last_step = last_mark_of(id, plan).or(restart_of(id, plan)).unwrap_or(id);
+    match (
+        simulation.has_entry_ended(last_step),
+        simulation.programs().iter().rfind(|program| program.id == id),
+    ) {
         (None, _) => Ok(Reply::err(format_args!("no entry of the timeline has the id \"{id}\""))),
         (Some(false), _) => Err("it is still running".to_owned()),
         (Some(true), Some(program)) => {

@@ -1,6 +1,6 @@
 //! Timeline entries that are added during a run, and that may wait for events or for each other.
 
-use rcsim_scenario::{Addition, Target};
+use rcsim_scenario::{Addition, Plan, Target};
 
 use crate::Simulation;
 
@@ -21,6 +21,12 @@ impl Simulation {
     /// Whether the timeline entry with this id has ended; `None` if there is no such entry.
     pub fn has_entry_ended(&self, id: &str) -> Option<bool> {
         self.run.world().has_entry_ended(id)
+    }
+
+    /// For the gateway: the timeline with the added entries.
+    #[doc(hidden)]
+    pub fn plan(&self) -> &Plan {
+        self.run.world().plan()
     }
 
     /// The names of the simulated nodes that a target selects now.

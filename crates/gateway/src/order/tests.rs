@@ -3,6 +3,10 @@ use rcsim_scenario::{ActionKind, Span, State};
 use super::*;
 use crate::{Gateway, Pace, Situation, default_cluster};
 
+fn gateway() -> Gateway {
+    Gateway::open(&default_cluster(), 1, 0, Pace::on_demand()).expect("there are free ports")
+}
+
 #[test]
 fn orders_are_told_from_commands() {
     let order = |words: &[&str]| Order::of(&Command::new(words));
@@ -56,7 +60,7 @@ fn a_printed_order_means_the_same() {
 
 #[test]
 fn every_order_of_every_situation_can_be_read() {
-    let gateway = Gateway::open(&default_cluster(), 1, 0, Pace::on_demand()).expect("there are free ports");
+    let gateway = gateway();
     let steps = Situation::all().iter().flat_map(|it| gateway.steps(it, "b").expect(it.name));
     for line in steps.flat_map(|step| step.orders) {
         assert_eq!(Order::parse(&line).expect(&line).to_string(), line);
@@ -65,8 +69,7 @@ fn every_order_of_every_situation_can_be_read() {
 
 #[test]
 fn every_later_action_is_an_order_without_a_row() {
-    let mut gateway =
-        Gateway::open(&default_cluster(), 1, 0, Pace::on_demand()).expect("there are free ports");
+    let mut gateway = gateway();
     for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension()) {
         let mut example: Value = serde_json::from_str(kind.help().example).expect("it is JSON");
         example.as_object_mut().expect("an entry").remove("at");
@@ -78,12 +81,21 @@ fn every_later_action_is_an_order_without_a_row() {
 
 #[test]
 fn a_remark_is_told_from_output_that_looks_like_one() {
-    let mut gateway =
-        Gateway::open(&default_cluster(), 1, 0, Pace::on_demand()).expect("there are free ports");
+    let mut gateway = gateway();
     let mut remark = |order| gateway.order_for_remark(order).expect(order);
     assert_eq!(remark("resume n1").as_deref(), Some("nothing has changed: n1 runs already"));
     assert_eq!(remark(r#"{ "sh": "echo OK, but no", "id": "echo" }"#), None);
     assert_eq!(remark("until end-of:echo"), None);
+}
+
+#[test]
+fn the_id_of_another_entry_does_not_hide_that_a_program_fails() {
+    for other in [r#"{ "sh": "true", "id": "job-done" }"#, r#"{ "restart": "n4", "id": "job-restart" }"#] {
+        let mut gateway = gateway();
+        gateway.order(other).expect(other);
+        let error = gateway.order(r#"{ "sh": "sleep 1; exit 3", "id": "job", "exit": 0 }"#).expect_err(other);
+        assert!(error.to_string().contains("job exited with 3"), "{error}");
+    }
 }
 
 #[test]
