@@ -24,15 +24,40 @@ pub(crate) const COPY_BACK: &str = "Afterwards, load the file into a server with
 pub(crate) struct Instruction {
     pub(crate) text: String,
     pub(crate) commands: Vec<String>,
+    pub(crate) purpose: Purpose,
+}
+
+/// What an instruction is for. The summary points to checks and dangers.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    Step,
+    /// A step whose text goes on to name a danger.
+    RiskyStep,
+    /// Something to find out before the first step.
+    Check,
+    /// A warning that data may be lost.
+    Danger,
 }
 
 impl Instruction {
     pub(crate) fn sentence(text: impl Into<String>) -> Instruction {
-        Instruction { text: text.into(), commands: Vec::new() }
+        Instruction::with_commands(text, Vec::new())
     }
 
     pub(crate) fn with_command(text: impl Into<String>, command: String) -> Instruction {
-        Instruction { text: text.into(), commands: vec![command] }
+        Instruction::with_commands(text, vec![command])
+    }
+
+    pub(crate) fn with_commands(text: impl Into<String>, commands: Vec<String>) -> Instruction {
+        Instruction { text: text.into(), commands, purpose: Purpose::Step }
+    }
+
+    pub(crate) fn danger(text: &str) -> Instruction {
+        Instruction::sentence(format!("DANGER: {text}")).marked(Purpose::Danger)
+    }
+
+    pub(crate) fn marked(self, purpose: Purpose) -> Instruction {
+        Instruction { purpose, ..self }
     }
 }
 
@@ -105,11 +130,13 @@ impl Adviser<'_> {
     /// All instructions of a repair, in order.
     pub(crate) fn instructions(self, repair: &Repair) -> Vec<Instruction> {
         let mut instructions = self.checks(repair);
-        instructions
-            .extend(repair.hazards.iter().map(|text| Instruction::sentence(format!("DANGER: {text}."))));
+        instructions.extend(repair.hazards.iter().map(|text| Instruction::danger(&format!("{text}."))));
         for loss in &repair.losses {
-            let label = if loss.severity(self.0) == Severity::LastWrites { "Cost" } else { "DANGER" };
-            instructions.push(Instruction::sentence(format!("{label}: {}.", loss.text(self.0))));
+            let text = format!("{}.", loss.text(self.0));
+            instructions.push(match loss.severity(self.0) {
+                Severity::LastWrites => Instruction::sentence(format!("Cost: {text}")),
+                _ => Instruction::danger(&text),
+            });
         }
         for (index, step) in repair.steps.iter().enumerate() {
             let mut commands = Commands(self.0).of_step(step);
@@ -127,7 +154,7 @@ impl Adviser<'_> {
                 commands.extend(nodes.iter().flat_map(|node| Commands(self.0).backup(*node)));
             }
             commands.extend(self.confirmation(step));
-            instructions.push(Instruction { text, commands });
+            instructions.push(Instruction::with_commands(text, commands));
             instructions.extend(self.new_addresses().filter(|_| matches!(step, Step::Start(_))));
         }
         instructions.push(Instruction::sentence(self.result(repair)));
@@ -159,7 +186,11 @@ impl Adviser<'_> {
             copies.into_iter().partition(|it| state.nodes[*it].runs());
         let mut checks = Vec::new();
         let mut check = |text: String, commands: Vec<String>| {
-            checks.extend((!commands.is_empty()).then_some(Instruction { text, commands }));
+            checks.extend((!commands.is_empty()).then_some(Instruction {
+                text,
+                commands,
+                purpose: Purpose::Check,
+            }));
         };
         let each =
             |nodes: &[usize], command: &str| nodes.iter().map(|node| commands.at(*node, command)).collect();
@@ -195,7 +226,7 @@ impl Adviser<'_> {
                 "Check first whether a server listens at the old address of {}: it may have all the keys. If so, stop, and \
                  give doctor its output too: `NODES=IP:PORT sh collect.sh …` adds it.",
                 state.names(unseen)
-            )));
+            )).marked(Purpose::Check));
         }
         let resyncing = resyncing(state, repair);
         if !resyncing.is_empty() {
@@ -211,7 +242,7 @@ impl Adviser<'_> {
                  safe place. Without data files, a node starts empty.",
                 state.names(&missing),
                 agreeing(missing.len(), "has", "have")
-            )));
+            )).marked(Purpose::Check));
         }
         checks
     }
@@ -346,6 +377,7 @@ impl Adviser<'_> {
              each one:"
                     .to_owned(),
             commands: vec![Commands(self.0).at(entry, "CLUSTER MEET NEW-IP NEW-PORT")],
+            purpose: Purpose::Step,
         })
     }
 
@@ -447,10 +479,13 @@ impl Adviser<'_> {
     /// Advice for a node that knows no other one. Its cluster is unknown, so nothing can be simulated.
     pub(crate) fn for_a_lone_node(self) -> Vec<Instruction> {
         let (commands, own, name) = (Commands(self.0), Commands(self.0).host_and_port(0), self.0.name(0));
-        let mut advice = vec![Instruction::with_command(
-            format!("Check first: count the keys of {name}."),
-            commands.at(0, "INFO keyspace"),
-        )];
+        let mut advice = vec![
+            Instruction::with_command(
+                format!("Check first: count the keys of {name}."),
+                commands.at(0, "INFO keyspace"),
+            )
+            .marked(Purpose::Check),
+        ];
         if self.0.is_uncreated() {
             advice.push(Instruction::with_command(
                 "If the cluster does not exist yet, create it from at least three empty nodes.",

@@ -5,7 +5,7 @@
 use rcsim_protocol::phrases::{agreeing, counted};
 use rcsim_protocol::{NodeFlags, SlotSet};
 
-use crate::advice::Adviser;
+use crate::advice::{Adviser, Purpose};
 use crate::cluster_state::{ClusterState, Status};
 use crate::health::{self, Fault, Refusal, refusals};
 use crate::layout::Layout;
@@ -31,8 +31,9 @@ pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: &str, layou
 /// The first thing to do if a fault has a remedy that is not simulated.
 pub(crate) fn first_remedy(fault: &Fault) -> String {
     let step =
-        fault.remedy.iter().find(|it| !it.text.starts_with("DANGER")).map(|it| first_sentence(&it.text));
-    let is_dangerous = fault.remedy.iter().any(|it| it.text.contains("DANGER"));
+        fault.remedy.iter().find(|it| it.purpose != Purpose::Danger).map(|it| first_sentence(&it.text));
+    let is_dangerous =
+        fault.remedy.iter().any(|it| matches!(it.purpose, Purpose::Danger | Purpose::RiskyStep));
     let read = if is_dangerous { "read the DANGER under \"what helps\"" } else { "follow \"what helps\"" };
     step.map_or_else(|| read.to_owned(), |step| format!("{read}. {step}"))
 }
@@ -41,8 +42,8 @@ pub(crate) fn first_remedy(fault: &Fault) -> String {
 pub(crate) fn first_step(state: &ClusterState, repair: &Repair) -> String {
     let adviser = Adviser(state);
     let instructions = adviser.instructions(repair);
-    let has = |start: &str| instructions.iter().any(|it| it.text.starts_with(start));
-    let care = match (has("Check first"), has("DANGER")) {
+    let has = |purpose| instructions.iter().any(|it| it.purpose == purpose);
+    let care = match (has(Purpose::Check), has(Purpose::Danger)) {
         (true, true) => "; run its checks and read its DANGER before",
         (false, true) => "; read its DANGER before",
         (true, false) => "; run its checks before",

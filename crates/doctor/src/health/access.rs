@@ -8,7 +8,7 @@ use rcsim_protocol::phrases::agreeing;
 use rcsim_report::escape::in_line;
 
 use super::{Fault, infos};
-use crate::advice::Instruction;
+use crate::advice::{Instruction, Purpose};
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
 use crate::input::{ServerInfo, Silence};
@@ -41,14 +41,15 @@ pub(super) fn faults(state: &ClusterState) -> Vec<Fault> {
     for name in WRITE_LIMITS {
         let Some(text) = different_setting(state, &masters, name) else { continue };
         let remedy = match name {
-            "cluster-databases" => {
-                "DANGER: a node with too few databases may have put replicated keys into a wrong one. Before you start or \
+            "cluster-databases" => Instruction::danger(
+                "a node with too few databases may have put replicated keys into a wrong one. Before you start or \
                  restart any node, copy its data files: they may be the only correct copy. Then restart the nodes that \
-                 have too few with the greatest value; a master must save first."
-            }
-            _ => "Give all nodes the greatest of these values, with CONFIG SET.",
+                 have too few with the greatest value; a master must save first.",
+            ),
+            _ => Instruction::sentence("Give all nodes the greatest of these values, with CONFIG SET."),
         };
-        faults.push(fault(format!("{text}: one master refuses some writes that another accepts"), remedy));
+        let text = format!("{text}: one master refuses some writes that another accepts");
+        faults.push(Fault { text, remedy: vec![remedy] });
     }
     faults
 }
@@ -135,14 +136,19 @@ fn remedy_for_silence(
         .filter(|_| silence == Silence::Busy)
         .map(|node| Commands(state).at(*node, "SCRIPT KILL"));
     let danger = format!(
-        "DANGER: killing or restarting {names} loses the writes that are not on disk. A master that is back before its \
+        "killing or restarting {names} loses the writes that are not on disk. A master that is back before its \
          replica has taken over makes the replica drop them too."
     );
     let invites_a_restart = matches!(silence, Silence::NoReply | Silence::Busy | Silence::TooManyClients);
-    let danger = invites_a_restart.then(|| Instruction::sentence(danger));
+    let danger = invites_a_restart.then(|| Instruction::danger(&danger));
     let failovers =
         nodes.iter().filter(|_| silence == Silence::Busy).filter_map(|node| leave_script(state, *node));
-    danger.into_iter().chain([Instruction { text, commands: kills.collect() }]).chain(failovers).collect()
+    let purpose = if silence == Silence::NoReply && !runs { Purpose::RiskyStep } else { Purpose::Step };
+    danger
+        .into_iter()
+        .chain([Instruction { text, commands: kills.collect(), purpose }])
+        .chain(failovers)
+        .collect()
 }
 
 /// A master in an endless script still answers on the bus, so no replica takes over by itself.
@@ -152,6 +158,7 @@ fn leave_script(state: &ClusterState, master: usize) -> Option<Instruction> {
     let replica = filled.max_by_key(offset)?;
     let (name, heir) = (state.name(master), state.name(replica));
     Some(Instruction {
+        purpose: Purpose::Step,
         text: format!(
             "If such a script never ends, promote {heir}. Cost: the script's writes are lost, and all that {name} had not \
              sent to {heir}. Only if the last command prints \"master\", end {name} with SHUTDOWN NOSAVE, and start it again."
@@ -199,9 +206,9 @@ fn twin(state: &ClusterState, node: usize) -> Option<Fault> {
         state.name(node),
         listed(&addresses)
     );
-    let remedy = "DANGER: stopping either process loses the writes that only it has. Save the keys of both with \
+    let remedy = "stopping either process loses the writes that only it has. Save the keys of both with \
                   `redis-cli --rdb FILE`. Then stop the copy, and remove its nodes.conf before it starts again.";
-    Some(fault(text, remedy))
+    Some(Fault { text, remedy: vec![Instruction::danger(remedy)] })
 }
 
 fn nameless_masters(state: &ClusterState) -> Option<Fault> {

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 use rcsim_protocol::{Change, NodeFlags};
 
 use super::Fault;
-use crate::advice::Instruction;
+use crate::advice::{Instruction, Purpose};
 use crate::cluster_state::{ClusterState, Status};
 use crate::commands::Commands;
 
@@ -85,6 +85,7 @@ pub(super) fn stale_master_address(state: &ClusterState, replica: usize) -> Opti
             "Restart {name}: this release ignores CLUSTER REPLICATE for the same master."
         )),
         false => Instruction {
+            purpose: Purpose::Step,
             text: format!("Assign the master again. If the address stays the same, restart {name}."),
             commands: vec![
                 commands.at(replica, &format!("CLUSTER REPLICATE {id}")),

@@ -5,7 +5,7 @@ use rcsim_report::shell;
 
 use super::addresses::stale_master_address;
 use super::{Fault, infos};
-use crate::advice::{COPY_BACK, Instruction};
+use crate::advice::{COPY_BACK, Instruction, Purpose};
 use crate::cluster_state::ClusterState;
 use crate::commands::Commands;
 use crate::input::{ServerInfo, Silence};
@@ -61,14 +61,15 @@ pub(super) fn only_copies(state: &ClusterState) -> Vec<Fault> {
                 foreign.unwrap_or_default()
             ),
             remedy: vec![
-                Instruction::sentence(format!(
-                    "DANGER: as soon as its link works, {name} deletes all its keys and copies those of {of_master}."
+                Instruction::danger(&format!(
+                    "as soon as its link works, {name} deletes all its keys and copies those of {of_master}."
                 )),
                 Instruction {
                     text: format!(
                         "Before anything else, save the keys of {name}, and copy the file out of its folder."
                     ),
                     commands: Commands(state).backup(replica),
+                    purpose: Purpose::Step,
                 },
                 choice_of_copy(state, replica, master),
             ],
@@ -100,7 +101,7 @@ fn choice_of_copy(state: &ClusterState, replica: usize, master: usize) -> Instru
                  {of_master}, leave this command out, and {otherwise}"
             ),
             Commands(state).at(replica, "CLUSTER FAILOVER FORCE"),
-        ),
+        ).marked(Purpose::RiskyStep),
     }
 }
 
@@ -140,9 +141,8 @@ pub(super) fn hidden_keys(state: &ClusterState) -> Vec<Fault> {
     let (masters, mut faults) = (state.masters(), Vec::new());
     for stray in state.stray_keys.iter().filter(|stray| stray.hidden > 0) {
         let name = state.name(stray.node);
-        let danger =
-            format!("DANGER: {name} may delete these keys when it restarts, or is replaced by a replica.");
-        let mut remedy = vec![Instruction::sentence(danger)];
+        let danger = format!("{name} may delete these keys when it restarts, or is replaced by a replica.");
+        let mut remedy = vec![Instruction::danger(&danger)];
         // The keys of slots without an owner appear when the repair gives these slots to the node.
         if let Some(other) =
             masters.iter().find(|it| **it != stray.node).filter(|_| state.unowned_slots().is_empty())

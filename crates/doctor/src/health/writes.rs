@@ -203,15 +203,15 @@ impl Subject<'_> {
         let step = |text: String, commands: &[&str]| {
             let lines =
                 self.commands.iter().flat_map(|(at, node)| commands.iter().map(|it| at.at(*node, it)));
-            Instruction { text, commands: lines.collect() }
+            Instruction::with_commands(text, lines.collect())
         };
         let no_restart = || {
             let text = format!(
-                "DANGER: a restart of {name} before its data is on disk loses all writes since the last good save, \
+                "a restart of {name} before its data is on disk loses all writes since the last good save, \
                  and a master's replicas then drop them too. On a full disk, a node may also exit by itself when it \
                  must save its nodes.conf."
             );
-            step(text, &[])
+            Instruction::danger(&text)
         };
         match reason {
             Refusal::FailedSave => vec![

@@ -173,7 +173,7 @@ impl Mark {
         self.name == name
             || self.to_string() == name
             || RENAMED.iter().any(|(old, word, new)| self.name == *new && [*old, *word].contains(&name))
-            || self.id().split('/').any(|part| part == without_numbers(name))
+            || self.id().split('/').any(|part| part == name || part == without_numbers(name))
     }
 
     /// The invariant or expectation of a finding.
@@ -186,8 +186,8 @@ impl Mark {
         self == other || (self.is_grave() && self.kind == other.kind && self.id() == other.id())
     }
 
-    pub(super) fn of_finding(found: &GroupedFinding) -> Mark {
-        let id = without_numbers(&found.signature.id);
+    pub(super) fn of_finding(found: &GroupedFinding, plan: &Scenario) -> Mark {
+        let id = id_across_plans(&found.signature.id, plan);
         let text = match &found.signature.cause {
             Cause::Weakness(name) => return Mark::new(Kind::Weakness, format!("{id} as {name}")),
             Cause::Case(text) => text,
@@ -253,11 +253,13 @@ impl fmt::Display for Mark {
 }
 
 /// An ID without the position of a drawn entry, which differs from plan to plan: `nemesis-move-slot`.
+fn id_across_plans(id: &str, plan: &Scenario) -> String {
+    let entry = rcsim_runner::entry_of_check(plan, id).map_or(id, |entry| &entry.id);
+    if plan.origin_of(entry).is_drawn() { without_numbers(id) } else { id.to_owned() }
+}
+
 fn without_numbers(id: &str) -> String {
-    match id.strip_prefix(rcsim_runner::nemesis::ID_PREFIX) {
-        Some(_) => id.split('-').filter(|part| part.parse::<u64>().is_err()).collect::<Vec<_>>().join("-"),
-        None => id.to_owned(),
-    }
+    id.split('-').filter(|part| part.parse::<u64>().is_err()).collect::<Vec<_>>().join("-")
 }
 
 /// A crash's signature without line numbers and offsets, which every patch shifts.
@@ -294,7 +296,7 @@ impl Shown {
     pub(super) fn of_summary(run: &Summary, report: &mut BinaryReport, plan: &Scenario) -> Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
-        let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, without_numbers(id)));
+        let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, id_across_plans(id, plan)));
         let of_reply = |it: &Finding| {
             Some((Mark::of_reply(FindingFacts::of(run, it)?.entry.as_ref()?), it.text.clone()))
         };
@@ -320,7 +322,7 @@ impl Shown {
             result.findings.iter().partition(|found| is_drawn_expectation(found, plan));
         let others = others.into_iter().filter(|found| found.signature.id != REPLY_ID);
         for found in others.chain(drawn.into_iter().min_by_key(|found| found.at_ns)) {
-            self.marks.entry(Mark::of_finding(found)).or_insert_with(|| found.example.clone());
+            self.marks.entry(Mark::of_finding(found, plan)).or_insert_with(|| found.example.clone());
         }
         let exemptions = result.judgement.iter().flat_map(|it| it.exemptions.keys());
         let mut marks: Vec<Mark> = exemptions.map(|name| Mark::new(Kind::Exemption, name)).collect();
@@ -437,9 +439,16 @@ mod tests {
         ] {
             assert_eq!(without_places(text), plain);
         }
-        assert_eq!(
-            ["nemesis-48-move-slot", "expect-2"].map(without_numbers),
-            ["nemesis-move-slot", "expect-2"]
-        );
+    }
+
+    #[test]
+    fn only_a_drawn_entry_loses_the_numbers_of_its_id() {
+        let mut plan = rcsim_runner::plan(&crate::testing::with_nemesis(), 1);
+        let drawn = plan.timeline.last().expect("the nemesis acts").id.clone();
+        assert!(!id_across_plans(&drawn, &plan).contains(|it: char| it.is_ascii_digit()), "{drawn}");
+        plan.timeline[0].id = "nemesis-7-mine".to_owned();
+        for id in ["nemesis-7-mine", "expect-2"] {
+            assert_eq!(id_across_plans(id, &plan), id);
+        }
     }
 }

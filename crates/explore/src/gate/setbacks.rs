@@ -1,5 +1,7 @@
 //! The setbacks that a gate counts. Any run with faults has some, and no invariant says how many are too many. But with the
 //! same plan, the patched build should have no more than its base.
+//!
+//! A setback's name is a fixed key: stored gates have it, and users select by it. Never reword one.
 
 use std::collections::BTreeMap;
 
@@ -38,8 +40,14 @@ const OMISSIONS: [(OmissionKind, &str); 7] = [
     (OmissionKind::UnannouncedEpoch, "changes of epoch without a broadcast"),
 ];
 
-/// The setbacks that a run has had, by their names in reports and in the files of a gate.
+/// The setbacks that a run has had, by their keys.
 pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) -> BTreeMap<String, u64> {
+    let had = counts(run, figures, report).into_iter().filter(|(key, count)| *count > 0 || *key == DOWNTIME);
+    had.map(|(key, count)| (key.to_owned(), count)).collect()
+}
+
+/// The same, including those that it has not had.
+pub(super) fn counts(run: &Summary, figures: &RunFigures, report: &BinaryReport) -> Vec<(&'static str, u64)> {
     let events = |name: &str| {
         debug_assert!(rcsim_observe::event_names().contains(&name), "there is no event {name}");
         run.coverage.get(name).copied().unwrap_or(0)
@@ -64,9 +72,8 @@ pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) 
     ];
     let omissions = OMISSIONS
         .map(|(kind, name)| (name, report.omissions.iter().filter(|it| it.kind == kind).count() as u64));
-    let counts = counts.into_iter().chain(omissions).filter(|(_, count)| *count > 0);
     let downtime = Impact::of(run).down_ns().map(|ns| (DOWNTIME, ns / 1_000_000));
-    counts.chain(downtime).map(|(name, count)| (name.to_owned(), count)).collect()
+    counts.into_iter().chain(omissions).chain(downtime).collect()
 }
 
 /// A [lapse](is_lapse), as the name of its setback, a sentence, and its time in ns.

@@ -1,5 +1,7 @@
 //! Tests of whole gates without binaries: with invented results, and with the model that lacks a safeguard.
 
+mod wording;
+
 use std::borrow::Cow;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
