@@ -82,7 +82,7 @@ impl Violation {
     }
 
     /// Names the way in which the invariant was violated, if there are several. Findings are grouped by it, and sweeps
-    /// store it, so **it never changes**, even if it reads like the text. A word such as `too-early` will do for a new one.
+    /// store it, so **it never changes**, even if it reads like the text. A new one is a word such as `too-early`.
     pub(crate) fn in_case(self, case: impl Into<String>) -> Violation {
         Violation { case: case.into(), ..self }
     }

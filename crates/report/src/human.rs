@@ -475,6 +475,8 @@ mod tests {
     #[test]
     fn the_judgement_is_no_event_of_the_story() {
         let mut run = example::summary();
+        // The words for a finding come from the judgement.
+        run.findings.clear();
         let with_it = story(&run, Interest::Trace);
         run.records.pop();
         assert_eq!(with_it, story(&run, Interest::Trace));

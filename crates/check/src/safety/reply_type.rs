@@ -83,10 +83,14 @@ mod tests {
             ("BLMOVE a b LEFT LEFT 1 COUNT 2", pair(), false),
             ("WAIT 1 0 VERBOSE", pair(), false),
         ] {
-            let shifts = [Reply::error("UNBLOCKED by a client"), Reply::Array(vec![Reply::Push(Vec::new())])];
-            for (connection, shift) in shifts.iter().flat_map(|it| [(1, it), (2, it)]) {
+            let shifts = [
+                ("SET k 1", Reply::error("UNBLOCKED by a client")),
+                ("EXEC", Reply::Array(vec![Reply::Push(Vec::new())])),
+                ("SCRIPT DEBUG yes", Reply::ok()),
+            ];
+            for (connection, (cause, shift)) in shifts.iter().flat_map(|it| [(1, it), (2, it)]) {
                 let mut bench = CheckBench::new(3, 0);
-                bench.replies(vec![(connection, "EXEC", shift.clone()), (1, line, reply.clone())]);
+                bench.replies(vec![(connection, *cause, shift.clone()), (1, line, reply.clone())]);
                 let is_unjudged = bench.checks.not_judged("", &bench.world).iter().any(|it| it.id == "S31");
                 assert_eq!(bench.broken("S31"), usize::from(is_wrong && connection == 2), "{line}");
                 assert_eq!(is_unjudged, is_wrong && connection == 1, "{line}");

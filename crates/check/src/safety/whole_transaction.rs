@@ -30,8 +30,9 @@ other than `ERR`.
 
 This invariant and the next are judged at the end of a run, for the `command` and `session` entries that went to a
 [server binary](binaries.md). rcsim follows a connection until its first subscription, `MONITOR`, `CLIENT REPLY` or
-replication command. An `UNBLOCKED` error or a push inside an array may shift the later replies of its connection, so a
-wrong one among them leaves the invariant not judged.";
+replication command. An `UNBLOCKED` error, a push inside an array or `SCRIPT DEBUG` may shift the later replies of its
+connection, so a wrong one among them leaves the invariant not judged. A command is known by the name that the client
+sends, whatever `rename-command` has put behind it.";
 
 #[derive(Clone, Default)]
 pub(crate) struct WholeTransaction;
