@@ -227,3 +227,13 @@ fn binary_slow_save_delays_a_sync_and_is_as_old_as_its_fork_rb_2() {
         assert_eq!(run.summary.losses.first().map(|loss| loss.cause.word()), Some("old-snapshot"));
     }
 }
+
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_reply_of_the_wrong_type_fails_a_single_run() {
+    let keys = r#""cluster": { "settings": { "rename-command": "BLPOP '' STRLEN BLPOP" } }, "until": "2s",
+        "timeline": [ { "at": "1s", "command": { "node": "n1", "argv": ["BLPOP", "b"] } } ]"#;
+    for run in runs(keys) {
+        assert_eq!((run.summary.verdict, finding_ids(&run)), (Verdict::Violated, vec!["S31"]));
+    }
+}
