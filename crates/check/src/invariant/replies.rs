@@ -55,10 +55,8 @@ pub(crate) fn error_code(reply: &Reply) -> Option<&str> {
 fn shift(exchange: &Exchange) -> Option<&'static str> {
     let is = |name, subcommand| exchange.command.is(0, name) && exchange.command.is(1, subcommand);
     match reply_of(exchange)? {
-        // After the next script, the debugger answers in the place of the server.
-        Reply::Simple(_) if is("script", "debug") && !exchange.command.is(2, "no") => {
-            Some("the Lua debugger")
-        }
+        // From the next script on, the debugger answers. In a pipeline, it may even overtake this reply.
+        _ if is("script", "debug") && !exchange.command.is(2, "no") => Some("the Lua debugger"),
         // A paused command that gets this error may still be executed.
         reply if error_code(reply) == Some("UNBLOCKED") => Some("an UNBLOCKED error"),
         // It takes the place of a result, and the last result follows the array.

@@ -86,7 +86,7 @@ mod tests {
             let shifts = [
                 ("SET k 1", Reply::error("UNBLOCKED by a client")),
                 ("EXEC", Reply::Array(vec![Reply::Push(Vec::new())])),
-                ("SCRIPT DEBUG yes", Reply::ok()),
+                ("SCRIPT DEBUG yes", Reply::Array(vec![Reply::simple("debugger")])),
             ];
             for (connection, (cause, shift)) in shifts.iter().flat_map(|it| [(1, it), (2, it)]) {
                 let mut bench = CheckBench::new(3, 0);
