@@ -4,7 +4,7 @@
     rcsim bugs --server PATH --format json > answers.json       for each server; about 15 minutes on one core
     scripts/bugs-of-binaries.py answers.json…
 
-Each file replaces the answers for its server and its bugs in crates/cli/src/bugs/seen.txt.
+Each answer adds its server to `seen-in-virtual-time` in the bug's record, or removes it if the bug was not seen.
 """
 
 from __future__ import annotations
@@ -13,21 +13,33 @@ import json
 import sys
 from pathlib import Path
 
-LIST = Path(__file__).resolve().parent.parent / "crates/cli/src/bugs/seen.txt"
-HEAD = "# Written by scripts/bugs-of-binaries.py: each server, and the bugs that it has shown in virtual time."
+RECORDS = Path(__file__).resolve().parent.parent / "crates/check/bugs"
+KEY = "seen-in-virtual-time: "
+
+
+def update(record: Path, server: str, answer: str) -> None:
+    """Rewrites the one line of a record, which may be missing or become empty."""
+    lines = record.read_text(encoding="utf-8").split("\n")
+    index = next(index for index, line in enumerate(lines) if line.startswith(KEY) or line == "```")
+    servers = set(lines.pop(index)[len(KEY) :].split(", ")) if lines[index].startswith(KEY) else set()
+    if answer == "seen":
+        servers.add(server)
+    elif answer == "not-seen":
+        servers.discard(server)
+    if servers:
+        lines.insert(index, KEY + ", ".join(sorted(servers)))
+    record.write_text("\n".join(lines), encoding="utf-8")
 
 
 def main() -> None:
     """Reads the files that the command line names."""
     if len(sys.argv) < 2:
         sys.exit(__doc__)
-    lines = dict(line.split(": ") for line in LIST.read_text().splitlines() if not line.startswith("#"))
     for file in sys.argv[1:]:
         answers = json.loads(Path(file).read_text())
         server = f"{answers['binary']['product']} {answers['binary']['release']}"
-        kept = set(lines.get(server, "").split()) - {bug["id"] for bug in answers["bugs"]}
-        lines[server] = " ".join(sorted(kept | {bug["id"] for bug in answers["bugs"] if bug["answer"] == "seen"}))
-    LIST.write_text("\n".join([HEAD, *(f"{server}: {bugs}" for server, bugs in sorted(lines.items()))]) + "\n")
+        for bug in answers["bugs"]:
+            update(RECORDS / f"{bug['id']}.md", server, bug["answer"])
 
 
 if __name__ == "__main__":

@@ -503,7 +503,8 @@ fn slug(heading: &str) -> String {
 #[test]
 fn every_link_in_the_documentation_leads_somewhere() {
     let mut wrong = Vec::new();
-    for path in files("", ".md") {
+    // The links of a record are checked in the pages that it becomes part of.
+    for path in files("", ".md").into_iter().filter(|path| !path.starts_with("crates/check/bugs/")) {
         let text = read(&path);
         let folder = path.rsplit_once('/').map_or("", |(folder, _)| folder);
         for link in text.split("](").skip(1).filter_map(|rest| rest.split(')').next()) {

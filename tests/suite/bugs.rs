@@ -1,4 +1,4 @@
-//! The table of real bugs: its scenarios are there and find what it says, and the page of weaknesses agrees with it.
+//! The records of real bugs: their scenarios exist, and find what the records say.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,6 @@ use rcsim_runner::{Bug, Demonstration, Keep, Observed, Options, Presence, bugs};
 use rcsim_scenario::Expectation;
 
 use crate::committed::{Committed, SCENARIOS, on_threads};
-use crate::repository::read;
 
 fn scenario_of(bug: &Bug) -> Option<&'static Committed> {
     let Demonstration::By(name) = bug.shown else { return None };
@@ -56,7 +55,7 @@ fn a_scenario_expects_the_findings_that_the_table_names() {
 #[ignore = "slow"]
 fn what_was_cured_does_no_harm_with_the_rule_that_cured_it() {
     let cured: Vec<(&Bug, &Committed)> = bugs()
-        .filter(|bug| bug.presence == Presence::No)
+        .filter(|bug| bug.presence() == Presence::No)
         .filter_map(|bug| Some((bug, scenario_of(bug)?)))
         .filter(|(_, committed)| !committed.scenario.cluster.is_faithful())
         .collect();
@@ -79,23 +78,6 @@ fn what_was_cured_does_no_harm_with_the_rule_that_cured_it() {
         assert_eq!(shown, [""; 0], "{}", committed.name);
         assert_ne!(summary.verdict, Verdict::Passed, "{} expects nothing of the bug", committed.name);
     }
-}
-
-#[test]
-fn every_known_weakness_is_in_the_table_under_its_title_and_the_other_way_round() {
-    let page = read("docs/known-weaknesses.md");
-    let heading = |line: &str| {
-        let (_, rest) = line.split_once("### <a id=\"W-")?;
-        let (id, rest) = rest.split_once("\"></a>")?;
-        let (_, title) = rest.split_once(": ")?;
-        Some((id.to_owned(), title.to_owned()))
-    };
-    let told: BTreeMap<String, String> = page.lines().filter_map(heading).collect();
-    let is_there = |bug: &&Bug| bug.presence != Presence::No;
-    let table: BTreeMap<String, String> =
-        bugs().filter(is_there).map(|bug| (bug.id.to_owned(), bug.title.to_owned())).collect();
-    assert!(table.len() > 50, "{}", table.len());
-    assert_eq!(told, table);
 }
 
 #[test]

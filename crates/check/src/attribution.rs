@@ -249,7 +249,7 @@ impl Attributor {
 fn explain(violation: &Violation, scene: Scene<'_>) -> Option<(Explanation, Mark)> {
     detectors().filter(|detector| detector.invariants.contains(&violation.invariant.id)).find_map(
         |detector| {
-            let mark = (detector.find)(violation, scene)?;
+            let mark = detector.find(violation, scene)?;
             (covers(&mark, violation, scene.now_ns) && is_in_version(detector.explanation, &mark, scene))
                 .then_some((detector.explanation, mark))
         },

@@ -1,46 +1,59 @@
-//! The known bugs of Redis Cluster: which versions have each of them, which version fixed it, which invariants it
-//! breaks, and which scenario demonstrates it.
+//! The known bugs of real servers. Each has one record in this crate's folder `bugs`, which is the source for `rcsim bugs`,
+//! `rcsim lookup`, the manual's lists, and the releases in which a weakness may explain a finding.
 //!
-//! This is the single source for `rcsim bugs`. Bugs that 7.0.15 has are described in
-//! `docs/known-weaknesses.md` under the same id with the prefix `W-`. [`detectors`](crate::detectors)
-//! recognise a bug in a finding.
+//! `CONTRIBUTING.md` describes the keys of a record.
 
-mod data;
-mod elections;
-mod membership;
 mod observed;
-mod rules;
-mod slots;
-mod versions;
+mod record;
+mod releases;
+#[cfg(test)]
+mod tests;
+
+use std::sync::LazyLock;
+
+use rcsim_observe::reason::ExitCause;
 
 pub use observed::Observed;
+pub use releases::{Presence, ReleaseRanges, Trials};
 
-/// Whether a version has a bug: Redis 7.0.15, unless another one is named.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Presence {
-    /// 7.0.15 has it.
-    Yes,
-    /// 7.0.15 has a part of it.
-    Partly,
-    /// Found by reading the source code; never observed.
-    Suspected,
-    /// 7.0.15 does not have it, but later versions do.
-    Later,
-    /// Fixed before 7.0.15, or never part of Redis.
-    No,
-}
-
-impl Presence {
-    /// The short form for tables.
-    pub const fn word(self) -> &'static str {
-        match self {
-            Presence::Yes => "yes",
-            Presence::Partly => "partly",
-            Presence::Suspected => "suspected",
-            Presence::Later => "no, later versions have it",
-            Presence::No => "no",
-        }
-    }
+/// A bug, or a property that users take for a bug.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Bug {
+    /// Its ID, such as `EL-05` or `silent-bitfield`.
+    pub id: &'static str,
+    /// Its other names.
+    pub aliases: Vec<&'static str>,
+    /// A short description.
+    pub title: &'static str,
+    /// Its heading in `docs/known-weaknesses.md`, if it is a known weakness.
+    pub topic: Option<&'static str>,
+    /// Its description in Markdown, with links relative to `docs`; may be empty.
+    pub text: &'static str,
+    /// Its effect in a few words, for the tables of `docs/bugs-found.md`.
+    pub effect: Option<&'static str>,
+    /// The fix and the evidence for it, in words.
+    pub fix: &'static str,
+    /// The releases that are known to have the fix.
+    pub fixed: ReleaseRanges,
+    /// Issues, pull requests and commits of redis/redis and valkey-io/valkey; empty if unknown.
+    pub upstream: &'static str,
+    /// What real servers have shown.
+    pub trials: Trials,
+    /// The invariants that it can break, or that make an exception for it.
+    pub breaks: Vec<&'static str>,
+    /// The findings of its scenario: invariants, or its own ID. If empty, the scenario demonstrates it by its
+    /// expectations.
+    pub finds: Vec<&'static str>,
+    /// The scenario that demonstrates it.
+    pub shown: Demonstration,
+    /// How the search steers around it.
+    pub avoidance: Option<Avoidance>,
+    /// Its write-up for the server's maintainers.
+    pub report: Option<BugReport>,
+    pub(crate) crash: Option<Crash>,
+    affects: ReleaseRanges,
+    partly: ReleaseRanges,
+    is_suspected: bool,
 }
 
 /// How a bug is demonstrated.
@@ -48,76 +61,140 @@ impl Presence {
 pub enum Demonstration {
     /// By the scenario with this name.
     By(&'static str),
-    /// Not at all, for this reason.
+    /// By no scenario, for this reason.
     Not(&'static str),
 }
 
-/// A bug, or a property that users take for a bug.
+/// What plans for server binaries leave out, because no event tells the damage of a bug from that of a new one.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Bug {
-    /// Its id, such as `EL-05`.
-    pub id: &'static str,
-    /// A short description.
+pub struct Avoidance {
+    /// What is left out, in Markdown.
+    pub left_out: &'static str,
+    /// What it would cause, as a sentence.
+    pub reason: &'static str,
+    /// The releases for which it is left out.
+    pub releases: ReleaseRanges,
+    /// Whether only plans that give many hash fields a TTL leave out the `commands`.
+    pub needs_field_ttls: bool,
+    /// A random command becomes a PING if it has all the words of one of these. If empty, the generator has the rule.
+    pub commands: Vec<&'static str>,
+}
+
+/// The section of a bug in `docs/bugs-found.md`.
+#[derive(Debug, PartialEq, Eq)]
+pub struct BugReport {
+    /// The name of the section, and of its case in `scripts/reproduce-bug.sh`.
+    pub name: &'static str,
+    /// The heading.
     pub title: &'static str,
-    /// Whether 7.0.15 has it.
-    pub presence: Presence,
-    /// The version that fixed it.
-    pub cured: &'static str,
-    /// Issues, pull requests and commits of redis/redis and valkey-io/valkey; empty if unknown.
-    pub upstream: &'static str,
-    /// The invariants that it can break, or that make an exception for it.
-    pub breaks: &'static [&'static str],
-    /// The findings of its scenario: invariants, or its own id. If empty, the scenario demonstrates it by its
-    /// expectations.
-    pub finds: &'static [&'static str],
-    /// The scenario that demonstrates it.
-    pub shown: Demonstration,
+    /// Whether the maintainers know of the bug.
+    pub state: UpstreamState,
+    /// The worst that it does to a server.
+    pub harm: Harm,
+    /// The projects that should get the report, in words.
+    pub project: &'static str,
+    /// What triggers it, in a few words; empty if it needs no report.
+    pub needs: &'static str,
+    /// The steps and the cause, in Markdown.
+    pub text: &'static str,
 }
 
-/// All bugs, grouped by topic.
+/// What the affected projects know of a bug. If they differ, the one that knows less counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UpstreamState {
+    /// No report is known.
+    Untold,
+    /// It has been reported.
+    Known,
+    /// A pull request is open.
+    FixProposed,
+    /// A fix is merged.
+    Fixed,
+    /// Later releases do not show it, but no fix was found.
+    Gone,
+}
+
+/// What a bug does to a server, gravest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Harm {
+    /// It leaks memory contents.
+    Leak,
+    /// It stops answering.
+    Hang,
+    /// It crashes or exits.
+    Crash,
+    /// It keeps running, but loses data or disturbs the service.
+    Other,
+}
+
+/// A crash that its report alone identifies.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Crash {
+    pub(crate) cause: ExitCause,
+    /// A part of the report's signature.
+    pub(crate) text: &'static str,
+    /// Functions that must all be on the stack.
+    pub(crate) frames: Vec<&'static str>,
+    pub(crate) evidence: &'static str,
+}
+
+/// All bugs, in the order of their IDs.
+///
+/// # Panics
+/// A record is invalid.
 pub fn bugs() -> impl Iterator<Item = &'static Bug> {
-    [elections::ALL, slots::ALL, membership::ALL, data::ALL, rules::ALL].into_iter().flatten()
+    macro_rules! records {
+        ($($id:literal),*) => {
+            &[$(($id, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/bugs/", $id, ".md")))),*]
+        };
+    }
+    const RECORDS: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/records.rs"));
+    static BUGS: LazyLock<Vec<Bug>> = LazyLock::new(|| {
+        let read = |&(id, text)| record::read(id, text).unwrap_or_else(|why| panic!("bugs/{id}.md: {why}"));
+        RECORDS.iter().map(read).collect()
+    });
+    BUGS.iter()
 }
 
-/// Suspected bugs that were confirmed, with the id under which they are listed now.
-const CONFIRMED: [(&str, &str); 2] = [("H-1", "X-14"), ("H-3", "X-37")];
-
-/// The bug with this id, ignoring case and the prefix `W-`.
-pub fn bug(id: &str) -> Option<&'static Bug> {
-    let is_mark = |mark: &&str| mark.eq_ignore_ascii_case("W-");
-    let id = id.get(..2).filter(is_mark).map_or(id, |mark| &id[mark.len()..]);
-    let confirmed = CONFIRMED.iter().find(|(suspicion, _)| suspicion.eq_ignore_ascii_case(id));
-    let id = confirmed.map_or(id, |(_, entry)| entry);
-    bugs().find(|bug| bug.id.eq_ignore_ascii_case(id))
+/// The bug with this ID or alias, ignoring case and the prefix `W-`.
+pub fn bug(name: &str) -> Option<&'static Bug> {
+    let name = name.strip_prefix("W-").or(name.strip_prefix("w-")).unwrap_or(name);
+    bugs().find(|bug| bug.names().any(|it| it.eq_ignore_ascii_case(name)))
 }
 
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
+impl Bug {
+    /// Its ID, and then its aliases.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> {
+        [self.id].into_iter().chain(self.aliases.iter().copied())
+    }
 
-    use super::*;
-    use crate::{describe, weakness_names};
+    /// Whether it is a known weakness, whose ID may have the prefix `W-`.
+    pub const fn is_weakness(&self) -> bool {
+        self.topic.is_some()
+    }
+}
 
-    #[test]
-    fn entries_are_unique_and_break_invariants_that_there_are() {
-        let mut ids = BTreeSet::new();
-        for bug in bugs() {
-            assert!(ids.insert(bug.id), "{} stands twice", bug.id);
-            let is_known = |id: &&str| describe(id).is_some();
-            assert!(bug.breaks.iter().all(is_known), "{}", bug.id);
-            let is_finding = |id: &&str| describe(id).is_some() || weakness_names().contains(id);
-            assert!(bug.finds.iter().all(is_finding), "{}", bug.id);
-            assert!(!bug.cured.is_empty() && !bug.title.ends_with('.'), "{}", bug.id);
+impl BugReport {
+    /// Whether it shows how to crash or hang a server, or read its memory, and upstream has not been told.
+    pub fn is_confidential(&self) -> bool {
+        self.state == UpstreamState::Untold && self.harm != Harm::Other
+    }
+}
+
+impl UpstreamState {
+    /// The word in records, tables and JSON.
+    pub const fn word(self) -> &'static str {
+        match self {
+            UpstreamState::Untold => "untold",
+            UpstreamState::Known => "known",
+            UpstreamState::FixProposed => "fix proposed",
+            UpstreamState::Fixed => "fixed",
+            UpstreamState::Gone => "gone",
         }
     }
 
-    #[test]
-    fn a_bug_is_found_however_its_entry_is_written() {
-        for id in ["EL-05", "el-05", "W-EL-05", "w-el-05"] {
-            assert_eq!(bug(id).map(|bug| bug.id), Some("EL-05"), "{id}");
-        }
-        assert_eq!(bug("W-X-1").map(|bug| bug.id), Some("X-1"));
-        assert_eq!(bug("h-1").map(|bug| bug.id), Some("X-14"), "what was suspected was seen");
-        assert!(bug("ZZ-99").is_none() && bug("").is_none() && bug("é").is_none());
+    /// Whether the bug calls for a backport at most.
+    pub const fn is_settled(self) -> bool {
+        !matches!(self, UpstreamState::Untold | UpstreamState::Known)
     }
 }

@@ -14,7 +14,8 @@
 //! |---|---|
 //! | [`checks`] | runs all checkers of a run |
 //! | `attribution` | turns violations into findings |
-//! | `weaknesses`, [`mod@bugs`] | the detectors of known weaknesses and exemptions; the known bugs of Redis Cluster |
+//! | `weaknesses` | the detectors of known weaknesses and exemptions |
+//! | [`mod@bugs`] | the records of the known bugs of real servers |
 //! | `invariants`, [`history`] | the list of all invariants; linearizability |
 //! | `expected` | failed audits and drills as violations |
 //! | [`mod@stale_reads`], [`service`] | reads that missed a write; slots that are not served |

@@ -23,11 +23,14 @@ use std::sync::LazyLock;
 use rcsim_observe::{EventKind, Explanation};
 use rcsim_protocol::SharedSort;
 
+use crate::bugs::bugs;
 pub use detector::Detector;
 pub(crate) use detector::Mark;
 
 /// All detectors. The first one whose mark fits explains a violation.
 pub fn detectors() -> impl Iterator<Item = &'static Detector> {
+    static RECORDED: LazyLock<Vec<Detector>> =
+        LazyLock::new(|| bugs().filter_map(Detector::of_crash).collect());
     let families = [
         audits::DETECTORS,
         node_files::DETECTORS,
@@ -40,6 +43,7 @@ pub fn detectors() -> impl Iterator<Item = &'static Detector> {
         membership::DETECTORS,
         roles::DETECTORS,
         crashes::DETECTORS,
+        RECORDED.as_slice(),
         // Last, because a jump only explains a delay that has no other cause.
         clocks::DETECTORS,
     ];
@@ -92,8 +96,8 @@ mod tests {
                 detector.explanation
             );
             let Explanation::Weakness(name) = detector.explanation else { continue };
-            let bug = bug(name).unwrap_or_else(|| panic!("{name} is not in the table of bugs"));
-            assert!(!matches!(bug.presence, Presence::No | Presence::Suspected), "{name}");
+            let bug = bug(name).unwrap_or_else(|| panic!("{name} has no record in bugs/"));
+            assert!(bug.is_weakness() && bug.presence() != Presence::Suspected, "{name} needs a topic");
             assert!(
                 detector.invariants.iter().all(|id| bug.breaks.contains(id) || *id == "audit"),
                 "{name}: {:?}",

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules of `src`, from the bottom up. Each may use only those in the rows before its own.
-const LAYERS: [&[&str]; 10] = [
+const LAYERS: [&[&str]; 11] = [
     &["catalogue", "blind_spots", "change"],
     SCENE,
     &["violation"],
@@ -12,7 +12,8 @@ const LAYERS: [&[&str]; 10] = [
     &["safety", "liveness", "ledger", "recovery"],
     &["stale_reads", "service", "expected"],
     &["invariants", "history"],
-    &["weaknesses", "bugs"],
+    &["bugs"],
+    &["weaknesses"],
     &["attribution"],
     &["checks"],
 ];
@@ -40,7 +41,7 @@ fn assert_no_line(is_wrong: impl Fn(&[&str], &str) -> bool, advice: &str) {
             continue;
         }
         let text = fs::read_to_string(&file).expect("it is text");
-        let lines = text.lines().take_while(|line| !line.ends_with("mod tests {"));
+        let lines = text.lines().take_while(|line| !(line.contains("mod ") && line.ends_with("tests {")));
         let code = lines.filter_map(|line| line.split("//").next());
         wrong.extend(code.filter(|code| is_wrong(&module, code)).map(|code| format!("src/{path}: {code}")));
     }

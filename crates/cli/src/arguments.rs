@@ -219,6 +219,9 @@ pub(crate) struct ScenarioArguments {
     /// Switch off a safeguard on all nodes, such as one-vote-per-epoch (see `rcsim rules`); repeatable
     #[arg(long, value_name = "SAFEGUARD", value_parser = rule, value_delimiter = ',')]
     pub(crate) without: Vec<Rule>,
+    /// Let plans for server binaries run into a known bug that they avoid, such as silent-bitfield, or all; repeatable
+    #[arg(long, value_name = "BUG", value_delimiter = ',')]
+    pub(crate) include_bug: Vec<String>,
     #[command(flatten)]
     pub(crate) compose: ComposeFileArguments,
 }

@@ -1,4 +1,4 @@
-//! `rcsim bugs`: the known bugs of Redis Cluster.
+//! `rcsim bugs`: the known bugs of real servers, from their records.
 
 mod by_version;
 mod of_binary;
@@ -30,7 +30,10 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
         Some(id) => Some(rcsim_runner::bug(id).ok_or_else(|| unknown(id))?),
     };
     if let Some(path) = &arguments.server {
-        let bugs = one.map_or_else(|| rcsim_runner::bugs().collect(), |bug| vec![bug]);
+        let bugs = one.map_or_else(
+            || rcsim_runner::bugs().filter(|bug| kind(bug) != Kind::Other).collect(),
+            |bug| vec![bug],
+        );
         return of_binary::try_bugs(path, bugs, arguments, terminal);
     }
     let text = match (arguments.format, one) {
@@ -49,6 +52,22 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
     Ok(Exit::Done)
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Weakness,
+    /// No release since Redis 7.0.15 has it.
+    Historical,
+    Other,
+}
+
+fn kind(bug: &Bug) -> Kind {
+    match bug.presence() {
+        _ if bug.is_weakness() => Kind::Weakness,
+        Presence::No => Kind::Historical,
+        _ => Kind::Other,
+    }
+}
+
 fn unknown(id: &str) -> CommandError {
     CommandError::Message(format!(
         "there is no bug {id}; `rcsim bugs` lists all bugs, and `rcsim lookup` explains other codes"
@@ -57,13 +76,14 @@ fn unknown(id: &str) -> CommandError {
 
 /// The list for a terminal: the weaknesses that servers have, and then the other bugs.
 fn titles(width: usize) -> String {
-    let part = |heading: &str, is_weakness: bool, prefix: &str| {
-        let bugs = rcsim_runner::bugs().filter(|bug| (bug.presence != Presence::No) == is_weakness);
+    let part = |heading: &str, wanted: Kind, prefix: &str| {
+        let bugs = rcsim_runner::bugs().filter(|bug| kind(bug) == wanted);
         let rows: Vec<_> = bugs.map(|bug| (format!("{prefix}{}", bug.id), bug.title.to_owned())).collect();
         format!("{}{}\n", layout::paragraph(heading, width), layout::two_columns(&rows, "  ", width))
     };
-    part("Known weaknesses of real servers", true, "W-")
-        + &part("Bugs that were fixed before Redis 7.0.15, or were never in Redis", false, "")
+    part("Known weaknesses of real servers", Kind::Weakness, "W-")
+        + &part("Further bugs of real servers, which excuse no finding under these names", Kind::Other, "")
+        + &part("Bugs that were fixed before Redis 7.0.15, or were never in Redis", Kind::Historical, "")
         + &layout::paragraph(
             "`rcsim lookup ID` explains one; `rcsim bugs --versions` shows which versions have it.",
             width,
@@ -73,11 +93,11 @@ fn titles(width: usize) -> String {
 /// Two lines: the description, and how it is demonstrated.
 fn overview(bug: &Bug) -> String {
     let shown = match bug.shown {
-        Demonstration::By(scenario) => format!("{scenario}{}", among(bug.finds)),
+        Demonstration::By(scenario) => format!("{scenario}{}", among(&bug.finds)),
         Demonstration::Not(why) => format!("no scenario: {why}"),
     };
-    let (id, presence) = (bug.id, bug.presence.word());
-    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; fix: {}\n", bug.title, "", bug.cured)
+    let (id, presence) = (bug.id, bug.presence().word());
+    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; fix: {}\n", bug.title, "", bug.fix)
 }
 
 fn among(finds: &[&str]) -> String {
@@ -86,49 +106,82 @@ fn among(finds: &[&str]) -> String {
 
 /// Names a bug so that it cannot be mistaken for the rule with the same ID: `the known weakness W-EL-11`.
 pub(crate) fn kind_and_id(bug: &Bug) -> String {
-    match bug.presence {
-        Presence::No => format!("the bug {}", bug.id),
-        _ => format!("the known weakness W-{}", bug.id),
-    }
+    if bug.is_weakness() { format!("the known weakness W-{}", bug.id) } else { format!("the bug {}", bug.id) }
 }
 
 /// All details of a bug.
 pub(crate) fn explain(bug: &Bug) -> String {
-    let list = |ids: &[&str]| if ids.is_empty() { "none".to_owned() } else { ids.join(", ") };
-    let kind = match bug.presence {
-        Presence::No => "a bug that was fixed before Redis 7.0.15, or was never in Redis".to_owned(),
-        _ => format!("a known weakness of real servers, also written W-{}", bug.id),
+    let kind = match kind(bug) {
+        Kind::Weakness => format!("a known weakness of real servers, also written W-{}", bug.id),
+        Kind::Historical => "a bug that was fixed before Redis 7.0.15, or was never in Redis".to_owned(),
+        Kind::Other => "a bug of real servers".to_owned(),
     };
     let mut text = format!("{}: {kind}\n{}\n\n", bug.id, bug.title);
-    if let Some(story) = story(bug) {
+    let has_no_page = !bug.is_weakness() && !bug.text.is_empty();
+    if let Some(story) = story(bug).or_else(|| has_no_page.then(|| bug.text.to_owned())) {
         write!(text, "{story}\n\n").expect("text");
     }
-    let mut line = |name: &str, value: &str| writeln!(text, "{name:<16} {value}").expect("text");
-    line("In Redis 7.0.15:", bug.presence.word());
-    if bug.presence != Presence::No {
+    let mut line = |name: &str, value: &str| {
+        if !value.is_empty() {
+            writeln!(text, "{name:<16} {value}").expect("text");
+        }
+    };
+    line("Also called:", &bug.aliases.join(", "));
+    line("Effect:", bug.effect.unwrap_or_default());
+    line("Needs:", bug.report.as_ref().map_or("", |report| report.needs));
+    explain_releases(bug, &mut line);
+    explain_handling(bug, &mut line);
+    text
+}
+
+fn explain_releases(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
+    line("In Redis 7.0.15:", bug.presence().word());
+    if bug.is_weakness() {
         let mut versions = by_version::versions_with(bug);
         versions
             .extend(bug.releases_without_model().iter().map(|release| format!("{release} (binaries only)")));
         line("Versions:", &versions.join(", "));
+    }
+    if kind(bug) != Kind::Historical {
         line("Seen on:", &seen::describe(bug));
     }
-    line("Fix:", bug.cured);
+    line("Not seen on:", &bug.trials.not_seen().join(", "));
+    if bug.report.is_some() {
+        line("No result for:", &bug.trials.not_tried().join(", "));
+    }
+    line("Note:", bug.trials.note.unwrap_or_default());
+    line("Fix:", bug.fix);
+    line("Fixed releases:", &bug.fixed.to_string());
     line("Upstream:", if bug.upstream.is_empty() { "none is known" } else { bug.upstream });
-    line("Concerns:", &list(bug.breaks));
+    if let Some(report) = &bug.report {
+        line("Upstream state:", &format!("{}; concerns {}", report.state.word(), report.project));
+    }
+}
+
+fn explain_handling(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
+    let list = |ids: &[&str]| if ids.is_empty() { "none".to_owned() } else { ids.join(", ") };
+    line("Concerns:", &bug.breaks.join(", "));
+    if let Some(rule) = &bug.avoidance {
+        line("Plans leave out:", &format!("{}, on {}. {}", rule.left_out, rule.releases, rule.reason));
+        line("Search for it:", &format!("rcsim explore --server PATH --include-bug {}", bug.id));
+    }
     for (index, clause) in evidence::of_weakness(bug.id).iter().enumerate() {
         line(if index == 0 { "Recognised if:" } else { "Or if:" }, clause);
     }
     match bug.shown {
         Demonstration::By(scenario) => {
             line("Reproduce with:", &format!("rcsim run {scenario}"));
-            line("That run finds:", &list(bug.finds));
+            line("That run finds:", &list(&bug.finds));
         }
         Demonstration::Not(why) => line("No scenario:", why),
     }
-    if bug.presence != Presence::No {
+    if let Some(report) = &bug.report {
+        line("Script:", &format!("scripts/reproduce-bug.sh --print {}", report.name));
+        line("Steps and cause:", &format!("docs/bugs-found.md, {}", report.name));
+    }
+    if bug.is_weakness() {
         line("More:", &format!("docs/known-weaknesses.md, W-{}", bug.id));
     }
-    text
 }
 
 /// The story of its scenario.
@@ -147,8 +200,8 @@ fn object(bug: &Bug) -> Value {
     json!({
         "id": bug.id,
         "title": bug.title,
-        "in-7.0.15": bug.presence.word(),
-        "cured": bug.cured,
+        "in-7.0.15": bug.presence().word(),
+        "cured": bug.fix,
         "upstream": bug.upstream,
         "breaks": bug.breaks,
         "scenario": scenario,
@@ -157,7 +210,15 @@ fn object(bug: &Bug) -> Value {
         "not-shown": why,
         "story": story(bug),
         "versions": by_version::presence_object(bug),
-        "seen-on": seen::seen_on(bug),
+        "seen-on": bug.trials.seen(),
+        "not-seen-on": bug.trials.not_seen(),
+        "no-result-for": bug.trials.not_tried(),
+        "fixed-in": (!bug.fixed.is_empty()).then(|| bug.fixed.to_string()),
+        "aliases": bug.aliases,
+        "weakness": bug.is_weakness(),
+        "plans-leave-out": bug.avoidance.as_ref().map(|rule| rule.left_out),
+        "upstream-state": bug.report.as_ref().map(|report| report.state.word()),
+        "confidential": bug.report.as_ref().is_some_and(|report| report.is_confidential()),
     })
 }
 

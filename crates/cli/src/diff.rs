@@ -15,7 +15,7 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
         seed: arguments.other_seed.or(arguments.common.seed),
         set: [arguments.common.set.as_slice(), &arguments.other_set].concat(),
         without: [arguments.common.without.as_slice(), &arguments.other_without].concat(),
-        compose: arguments.common.compose.clone(),
+        ..arguments.common.clone()
     };
     let other = arguments.other.as_ref().unwrap_or(&arguments.scenario);
     let run = |name: &str, source: &ScenarioSource, common: &ScenarioArguments, chosen: &ServerArguments| {

@@ -17,7 +17,7 @@ use crate::{bugs, evidence, layout, list, rules, source};
 /// Examples of each kind of code, with the kind and its list.
 const KINDS: [(&str, &str); 12] = [
     ("S10, L4", "an invariant (rcsim list invariants)"),
-    ("W-EL-05, X-20", "a known weakness or bug of real servers (rcsim bugs)"),
+    ("W-EL-05, tied-sort", "a known weakness or bug of real servers (rcsim bugs)"),
     ("RC0207", "an error or warning about a file (rcsim list errors)"),
     ("partition", "an action of a timeline (rcsim list faults)"),
     ("vote-denied", "an event of a run (rcsim list events)"),
@@ -239,14 +239,14 @@ fn advice(code: &str) -> String {
 
 fn known_codes() -> Vec<String> {
     let words = (rule_book::rules().map(|rule| rule.id))
-        .chain(rcsim_runner::bugs().map(|bug| bug.id))
+        .chain(rcsim_runner::bugs().flat_map(rcsim_runner::Bug::names))
         .chain(Rule::ALL.iter().map(|rule| rule.name))
         .chain(CODES.iter().map(|code| code.id))
         .chain(LossCause::ALL.iter().map(|(_, word, _)| *word))
         .chain(evidence::exemptions(None))
         .chain(EXIT_CODES.iter().flat_map(|(number, verdict, _)| verdict.iter().copied().chain([*number])));
     let listed = LISTS.into_iter().flat_map(|(catalogue, _)| list::entries(catalogue)).map(|entry| entry.id);
-    let weaknesses = rcsim_runner::bugs().map(|bug| format!("W-{}", bug.id));
+    let weaknesses = rcsim_runner::bugs().filter(|bug| bug.is_weakness()).map(|bug| format!("W-{}", bug.id));
     words.map(str::to_owned).chain(listed).chain(weaknesses).collect()
 }
 
@@ -287,6 +287,20 @@ mod tests {
             ("130", "130: an exit code"),
         ] {
             assert!(first_line(code).starts_with(start), "{code}: {}", first_line(code));
+        }
+    }
+
+    #[test]
+    fn every_section_of_the_page_of_found_bugs_is_found() {
+        let headings =
+            include_str!("../../../docs/bugs-found.md").lines().filter_map(|it| it.rsplit_once("</a>"));
+        let names = Vec::from_iter(headings.filter_map(|(_, heading)| heading.split(':').next()));
+        assert!(names.len() >= 71, "{names:?}");
+        for name in names {
+            assert!(
+                bugs::explain(rcsim_runner::bug(name).expect(name))
+                    .contains(&format!("reproduce-bug.sh --print {name}\n"))
+            );
         }
     }
 

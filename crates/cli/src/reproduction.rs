@@ -277,6 +277,9 @@ fn changes(common: &ScenarioArguments) -> Vec<String> {
         let names: Vec<&str> = common.without.iter().map(|rule| rule.name()).collect();
         words.extend(["--without".to_owned(), names.join(",")]);
     }
+    if !common.include_bug.is_empty() {
+        words.extend(["--include-bug".to_owned(), common.include_bug.join(",")]);
+    }
     for file in &common.compose.files {
         words.extend(["-f".to_owned(), file.clone()]);
     }

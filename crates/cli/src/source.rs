@@ -212,6 +212,8 @@ fn checked(
     show(&diagnostics, terminal);
     let mut scenario = scenario.ok_or(CommandError::AlreadyPrinted)?;
     scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());
+    arguments.include_bug.iter().for_each(|name| scenario.include_bug(name));
+    rcsim_runner::Steering::check(&scenario).map_err(CommandError::Message)?;
     let seed = arguments.seed.or(scenario.seed).unwrap_or(DEFAULT_SEED);
     Ok((scenario, seed))
 }

@@ -54,6 +54,7 @@ pub fn human(
             page.findings("findings that the scenario expects", Weight::Expected),
         ]);
         sections.push(page.limits_of_binaries());
+        sections.push(page.section(AVOIDED_BUGS, avoided_bugs(description, about.width)));
     }
     if level > Some(Interest::Story) {
         let judgements = &swept.tally.judgements;
@@ -64,6 +65,25 @@ pub fn human(
     sections.extend(swept.tally.patch.iter().map(|it| page.section("the patch", it.lines(swept.tally.runs))));
     sections.push(page.verdict());
     joined(sections)
+}
+
+/// The title of [`avoided_bugs`].
+pub(crate) const AVOIDED_BUGS: &str = "known bugs (--include-bug lets the search run into an avoided one)";
+
+/// The lines that name the bugs which the plans of a sweep avoid, and those which the user has included.
+pub(crate) fn avoided_bugs(description: &SweepDefinition, width: usize) -> Vec<String> {
+    let steering = description.steering();
+    let mut lines = Vec::new();
+    for (word, ids) in [("avoided", steering.avoided()), ("included", steering.included())] {
+        if !ids.is_empty() {
+            let line = format!("{} {word}: {}", ids.len(), ids.join(", "));
+            lines.extend(wrap(&line, width.saturating_sub(2).min(WIDTH), "  "));
+        }
+    }
+    if steering.included().is_empty() && !description.scenario.included_bugs().is_empty() {
+        lines.push("none included: the plans for these servers have no such rule to lift".to_owned());
+    }
+    lines
 }
 
 pub(crate) struct SweepReport<'a> {

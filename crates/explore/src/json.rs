@@ -46,6 +46,9 @@ pub fn to_json(description: &SweepDefinition, swept: &Swept, command: &dyn Fn(u6
         object["binaries"] = BinaryRecord::list_to_json(&description.binaries);
         object["unjudged"] = tally.unjudged.iter().map(|(id, runs)| (id.clone(), seen(*runs))).collect();
         object["notes"] = tally.notes.keys().cloned().collect();
+        let steering = description.steering();
+        object["avoided_bugs"] = steering.avoided().into();
+        object["included_bugs"] = steering.included().into();
     }
     if let Some(patch) = &tally.patch {
         object["patch"] = patch.to_json();

@@ -34,7 +34,7 @@ pub fn shown_bugs(cases: &[BugCase], jobs: usize, interrupted: &AtomicBool) -> V
 /// Whether a run has the findings of a bug. One without findings is shown by what its scenario expects.
 fn shows(bug: &Bug, run: &Summary) -> bool {
     let is_found = |name: &&str| run.findings.iter().any(|it| it.id == *name || it.known_as == Some(*name));
-    match bug.finds {
+    match bug.finds.as_slice() {
         [] => run.expectations.iter().all(|expectation| expectation.held == Some(true)),
         finds => finds.iter().all(is_found),
     }

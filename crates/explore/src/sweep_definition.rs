@@ -3,7 +3,8 @@
 
 use std::path::Path;
 
-use rcsim_runner::KnownWeaknesses;
+use rcsim_protocol::settings::Release;
+use rcsim_runner::{KnownWeaknesses, Steering};
 use rcsim_scenario::{Scenario, Severity};
 use serde_json::{Value, json};
 
@@ -78,6 +79,16 @@ impl SweepDefinition {
     pub fn servers_in_words(&self) -> String {
         let base = self.is_gate().then(|| format!(" against {}", BinaryRecord::describe(&self.baseline)));
         BinaryRecord::describe(&self.binaries) + &base.unwrap_or_default()
+    }
+
+    /// The known bugs that its plans avoid. As in [`rcsim_runner::plan_for`], a mix of releases gets the model's plans.
+    pub(crate) fn steering(&self) -> Steering {
+        let is_common = |common: &&BinaryRecord| {
+            common.nodes.is_none()
+                && self.binaries.iter().all(|it| it.product == common.product && it.release == common.release)
+        };
+        let Some(common) = self.binaries.iter().find(is_common) else { return Steering::default() };
+        Steering::new(&self.scenario, Release::closest_to_server(&common.product, &common.release))
     }
 
     /// The definition of the complete sweep.
@@ -205,6 +216,21 @@ mod tests {
         definition.baseline.push(testing::binary_record('b'));
         assert!(definition.to_json().contains(r#""format": 4"#));
         assert_eq!(read_back(&definition).map(|read| read.baseline), Ok(definition.baseline));
+    }
+
+    #[test]
+    fn a_stored_sweep_of_binaries_names_the_bugs_that_it_avoids_and_includes() {
+        let (mut definition, swept) = testing::swept(&[1]);
+        let text = r#"{ "name": "x", "nemesis": { "faults": "everything" }, "include-bugs": ["tied-sort"] }"#;
+        definition.scenario =
+            rcsim_scenario::parse(text, "x", &rcsim_runner::vocabulary()).expect("it is valid");
+        assert!(definition.steering().avoided().is_empty(), "plans for the model avoid nothing");
+        definition.binaries.push(testing::binary_record('a'));
+        let stored = read_back(&definition).expect("it is valid");
+        let summary = crate::json::to_json(&stored, &swept, &|_| String::new());
+        assert_eq!(summary["included_bugs"], json!(["tied-sort"]));
+        let avoided = summary["avoided_bugs"].to_string();
+        assert!(avoided.contains("silent-bitfield") && !avoided.contains("tied-sort"), "{avoided}");
     }
 
     #[test]

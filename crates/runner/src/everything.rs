@@ -22,6 +22,7 @@
 //! | [`shifts`], [`audit`] | episodes that fill a run with commands and small faults, and the check at their end |
 //! | [`admin`], [`tunables`] | single commands of an operator, and the settings that plans vary |
 //! | [`slips`], [`ambushes`] | additions to any episode: a mistake in its commands, and a fault on one of its messages |
+//! | [`steering`] | the known bugs that plans for binaries avoid |
 //! | [`own_meet`], [`unlogged_buffer`] | each keeps a plan for binaries from one bug of real servers |
 
 mod actions;
@@ -44,6 +45,7 @@ mod setup;
 mod shifts;
 mod slips;
 mod slot_moves;
+mod steering;
 #[cfg(test)]
 mod tests;
 mod themes;
@@ -58,6 +60,7 @@ pub(crate) use commands::{CommandTable, draw_with_commands};
 use dice::Dice;
 use script::Script;
 use setup::Setup;
+pub use steering::Steering;
 use themes::Theme;
 
 /// Draws a scenario. The version, settings, missing rules and limits of `template` are kept, and so are the
@@ -80,14 +83,12 @@ fn draw_in_theme(
     let mut script = Script::new(&setup, &mut dice, scenario);
     episodes::draw(&mut script);
     let mut drawn = script.finish();
-    if let Some(release) = release {
-        own_meet::avoid(&mut drawn, release);
-    }
+    own_meet::avoid(&mut drawn, &setup.steering);
     let given = &template.cluster.settings;
     drawn.cluster.settings.retain(|(name, _)| given.iter().all(|(other, _)| other != name));
     drawn.cluster.settings.extend(given.iter().cloned());
-    if let Some(release) = release.filter(|_| !setup.is_given(unlogged_buffer::PREAMBLE)) {
-        unlogged_buffer::avoid(&mut drawn, release);
+    if !setup.is_given(unlogged_buffer::PREAMBLE) {
+        unlogged_buffer::avoid(&mut drawn, &setup.steering);
     }
     (setup, drawn)
 }

@@ -47,7 +47,7 @@ mod story;
 mod verdict;
 
 pub use bench::{BenchCluster, BenchRun};
-pub use everything::draw_everything;
+pub use everything::{Steering, draw_everything};
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};
 pub use judged_run::JudgedRun;
 pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson};

@@ -16,6 +16,7 @@ mod end;
 mod event;
 mod expectation;
 mod extension;
+mod included_bugs;
 mod lesson;
 mod log;
 mod nemesis;
@@ -125,6 +126,9 @@ object! {
         /// When the run ends. The default is `judged` for a scenario with a nemesis or without `until`, and otherwise
         /// `until`.
         RunEnd = optional(end::KEY, r#""judged""#),
+        /// Known bugs of real servers that the nemesis `everything` does not steer around, or `"all"`. The option
+        /// `--include-bug` adds to them.
+        Vec<String> = optional(included_bugs::KEY, r#"["silent-bitfield"]"#),
     }
 }
 
@@ -177,6 +181,7 @@ impl Scenario {
             self.cluster.write_models(cluster);
         }
         keys.extend(self.write_end());
+        keys.extend(self.write_included_bugs());
         Json::Object(keys).print()
     }
 

@@ -1,4 +1,5 @@
-//! Crashes and hangs that real servers are known to have (S21).
+//! Crashes and hangs that real servers are known to have (S21). One that its crash report alone identifies needs no code
+//! here: its record has the key `crash`.
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, EventKind, Place, Record};
@@ -46,18 +47,6 @@ pub(super) const DETECTORS: &[Detector] = &[
         timeout_in_shutdown,
     ),
     weakness(
-        "X-52",
-        &["S21"],
-        "the server failed the assertion on a key's slot while EXEC checked whether a watched key had expired",
-        watched_key_in_other_slot,
-    ),
-    weakness(
-        "X-53",
-        &["S21"],
-        "the server failed the assertion on a slot's output bytes while it took a replicated SELECT off that counter",
-        select_without_replicas,
-    ),
-    weakness(
         "X-54",
         &["S21"],
         "the server still had a replica when it freed its backlog at the end of a full sync, and was demoted after it had \
@@ -71,24 +60,6 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the replica died of SIGSEGV in the handler of a connection, right after it logged that the PSYNC on the main \
          channel of a dual-channel sync had failed",
         reset_main_channel,
-    ),
-    weakness(
-        "X-56",
-        &["S21"],
-        "the server failed the assertion on the TTLs of a hash while HSETEX set a field",
-        repeated_field,
-    ),
-    weakness(
-        "X-59",
-        &["S21"],
-        "the server failed the assertion on a key's slot while a flush looked for the keys that blocked clients wait for",
-        awaited_key_in_other_slot,
-    ),
-    weakness(
-        "X-62",
-        &["S21"],
-        "the server failed the assertion on a key's slot while KEYS checked whether a key had expired",
-        listed_key_in_other_slot,
     ),
     weakness(
         "X-63",
@@ -110,12 +81,6 @@ pub(super) const DETECTORS: &[Detector] = &[
         "the server died at the lookup of a channel, while SUNSUBSCRIBE or CLIENT KILL in a transaction ended all of a \
          client's subscriptions, or while it closed a subscriber's connection during a busy script",
         channel_in_other_slot,
-    ),
-    weakness(
-        "X-69",
-        &["S21"],
-        "the server failed the assertion on a key's slot while a flush in a transaction looked for the watched keys",
-        flushed_key_in_other_slot,
     ),
     weakness(
         "X-70",
@@ -172,15 +137,6 @@ fn timeout_in_shutdown(violation: &Violation, scene: Scene<'_>) -> Option<Mark> 
     exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
 }
 
-fn watched_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    assertion("== server.current_client->slot", "isWatchedKeyExpired", violation, scene)
-}
-
-/// The function that subtracts is a mere tail call, so a build with `-O2` or more has only the frame of its one caller.
-fn select_without_replicas(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    assertion("network_bytes_out >= (uint64_t)llabs(len)", "replicationFeedReplicas", violation, scene)
-}
-
 /// A build may split off the body of `readSyncBulkPayload`, which then has no name. The other callers have one.
 fn lingering_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let place = violation.places[0];
@@ -213,24 +169,6 @@ fn reset_main_channel(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
         && report.stack.iter().find(|name| !is_unnamed(name)).is_some_and(|name| name.starts_with("ae"));
     let mark = Mark::of(abort).until(abort.at_ns + scene.facts.timing.cron_ns);
     exit(ExitCause::Signal, violation, scene).and(is_it.then_some(mark))
-}
-
-fn repeated_field(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    assertion("expireMeta.trash == 0", "hsetexCommand", violation, scene)
-}
-
-fn awaited_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    assertion("== server.current_client->slot", "scanDatabaseForDeletedKeys", violation, scene)
-}
-
-/// A flush that is sent on its own has no slot, so there the same assertion would be another bug.
-fn flushed_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    let below = |caller: &str| assertion("== server.current_client->slot", caller, violation, scene);
-    below("touchAllWatchedKeysInDb").and(below("execCommand"))
-}
-
-fn listed_key_in_other_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
-    assertion("== server.current_client->slot", "keysCommand", violation, scene)
 }
 
 /// Valkey 8.1 does not notice that the lookup has failed, and deletes from an uninitialised pointer.
@@ -380,9 +318,20 @@ fn seen_master<'a>(place: Place, node: NodeIx, scene: Scene<'a>) -> Option<(&'a 
 
 /// The present event, if the server has failed an assertion with this text below this function.
 fn assertion(condition: &str, caller: &str, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+    exit_at(ExitCause::Assertion, condition, &[caller], violation, scene)
+}
+
+/// The present event, if it is an exit for this reason, whose report has this text and all these functions.
+pub(super) fn exit_at(
+    why: ExitCause,
+    text: &str,
+    frames: &[&str],
+    violation: &Violation,
+    scene: Scene<'_>,
+) -> Option<Mark> {
     let report = scene.world.crash_report(violation.places[0])?;
-    let is_it = report.signature.contains(condition) && report.stack.iter().any(|name| name == caller);
-    exit(ExitCause::Assertion, violation, scene).filter(|_| is_it)
+    let has_frames = frames.iter().all(|frame| report.stack.iter().any(|name| name == frame));
+    exit(why, violation, scene).filter(|_| has_frames && report.signature.contains(text))
 }
 
 /// Whether a frame is only an offset in the binary.

@@ -3,6 +3,7 @@
 use rcsim_observe::{Explanation, Place, Record};
 use rcsim_protocol::{Epoch, Slot, SlotSet};
 
+use crate::bugs::{Bug, Crash};
 pub(super) use crate::scene::Scene;
 pub(super) use crate::violation::{Miss, Violation};
 
@@ -14,7 +15,31 @@ pub struct Detector {
     pub invariants: &'static [&'static str],
     /// What must have happened, and until when it counts, as a clause for users.
     pub evidence: &'static str,
-    pub(crate) find: Find,
+    search: Search,
+}
+
+enum Search {
+    Function(Find),
+    Crash(&'static Crash),
+}
+
+impl Detector {
+    /// The detector of a bug whose record describes its crash.
+    pub(super) fn of_crash(bug: &'static Bug) -> Option<Detector> {
+        bug.crash.as_ref().map(|crash| Detector {
+            explanation: Explanation::Weakness(bug.id),
+            invariants: &["S21"],
+            evidence: crash.evidence,
+            search: Search::Crash(crash),
+        })
+    }
+
+    pub(crate) fn find(&self, violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
+        match self.search {
+            Search::Function(find) => find(violation, scene),
+            Search::Crash(it) => super::crashes::exit_at(it.cause, it.text, &it.frames, violation, scene),
+        }
+    }
 }
 
 /// Looks for the event that caused a violation. It runs only when there is one, so it may search the journal.
@@ -27,7 +52,7 @@ pub(super) const fn weakness(
     evidence: &'static str,
     find: Find,
 ) -> Detector {
-    Detector { explanation: Explanation::Weakness(id), invariants, evidence, find }
+    Detector { explanation: Explanation::Weakness(id), invariants, evidence, search: Search::Function(find) }
 }
 
 /// A detector for a case in which Redis does not give the guarantee.
@@ -37,7 +62,12 @@ pub(super) const fn exemption(
     evidence: &'static str,
     find: Find,
 ) -> Detector {
-    Detector { explanation: Explanation::Exemption(name), invariants, evidence, find }
+    Detector {
+        explanation: Explanation::Exemption(name),
+        invariants,
+        evidence,
+        search: Search::Function(find),
+    }
 }
 
 /// An event that has done harm, and the reach of that harm. [`attribution`](crate::attribution) compares it with the

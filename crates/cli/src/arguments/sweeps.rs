@@ -195,7 +195,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, requires = "out", conflicts_with_all = ["exhaustive", "resume"])]
     pub(crate) resume_if_same: bool,
     /// Resume the interrupted search whose results are in this folder
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without"])]
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without", "include_bug"])]
     pub(crate) resume: Option<PathBuf>,
     /// Also write the results to this file as a web page with plots
     #[arg(long, value_name = "FILE", conflicts_with = "exhaustive")]

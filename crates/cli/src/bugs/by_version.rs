@@ -70,14 +70,14 @@ fn is_left(bug: &Bug, version: Option<Version>, shown: &[bool]) -> bool {
 /// The names of the versions that have a bug, or are suspected to.
 pub(super) fn versions_with(bug: &Bug) -> Vec<String> {
     let named = |(version, name, _): &(Version, &str, &str)| match bug.presence_in(*version) {
-        Presence::No | Presence::Later => None,
+        Presence::No | Presence::Later | Presence::NotSeen | Presence::NotTried => None,
         Presence::Yes => Some((*name).to_owned()),
         presence @ (Presence::Partly | Presence::Suspected) => Some(format!("{name} ({})", presence.word())),
     };
     Version::ALL.iter().filter_map(named).collect()
 }
 
-/// For each version, whether it has a bug: `yes`, `partly`, `suspected` or `no`.
+/// For each version, whether it has a bug: `yes`, `partly`, `suspected`, `no`, `not seen` or `not tried`.
 pub(super) fn presence_object(bug: &Bug) -> Value {
     let entry = |(version, name, _): &(Version, &str, &str)| {
         ((*name).to_owned(), json!(bug.presence_in(*version).word()))
@@ -90,13 +90,13 @@ fn versions() -> impl Iterator<Item = &'static str> {
 }
 
 fn weaknesses() -> impl Iterator<Item = &'static Bug> {
-    rcsim_runner::bugs().filter(|bug| bug.presence != Presence::No)
+    rcsim_runner::bugs().filter(|bug| bug.is_weakness())
 }
 
 /// The name of the scenario that tells whether a version has a bug, or why there is none.
 fn scenario_of(bug: &Bug) -> Result<&'static str, &'static str> {
     match bug.shown {
-        Demonstration::By(_) if bug.presence == Presence::No => {
+        Demonstration::By(_) if bug.presence() == Presence::No => {
             Err("it was fixed before Redis 7.0.15; its scenario switches the fix off")
         }
         Demonstration::By(scenario) => Ok(scenario),
@@ -110,10 +110,10 @@ fn object(bug: &Bug, shown: &ShownBugs) -> Value {
         "id": bug.id,
         "title": bug.title,
         "shown-in": marks.filter(|(_, is_shown)| **is_shown).map(|(name, _)| name).collect::<Vec<_>>(),
-        "cured": bug.cured,
+        "cured": bug.fix,
         "not-run": scenario_of(bug).err(),
         "versions": presence_object(bug),
-        "seen-on": seen::seen_on(bug),
+        "seen-on": bug.trials.seen(),
     })
 }
 
@@ -125,7 +125,7 @@ fn version_table(shown: &ShownBugs) -> String {
             mark(bug.presence_in(*version), shown.get(bug.id).is_some_and(|shown| shown[*version as usize]))
         });
         // What follows a colon is an explanation, which `rcsim lookup W-ID` has.
-        let cured = bug.cured.split_once(':').map_or(bug.cured, |(version, _)| version);
+        let cured = bug.fix.split_once(':').map_or(bug.fix, |(version, _)| version);
         let seen = seen::describe(bug);
         rows.push(
             [bug.id].into_iter().chain(marks).chain([cured, &seen, bug.title]).map(str::to_owned).collect(),
@@ -148,7 +148,7 @@ fn mark(presence: Presence, is_shown: bool) -> &'static str {
         (Presence::Partly, true) => "partly",
         (Presence::Partly, false) => "partly*",
         (Presence::Suspected, _) => "suspected",
-        (Presence::No | Presence::Later, _) => "–",
+        (Presence::No | Presence::Later | Presence::NotSeen | Presence::NotTried, _) => "–",
     }
 }
 

@@ -90,7 +90,7 @@ fn prepare(
     }
     let with_version = vec![(VERSION_PATH.to_owned(), version.name().to_owned())];
     let set = [with_version.clone(), switch_rules_on(&original)].concat();
-    let is_in_model = bug.is_in(version) || bug.presence == Presence::No;
+    let is_in_model = bug.is_in(version) || bug.presence() == Presence::No;
     let with_bug = if is_in_model { read(&with_version)? } else { original };
     let trial = BugTrial { bug, scenario: read(&set)?, with_bug, least_seeds };
     let run = RunArguments {

@@ -19,6 +19,7 @@ use super::pair::Counts;
 use super::reproducer::Reproducer;
 use crate::binary_record::BinaryRecord;
 use crate::damage::in_seeds;
+use crate::human::{AVOIDED_BUGS, avoided_bugs};
 use crate::outcome::RunConclusion;
 use crate::shrink::{ScenarioSize, ShrinkStop};
 use crate::sweep::SweepStop;
@@ -74,6 +75,7 @@ impl GateReport<'_> {
             sections.push(section("runs with each mark", self.frequencies(level > Some(Interest::Story))));
             sections.push(section("invariants of the patched build", tally.judgements.lines()));
             sections.push(section("limits of these runs", tally.notes.keys().cloned().collect()));
+            sections.push(section(AVOIDED_BUGS, avoided_bugs(self.definition, usize::MAX)));
         }
         let tally = &self.gated.swept.tally;
         sections.extend(tally.patch.iter().map(|it| section("the patch", it.lines(tally.runs))));

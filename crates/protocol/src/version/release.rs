@@ -93,6 +93,11 @@ impl Release {
         let [major, minor, _] = MEASURED[self as usize].1;
         (major, minor)
     }
+
+    /// The patch number of the measured server.
+    pub(super) const fn patch(self) -> u32 {
+        MEASURED[self as usize].1[2]
+    }
 }
 
 /// The measured server: `Redis 7.2.11`.

@@ -43,13 +43,26 @@ pub struct Series {
     model: Model,
     /// The major and minor number.
     numbers: (u32, u32),
+    /// It decides only which known bugs are fixed.
+    patch: u32,
 }
 
 impl Series {
     /// The series of a server whose `--version` prints this product, `Redis` or `Valkey`, and release.
     pub fn of_server(product: &str, release: &str) -> Series {
         let numbers = parse_series(release);
-        Series { model: Model::of_release(ServerFamily::of_product(product), numbers), numbers }
+        let patch = release.split(['.', '-']).nth(2).and_then(|number| number.parse().ok()).unwrap_or(0);
+        Series { model: Model::of_release(ServerFamily::of_product(product), numbers), numbers, patch }
+    }
+
+    /// `Redis` or `Valkey`.
+    pub const fn vendor(self) -> &'static str {
+        Release::of_model(self.model).vendor()
+    }
+
+    /// The major, minor and patch number of the server.
+    pub const fn numbers(self) -> [u32; 3] {
+        [self.numbers.0, self.numbers.1, self.patch]
     }
 
     /// The simulated version that is closest to it.
@@ -82,7 +95,15 @@ impl From<Version> for Series {
 
 impl From<Model> for Series {
     fn from(model: Model) -> Series {
-        Series { model, numbers: Release::of_model(model).series() }
+        let release = Release::of_model(model);
+        Series { model, numbers: release.series(), patch: release.patch() }
+    }
+}
+
+impl From<Release> for Series {
+    fn from(release: Release) -> Series {
+        let numbers = release.series();
+        Series { model: Model::of_release(release.family(), numbers), numbers, patch: release.patch() }
     }
 }
 

@@ -349,9 +349,10 @@ pub(super) fn assign_slots(script: &mut Script<'_, '_>) {
         "CLUSTER FLUSHSLOTS",
     ];
     let (node, line) = (recipient(script), script.dice.pick(&lines));
-    // A replica would accept a slot without an owner (`replica-with-slot`).
+    let needs_master =
+        line.starts_with("CLUSTER ADDSLOTS") && script.setup.steering.avoids("replica-with-slot");
     let node = match node.as_str() {
-        name if !line.starts_with("CLUSTER ADDSLOTS") => name.to_owned(),
+        name if !needs_master => name.to_owned(),
         "all" => "masters".to_owned(),
         selection if selection.contains(':') => script.setup.busy.master(),
         name => format!("master-of:{name}"),

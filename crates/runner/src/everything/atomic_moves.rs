@@ -1,6 +1,5 @@
 //! Episodes in which the servers move the busy slots by themselves (DV-24).
 
-use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Change, Version};
 use rcsim_scenario::Action;
 
@@ -55,8 +54,7 @@ impl AtomicMove {
             0 | 1 => format!("{first} {last}"),
             _ => format!("{first} {first} {last} {last}"),
         };
-        // Valkey 9.0.3 can crash long after such a request, probably from a corrupt heap (valkey-io/valkey#3283).
-        let takes_many = script.setup.has_binaries() && script.setup.release() != Release::Valkey90;
+        let takes_many = script.setup.has_binaries() && !script.setup.steering.avoids("many-ranges");
         if takes_many && script.roles.busy_shards[self.first] == 0 && script.dice.one_in(3) {
             // Requests mostly take different slots, because an earlier one may have moved its own.
             let (count, skipped) =
@@ -107,10 +105,7 @@ impl AtomicMove {
             7 => AtomicMove::draw(script).start(script),
             8 | 9 => {
                 let option = script.dice.pick(&["", "", " FORCE", " TAKEOVER"]);
-                // Valkey propagates a takeover that ends an import, and crashes the old master (`copied-takeover`).
-                let is_copied = script.setup.has_binaries()
-                    && script.setup.atomic_dialect == Some(Dialect::Valkey)
-                    && *end == self.target;
+                let is_copied = script.setup.steering.avoids("copied-takeover") && *end == self.target;
                 let option = if is_copied && option == " TAKEOVER" { " FORCE" } else { option };
                 script.command(&replica, &format!("CLUSTER FAILOVER{option}"));
             }
@@ -151,6 +146,8 @@ pub(super) fn disturbed(script: &mut Script<'_, '_>) {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_protocol::settings::Release;
+
     use super::*;
     use crate::everything::tests::{commands, repeated};
     use crate::everything::themes::ATOMIC_THEMES;

@@ -77,17 +77,16 @@ pub(crate) fn draw_with_commands(
     let has_databases = setup.version.has(Change::DatabasesAreCounted)
         && setup.versions.is_empty()
         && dice.one_in(3)
-        && !migrates_slots(&scenario)
-        && !(has_restart(&scenario) && restart_forgets_database(&scenario));
+        && !(setup.steering.avoids("imported-database") && migrates_slots(&scenario))
+        && !(has_restart(&scenario) && restart_forgets_database(&scenario, &setup));
     adapt(&mut scenario, has_databases, dice);
-    let menu = Menu::draw(table, &setup, release, dice);
+    let menu = Menu::draw(table, &setup, dice);
     let writer = Writer::new(menu, setup.busy, has_databases, dice);
     Traffic::new(&setup, writer, &mut scenario).add(oracle.unwrap_or(Oracle::Replicas));
     scenario
 }
 
-/// Whether the timeline has an atomic slot migration of Valkey. With a second database, the target's replicas then apply
-/// writes to the wrong one (`docs/bugs-found.md`), and no event tells that from a new bug.
+/// Whether the timeline has an atomic slot migration of Valkey.
 fn migrates_slots(scenario: &Scenario) -> bool {
     let word = Argument::from_text("MIGRATESLOTS");
     scenario

@@ -1,15 +1,15 @@
 //! Keeps a plan from the bug `own-meet` (`docs/bugs-found.md`): a Redis replica that is promoted while it meets its own
 //! address demotes itself again. A hang or a lasting outage can follow, and no known weakness explains either.
 
-use rcsim_protocol::settings::{Release, Releases};
 use rcsim_scenario::{Action, Argument, Scenario, Target};
 
 use super::actions::{failover_recipients, hosts};
+use super::steering::Steering;
 
 /// Lets no node meet itself if it may also be told to fail over. A MEET for all nodes goes to the others instead, and
 /// any other becomes a PING.
-pub(super) fn avoid(scenario: &mut Scenario, release: Release) {
-    if !Releases::REDIS.contains(release) {
+pub(super) fn avoid(scenario: &mut Scenario, steering: &Steering) {
+    if !steering.avoids("own-meet") {
         return;
     }
     let nodes = scenario.node_names();
@@ -52,6 +52,8 @@ fn may_be_replica(target: &Target, name: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_protocol::settings::Release;
+
     use super::*;
     use crate::everything::actions::host;
     use crate::everything::tests::{command, commands, one_shard, parse};
@@ -70,7 +72,7 @@ mod tests {
         ] {
             let timeline = [command("1s", recipient, meet), command("2s", candidate, "CLUSTER FAILOVER")];
             let mut plan = parse(&one_shard(&timeline.join(", "))).unwrap_or_else(|wrong| panic!("{wrong}"));
-            avoid(&mut plan, release);
+            avoid(&mut plan, &Steering::usual(release));
             assert_eq!(
                 commands(&plan)[0],
                 (host(expected.0), expected.1.to_owned()),

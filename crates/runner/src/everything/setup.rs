@@ -10,6 +10,7 @@ use rcsim_scenario::{
 use super::atomic_moves::Dialect;
 use super::busy_slots::BusySlots;
 use super::dice::{Dice, ms};
+use super::steering::Steering;
 use super::themes::{ATOMIC_THEMES, BINARY_EMPHASIS, BINARY_SHIFTS, Sequence, THEMES, Theme};
 use super::tunables;
 
@@ -51,6 +52,7 @@ pub(super) struct Setup {
     pub(super) version: Version,
     /// The release of the server binaries, if the plan is for binaries.
     binary_release: Option<Release>,
+    pub(super) steering: Steering,
     /// The names of the settings that the user has chosen.
     given_settings: Vec<String>,
     /// The drawn settings.
@@ -118,6 +120,7 @@ impl Setup {
             is_standard,
             version: template.cluster.version,
             binary_release,
+            steering: binary_release.map(|release| Steering::new(template, release)).unwrap_or_default(),
             given_settings: template.cluster.settings.iter().map(|(name, _)| name.clone()).collect(),
             settings: Vec::new(),
             moved_replica: None,
@@ -164,9 +167,13 @@ impl Setup {
             scenario.expect = vec![no_loss, Expectation::Linearizable(true)];
         }
         (self.theme.adapt)(&mut scenario, dice);
-        // A replica exits if its main channel breaks while it loads a snapshot (`closed-channel`).
+        // A lone replica cannot get another master while it loads.
+        let is_pair = (self.masters, self.replicas) == (1, 1);
+        if self.theme.loads_slowly && (is_pair || !self.steering.avoids("nested-sync")) {
+            scenario.process.load_per_key = ms(dice.on_log_scale(1, 12));
+        }
         let dual_channel = scenario.cluster.settings.iter().find(|(name, _)| name == tunables::DUAL_CHANNEL);
-        if dual_channel.is_some_and(|(_, value)| value == "yes") {
+        if dual_channel.is_some_and(|(_, value)| value == "yes") && self.steering.avoids("closed-channel") {
             scenario.process.load_per_key = ProcessSpec::default().load_per_key;
         }
         scenario

@@ -85,11 +85,7 @@ pub(super) fn adapt(scenario: &mut Scenario, dice: &mut Dice<'_>) {
     let longest = Span::from_micros(dice.on_log_scale(400, 8000));
     scenario.network.latency = Distribution::Uniform(Span::from_micros(200), longest);
     scenario.process.save_per_key = ms(dice.on_log_scale(1, 12));
-    // A replica that changes its master while it loads a snapshot is damaged (`nested-sync`), so only a lone one
-    // loads slowly.
-    let is_pair = (scenario.cluster.masters, scenario.cluster.replicas) == (1, 1);
-    scenario.process.load_per_key =
-        if is_pair { ms(dice.on_log_scale(1, 12)) } else { ProcessSpec::default().load_per_key };
+    scenario.process.load_per_key = ProcessSpec::default().load_per_key;
     // The audit sends CONFIG REWRITE.
     scenario.cluster.config_file = ConfigFile::Writable;
     scenario.expect.clear();

@@ -43,6 +43,8 @@ pub(super) struct Theme {
     pub(super) needs_standard_setup: bool,
     /// Changes the drawn scenario, before it gets its timeline.
     pub(super) adapt: fn(&mut Scenario, &mut Dice<'_>),
+    /// Whether loading a snapshot takes long enough for things to happen meanwhile.
+    pub(super) loads_slowly: bool,
 }
 
 /// The way in which episodes follow each other.
@@ -108,6 +110,7 @@ const FAILOVERS: Theme = Theme {
     slow_disk_rarity: 3,
     needs_standard_setup: false,
     adapt: |_, _| (),
+    loads_slowly: false,
 };
 
 const EPOCHS: Theme = Theme {
@@ -420,6 +423,7 @@ const SYNC_SHIFT: Theme = Theme {
     workloads: &[Counters, Lists, Transactions, Sets],
     rates: &[5, 10, 20],
     adapt: shifts::adapt,
+    loads_slowly: true,
     ..FAILOVERS
 };
 

@@ -123,9 +123,11 @@ pub(super) fn draw_change(setup: &Setup, dice: &mut Dice<'_>) -> Option<(&'stati
     let tunables = dice.pick(&[METHODS, METHODS, PASSING, PASSING, NEUTRAL]);
     let (name, values) = dice.pick(tunables);
     let value = dice.pick(values);
-    // Only a plan that starts with two channels avoids slow loading (`closed-channel`).
+    // Only a plan that starts with two channels avoids slow loading.
     let is_changeable = Settings::directive(name).is_some_and(|it| it.change == Changeable::AtRunTime)
-        && (name != DUAL_CHANNEL || setup.setting(name) == Some("yes"));
+        && (name != DUAL_CHANNEL
+            || setup.setting(name) == Some("yes")
+            || !setup.steering.avoids("closed-channel"));
     (is_changeable && is_usable(setup, name, value)).then_some((name, value))
 }
 

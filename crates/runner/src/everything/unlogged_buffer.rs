@@ -1,10 +1,10 @@
 //! Keeps a plan from the bug `unlogged-buffer` (`docs/bugs-found.md`): the AOF of a Valkey replica lacks the writes from
 //! during a dual-channel sync. No event shows which writes those were, or that the snapshot became the base file.
 
-use rcsim_protocol::settings::{Release, Releases};
 use rcsim_scenario::{Action, Argument, Scenario};
 
 use super::setup::overwrite;
+use super::steering::Steering;
 use super::tunables::DUAL_CHANNEL;
 
 pub(super) const PREAMBLE: &str = "aof-use-rdb-preamble";
@@ -12,13 +12,13 @@ const DISKLESS_LOAD: &str = "repl-diskless-load";
 
 /// Keeps the RDB preamble off if a replica with an AOF may load the snapshot of a dual-channel sync from its disk. The
 /// replica then rewrites its AOF after the sync.
-pub(super) fn avoid(scenario: &mut Scenario, release: Release) {
+pub(super) fn avoid(scenario: &mut Scenario, steering: &Steering) {
     let may_have = |name: &str, value: &str| values(scenario, name).iter().any(|it| it == value);
     let may_load_from_disk = scenario.cluster.settings.iter().all(|(name, _)| name != DISKLESS_LOAD)
         || may_have(DISKLESS_LOAD, "disabled")
         || may_have(DISKLESS_LOAD, "on-empty-db");
     let is_exposed = may_load_from_disk && may_have(DUAL_CHANNEL, "yes") && may_have("appendonly", "yes");
-    if !is_exposed || !Releases::since(Release::Valkey91).contains(release) {
+    if !is_exposed || !steering.avoids("unlogged-buffer") {
         return;
     }
     overwrite(&mut scenario.cluster.settings, PREAMBLE, "no");
@@ -52,6 +52,8 @@ fn new_value(argv: &[Argument], name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use rcsim_protocol::settings::Release;
+
     use super::*;
     use crate::everything::tests::{command, one_shard, parse};
 
@@ -74,7 +76,7 @@ mod tests {
             for (name, value) in &settings {
                 overwrite(&mut plan.cluster.settings, name, value);
             }
-            avoid(&mut plan, release);
+            avoid(&mut plan, &Steering::usual(release));
             let expected = if is_avoided { "no no" } else { "yes" };
             assert_eq!(values(&plan, PREAMBLE).join(" "), expected, "{release} {settings:?} {line}");
         }

@@ -56,6 +56,8 @@ object! {
         pub models: BTreeMap<Option<String>, Model>,
         /// The scenario's key `end`, for which the released [`Scenario`](super::Scenario) has no field.
         pub end: Option<super::RunEnd>,
+        /// The same for its key `include-bugs`.
+        pub included_bugs: Vec<String>,
     }
 }
 

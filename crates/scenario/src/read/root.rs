@@ -39,6 +39,7 @@ pub(crate) fn scenario(
     scenario.read_origins(std::mem::take(&mut reading.origins));
     root.get("cluster").into_iter().for_each(|node| scenario.cluster.read_models(node));
     scenario.read_end(root);
+    scenario.read_included_bugs(root);
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);
     reading.check_operation_sizes(elements("clients"), &scenario.clients, until);

@@ -307,6 +307,8 @@ fn x_68_explains_only_the_lookup_of_a_shard_channel_in_a_transaction_or_a_busy_s
         ("Redis 7.4.7", missing, "", "resetCommand call processEventsWhileBlocked scriptInterrupt", false),
         ("Redis 7.4.7", "assertion 'a'", "", "freeClient scriptInterrupt", false),
         ("Redis 8.8.0", missing, "", own, false),
+        ("Valkey 8.0.4", missing, "", own, true),
+        ("Valkey 8.0.5", missing, "", own, false),
         ("Redis 7.4.7", "assertion 'a'", "", own, false),
         ("Redis 7.4.7", missing, "", "sunsubscribeCommand call processCommand", false),
         ("Redis 7.4.7", missing, "", "unsubscribeCommand call execCommand", false),

@@ -121,3 +121,20 @@ fn gs_14_a_ban_and_dv_9_a_repeated_meet_explain_a_limited_time() {
         assert_eq!(explanations(Version::Valkey91, false, until_s, |bench| meet(bench, &[])), [expected]);
     }
 }
+
+#[test]
+fn dv_9_a_release_that_repeats_a_lost_meet_is_excused_only_for_the_other_half_handshakes() {
+    fn run_valkey_8_0(bench: &mut CheckBench) -> &mut CheckBench {
+        bench.world.places[1].node.series = Some(rcsim_protocol::Series::of_server("Valkey", "8.0.1"));
+        bench.restart(1);
+        bench
+    }
+    const BREAK: Event = Event::LinkDown { peer: HANDSHAKE, why: LinkDown::Broken };
+    let cases: [(History, _); 2] = [
+        (|bench| power_loss_after(run_valkey_8_0(bench), false), "HS-02"),
+        (|bench| meet(run_valkey_8_0(bench), &[(1, BREAK)]), "unexplained"),
+    ];
+    for (history, expected) in cases {
+        assert_eq!(explanations(Version::Valkey81, false, 100, history), [expected]);
+    }
+}

@@ -4,7 +4,7 @@
 use rcsim_world::WallClock;
 
 use super::keys::{Key, Kind};
-use super::menu::{Menu, is_among, is_known_to_damage};
+use super::menu::Menu;
 use super::table::{Parameter, Syntax};
 use crate::everything::busy_slots::BusySlots;
 use crate::everything::dice::Dice;
@@ -93,18 +93,14 @@ impl<'a, 'd> Writer<'a, 'd> {
             }
             parameters => parameters.iter().for_each(|parameter| self.add(parameter, &mut draft)),
         }
-        if self.menu.flushes_async && command.is_in("flushall flushdb") {
+        if command.is_in("flushall flushdb") && self.menu.steering.avoids("uncounted-flush") {
             draft.words.truncate(1);
             draft.words.push("ASYNC".to_owned());
         }
         if self.menu.avoids_flushall && command.is_in("flushall") {
             "FLUSHDB".clone_into(&mut draft.words[0]);
         }
-        if is_known_to_damage(&draft.words, self.menu.release)
-            || is_among(&draft.words, self.menu.avoided)
-            || self.menu.mishandles_field_ttl(&draft.words)
-            || (self.menu.avoids_randomkey && command.is_in("randomkey"))
-        {
+        if self.menu.leaves_out(&draft.words) {
             draft.words = vec!["PING".to_owned()];
         }
         draft

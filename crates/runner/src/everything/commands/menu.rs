@@ -1,11 +1,10 @@
 //! The commands that are never drawn, and those that one scenario draws from.
 
-use rcsim_protocol::settings::{Release, Releases};
-
 use super::keys::Kind;
 use super::table::{CommandTable, Syntax};
 use crate::everything::dice::Dice;
 use crate::everything::setup::Setup;
+use crate::everything::steering::Steering;
 
 /// The commands that are left out, besides those with the flag `admin` and those of modules.
 const LEFT_OUT: [&str; 4] = [
@@ -19,20 +18,10 @@ const LEFT_OUT: [&str; 4] = [
     "xnack",
 ];
 
-/// Commands, some with an option, by which unchanged servers damage their data (`docs/bugs-found.md`). No event tells
-/// such damage from a new bug, so it could not be named as a known weakness.
-const DAMAGING: [&str; 5] =
-    ["BITFIELD FAIL", "MSETEX", "MINID ~ ACKED", "MINID ~ DELREF", "ENTRIESREAD 9223372036854775807"];
-
 /// The commands that delete stream entries, and those that make them pending. An AOF without an RDB preamble loses a
 /// pending entry that was deleted (`dropped-pending`), so a scenario that reloads such a file leaves out one of the lists.
 pub(super) const STREAM_CONFLICT: [&[&str]; 2] =
     [&["XDEL", "XDELEX", "XACKDEL", "XTRIM", "XADD MAXLEN", "XADD MINID"], &["XREADGROUP", "XCLAIM FORCE"]];
-
-/// The releases in which a skiplist may count a negative offset from the end, whereas a listpack selects nothing
-/// (`negative-offset`). Redis fixed it in May 2025, after the first releases of 7.4 and 8.0.
-const WITH_NEGATIVE_OFFSETS: Releases =
-    Releases::VALKEY.and(Releases::between(Release::Redis74, Release::Redis80));
 
 /// The commands that Valkey 9 propagates with all their fields, even with one that it has skipped because it has expired
 /// (`expired-field`). With a single field, they then change nothing and are not propagated.
@@ -65,48 +54,33 @@ pub(super) struct Menu<'a> {
     drastic: Vec<&'a Syntax>,
     /// It is only sent where a restart follows.
     pub(super) shutdown: Option<&'a Syntax>,
-    /// Whether FLUSHALL and FLUSHDB always get ASYNC. Without it, a replica of Redis 7.4 or later is empty before its
-    /// offset counts the command (`uncounted-flush`), and no event tells that from a new bug.
-    pub(super) flushes_async: bool,
-    /// Whether FLUSHALL is replaced by FLUSHDB, which saves no snapshot. That of FLUSHALL has the offset from before the
-    /// command (`flushed-snapshot`), and no event tells it from a snapshot that has lost its keys.
+    /// Whether FLUSHALL is replaced by FLUSHDB, which saves no snapshot.
     pub(super) avoids_flushall: bool,
-    /// Whether RANDOMKEY is replaced by PING. In some releases it never returns if writes are paused and all keys have
-    /// expired (`randomkey-hang`), and no known weakness explains that hang.
-    pub(super) avoids_randomkey: bool,
     /// Whether active expiry is switched off, so that expired keys and fields stay.
     pub(super) keeps_expired: bool,
     /// Whether the fields of hashes get TTLs when the keys are filled, and in place of a key's short TTL.
     pub(super) expires_fields: bool,
-    /// Further commands, some with an option, that are replaced by PING in this scenario.
-    pub(super) avoided: &'static [&'static str],
-    /// The release of the servers.
-    pub(super) release: Release,
+    /// The commands, some with an option, that are replaced by PING in this scenario.
+    pub(super) avoided: Vec<&'static str>,
+    pub(super) steering: &'a Steering,
 }
 
 impl<'a> Menu<'a> {
     /// Chooses a few types of keys, so that the commands of a scenario meet.
-    pub(super) fn draw(
-        table: &'a CommandTable,
-        setup: &Setup,
-        release: Release,
-        dice: &mut Dice<'_>,
-    ) -> Menu<'a> {
+    pub(super) fn draw(table: &'a CommandTable, setup: &'a Setup, dice: &mut Dice<'_>) -> Menu<'a> {
         let kinds = Vec::from_iter((0..dice.pick(&[1, 2, 3, 8])).map(|_| dice.pick(&Kind::DRAWN)));
         let shutdown = table.0.iter().find(|command| command.name == "shutdown");
-        let flushes_async =
-            matches!(release, Release::Redis74 | Release::Redis80 | Release::Redis86 | Release::Redis88);
         let has_field_ttls = table.0.iter().any(|command| command.name == "hpexpire");
+        let expires_fields = has_field_ttls && kinds.contains(&Kind::Hash) && !dice.one_in(3);
+        let rules = setup.steering.rules().filter(|rule| expires_fields || !rule.needs_field_ttls);
         let mut menu = Menu {
-            expires_fields: has_field_ttls && kinds.contains(&Kind::Hash) && !dice.one_in(3),
+            expires_fields,
             kinds,
             shutdown,
-            flushes_async,
-            release,
-            avoids_randomkey: matches!(release, Release::Redis70 | Release::Valkey80),
+            steering: &setup.steering,
             avoids_flushall: false,
             keeps_expired: false,
-            avoided: &[],
+            avoided: rules.flat_map(|rule| &rule.commands).copied().collect(),
             groups: Vec::new(),
             occupying: Vec::new(),
             drastic: Vec::new(),
@@ -165,23 +139,17 @@ impl<'a> Menu<'a> {
         (!self.drastic.is_empty()).then(|| dice.pick(&self.drastic))
     }
 
-    /// Whether the run has many field TTLs, and a replica applies these words differently to a field with one
-    /// (`copied-field`, `late-persist`, `dropped-ttl`). No event tells that from a new bug.
-    pub(super) fn mishandles_field_ttl(&self, words: &[String]) -> bool {
-        let commands: &[&str] = match self.release {
-            release if Releases::VALKEY.contains(release) => &["COPY"],
-            Release::Redis80 => &["HPERSIST", "HGETEX PERSIST", "HINCRBYFLOAT"],
-            _ => &["HPERSIST", "HGETEX PERSIST"],
-        };
-        self.expires_fields && is_among(words, commands)
+    /// Whether these words would run into a bug that the scenario avoids.
+    pub(super) fn leaves_out(&self, words: &[String]) -> bool {
+        is_among(words, &self.avoided) || has_avoided_arguments(words, self.steering)
     }
 
     /// Whether this command gets only one field. No event tells the damage of `expired-field` from a new bug. Active
     /// expiry soon repairs it, so the runs that have it and few expired fields still test several fields.
     pub(super) fn needs_single_field(&self, command: &Syntax) -> bool {
         (self.keeps_expired || self.expires_fields)
-            && Releases::since(Release::Valkey90).contains(self.release)
             && command.is_in(PROPAGATING_EXPIRED_FIELDS)
+            && self.steering.avoids("expired-field")
     }
 }
 
@@ -192,36 +160,29 @@ pub(super) fn is_drawn(command: &Syntax) -> bool {
         && !UNREADABLE_GROUPS.contains(&command.group.as_str())
 }
 
-/// Whether a line makes unchanged servers mishandle expired keys if it is in a transaction (`docs/bugs-found.md`). After
-/// CLIENT PAUSE, a write finds such a key missing, but cannot create it (`paused-expiry`). SCAN and RANDOMKEY, also in a
-/// script, propagate its deletion, but keep it if it is in another slot (`undeleted-key`).
-pub(super) fn is_unsafe_in_transaction(line: &str) -> bool {
-    line.starts_with("CLIENT PAUSE") || line.split(' ').any(|word| matches!(word, "SCAN" | "RANDOMKEY"))
-}
-
-/// Whether these words are a command that is known to damage data in this release.
-pub(super) fn is_known_to_damage(words: &[String], release: Release) -> bool {
-    // Without a source key, any master executes it (`unrouted-pfmerge`).
-    matches!(words, [name, _] if name == "PFMERGE")
-        || is_among(words, &DAMAGING)
-        || writes_by_layout(words, release)
+/// Whether a line must stay out of transactions, where it would mishandle expired keys, also from a script.
+pub(super) fn is_unsafe_in_transaction(line: &str, steering: &Steering) -> bool {
+    let lists_keys = line.split(' ').any(|word| matches!(word, "SCAN" | "RANDOMKEY"));
+    (line.starts_with("CLIENT PAUSE") && steering.avoids("paused-expiry"))
+        || (lists_keys && steering.avoids("undeleted-key"))
 }
 
 /// Whether these words have one of the commands, with its option if it names one.
-pub(super) fn is_among(words: &[String], commands: &[&str]) -> bool {
+fn is_among(words: &[String], commands: &[&str]) -> bool {
     commands.iter().any(|known| known.split(' ').all(|part| words.iter().any(|word| word == part)))
 }
 
-/// Whether these words are a write whose result depends on how a node has laid out a set or a sorted set in memory.
-fn writes_by_layout(words: &[String], release: Release) -> bool {
+/// The rules that need more than a list of words.
+fn has_avoided_arguments(words: &[String], steering: &Steering) -> bool {
     // With unequal scores, the search for the first bound depends on random levels (`lex-range`). `-` and `+` need none.
-    let is_searched = |bound: &str| bound.starts_with(['(', '[']);
+    let is_searched = |bound: &str| bound.starts_with(['(', '[']) && steering.avoids("lex-range");
     match words {
+        [name, _] if name == "PFMERGE" => steering.avoids("unrouted-pfmerge"),
         [name, _, first, ..] if name == "ZREMRANGEBYLEX" => is_searched(first.as_str()),
         [name, _, _, first, rest @ ..] if name == "ZRANGESTORE" => {
             let has_negative_offset =
                 rest.windows(2).any(|pair| pair[0] == "LIMIT" && pair[1].starts_with('-'));
-            (has_negative_offset && WITH_NEGATIVE_OFFSETS.contains(release))
+            (has_negative_offset && steering.avoids("negative-offset"))
                 || (is_searched(first.as_str()) && rest.iter().any(|word| word == "BYLEX"))
         }
         // Members with equal weights keep the order of a hash table (`tied-sort`). Only ALPHA breaks no ties. A list is
@@ -229,6 +190,7 @@ fn writes_by_layout(words: &[String], release: Release) -> bool {
         [name, _, rest @ ..] if name == "SORT" => {
             rest.windows(2).any(|pair| pair[0] == "BY" && pair[1].contains('*'))
                 && is_among(rest, &["ALPHA STORE"])
+                && steering.avoids("tied-sort")
         }
         _ => false,
     }

@@ -252,10 +252,37 @@ fn a_replica_gets_a_slow_script_while_it_loads() {
     assert!((1..=300).any(|seed| drawn(seed).timeline.iter().any(is_nested)));
 }
 
+fn is_left_out(words: &[String], release: Release) -> bool {
+    is_left_out_of(&template(), words, release)
+}
+
+fn is_left_out_of(template: &Scenario, words: &[String], release: Release) -> bool {
+    let mut choices = Streams::new(1).stream("everything", &[]);
+    let dice = &mut Dice::new(&mut choices);
+    let (setup, _) = crate::everything::Setup::draw(template, None, Some(release), dice);
+    Menu::draw(&table(), &setup, dice).leaves_out(words)
+}
+
+#[test]
+fn including_a_bug_lifts_only_its_own_rule() {
+    let lines = ["BITFIELD k OVERFLOW FAIL INCRBY u8 0 -1", "PFMERGE a"];
+    let lines = lines.map(|line| Vec::from_iter(line.split(' ').map(str::to_owned)));
+    for (name, expected) in
+        [("silent-bitfield", [false, true]), ("unrouted-pfmerge", [true, false]), ("all", [false; 2])]
+    {
+        let mut template = template();
+        template.include_bug(name);
+        assert_eq!(
+            lines.each_ref().map(|words| is_left_out_of(&template, words, release())),
+            expected,
+            "{name}"
+        );
+    }
+}
+
 #[test]
 fn pfmerge_is_drawn_only_with_a_source() {
-    let damages =
-        |line: &str| menu::is_known_to_damage(&Vec::from_iter(line.split(' ').map(str::to_owned)), release());
+    let damages = |line: &str| is_left_out(&Vec::from_iter(line.split(' ').map(str::to_owned)), release());
     assert_eq!(["PFMERGE a", "PFMERGE a b", "PFCOUNT a"].map(damages), [true, false, false]);
 }
 
@@ -269,7 +296,7 @@ fn a_stream_is_not_trimmed_approximately_by_id_if_single_entries_would_go() {
         ("XTRIM s MAXLEN ~ 4 DELREF", false),
     ] {
         let words = Vec::from_iter(line.split(' ').map(str::to_owned));
-        assert_eq!(menu::is_known_to_damage(&words, Release::Redis88), expected, "{line}");
+        assert_eq!(is_left_out(&words, Release::Redis88), expected, "{line}");
     }
 }
 
@@ -278,7 +305,7 @@ fn a_group_gets_no_read_counter_that_would_overflow() {
     for (count, expected) in [(i64::MAX, true), (1 << 53, false)] {
         let words =
             Vec::from_iter(format!("XGROUP SETID s g 1 ENTRIESREAD {count}").split(' ').map(str::to_owned));
-        assert_eq!(menu::is_known_to_damage(&words, Release::Redis74), expected, "{count}");
+        assert_eq!(is_left_out(&words, Release::Redis74), expected, "{count}");
     }
 }
 
@@ -296,7 +323,7 @@ fn a_range_is_written_only_if_all_nodes_find_the_same_members() {
         ("ZRANGESTORE a b 0 2 BYSCORE LIMIT 1 -3", false),
     ] {
         let words = Vec::from_iter(line.split(' ').map(str::to_owned));
-        assert_eq!(menu::is_known_to_damage(&words, Release::Valkey91), expected, "{line}");
+        assert_eq!(is_left_out(&words, Release::Valkey91), expected, "{line}");
     }
 }
 
@@ -311,7 +338,7 @@ fn a_sort_is_stored_only_if_all_nodes_break_its_ties_alike() {
         ("SORT a GET w* ALPHA STORE b", false),
     ] {
         let words = Vec::from_iter(line.split(' ').map(str::to_owned));
-        assert_eq!(menu::is_known_to_damage(&words, release()), expected, "{line}");
+        assert_eq!(is_left_out(&words, release()), expected, "{line}");
     }
 }
 
@@ -349,7 +376,7 @@ fn a_plan_that_reloads_an_aof_of_commands_never_deletes_pending_entries() {
 fn a_negative_offset_is_left_out_only_in_the_releases_that_may_count_it_from_the_end() {
     let words = Vec::from_iter("ZRANGESTORE a b 0 2 BYSCORE LIMIT -1 3".split(' ').map(str::to_owned));
     let releases = rcsim_protocol::settings::Releases::ALL.iter();
-    let drawn = Vec::from_iter(releases.filter(|release| !menu::is_known_to_damage(&words, *release)));
+    let drawn = Vec::from_iter(releases.filter(|release| !is_left_out(&words, *release)));
     assert_eq!(drawn, [Release::Redis70, Release::Redis72, Release::Redis86, Release::Redis88]);
 }
 

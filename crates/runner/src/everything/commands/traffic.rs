@@ -59,7 +59,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
         let may_shut_down = setup.theme.sequence != Sequence::Orderly
             && setup.is_formed
             && writer.dice.one_in(3)
-            && !(writer.has_databases && restart_forgets_database(scenario));
+            && !(writer.has_databases && restart_forgets_database(scenario, setup));
         Traffic {
             has_large_keys: writer.dice.one_in(3),
             may_shut_down,
@@ -82,11 +82,14 @@ impl<'a, 'd> Traffic<'a, 'd> {
         let settings = &self.scenario.cluster.settings;
         let lacks_preamble =
             settings.iter().any(|(name, value)| name == "aof-use-rdb-preamble" && value == "no");
-        if oracle == Oracle::Reload && lacks_preamble && self.writer.menu.kinds.contains(&Kind::Stream) {
-            self.writer.menu.avoided = self.writer.dice.pick(&STREAM_CONFLICT);
+        let steering = &self.setup.steering;
+        let reloads_streams = oracle == Oracle::Reload && self.writer.menu.kinds.contains(&Kind::Stream);
+        if reloads_streams && lacks_preamble && steering.avoids("dropped-pending") {
+            self.writer.menu.avoided.extend(self.writer.dice.pick(&STREAM_CONFLICT));
         }
-        self.writer.menu.avoids_flushall =
-            may_have_save_points(self.scenario) && (self.may_shut_down || has_restart(self.scenario));
+        self.writer.menu.avoids_flushall = steering.avoids("flushed-snapshot")
+            && may_have_save_points(self.scenario)
+            && (self.may_shut_down || has_restart(self.scenario));
         self.prepare();
         let bursts = self.writer.dice.between(100, 270);
         for number in 1..=bursts {
@@ -110,7 +113,8 @@ impl<'a, 'd> Traffic<'a, 'd> {
             let (event, nth) =
                 (self.writer.dice.pick(&EVENTS).to_owned(), self.writer.dice.pick(&[1, 1, 2, 3]));
             let (after, node) = (self.delay(), self.writer.dice.one_in(2).then_some("it"));
-            let after = if event == "started" { after.saturating_add(ms(FIRST_CRON_MS)) } else { after };
+            let is_early = event == "started" && steering.avoids("early-command");
+            let after = if is_early { after.saturating_add(ms(FIRST_CRON_MS)) } else { after };
             self.burst(&When::On { event, node: None, nth, after }, node);
         }
     }
@@ -279,7 +283,7 @@ impl<'a, 'd> Traffic<'a, 'd> {
         for line in &mut lines {
             if self.misleading.iter().any(|command| line.starts_with(command)) {
                 "PING".clone_into(line);
-            } else if is_unsafe_in_transaction(line) {
+            } else if is_unsafe_in_transaction(line, &self.setup.steering) {
                 plain.push(std::mem::replace(line, "PING".to_owned()));
             }
         }
@@ -337,10 +341,11 @@ pub(super) fn may_have_save_points(scenario: &Scenario) -> bool {
         || scenario.timeline.iter().any(sets_them)
 }
 
-/// Whether a restarted replica may continue its stream in database 0, whichever was selected (`forgotten-database`). No
-/// event tells that from a new bug. With an AOF, it loads no snapshot and needs a full sync.
-pub(super) fn restart_forgets_database(scenario: &Scenario) -> bool {
-    !scenario.cluster.settings.iter().any(|(name, value)| name == "appendonly" && value == "yes")
+/// Whether a second database must not meet a restart. A replica with an AOF is safe: it loads no snapshot, and needs a
+/// full sync.
+pub(super) fn restart_forgets_database(scenario: &Scenario, setup: &Setup) -> bool {
+    setup.steering.avoids("forgotten-database")
+        && !scenario.cluster.settings.iter().any(|(name, value)| name == "appendonly" && value == "yes")
 }
 
 pub(super) fn has_restart(scenario: &Scenario) -> bool {
