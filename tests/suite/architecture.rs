@@ -353,6 +353,8 @@ fn nothing_in_a_run_names_threads_clocks_files_or_floats() {
 
 #[test]
 fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
+    let (versions, settings) = ("crates/protocol/src/version/", "crates/protocol/src/settings/");
+    let of_releases = ["Release::Redis", "Release::Valkey", "Releases::REDIS", "Releases::VALKEY"];
     let is_product = |path: &String| {
         path.contains("/src/")
             && !path.contains("tests")
@@ -361,15 +363,17 @@ fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
     };
     let mut wrong = Vec::new();
     for path in files("crates", ".rs").into_iter().filter(is_product) {
-        if path.starts_with("crates/protocol/src/version/") {
+        if path.starts_with(versions) {
             continue;
         }
         let text = read(&path);
-        let product = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-        for (number, line) in product.lines().enumerate() {
+        let product =
+            text.lines().take_while(|line| !(line.starts_with("mod ") && line.ends_with("tests {")));
+        for (number, line) in product.enumerate() {
             let code = line.split("//").next().unwrap_or_default();
             if ["Version::Redis", "Version::Valkey", "Model::Redis", "Model::Valkey", ".family()"]
                 .iter()
+                .chain(of_releases.iter().filter(|_| !path.starts_with(settings)))
                 .any(|word| code.contains(word))
             {
                 wrong.push(format!("{path}:{}", number + 1));
@@ -378,7 +382,8 @@ fn only_the_table_of_versions_names_a_version_or_asks_for_its_family() {
     }
     assert!(
         wrong.is_empty(),
-        "{wrong:#?}\nAdd a row to crates/protocol/src/version/table.rs, and ask `has(Change::…)`."
+        "{wrong:#?}\nAdd a row to crates/protocol/src/version/table.rs, and ask `has(Change::…)`. \
+         The releases of a bug belong in its record."
     );
 }
 

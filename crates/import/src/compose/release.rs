@@ -20,7 +20,11 @@ impl ImageRelease {
     /// `version` is the simulated version of the image; `None` if the tag is not the version of a server.
     pub(super) fn of(image: &str, version: Option<Version>) -> ImageRelease {
         let Some(version) = version else {
-            return ImageRelease { exact: None, nearest: Releases::REDIS, has_modules: false };
+            return ImageRelease {
+                exact: None,
+                nearest: Releases::of_family(Version::default()),
+                has_modules: false,
+            };
         };
         let (kind, tag) = kind(image);
         let family = Releases::of_family(version);
