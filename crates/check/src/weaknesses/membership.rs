@@ -10,6 +10,7 @@ use rcsim_protocol::{Change, NodeIx};
 
 use super::clocks::lost_ns;
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
+use crate::bugs::{Presence, bug};
 use crate::facts::group::have_contact;
 use crate::facts::past_events::is_end;
 use crate::liveness::membership::OneSided;
@@ -37,7 +38,7 @@ pub(super) const DETECTORS: &[Detector] = &[
         "HS-02",
         &["L10"],
         "no peer of the node knows the other one, and a handshake between the two sides completed at one end only, \
-         because its link broke, it timed out, or a process ended before it was saved",
+         because its link broke (unless the MEET is repeated), it timed out, or a process ended before it was saved",
         |violation, scene| Sides::cut_apart(violation, scene)?.half_handshake(),
     ),
     weakness(
@@ -191,9 +192,10 @@ fn interruption(
     let begun =
         scene.newest(place, |event| matches!(*event, Event::NodeAdded { node, .. } if node == temporary))?;
     let is_meet = |record: &&Record| matches!(record.event, Event::NodeAdded { how: Arrival::Meet, .. });
-    // The MEET is sent only on the first link (HS-3).
+    // The MEET is sent only on the first link (HS-3), unless the release has that part of the fix (DV-9).
+    let is_sent_once = bug("HS-02")?.presence_in(scene.series_at(place, begun.at_ns)?) == Presence::Yes;
     let is_broken = |event: &Event| matches!(*event, Event::LinkDown { peer, why } if peer == temporary && why != LinkDown::ConnectFailed);
-    if let Some(broken) = scene.newest(place, is_broken).filter(|_| is_meet(&begun)) {
+    if let Some(broken) = scene.newest(place, is_broken).filter(|_| is_sent_once && is_meet(&begun)) {
         return Some(broken);
     }
     let mut meets = scene.records_until(other, begun.at_ns).filter(is_meet);
