@@ -73,6 +73,13 @@ impl Steering {
         self.avoided.iter().filter_map(|bug| bug.avoidance.as_ref())
     }
 
+    /// Whether the record of an included bug names this command. Plans then favour it, because a fix is being tested.
+    pub(super) fn seeks(&self, command: &str) -> bool {
+        let rules = self.included.iter().filter_map(|bug| bug.avoidance.as_ref());
+        let mut names = rules.flat_map(|rule| &rule.commands).filter_map(|words| words.split(' ').next());
+        names.any(|name| name.eq_ignore_ascii_case(command))
+    }
+
     /// That of the search without a scenario.
     #[cfg(test)]
     pub(super) fn usual(release: Release) -> Steering {

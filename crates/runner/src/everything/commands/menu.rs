@@ -68,7 +68,9 @@ pub(super) struct Menu<'a> {
 impl<'a> Menu<'a> {
     /// Chooses a few types of keys, so that the commands of a scenario meet.
     pub(super) fn draw(table: &'a CommandTable, setup: &'a Setup, dice: &mut Dice<'_>) -> Menu<'a> {
-        let kinds = Vec::from_iter((0..dice.pick(&[1, 2, 3, 8])).map(|_| dice.pick(&Kind::DRAWN)));
+        let mut kinds = Vec::from_iter((0..dice.pick(&[1, 2, 3, 8])).map(|_| dice.pick(&Kind::DRAWN)));
+        let sought = table.0.iter().filter(|command| setup.steering.seeks(&command.name));
+        kinds.extend(sought.filter_map(|command| Kind::of_group(&command.group)));
         let shutdown = table.0.iter().find(|command| command.name == "shutdown");
         let has_field_ttls = table.0.iter().any(|command| command.name == "hpexpire");
         let expires_fields = has_field_ttls && kinds.contains(&Kind::Hash) && !dice.one_in(3);
@@ -108,7 +110,9 @@ impl<'a> Menu<'a> {
                     self.groups.len() - 1
                 });
             let is_propagated = command.has("write") || command.name.ends_with("publish");
-            self.groups[index].extend(std::iter::repeat_n(command, if is_propagated { 4 } else { 1 }));
+            let usual = if is_propagated { 4 } else { 1 };
+            let weight = if self.steering.seeks(&command.name) { 8 * usual } else { usual };
+            self.groups[index].extend(std::iter::repeat_n(command, weight));
         }
     }
 
