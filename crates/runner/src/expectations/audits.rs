@@ -6,7 +6,7 @@ use rcsim_scenario::{AuditDemand, PlannedEntry};
 use rcsim_world::World;
 
 use super::miss::{Miss, MissedExpectation};
-use super::{ExpectationResults, REPLY_ID};
+use super::{ExpectationResults, Expectations, REPLY_ID};
 use crate::judge::Judge;
 
 /// The audits that have reported, by their index among the world's programs.
@@ -23,15 +23,23 @@ struct Progress {
     has_ended: bool,
 }
 
-impl Audits {
-    pub(super) fn note(
+impl Expectations {
+    /// Handles the reports of audits, each after the index of its program.
+    pub(crate) fn note_audits(
         &mut self,
-        program: usize,
-        report: AuditReport,
-        world: &World,
+        reports: Vec<(usize, AuditReport)>,
         judge: &mut Judge,
+        world: &World,
         now_ns: u64,
     ) {
+        for (program, report) in reports {
+            self.audits.note(program, report, world, judge, now_ns);
+        }
+    }
+}
+
+impl Audits {
+    fn note(&mut self, program: usize, report: AuditReport, world: &World, judge: &mut Judge, now_ns: u64) {
         let Some(demand) = world.plan().entry(&world.programs()[program].id).and_then(demand_of) else {
             return;
         };

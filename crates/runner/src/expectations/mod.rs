@@ -35,14 +35,12 @@ mod time_limit;
 mod unobservable;
 
 use rcsim_check::{BlindSpots, Dependence, WriteLedger, history, stale_reads};
-use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
 use rcsim_observe::{Consistency, Finding, Loss, LossCause, Operation, Record, Unjudged};
 use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Ratio, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
-use crate::judge::Judge;
 use audits::Audits;
 use events::Sightings;
 use miss::Miss;
@@ -201,19 +199,6 @@ impl Expectations {
             dependence,
             ..Judged::new(&entry.id, text, command.at_ns, verdict)
         });
-    }
-
-    /// Handles the reports of audits, each after the index of its program.
-    pub(crate) fn note_audits(
-        &mut self,
-        reports: Vec<(usize, AuditReport)>,
-        judge: &mut Judge,
-        world: &World,
-        now_ns: u64,
-    ) {
-        for (program, report) in reports {
-            self.audits.note(program, report, world, judge, now_ns);
-        }
     }
 
     /// Executes a `check` entry: evaluates its expectations, or starts their time limits.
