@@ -44,6 +44,7 @@ const HOUSE: &[Arrows] = &[
             "libm",
             "litemap",
             "mlua",
+            "murmur2",
             "prefetch-index",
             "ref-cast",
             "rustc_apfloat",

@@ -9,7 +9,6 @@ use super::listing::{Endpoint, lines};
 use super::manager::{Manager, Reported, integer, text_of};
 use super::render;
 use super::signature::signature;
-use super::slot_order::SlotOrder;
 use super::tool::Words;
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -92,14 +91,14 @@ impl Manager {
         result: Result<(), Reported>,
     ) -> Result<Result<(), Reported>, Reported> {
         self.terminal.line(">>> Check for open slots...");
-        let mut open = SlotOrder::default();
+        let mut open = SlotSet::empty();
         for place in self.places() {
             let holdings = self.nodes[place].holdings.clone();
             for (state, slots) in [("migrating", holdings.migrating), ("importing", holdings.importing)] {
                 if slots.is_empty() {
                     continue;
                 }
-                slots.iter().for_each(|(slot, _)| open.insert(*slot));
+                slots.iter().for_each(|(slot, _)| _ = open.insert(*slot));
                 let slots = slots.into_iter().map(|(slot, _)| slot).collect();
                 let address = self.address(place);
                 self.report_problem(&format!(
@@ -108,7 +107,7 @@ impl Manager {
                 ));
             }
         }
-        let open = open.slots();
+        let open: Vec<Slot> = open.iter().collect();
         if open.is_empty() {
             return Ok(result);
         }

@@ -2,18 +2,11 @@
 //!
 //! Rules: CL-9 … CL-18.
 
-use super::allocation::{
-    ReplicaAssignment, affinity_score, interleaved, offenders, replicas_for, shares, slots_between,
-};
+use super::allocation::{ReplicaAssignment, interleaved, replicas_for, shares, slots_between};
+use super::anti_affinity::{Placement, Sharing};
 use super::listing::Endpoint;
 use super::manager::{Manager, Reported, RequestError, field, text_of};
 use super::tool::Words;
-
-/// Attempts to swap replicas, per node (CL-14).
-const SWAPS_PER_NODE: usize = 500;
-
-/// From this score on, a replica is on the host of its master.
-const WITH_MASTER: u64 = 10_000;
 
 /// The minimum number of masters (CL-10).
 const MIN_MASTERS: usize = 3;
@@ -28,7 +21,7 @@ impl Manager {
         let masters = self.nodes.len() / (replicas + 1);
         self.require_enough_masters(masters, replicas).await?;
         self.allocate(masters, replicas);
-        self.optimize_affinity().await;
+        self.spread_shards_over_hosts();
         self.show_nodes();
         let question = "Can I set the above configuration? (type 'yes' to accept): ";
         if !self.options.yes && !self.terminal.confirms(question).await {
@@ -132,47 +125,27 @@ impl Manager {
         }
     }
 
-    /// Swaps the masters of random replicas as long as the score does not get worse (CL-14).
-    async fn optimize_affinity(&mut self) {
-        if affinity_score(&self.nodes) == 0 {
+    /// Gives replicas other masters if nodes of one shard share a host, and prints the outcome (CL-14).
+    fn spread_shards_over_hosts(&mut self) {
+        let mut placement = Placement::of(&self.nodes);
+        if placement.worst_sharing().is_none() {
             return;
+        }
+        placement.spread();
+        for replica in placement.replicas() {
+            self.nodes[replica].replicates = Some(self.nodes[placement.master_of(replica)].id.clone());
         }
         let Words { master, replicas, .. } = self.tool.words;
         self.terminal.line(&format!(">>> Trying to optimize {replicas} allocation for anti-affinity"));
-        for _ in 0..SWAPS_PER_NODE * self.nodes.len() {
-            let offenders = offenders(&self.nodes);
-            if offenders.is_empty() {
-                break;
+        self.terminal.line(&match placement.worst_sharing() {
+            None => "[OK] Perfect anti-affinity obtained!".to_owned(),
+            Some(Sharing::WithMaster) => {
+                format!("[WARNING] Some {replicas} are in the same host as their {master}")
             }
-            let one = offenders[self.draw(offenders.len()).await];
-            let others =
-                self.places().filter(|place| *place != one && self.nodes[*place].replicates.is_some());
-            let others: Vec<usize> = others.collect();
-            if others.is_empty() {
-                break;
+            Some(Sharing::WithAnyMember) => {
+                format!("[WARNING] Some {replicas} of the same {master} are in the same host")
             }
-            let other = others[self.draw(others.len()).await];
-            let before = affinity_score(&self.nodes);
-            self.swap_masters(one, other);
-            if affinity_score(&self.nodes) > before {
-                self.swap_masters(one, other);
-            }
-        }
-        self.terminal.line(&match affinity_score(&self.nodes) {
-            0 => "[OK] Perfect anti-affinity obtained!".to_owned(),
-            WITH_MASTER.. => format!("[WARNING] Some {replicas} are in the same host as their {master}"),
-            _ => format!("[WARNING] Some {replicas} of the same {master} are in the same host"),
         });
-    }
-
-    async fn draw(&self, below: usize) -> usize {
-        let below = u32::try_from(below).expect("fewer nodes than u32 holds");
-        self.terminal.shell().draw(below).await as usize
-    }
-
-    fn swap_masters(&mut self, one: usize, other: usize) {
-        let master = self.nodes[one].replicates.take();
-        self.nodes[one].replicates = std::mem::replace(&mut self.nodes[other].replicates, master);
     }
 
     /// Configures all nodes and joins them with CLUSTER MEET (CL-16 … CL-18).

@@ -8,7 +8,6 @@ use super::fix_open_slot::told;
 use super::manager::{Manager, Reported};
 use super::move_slot::MoveOptions;
 use super::render::slot_list;
-use super::slot_order::SlotOrder;
 
 /// Moves only keys, prints a dot per key and reports errors.
 const KEYS_ONLY: MoveOptions =
@@ -21,16 +20,9 @@ impl Manager {
     /// Assigns owners to these slots (CL-24). Returns an error if no slot got one.
     pub(crate) async fn fix_coverage(&mut self, slots: Vec<Slot>) -> Result<(), Reported> {
         self.terminal.line(">>> Fixing slots coverage...");
-        let mut holders = Vec::new();
-        let mut order = SlotOrder::default();
-        for slot in slots {
-            holders.push((slot, self.holders(slot).await?));
-            order.insert(slot);
-        }
-        let place_of = |slot: Slot| holders.binary_search_by_key(&slot, |(slot, _)| *slot);
-        let ordered = order.slots().into_iter().filter_map(|slot| place_of(slot).ok());
         let (mut nowhere, mut single, mut several) = (Uncovered::new(), Uncovered::new(), Uncovered::new());
-        for (slot, holders) in ordered.map(|place| holders[place].clone()) {
+        for slot in slots {
+            let holders = self.holders(slot).await?;
             let group = match holders[..] {
                 [] => &mut nowhere,
                 [_] => &mut single,

@@ -11,13 +11,15 @@
 //! | `plain`, `reply_text` | single commands and sessions, and the format of replies |
 //! | `manager` | the cluster manager: its nodes, connections and requests |
 //! | `listing`, `node`, `signature`, `render` | CLUSTER NODES: parsing, storing, comparing and printing it |
-//! | `allocation`, `slot_moves`, `single`, `slot_order` | which node gets which slots, with the same rounding as redis-cli |
+//! | `allocation`, `slot_moves`, `single` | which node gets which slots, with the same rounding as redis-cli |
+//! | `anti_affinity` | keeps the nodes of a new shard on different hosts |
 //! | `create`, `check`, `reshard`, `membership` | the subcommands |
 //! | `fix_open_slot`, `fix_coverage`, `move_slot`, `move_ranges` | repairs, and moving slots |
 //!
 //! The manager never sees the true state of a node; it believes the replies.
 
 mod allocation;
+mod anti_affinity;
 mod arguments;
 mod check;
 mod create;
@@ -38,7 +40,6 @@ mod reshard;
 mod signature;
 mod single;
 mod slot_moves;
-mod slot_order;
 mod terminal;
 mod tool;
 mod uri;

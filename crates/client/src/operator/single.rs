@@ -1,6 +1,6 @@
 //! Single-precision floating-point numbers, as C's `float` computes them.
 //!
-//! redis-cli uses them to divide slots, and the result depends on every rounding (CL-12, CL-32, CL-35). Sums, differences,
+//! redis-cli uses them to divide slots, and the result depends on every rounding (CL-12, CL-32, CL-35). Sums,
 //! products and quotients of `f32` are the same on every platform. This is the only file of a run with such numbers.
 
 /// More characters of a text are not looked at: they do not change a number of 24 bits.
@@ -36,10 +36,6 @@ impl Single {
 
     pub(crate) fn plus(self, other: Single) -> Single {
         Single(self.0 + other.0)
-    }
-
-    pub(crate) fn minus(self, other: Single) -> Single {
-        Single(self.0 - other.0)
     }
 
     pub(crate) fn times(self, other: Single) -> Single {
@@ -95,7 +91,8 @@ mod tests {
             let number = |at: usize| words[at].parse::<i64>().expect("a number");
             let fraction = |at| Single::ratio(number(at).unsigned_abs(), number(at + 1).unsigned_abs());
             let (one, other) = (fraction(0), fraction(2));
-            let results = [one, one.plus(other), one.minus(other), one.times(other), one.over(other)];
+            let results =
+                [one, one.plus(other), one.plus(Single(-other.0)), one.times(other), one.over(other)];
             assert_eq!(results, [4, 5, 6, 7, 8].map(|at| stored(words[at])), "{line}");
             let whole = [one.truncated(), one.ceiling(), one.rounded()];
             assert_eq!(whole, [9, 10, 11].map(number), "{line}");
@@ -114,7 +111,7 @@ mod tests {
         );
         let beyond = (0..9).fold(huge, |number, _| number.times(huge));
         assert_eq!((beyond.truncated(), beyond.rounded(), beyond.ceiling()), (i64::MAX, i64::MAX, i64::MAX));
-        assert_eq!(Single::ZERO.minus(beyond).truncated(), i64::MIN);
+        assert_eq!(Single(-beyond.0).truncated(), i64::MIN);
         assert!(!beyond.hundredths().is_empty());
     }
 
@@ -125,7 +122,7 @@ mod tests {
             (" +2.5x", Single::ratio(5, 2)),
             (".5.5", Single::ratio(1, 2)),
             ("1.5e1e", Single::whole(15)),
-            ("-0.25", Single::ZERO.minus(Single::ratio(1, 4))),
+            ("-0.25", Single(-0.25)),
             ("1e-60", Single::ZERO),
             ("x1", Single::ZERO),
             ("", Single::ZERO),

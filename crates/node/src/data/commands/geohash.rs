@@ -60,20 +60,26 @@ impl Coordinates {
         Cell::containing(self, STEPS).bits() as f64
     }
 
-    /// The great-circle distance to another position, in meters (haversine formula).
+    /// The great-circle distance to another position, in meters.
     pub(super) fn distance(self, other: Coordinates) -> f64 {
-        let apart = libm::sin((other.longitude.to_radians() - self.longitude.to_radians()) / 2.0);
-        if apart == 0.0 {
-            return self.distance_in_latitude(other);
-        }
-        let (one, two) = (self.latitude.to_radians(), other.latitude.to_radians());
-        let along = libm::sin((two - one) / 2.0);
-        let part = along * along + libm::cos(one) * libm::cos(two) * apart * apart;
-        2.0 * EARTH_RADIUS * libm::asin(part.sqrt())
+        EARTH_RADIUS * self.central_angle(other)
     }
 
     pub(super) fn distance_in_latitude(self, other: Coordinates) -> f64 {
-        EARTH_RADIUS * (other.latitude.to_radians() - self.latitude.to_radians()).abs()
+        self.distance(Coordinates { latitude: other.latitude, ..self })
+    }
+
+    /// The angle between two positions at the center of the earth, in radians. On a meridian it is the difference of the
+    /// latitudes, which the haversine formula would blur in the last digits that STOREDIST shows.
+    fn central_angle(self, other: Coordinates) -> f64 {
+        let [from, to] = [self, other].map(|place| place.latitude.to_radians());
+        match [to - from, other.longitude.to_radians() - self.longitude.to_radians()] {
+            [north, 0.0] => north.abs(),
+            differences => {
+                let [north, east] = differences.map(|angle| libm::sin(angle / 2.0));
+                2.0 * libm::asin((north * north + libm::cos(from) * libm::cos(to) * east * east).sqrt())
+            }
+        }
     }
 
     /// An area with every position that is at most `aside` meters to the east or west of this one, and at most `up`

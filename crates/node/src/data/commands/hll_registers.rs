@@ -3,6 +3,13 @@
 //! The string has a 16-byte header, followed by 6 bits per register (dense) or run-length encoded registers (sparse).
 //! Unlike in Redis, the sparse encoding here never depends on the order of insertions.
 
+use std::f64::consts::LN_2;
+use std::iter::successors;
+
+/// With this seed, elements fall into the same registers as on a real server.
+const HASH_SEED: u64 = 0xadc8_3b19;
+/// Later terms of the estimator's series are too small to change a double.
+const TERMS: i32 = 64;
 /// The number of registers.
 const COUNT: usize = 1 << INDEX_BITS;
 const INDEX_BITS: u32 = 14;
@@ -76,7 +83,7 @@ impl Registers {
 
     /// Adds an element; returns whether a register changed.
     pub(super) fn add(&mut self, element: &[u8]) -> bool {
-        let hash = hash(element);
+        let hash = murmur2::murmur64a(element, HASH_SEED);
         let run = (hash >> INDEX_BITS | 1 << RUN_BITS).trailing_zeros() as u8 + 1;
         let register = &mut self.values[hash as usize & (COUNT - 1)];
         let grows = run > *register;
@@ -106,70 +113,32 @@ impl Registers {
         self.cached = count.to_le_bytes();
     }
 
-    /// Estimates the cardinality with the estimator of Otmar Ertl.
+    /// Estimates the cardinality with Otmar Ertl's improved estimator: m / (2 ln 2) divided by the mean of 2^-value over
+    /// the m registers. Empty and saturated registers only bound their true value, so σ and τ stand in for them.
     pub(super) fn count(&self) -> u64 {
-        const ALPHA: f64 = 0.721_347_520_444_481_7;
-        let mut having = [0_u32; 64];
-        self.values.iter().for_each(|value| having[usize::from(*value)] += 1);
-        let all = COUNT as f64;
-        let mut sum = all * tau((all - f64::from(having[RUN_BITS + 1])) / all);
-        for value in (1..=RUN_BITS).rev() {
-            sum = (sum + f64::from(having[value])) * 0.5;
-        }
-        sum += all * sigma(f64::from(having[0]) / all);
-        (ALPHA * all * all / sum).round() as u64
+        let mut shares = [0.0; 64];
+        self.values.iter().for_each(|value| shares[usize::from(*value)] += 1.0 / COUNT as f64);
+        let term = |value: usize| match value {
+            0 => sigma(shares[0]),
+            1..=RUN_BITS => libm::ldexp(shares[value], -(value as i32)),
+            _ => libm::ldexp(tau(1.0 - shares[value]), -(RUN_BITS as i32)),
+        };
+        // Adding the smallest terms first loses least to rounding.
+        let mean: f64 = (0..=RUN_BITS + 1).rev().map(term).sum();
+        (COUNT as f64 / (2.0 * LN_2) / mean).round() as u64
     }
 }
 
-fn tau(mut part: f64) -> f64 {
-    if part == 0.0 || part == 1.0 {
-        return 0.0;
-    }
-    let (mut factor, mut sum) = (1.0, 1.0 - part);
-    loop {
-        part = part.sqrt();
-        let before = sum;
-        factor *= 0.5;
-        sum -= (1.0 - part) * (1.0 - part) * factor;
-        if sum == before {
-            return sum / 3.0;
-        }
-    }
+/// σ(x) = x + Σ x^(2^k) · 2^(k-1), for k from 1. At x = 1 it diverges, and the partial sum makes the estimate 0.
+fn sigma(x: f64) -> f64 {
+    let powers = successors(Some(x * x), |power| Some(power * power));
+    x + (1..=TERMS).zip(powers).map(|(k, power)| libm::ldexp(power, k - 1)).sum::<f64>()
 }
 
-fn sigma(mut part: f64) -> f64 {
-    if part == 1.0 {
-        return f64::INFINITY;
-    }
-    let (mut factor, mut sum) = (1.0, part);
-    loop {
-        part *= part;
-        let before = sum;
-        sum += part * factor;
-        factor += factor;
-        if sum == before {
-            return sum;
-        }
-    }
-}
-
-/// MurmurHash64A with the seed that Redis uses.
-fn hash(element: &[u8]) -> u64 {
-    const FACTOR: u64 = 0xc6a4_a793_5bd1_e995;
-    const SEED: u64 = 0xadc8_3b19;
-    let (words, rest) = element.as_chunks::<8>();
-    let mut hash = SEED ^ (element.len() as u64).wrapping_mul(FACTOR);
-    for word in words {
-        let word = u64::from_le_bytes(*word).wrapping_mul(FACTOR);
-        hash = (hash ^ (word ^ word >> 47).wrapping_mul(FACTOR)).wrapping_mul(FACTOR);
-    }
-    if !rest.is_empty() {
-        let mut last = [0; 8];
-        last[..rest.len()].copy_from_slice(rest);
-        hash = (hash ^ u64::from_le_bytes(last)).wrapping_mul(FACTOR);
-    }
-    hash = (hash ^ hash >> 47).wrapping_mul(FACTOR);
-    hash ^ hash >> 47
+/// τ(x) = Σ x^(2^-k) · (1 - x^(2^-k)) · 2^-k, for k from 1.
+fn tau(x: f64) -> f64 {
+    let roots = successors(Some(x.sqrt()), |root| Some(root.sqrt()));
+    (1..=TERMS).zip(roots).map(|(k, root)| libm::ldexp(root * (1.0 - root), -k)).sum()
 }
 
 fn encode_dense(values: &[u8]) -> Vec<u8> {

@@ -5,13 +5,19 @@ use mlua::{Lua, Result, Table};
 use super::add;
 use super::arguments::LuaArguments;
 
-/// Adding this constant (2^52 + 2^51) to a double leaves its rounded integer value in the low bits.
-const ROUNDER: f64 = 6_755_399_441_055_744.0;
+/// The library defines its results for arguments below this size.
+const DEFINED_BELOW: f64 = (1_u64 << 51) as f64;
 /// The default number of hex digits of `bit.tohex`.
 const DIGITS: i32 = 8;
 
+/// An argument as the nearest integer, modulo 2^32.
 fn int32_argument(given: &LuaArguments<'_>, number: usize) -> Result<i32> {
-    given.number(number).map(|number| (number + ROUNDER).to_bits() as i32)
+    let whole = match given.number(number)? {
+        value if value.abs() < DEFINED_BELOW => value.round_ties_even(),
+        // Hash functions in scripts get here. A real server then yields the significand of the value plus 3 · 2^51.
+        value => libm::ldexp(libm::frexp(value + 3.0 * DEFINED_BELOW).0.abs(), 53),
+    };
+    Ok(if whole.is_finite() { whole as i64 as i32 } else { 0 })
 }
 
 pub(super) fn library(lua: &Lua) -> Result<Table> {

@@ -1,272 +1,208 @@
-//! The JSON parser behind `cjson.decode`. It can accept numbers that JSON lacks, and reports the position of an error.
+//! The JSON parser behind `cjson.decode`: a pushdown automaton, whose state is what may come next.
+//!
+//! It can accept numbers that JSON lacks. The texts and positions of its errors are those of a real server, as recorded
+//! in `tests/data/scripts-libraries.txt`.
 
-use mlua::{Result, Value};
+use mlua::{Table, Value};
 
 use super::arguments::LuaArguments;
 use crate::text::numbers::lenient_float;
 
-/// Parses a text that consists of exactly one JSON value.
+/// Parses a text that consists of exactly one JSON value. `is_lenient` admits numbers such as `nan`, `+1` and `0x1f`.
 pub(super) fn read(
     given: &LuaArguments<'_>,
     text: &[u8],
     deepest: usize,
-    takes_unknown: bool,
-) -> Result<Value> {
-    let mut reader = JsonReader { given, text, begin: 0, at: 0, deepest, takes_unknown };
-    let token = reader.next();
-    let value = reader.value(token, 0)?;
-    match reader.next() {
-        Token::End => Ok(value),
-        token => Err(reader.expected("the end", &token)),
+    is_lenient: bool,
+) -> mlua::Result<Value> {
+    if text.get(..2).is_some_and(|head| head.contains(&0)) {
+        return Err(given.error("JSON parser does not support UTF-16 or UTF-32"));
+    }
+    let text = text.split(|byte| *byte == 0).next().unwrap_or_default();
+    let mut document = Document { root: Value::Nil, open: Vec::new(), key: None };
+    let (mut next, mut at) = (Next::Value, 0);
+    loop {
+        at += text[at..].iter().take_while(|byte| b" \t\r\n".contains(byte)).count();
+        let refuse = |(found, offset): Flaw| {
+            let (wanted, position) = (next.name(), at + offset + 1);
+            given.error(format_args!("Expected {wanted} but found {found} at character {position}"))
+        };
+        let (piece, length) = first_piece(&text[at..], is_lenient).map_err(refuse)?;
+        next = match (next, piece) {
+            (Next::End, Piece::End) => return Ok(document.root),
+            (Next::Colon, Piece::Mark(b':')) | (Next::MoreElements, Piece::Mark(b',')) => Next::Value,
+            (Next::MoreMembers, Piece::Mark(b',')) => Next::Key,
+            (Next::FirstElement | Next::MoreElements, Piece::Mark(b']'))
+            | (Next::FirstKey | Next::MoreMembers, Piece::Mark(b'}')) => {
+                document.open.pop().map_or(Next::End, |(_, after)| after)
+            }
+            (Next::FirstKey | Next::Key, Piece::Text(key)) => {
+                document.key = Some(Value::String(given.lua.create_string(key)?));
+                Next::Colon
+            }
+            (Next::Value | Next::FirstElement, Piece::Scalar(value)) => document.add(value)?,
+            (Next::Value | Next::FirstElement, Piece::Text(text)) => {
+                document.add(Value::String(given.lua.create_string(text)?))?
+            }
+            (Next::Value | Next::FirstElement, Piece::Mark(mark @ (b'[' | b'{'))) => {
+                let (depth, position) = (document.open.len() + 1, at + 1);
+                if depth > deepest {
+                    let text =
+                        format!("Found too many nested data structures ({depth}) at character {position}");
+                    return Err(given.error(text));
+                }
+                let table = given.lua.create_table()?;
+                let after = document.add(Value::Table(table.clone()))?;
+                document.open.push((table, after));
+                if mark == b'[' { Next::FirstElement } else { Next::FirstKey }
+            }
+            (_, piece) => return Err(refuse((piece.name(), 0))),
+        };
+        at += length;
     }
 }
 
-#[derive(Debug, PartialEq)]
-enum Token {
-    ObjectBegins,
-    ObjectEnds,
-    ListBegins,
-    ListEnds,
-    Text(Vec<u8>),
-    Number(f64),
-    Truth(bool),
-    Null,
+/// What the grammar allows next. `First…` and `More…` also allow the closing bracket.
+#[derive(Clone, Copy)]
+enum Next {
+    Value,
+    FirstElement,
+    MoreElements,
+    Key,
+    FirstKey,
     Colon,
-    Comma,
+    MoreMembers,
     End,
-    /// An invalid token, with its description for the error message.
-    Wrong(&'static str),
 }
 
-impl Token {
+impl Next {
+    fn name(self) -> &'static str {
+        match self {
+            Next::Value | Next::FirstElement => "value",
+            Next::MoreElements => "comma or array end",
+            Next::Key | Next::FirstKey => "object key string",
+            Next::Colon => "colon",
+            Next::MoreMembers => "comma or object end",
+            Next::End => "the end",
+        }
+    }
+}
+
+/// The result so far. A table is attached to its parent as soon as it opens.
+struct Document {
+    root: Value,
+    /// The unclosed tables, outermost first, each with what may follow it.
+    open: Vec<(Table, Next)>,
+    /// The key whose value comes next.
+    key: Option<Value>,
+}
+
+impl Document {
+    /// Stores a value, and returns what may follow it.
+    fn add(&mut self, value: Value) -> mlua::Result<Next> {
+        match (self.open.last(), self.key.take()) {
+            (Some((object, _)), Some(key)) => object.raw_set(key, value).map(|()| Next::MoreMembers),
+            (Some((array, _)), None) => array.raw_push(value).map(|()| Next::MoreElements),
+            (None, _) => {
+                self.root = value;
+                Ok(Next::End)
+            }
+        }
+    }
+}
+
+enum Piece {
+    /// A bracket, a colon or a comma.
+    Mark(u8),
+    Text(Vec<u8>),
+    Scalar(Value),
+    End,
+}
+
+impl Piece {
     fn name(&self) -> &'static str {
         match self {
-            Token::ObjectBegins => "T_OBJ_BEGIN",
-            Token::ObjectEnds => "T_OBJ_END",
-            Token::ListBegins => "T_ARR_BEGIN",
-            Token::ListEnds => "T_ARR_END",
-            Token::Text(_) => "T_STRING",
-            Token::Number(_) => "T_NUMBER",
-            Token::Truth(_) => "T_BOOLEAN",
-            Token::Null => "T_NULL",
-            Token::Colon => "T_COLON",
-            Token::Comma => "T_COMMA",
-            Token::End => "T_END",
-            Token::Wrong(text) => text,
+            Piece::Mark(b'[') => "T_ARR_BEGIN",
+            Piece::Mark(b']') => "T_ARR_END",
+            Piece::Mark(b'{') => "T_OBJ_BEGIN",
+            Piece::Mark(b'}') => "T_OBJ_END",
+            Piece::Mark(b':') => "T_COLON",
+            Piece::Mark(_) => "T_COMMA",
+            Piece::Text(_) => "T_STRING",
+            Piece::Scalar(Value::Boolean(_)) => "T_BOOLEAN",
+            Piece::Scalar(Value::Number(_)) => "T_NUMBER",
+            Piece::Scalar(_) => "T_NULL",
+            Piece::End => "T_END",
         }
     }
 }
 
-struct JsonReader<'a> {
-    given: &'a LuaArguments<'a>,
-    text: &'a [u8],
-    /// The offset of the last token, or of the error within it.
-    begin: usize,
-    /// The offset just after the last token.
-    at: usize,
-    deepest: usize,
-    /// Whether `nan`, `inf` and hexadecimal numbers are accepted.
-    takes_unknown: bool,
+/// What an error says was found, and its offset within the piece.
+type Flaw = (&'static str, usize);
+
+/// The piece at the start of a text, and its length.
+fn first_piece(text: &[u8], is_lenient: bool) -> Result<(Piece, usize), Flaw> {
+    let (value, length) = match text {
+        [] => return Ok((Piece::End, 0)),
+        [mark, ..] if b"[]{}:,".contains(mark) => return Ok((Piece::Mark(*mark), 1)),
+        [b'"', ..] => return quoted_text(text),
+        _ if text.starts_with(b"true") => (Value::Boolean(true), 4),
+        _ if text.starts_with(b"false") => (Value::Boolean(false), 5),
+        _ if text.starts_with(b"null") => (Value::NULL, 4),
+        [b'-' | b'0'..=b'9', ..] => number(text, is_lenient).ok_or(("invalid number", 0))?,
+        [b'+', ..] if is_lenient => number(text, is_lenient).ok_or(("invalid number", 0))?,
+        [first, ..] => {
+            number(text, is_lenient).filter(|_| first.is_ascii_alphabetic()).ok_or(("invalid token", 0))?
+        }
+    };
+    Ok((Piece::Scalar(value), length))
 }
 
-impl JsonReader<'_> {
-    fn expected(&self, what: &str, found: &Token) -> mlua::Error {
-        let (found, character) = (found.name(), self.begin + 1);
-        self.given.error(format_args!("Expected {what} but found {found} at character {character}"))
-    }
-
-    fn value(&mut self, token: Token, depth: usize) -> Result<Value> {
-        match token {
-            Token::Text(text) => self.given.lua.create_string(text).map(Value::String),
-            Token::Number(number) => Ok(Value::Number(number)),
-            Token::Truth(truth) => Ok(Value::Boolean(truth)),
-            Token::Null => Ok(Value::NULL),
-            Token::ObjectBegins => self.object(self.descend(depth)?),
-            Token::ListBegins => self.list(self.descend(depth)?),
-            token => Err(self.expected("value", &token)),
-        }
-    }
-
-    fn descend(&self, depth: usize) -> Result<usize> {
-        if depth < self.deepest {
-            return Ok(depth + 1);
-        }
-        let (depth, at) = (depth + 1, self.at);
-        Err(self
-            .given
-            .error(format_args!("Found too many nested data structures ({depth}) at character {at}")))
-    }
-
-    fn list(&mut self, depth: usize) -> Result<Value> {
-        let list = self.given.lua.create_table()?;
-        let mut token = self.next();
-        if token == Token::ListEnds {
-            return Ok(Value::Table(list));
-        }
-        loop {
-            list.raw_push(self.value(token, depth)?)?;
-            match self.next() {
-                Token::ListEnds => return Ok(Value::Table(list)),
-                Token::Comma => token = self.next(),
-                token => return Err(self.expected("comma or array end", &token)),
+fn quoted_text(text: &[u8]) -> Result<(Piece, usize), Flaw> {
+    let (mut content, mut at) = (Vec::new(), 1);
+    loop {
+        at += match &text[at..] {
+            [] => return Err(("unexpected end of string", at)),
+            [b'"', ..] => return Ok((Piece::Text(content), at + 1)),
+            rest @ [b'\\', b'u', ..] => {
+                let units = rest.chunks_exact(6).map_while(utf16_unit);
+                let letter = char::decode_utf16(units).next().and_then(Result::ok);
+                let letter = letter.ok_or(("invalid unicode escape code", at))?;
+                content.extend(letter.encode_utf8(&mut [0; 4]).bytes());
+                6 * letter.len_utf16()
             }
-        }
-    }
-
-    fn object(&mut self, depth: usize) -> Result<Value> {
-        let object = self.given.lua.create_table()?;
-        let mut token = self.next();
-        if token == Token::ObjectEnds {
-            return Ok(Value::Table(object));
-        }
-        loop {
-            let Token::Text(key) = token else { return Err(self.expected("object key string", &token)) };
-            match self.next() {
-                Token::Colon => {}
-                token => return Err(self.expected("colon", &token)),
+            [b'\\', rest @ ..] => {
+                let index = b"\"\\/bfnrt".iter().position(|code| rest.first() == Some(code));
+                content.push(b"\"\\/\x08\x0c\n\r\t"[index.ok_or(("invalid escape code", at))?]);
+                2
             }
-            let value = self.next();
-            object.raw_set(self.given.lua.create_string(key)?, self.value(value, depth)?)?;
-            match self.next() {
-                Token::ObjectEnds => return Ok(Value::Table(object)),
-                Token::Comma => token = self.next(),
-                token => return Err(self.expected("comma or object end", &token)),
+            [byte, ..] => {
+                content.push(*byte);
+                1
             }
-        }
-    }
-    /// Consumes `word` if it comes next, ignoring case; returns whether it did.
-    fn skip(&mut self, word: &[u8]) -> bool {
-        let is_next =
-            self.text[self.at..].get(..word.len()).is_some_and(|next| next.eq_ignore_ascii_case(word));
-        self.at += if is_next { word.len() } else { 0 };
-        is_next
-    }
-
-    fn next(&mut self) -> Token {
-        let blanks = self.text[self.at..].iter().take_while(|byte| b" \t\r\n".contains(byte)).count();
-        self.at += blanks;
-        self.begin = self.at;
-        let Some(&byte) = self.text.get(self.at) else { return Token::End };
-        let simple = match byte {
-            b'{' => Token::ObjectBegins,
-            b'}' => Token::ObjectEnds,
-            b'[' => Token::ListBegins,
-            b']' => Token::ListEnds,
-            b':' => Token::Colon,
-            b',' => Token::Comma,
-            b'"' => return self.string(),
-            b'0'..=b'9' | b'+' | b'-' => return self.number(),
-            b't' if self.text[self.at..].starts_with(b"true") => {
-                self.at += 3;
-                Token::Truth(true)
-            }
-            b'f' if self.text[self.at..].starts_with(b"false") => {
-                self.at += 4;
-                Token::Truth(false)
-            }
-            b'n' if self.text[self.at..].starts_with(b"null") => {
-                self.at += 3;
-                Token::Null
-            }
-            b'i' | b'I' | b'n' | b'N' if self.takes_unknown => {
-                return match self.number() {
-                    Token::Wrong(_) => Token::Wrong("invalid token"),
-                    number => number,
-                };
-            }
-            _ => return Token::Wrong("invalid token"),
         };
-        self.at += 1;
-        simple
     }
+}
 
-    fn number(&mut self) -> Token {
-        let is_negative = self.text[self.at] == b'-';
-        self.at += usize::from(is_negative || self.text[self.at] == b'+');
-        let sign = if is_negative { -1.0 } else { 1.0 };
-        let digits = &self.text[self.at..];
-        let is_strange = !digits.first().is_some_and(u8::is_ascii_digit)
-            || digits[0] == b'0'
-                && digits.get(1).is_some_and(|byte| byte.is_ascii_digit() || b"xX".contains(byte));
-        if is_strange && !self.takes_unknown {
-            return Token::Wrong("invalid number");
-        }
-        if self.skip(b"infinity") || self.skip(b"inf") {
-            return Token::Number(sign * f64::INFINITY);
-        }
-        if self.skip(b"nan") {
-            return Token::Number(f64::NAN);
-        }
-        let length = number_length(digits);
-        self.at += length;
-        match lenient_float(&digits[..length]) {
-            Some(number) => Token::Number(sign * number),
-            None => Token::Wrong("invalid number"),
-        }
-    }
+/// Decodes `\uXXXX`.
+fn utf16_unit(escape: &[u8]) -> Option<u16> {
+    let mut digits = escape.strip_prefix(b"\\u")?.iter();
+    digits.try_fold(0, |unit, digit| Some(unit << 4 | char::from(*digit).to_digit(16)? as u16))
+}
 
-    fn string(&mut self) -> Token {
-        let mut text = Vec::new();
-        self.at += 1;
-        loop {
-            self.begin = self.at;
-            let Some(&byte) = self.text.get(self.at) else { return Token::Wrong("unexpected end of string") };
-            self.at += 1;
-            match byte {
-                b'"' => return Token::Text(text),
-                b'\\' => match self.escaped(&mut text) {
-                    Ok(()) => {}
-                    Err(wrong) => return Token::Wrong(wrong),
-                },
-                byte => text.push(byte),
-            }
-        }
+/// The number at the start of a text that is not empty, and its length.
+fn number(text: &[u8], is_lenient: bool) -> Option<(Value, usize)> {
+    let (sign, digits) = text.split_at(usize::from(b"+-".contains(&text[0])));
+    let begins_with =
+        |word: &str| digits.get(..word.len()).is_some_and(|head| head.eq_ignore_ascii_case(word.as_bytes()));
+    let words = [("infinity", f64::INFINITY), ("inf", f64::INFINITY), ("nan", f64::NAN)];
+    let word = words.into_iter().find(|(word, _)| begins_with(word));
+    if !is_lenient && (word.is_some() || matches!(digits, [b'0', b'0'..=b'9' | b'x' | b'X', ..])) {
+        return None;
     }
-
-    /// Decodes the escape sequence after a backslash.
-    fn escaped(&mut self, text: &mut Vec<u8>) -> std::result::Result<(), &'static str> {
-        let byte = self.text.get(self.at).copied().unwrap_or_default();
-        self.at += 1;
-        text.push(match byte {
-            b'"' | b'\\' | b'/' => byte,
-            b'b' => 0x08,
-            b'f' => 0x0c,
-            b'n' => b'\n',
-            b'r' => b'\r',
-            b't' => b'\t',
-            b'u' => {
-                let character = self.character().ok_or("invalid unicode escape code")?;
-                text.extend(character.to_string().as_bytes());
-                return Ok(());
-            }
-            _ => return Err("invalid escape code"),
-        });
-        Ok(())
-    }
-
-    /// Decodes a `\u` escape, or a surrogate pair of two.
-    fn character(&mut self) -> Option<char> {
-        let first = self.unit()?;
-        if !(0xD800..0xDC00).contains(&first) {
-            return char::from_u32(first);
-        }
-        let second = if self.text[self.at..].starts_with(b"\\u") {
-            self.at += 2;
-            self.unit()?
-        } else {
-            return None;
-        };
-        (0xDC00..0xE000)
-            .contains(&second)
-            .then(|| 0x10000 + ((first - 0xD800) << 10) + (second - 0xDC00))
-            .and_then(char::from_u32)
-    }
-
-    fn unit(&mut self) -> Option<u32> {
-        let digits = self.text.get(self.at..self.at + 4)?;
-        self.at += 4;
-        digits.iter().try_fold(0, |number, digit| Some(number << 4 | char::from(*digit).to_digit(16)?))
-    }
+    let length = word.map_or_else(|| number_length(digits), |(word, _)| word.len());
+    let size = word.map(|(_, size)| size).or_else(|| lenient_float(&digits[..length]))?;
+    Some((Value::Number(if sign == b"-" { -size } else { size }), sign.len() + length))
 }
 
 /// The length of the unsigned number at the start of a text, as `strtod` reads it.

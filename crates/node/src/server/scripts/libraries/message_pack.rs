@@ -147,17 +147,19 @@ fn unpack(given: &LuaArguments<'_>, limit: Option<i64>, offset: i64) -> Result<M
         );
     }
     let mut reader = MessagePackReader { given, rest: &bytes[offset as usize..] };
-    let mut values = Vec::new();
+    // The values wait in a table, because mlua runs out of handles for strings before a real server's stack is full.
+    let (decoded, mut count) = (given.lua.create_table()?, 0);
     let arguments = if limit.is_some() { 1 } else { given.len() };
-    while !reader.rest.is_empty() && limit.is_none_or(|limit| (values.len() as i64) < limit) {
-        values.push(reader.value(arguments + values.len())?);
+    while !reader.rest.is_empty() && limit.is_none_or(|limit| (count as i64) < limit) {
+        decoded.raw_set(count + 1, reader.value(arguments + count)?)?;
+        count += 1;
     }
     if limit.is_some() {
-        given.check_stack(arguments + values.len() + 1, "in function mp_unpack_full")?;
-        let at = if reader.rest.is_empty() { -1 } else { (bytes.len() - reader.rest.len()) as i64 };
-        values.insert(0, Value::Integer(at));
+        given.check_stack(arguments + count + 1, "in function mp_unpack_full")?;
+        decoded
+            .raw_set(0, if reader.rest.is_empty() { -1 } else { (bytes.len() - reader.rest.len()) as i64 })?;
     }
-    Ok(MultiValue::from_vec(values))
+    (usize::from(limit.is_none())..=count).map(|index| decoded.raw_get::<Value>(index)).collect()
 }
 
 /// A whole value, or the header of an array or map.
