@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{Behaviour, Change, Model, NodeFlags, NodeIx, ReplicationId, Rule, Settings};
+use rcsim_protocol::{Behaviour, Change, Model, NodeFlags, NodeIx, Registry, ReplicationId, Rule, Settings};
 
 use crate::cluster::Cluster;
 use crate::cluster::link::LinkId;
@@ -194,5 +194,19 @@ impl Node {
     #[inline]
     pub(crate) fn has(&self, change: Change) -> bool {
         self.behaviour.has(change)
+    }
+
+    /// Compares the caches, counters and indexes of all parts with a recount, in builds with debug assertions. It may be
+    /// called between any two inputs. Returns the number of items recounted, as a measure of its cost.
+    ///
+    /// # Panics
+    /// If one of them is wrong.
+    pub fn assert_bookkeeping(&self, registry: &Registry) -> usize {
+        if !cfg!(debug_assertions) || self.has_exited() {
+            return 0;
+        }
+        self.cluster.assert_bookkeeping(registry)
+            + self.data.assert_bookkeeping()
+            + self.server.assert_bookkeeping(&self.data)
     }
 }

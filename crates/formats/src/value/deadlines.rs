@@ -18,7 +18,8 @@ impl Deadlines {
         self.by_name.is_empty()
     }
 
-    pub(super) fn get(&self, name: &[u8]) -> Option<i64> {
+    /// The time of a name, in Unix ms.
+    pub fn get(&self, name: &[u8]) -> Option<i64> {
         self.by_name.get(name).copied()
     }
 

@@ -220,6 +220,7 @@ impl Network {
                 }
             }
         }
+        all_members().for_each(|node| _ = self[node].cluster.assert_bookkeeping(&self.registry));
     }
 
     /// All events of a member so far.

@@ -11,6 +11,7 @@ use rcsim_observe::Event;
 use rcsim_observe::reason::LinkDown;
 use rcsim_protocol::{Change, NodeFlags, NodeIx};
 
+use super::view::View;
 use crate::cluster::{Cluster, DataView};
 use crate::context::Context;
 use crate::effect::Effect;
@@ -126,6 +127,32 @@ impl Links {
         self.places.iter().enumerate().filter_map(|(slot, (generation, link))| {
             Some((LinkId { slot: slot as u32, generation: *generation }, link.as_ref()?))
         })
+    }
+
+    pub(super) fn assert_bookkeeping(&self, view: &View) {
+        let mut is_free = vec![false; self.places.len()];
+        for &index in &self.free {
+            assert!(!std::mem::replace(&mut is_free[index as usize], true), "link {index} is free twice");
+        }
+        assert!(self.unsent.keys().all(|index| !is_free[*index as usize]), "a closed link has unsent bytes");
+        assert!(self.places.iter().map(|(_, link)| link.is_none()).eq(is_free), "the list of free links");
+        let mut assigned = 0;
+        for &node in view.order() {
+            for (id, inbound) in [(view.outbound_link(node), false), (view.inbound_link(node), true)] {
+                let Some(id) = id else { continue };
+                assert_eq!(
+                    self.get(id).map(|link| (link.node, link.inbound)),
+                    Some((Some(node), inbound)),
+                    "the peer of {id:?}"
+                );
+                assigned += 1;
+            }
+        }
+        assert_eq!(
+            self.iter().filter(|(_, link)| { link.node }.is_some()).count(),
+            assigned,
+            "the links with a peer"
+        );
     }
 }
 

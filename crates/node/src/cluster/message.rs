@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use rcsim_protocol::bus::{Body, Header, Heartbeat, Message, MessageKind, Update};
+use rcsim_protocol::bus::{AnnouncedNames, Body, Header, Heartbeat, Message, MessageKind, Update};
 use rcsim_protocol::{
-    AddressIx, Change, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Offset, Rule, Settings,
+    AddressIx, Change, NodeAddress, NodeFlags, NodeHost, NodeId, NodeIx, Offset, Registry, Rule, Settings,
 };
 
 use super::link::LinkId;
@@ -47,7 +47,7 @@ impl MessageCounts {
 }
 
 /// A copy of the settings that every heartbeat reads, which avoids a cache miss on the full settings.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct HeartbeatSettings {
     pub(super) gossip_percent: u32,
     has_hostname: bool,
@@ -139,9 +139,25 @@ impl Cluster {
 
     #[cold]
     fn cache_announced_address(&mut self, cx: &mut Context<'_>) -> AddressIx {
+        *self.announced.insert(cx.registry.address(self.address_in_settings()))
+    }
+
+    fn address_in_settings(&self) -> NodeAddress {
         let ip = NodeHost::from_bytes(self.settings.cluster_announce_ip.as_bytes());
         let (port, cport) = configured_ports(&self.settings);
-        *self.announced.insert(cx.registry.address(NodeAddress { ip, port, cport, pport: 0 }))
+        NodeAddress { ip, port, cport, pport: 0 }
+    }
+
+    pub(super) fn assert_cached_settings(&self, registry: &Registry) {
+        assert_eq!(self.heartbeats, HeartbeatSettings::of(&self.settings), "the cached heartbeat settings");
+        assert_eq!(
+            self.names,
+            AnnouncedNames::from_settings(&self.settings, self.behaviour.version),
+            "the cached names"
+        );
+        if let Some(address) = self.announced {
+            assert_eq!(registry.address_of(address), self.address_in_settings(), "the cached address");
+        }
     }
 
     /// Queues a message on a link. It counts as sent even if the link closes first (CM-31).

@@ -71,7 +71,8 @@ use rcsim_observe::reason::{CannotFailover, NoMigration, StateHold};
 use rcsim_observe::{CandidacyView, PeerView};
 use rcsim_protocol::bus::AnnouncedNames;
 use rcsim_protocol::{
-    AddressIx, Behaviour, Change, Epoch, NodeFlags, NodeId, NodeIx, Rule, RuleSet, Settings, Slot, SlotSet,
+    AddressIx, Behaviour, Change, Epoch, NodeFlags, NodeId, NodeIx, Registry, Rule, RuleSet, Settings, Slot,
+    SlotSet,
 };
 
 use crate::context::{Chance, Clock};
@@ -354,6 +355,17 @@ impl Cluster {
     /// Shuffles the node table, so that each node iterates over its peers in a different order (ND-23).
     pub(crate) fn shuffle(&mut self, chance: &mut dyn Chance) {
         self.view.shuffle(|bound| chance.below(bound));
+    }
+
+    /// Returns the number of items recounted. `size` and `pfail_count` are no caches: they lag as on a real server.
+    pub(crate) fn assert_bookkeeping(&self, registry: &Registry) -> usize {
+        self.view.assert_bookkeeping(registry);
+        self.links.assert_bookkeeping(&self.view);
+        self.shards.assert_bookkeeping();
+        self.assert_cached_orphans();
+        self.assert_cached_settings(registry);
+        // Each node has a record and two links.
+        3 * self.view.order().len() + self.slots.assert_bookkeeping(&self.view)
     }
 }
 

@@ -16,7 +16,7 @@ const PASSED_OVER: NodeFlags = NodeFlags(NodeFlags::FAIL.0 | NodeFlags::NOADDR.0
 const SILENT: NodeFlags = NodeFlags(NodeFlags::PFAIL.0 | NodeFlags::FAIL.0);
 
 /// The counts that decide about replica migration (CR-6.1), cached until the topology changes.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Orphans {
     counted_at: u64,
     /// The number of orphaned masters: they own slots and had replicas, but none works now.
@@ -67,13 +67,19 @@ impl Cluster {
     #[inline]
     pub(super) fn count_orphans(&mut self) -> Orphans {
         if self.orphans.counted_at != self.view.topology_version() {
-            self.recount_orphans();
+            self.orphans = self.recount_orphans();
         }
         self.orphans
     }
 
+    pub(super) fn assert_cached_orphans(&self) {
+        if self.orphans.counted_at == self.view.topology_version() {
+            assert_eq!(self.orphans, self.recount_orphans(), "the cached counts of orphaned masters");
+        }
+    }
+
     #[cold]
-    fn recount_orphans(&mut self) {
+    fn recount_orphans(&self) -> Orphans {
         let mut orphans = Orphans { counted_at: self.view.topology_version(), ..Orphans::default() };
         for &node in self.view.order().iter().filter(|node| **node != self.me()) {
             let flags = self.view.flags(node);
@@ -88,7 +94,7 @@ impl Cluster {
                 orphans.mine = working;
             }
         }
-        self.orphans = orphans;
+        orphans
     }
 
     fn count_working_replicas(&self, master: NodeIx) -> u32 {

@@ -64,6 +64,18 @@ impl Shards {
             members.remove(&shard);
         }
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        let mut listed = 0;
+        for (shard, members) in self.members.iter() {
+            assert!(!members.is_empty(), "the empty shard {shard:?} is listed");
+            listed += members.len();
+        }
+        assert_eq!(listed, self.ids.len(), "the number of shard members");
+        for (node, shard) in self.ids.iter() {
+            assert!(self.members(*shard).contains(node), "{node:?} is missing from its shard");
+        }
+    }
 }
 
 impl Cluster {

@@ -6,6 +6,7 @@
 //!
 //! Rules: ND-1 … ND-23. Each node has its own table order: shuffled at the start, with later nodes appended (ND-23).
 
+mod bookkeeping;
 mod gossiped;
 mod key;
 mod peer;

@@ -4,6 +4,7 @@
 //! Rules: KS-1, KS-2, RP-32. Entries are never handed out mutably, so the indexes and the digest are always up to date.
 //! Redirection, the hiding and deletion of expired keys, and propagation are decided elsewhere.
 
+mod bookkeeping;
 mod databases;
 mod draw;
 mod expiring_fields;

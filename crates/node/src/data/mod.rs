@@ -249,4 +249,17 @@ impl Data {
     fn keeps(&self, rule: Rule) -> bool {
         self.behaviour.keeps(rule)
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self) -> usize {
+        self.imports.assert_bookkeeping();
+        let queued: usize = self.exports.values().map(|export| export.assert_bookkeeping()).sum();
+        queued + self.keyspace.assert_bookkeeping() + self.replication.assert_bookkeeping()
+    }
+
+    /// Compares what is noted here about clients with the server's recount. `watches` has each key once per watcher.
+    pub(crate) fn assert_client_counts(&self, watches: &[(DatabaseId, &Bytes)], tracking_clients: usize) {
+        assert_eq!(self.is_cached_by_clients, tracking_clients > 0, "whether any client tracks keys");
+        self.keyspace.assert_watchers(watches);
+    }
 }

@@ -66,6 +66,16 @@ impl SlotExport {
         self.queued_bytes += command.resp_len();
         self.queued.push(command);
     }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        assert_eq!(
+            self.queued_bytes,
+            self.queued.iter().map(Command::resp_len).sum::<u64>(),
+            "the bytes queued for export"
+        );
+        self.queued.len()
+    }
 }
 
 impl Data {

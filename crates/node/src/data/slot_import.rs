@@ -39,6 +39,10 @@ impl Imports {
     pub(super) fn count_hidden(&self, keyspace: &Keyspace) -> usize {
         self.slots.iter().map(|slot| keyspace.count_in_slot(slot)).sum()
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        assert_eq!(self.slots, Imports::new(self.running.clone()).slots, "the slots being imported");
+    }
 }
 
 impl Data {

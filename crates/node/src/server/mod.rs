@@ -245,4 +245,12 @@ impl Server {
     fn version(&self) -> Model {
         self.behaviour.version
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self, data: &Data) -> usize {
+        self.acl.assert_bookkeeping();
+        let watches = self.clients.watched_keys();
+        data.assert_client_counts(&watches, self.tracking.clients);
+        watches.len() + self.clients.assert_bookkeeping() + self.tracking.assert_bookkeeping(&self.clients)
+    }
 }

@@ -10,6 +10,7 @@ use indexmap::IndexMap;
 use litemap::LiteMap;
 use rcsim_protocol::key_hash::KeyHash;
 
+use super::clients::Clients;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
 
@@ -158,5 +159,30 @@ impl Tracking {
         }
         told.retain(|(_, keys): &(_, Vec<Bytes>)| !keys.is_empty());
         told
+    }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self, clients: &Clients) -> usize {
+        assert_eq!(
+            self.items,
+            self.readers.values().map(BTreeSet::len).sum::<usize>(),
+            "the number of tracked items"
+        );
+        let (mut tracking_clients, mut prefixes) = (0, 0);
+        for (connection, session) in clients.sessions() {
+            let Some(tracking) = &session.tracking else { continue };
+            let is_listed =
+                |prefix: &Bytes| self.prefixes.get(prefix).is_some_and(|it| it.clients.contains(&connection));
+            assert!(tracking.prefixes.iter().all(is_listed), "a prefix of {connection:?} is not tracked");
+            tracking_clients += 1;
+            prefixes += tracking.prefixes.len();
+        }
+        let listed: usize = self.prefixes.values().map(|it| it.clients.len()).sum();
+        assert_eq!(
+            (self.clients, listed),
+            (tracking_clients, prefixes),
+            "the tracking clients and their prefixes"
+        );
+        self.readers.len() + prefixes
     }
 }

@@ -49,6 +49,8 @@ pub(crate) struct Bench {
     pub(crate) node: Node,
     pub(crate) registry: Registry,
     pub(crate) dice: Random,
+    /// The inputs before the next recount. A small node is recounted after each.
+    unchecked_inputs: usize,
     pub(crate) now_ms: i64,
     /// The effects of the last input.
     pub(crate) effects: Vec<Effect>,
@@ -200,7 +202,8 @@ impl Bench {
         let mut effects = Effects::new();
         let node = make(&mut Context::new(now_ms, &mut registry, &mut dice, &mut effects))?;
         let effects = effects.drain().collect();
-        let mut bench = Bench { node, registry, dice, now_ms, effects, links: Vec::new() };
+        let mut bench =
+            Bench { node, registry, dice, unchecked_inputs: 0, now_ms, effects, links: Vec::new() };
         let at_start = std::mem::take(&mut bench.effects);
         bench.input(Input::Client(CLIENT, ClientInput::Opened { remote: SocketAddr::new(LOCALHOST, 40000) }));
         bench.effects = at_start;
@@ -213,6 +216,10 @@ impl Bench {
         self.node
             .handle(input, &mut Context::new(self.now_ms, &mut self.registry, &mut self.dice, &mut effects));
         self.effects = effects.drain().collect();
+        self.unchecked_inputs = self
+            .unchecked_inputs
+            .checked_sub(1)
+            .unwrap_or_else(|| self.node.assert_bookkeeping(&self.registry) / 32);
     }
 
     /// Lets time pass up to the next tick of the timer.

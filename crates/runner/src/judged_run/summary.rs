@@ -80,6 +80,7 @@ impl Collected {
     ) -> (Summary, Vec<Unjudged>) {
         let Collected { expectations, client_failures, failovers, mut records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
+        world.assert_bookkeeping();
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         judge.check_replies(world.binaries().exchanges(), &view);
         let mut findings = judge.finish(&operations, &view);

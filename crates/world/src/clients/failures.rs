@@ -116,6 +116,16 @@ impl ClientFailures {
             }
         }
     }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        let mut newest = BTreeMap::new();
+        for (index, group) in self.groups.iter().enumerate() {
+            newest.insert((group.client, group.kind, group.node, Arc::clone(&group.why)), index);
+        }
+        assert_eq!(self.newest, newest, "the newest groups of client failures");
+        self.groups.len()
+    }
 }
 
 /// The node to which the failed operation was sent.

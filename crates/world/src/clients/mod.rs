@@ -182,6 +182,11 @@ impl Clients {
         let effects = &mut EffectApplier { client, sockets, failures, io, schedule };
         host.client.handle(now_ns, input, &mut |bound| host.random.below(bound), effects);
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self) -> usize {
+        self.failures.assert_bookkeeping()
+    }
 }
 
 /// Applies each effect of a client immediately, without buffering it.

@@ -37,4 +37,8 @@ impl EntryIds {
     pub(super) fn take(&mut self, id: &str) {
         self.taken.insert(id.to_owned());
     }
+
+    pub(super) fn assert_bookkeeping(&self, planned: &[PlannedEntry]) {
+        assert_eq!(self.taken, EntryIds::new(planned).taken, "the IDs of the entries");
+    }
 }

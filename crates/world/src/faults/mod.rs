@@ -316,6 +316,17 @@ impl Faults {
             }
         }
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self, io: &Io) -> usize {
+        let active: Vec<usize> =
+            (0..self.started.len()).filter(|index| !self.started[*index].undo.is_empty()).collect();
+        assert!(self.active.iter().eq(&active), "the active faults are {active:?}, not {:?}", self.active);
+        if let Some(ids) = &self.entry_ids {
+            ids.assert_bookkeeping(&io.plan);
+        }
+        self.started.len()
+    }
 }
 
 impl Undo {

@@ -207,6 +207,15 @@ impl Host {
     fn status(&self) -> HostStatus<'_> {
         HostStatus { process: self.machine.process_state(), node: self.node() }
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self, io: &Io) -> usize {
+        match &self.process {
+            HostProcess::Model(model) => model.assert_bookkeeping(&io.registry),
+            HostProcess::Binary(binary) => binary.assert_bookkeeping(),
+            HostProcess::None => 0,
+        }
+    }
 }
 
 impl<'a> HostList<'a> {

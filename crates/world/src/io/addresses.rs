@@ -177,6 +177,21 @@ impl Addresses {
         let host = ip.to_bits().wrapping_sub(first.to_bits());
         (self.are_sequential && (host as usize) < self.hosts.len()).then_some(HostIx(host))
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        assert_eq!(
+            self.hosts.values().map(Vec::len).sum::<usize>(),
+            self.ips.len(),
+            "the number of hosts with an address"
+        );
+        for (host, ip) in (0..).map(HostIx).zip(&self.ips) {
+            assert!(
+                self.hosts.get(&ip_as_integer(*ip)).is_some_and(|hosts| hosts.contains(&host)),
+                "{host:?} is not listed at {ip}"
+            );
+            assert!(!self.are_sequential || *ip == default_ip(host.0, 0), "{ip} is not sequential");
+        }
+    }
 }
 
 /// The port of the opener's end of a connection. A reused connection slot gets a different port, as on Linux.

@@ -161,4 +161,18 @@ impl Directory {
     pub(crate) fn script_stacks_of_real_clients(&self, host: HostIx) -> Option<StackStore> {
         self.real_clients.filter(|(own, _)| *own == host).map(|(_, stacks)| stacks)
     }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        assert_eq!(self.names.len(), self.roles.len(), "the number of host names");
+        let nodes = self.roles.iter().zip(&self.names).filter(|(role, _)| matches!(role, HostRole::Node(_)));
+        let spare = nodes.clone().filter(|(_, name)| name.is_empty()).count() as u32;
+        assert_eq!(
+            (self.node_count, self.spare_count),
+            (nodes.count() as u32 - spare, spare),
+            "the numbers of nodes and spare hosts"
+        );
+        assert!(self.external_clients.is_sorted(), "the order of {:?}", self.external_clients);
+        self.roles.len()
+    }
 }

@@ -269,4 +269,11 @@ impl Io {
     pub(crate) fn node_at_end(&self, conn: ConnId, end: End) -> Option<Place> {
         self.directory.place_of(self.network.host_of(conn, end)?)
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self) -> usize {
+        self.addresses.assert_bookkeeping();
+        self.node_ids.assert_bookkeeping();
+        self.directory.assert_bookkeeping()
+    }
 }

@@ -48,4 +48,10 @@ impl NodeIds {
     pub(crate) fn first_start_times_ns(&self) -> &BTreeMap<NodeIx, u64> {
         &self.first_start_ns
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        for node in self.latest.values().chain(self.first_start_ns.keys()) {
+            assert!(self.places.contains_key(node), "{node:?} has no host");
+        }
+    }
 }

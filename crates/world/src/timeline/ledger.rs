@@ -129,6 +129,14 @@ impl Ledger {
             effect: effects.effect_counts_including_devices(hosts, io),
         })
     }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self, io: &Io) -> usize {
+        let recounted = Ledger::new(&io.plan);
+        assert_eq!(self.entries.len(), recounted.entries.len(), "the number of entries in the ledger");
+        assert_eq!((&self.checks, &self.faults), (&recounted.checks, &recounted.faults), "the fault numbers");
+        self.entries.len()
+    }
 }
 
 impl EntryEffects {

@@ -202,6 +202,21 @@ impl Triggers {
         self.followers.remove(&entry);
         schedule.after(*after, WorldEvent::ExecuteEntry { entry, trigger_host, round: 0 });
     }
+
+    pub(crate) fn assert_bookkeeping(&self) {
+        let mut pending = BTreeMap::new();
+        for entry in self.followers_by_predecessor.values().chain(self.followers_by_ending.values()).flatten()
+        {
+            *pending.entry(*entry).or_insert(0) += 1;
+        }
+        for (entry, follower) in &self.followers {
+            assert_eq!(
+                follower.pending_predecessors,
+                pending.get(entry).copied().unwrap_or(0),
+                "the pending predecessors of entry {entry}"
+            );
+        }
+    }
 }
 
 impl EventListener for Triggers {

@@ -18,6 +18,9 @@ impl EventHandler for World {
 
     #[inline(always)]
     fn handle(&mut self, now: Nanos, event: WorldEvent, schedule: &mut Schedule) {
+        if cfg!(debug_assertions) {
+            self.recount_if_due();
+        }
         if self.hosts.needs_prefetching() {
             self.hosts.prefetch_next_messages(&self.io, schedule);
         }

@@ -3,6 +3,7 @@
 //! Data flows in one direction: the queue returns an event, the network or a timer determines the process, the
 //! process handles the input, its effects are applied in order, and the journal records its decisions.
 
+mod bookkeeping;
 mod dispatch;
 mod start;
 #[cfg(test)]
@@ -48,6 +49,7 @@ pub struct World {
     probes: Probes,
     zones: Zones,
     capture_encoder: WireEncoder,
+    recounts: bookkeeping::Recounts,
 }
 
 /// The output of the run. Each `take_` method returns the items since its last call, in order.

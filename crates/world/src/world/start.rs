@@ -4,6 +4,7 @@ use rcsim_engine::{Engine, Nanos, Span};
 use rcsim_scenario::Scenario;
 
 use super::World;
+use super::bookkeeping::Recounts;
 use crate::clients::Clients;
 use crate::faults::Faults;
 use crate::host::Hosts;
@@ -71,6 +72,7 @@ fn create_hosts(io: Io, unix_ms: Option<i64>) -> Engine<World> {
         probes: Probes::default(),
         zones: Zones::default(),
         capture_encoder: WireEncoder::default(),
+        recounts: Recounts::default(),
     });
     setup::add_node_hosts(unix_ms, &mut cluster_of(&mut engine));
     engine

@@ -7,6 +7,8 @@ use std::sync::Arc;
 
 use rcsim_protocol::{Gather, NodeIx, Slot, SlotSet};
 
+use crate::cluster::view::View;
+
 /// A contiguous range of slots with the same owner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct OwnedRun {
@@ -127,6 +129,26 @@ impl SlotTable {
             self.assigned -= run.owner.map_or(0, |_| run.len());
         }
         runs.iter().filter_map(|run| run.owner).gather()
+    }
+
+    /// Returns the number of items recounted.
+    pub(crate) fn assert_bookkeeping(&self, view: &View) -> usize {
+        let is_canonical = self.owners.is_sorted_by(|one, next| one.0 < next.0 && one.1 != next.1);
+        assert!(is_canonical && self.owners[0].0 == Slot::FIRST, "the slot ranges {:?}", self.owners);
+        let mut assigned = 0;
+        for run in self.runs(&SlotSet::range(Slot::FIRST, Slot::LAST)) {
+            let Some(owner) = run.owner else { continue };
+            let slots = &view.peer(owner).slots;
+            assert!(
+                slots.contains(run.first) && slots.end_of_run(run.first) == run.last,
+                "the owner's slots differ from {run:?}"
+            );
+            assigned += run.len();
+        }
+        assert_eq!(self.assigned, assigned, "the number of assigned slots");
+        let owned: u32 = view.order().iter().map(|node| u32::from(view.peer(*node).slots.len())).sum();
+        assert_eq!(owned, u32::from(assigned), "the number of slots in the node table");
+        self.owners.len()
     }
 }
 

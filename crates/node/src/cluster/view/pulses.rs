@@ -351,6 +351,32 @@ impl Pulses {
             found.rotate_left(ahead);
         }
     }
+
+    pub(super) fn assert_bookkeeping(&self, me: NodeIx) {
+        assert_eq!(
+            self.marked as usize,
+            self.pulses.iter().filter(|pulse| pulse.is_marked()).count(),
+            "the number of marked pulses"
+        );
+        for (node, pulse) in (0..).map(NodeIx).zip(&self.pulses) {
+            let may_be_skipped = node != me && self.knows(node) && !pulse.is_marked();
+            assert!(
+                !may_be_skipped || self.oldest <= self.time(node),
+                "the oldest PONG is after that of {node:?}"
+            );
+        }
+    }
+
+    /// Compares a pulse with the node's record.
+    pub(super) fn assert_pulse(&self, node: NodeIx, is_watched: bool, ping_sent: i64, has_usual_card: bool) {
+        let pulse = self.pulses[node.index()];
+        assert_eq!(pulse == Pulse::WATCHED, is_watched, "whether {node:?} is watched");
+        if pulse.has_time() {
+            assert_eq!(pulse.0 & PENDING != 0, ping_sent != 0, "whether a PING to {node:?} is pending");
+        }
+        let fits = has_usual_card && (ping_sent == 0 || seconds(ping_sent) == self.origin.ping);
+        assert!(fits || pulse.0 & SPECIAL != 0, "{node:?} must not be on the fast path");
+    }
 }
 
 /// Converts Unix ms to the whole seconds that gossip carries (GS-7).

@@ -62,4 +62,11 @@ impl Watched {
         }
         self.changes += 1;
     }
+
+    pub(super) fn assert_bookkeeping(&self, watches: &mut dyn Iterator<Item = &Bytes>) {
+        let mut recounted = BTreeMap::new();
+        watches.for_each(|key| *recounted.entry(key).or_insert(0) += 1);
+        let counted: Vec<_> = self.keys.iter().map(|(key, changes)| (key, changes.watchers)).collect();
+        assert_eq!(counted, Vec::from_iter(recounted), "the watchers of keys");
+    }
 }

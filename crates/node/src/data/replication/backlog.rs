@@ -96,6 +96,19 @@ impl Backlog {
     pub(crate) fn len(&self) -> u64 {
         bytes_between(self.start, self.end)
     }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self, offset: Offset) -> usize {
+        let (mut recounted, mut blocks) = (self.start, self.blocks.iter().peekable());
+        for (end, command) in &self.commands {
+            recounted = recounted.plus(command.resp_len());
+            assert_eq!(*end, recounted, "the offset of a command in the backlog");
+            blocks.next_if_eq(&end);
+        }
+        assert_eq!(blocks.next(), None, "a block of the backlog ends with no command");
+        assert_eq!([self.end, offset], [recounted; 2], "the end of the backlog and the replication offset");
+        self.commands.len()
+    }
 }
 
 /// The number of bytes between two replication offsets; zero if `to` comes first.

@@ -188,4 +188,9 @@ impl Replication {
     pub(crate) fn master_silence_s(&self, cached_s: i64) -> i64 {
         cached_s - if self.link.is_up() { self.last_io_s } else { self.down_since_s }
     }
+
+    /// Returns the number of items recounted. `good_replicas` is no cache: it lags as on a real server (RP-23).
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        self.backlog.as_ref().map_or(0, |backlog| backlog.assert_bookkeeping(self.offset))
+    }
 }

@@ -232,6 +232,11 @@ impl Acl {
         fields.push(("selectors", Reply::Array(others.collect())));
         Some(map(fields))
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        let is_open = self.users.len() == 1 && self.users.values().all(User::may_do_all);
+        assert_eq!(self.is_open, is_open, "whether permission checks can be skipped");
+    }
 }
 
 /// The categories of commands, without their `@`.

@@ -33,6 +33,7 @@ use rcsim_protocol::{Command, Reply, RespVersion, SharedSort};
 
 use crate::context::{Clock, Context};
 use crate::data::Data;
+use crate::data::keyspace::{Bytes, DatabaseId};
 use crate::effect::{ClientOutput, Effect};
 use crate::input::ConnectionId;
 use crate::server::{LowerParts, Server};
@@ -202,6 +203,39 @@ impl Clients {
             self.postponed.push_back(connection);
         }
         self.block(connection, Blocked::Paused);
+    }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        self.sessions.assert_bookkeeping();
+        self.pause.assert_bookkeeping();
+        let listed = self
+            .postponed
+            .iter()
+            .chain(&self.stalled)
+            .chain(&self.waits_for_acks)
+            .chain(&self.monitors)
+            .chain(&self.told);
+        for connection in listed.copied().chain(self.key_waits.connections()) {
+            assert!(self.session(connection).is_some(), "{connection:?} is closed, but still listed");
+        }
+        assert_eq!(
+            self.waits_for_acks.len(),
+            self.waiting_for_acks().len(),
+            "the clients that wait for ACKs"
+        );
+        self.len() + self.subscriptions.assert_bookkeeping(&self.sessions)
+    }
+
+    /// Each key that a client watches or is blocked on, once for each such use.
+    pub(super) fn watched_keys(&self) -> Vec<(DatabaseId, &Bytes)> {
+        let watches = self.sessions.iter().flat_map(|(_, session)| &session.watched);
+        let waits = self
+            .key_waits
+            .all()
+            .iter()
+            .flat_map(|wait| wait.keys.iter().map(|(key, _)| (wait.database, key)));
+        watches.map(|watch| (watch.database, &watch.key)).chain(waits).collect()
     }
 }
 

@@ -88,6 +88,12 @@ impl Pause {
     pub(crate) fn now(&self) -> Option<Paused> {
         self.now.map(|pause| pause.what)
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        let asked = self.asked.iter().flatten();
+        let combined = asked.clone().map(|pause| pause.what).max().zip(asked.map(|pause| pause.until).max());
+        assert_eq!(self.now.map(|pause| (pause.what, pause.until)), combined, "the combined client pause");
+    }
 }
 
 impl Server {

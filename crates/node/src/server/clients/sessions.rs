@@ -68,4 +68,9 @@ impl Sessions {
     fn binary_search_index(&self, connection: &ConnectionId) -> Result<usize, usize> {
         self.connections.binary_search(connection)
     }
+
+    pub(super) fn assert_bookkeeping(&self) {
+        assert_eq!(self.connections.len(), self.sessions.len(), "the number of sessions");
+        assert!(self.connections.is_sorted_by(|one, next| one < next), "the order of {:?}", self.connections);
+    }
 }

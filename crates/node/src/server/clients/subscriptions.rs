@@ -4,8 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{SlotSet, key_slot};
+use rcsim_protocol::{SharedSort, SlotSet, key_slot};
 
+use super::sessions::Sessions;
 use crate::data::keyspace::Bytes;
 use crate::input::ConnectionId;
 
@@ -96,5 +97,23 @@ impl Subscriptions {
     pub(crate) fn shard_channels_in_slots(&self, slots: &SlotSet) -> Vec<(Bytes, Vec<ConnectionId>)> {
         let channels = self.all(SubscriptionKind::Shard).filter(|(name, _)| slots.contains(key_slot(name)));
         channels.map(|(name, listeners)| (Bytes::clone(name), listeners.to_vec())).collect()
+    }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self, sessions: &Sessions) -> usize {
+        let mut count = 0;
+        for (kind, topics) in self.topics.iter().enumerate() {
+            let mut recounted = BTreeMap::<Bytes, Vec<ConnectionId>>::new();
+            for (connection, session) in sessions.iter() {
+                for name in &session.subscribed.0[kind] {
+                    recounted.entry(Bytes::clone(name)).or_default().push(*connection);
+                    count += 1;
+                }
+            }
+            let mut listed = topics.clone();
+            listed.values_mut().for_each(|subscribers| subscribers.shared_sort());
+            assert_eq!(listed, recounted, "the subscribers of channels");
+        }
+        count
     }
 }

@@ -371,4 +371,13 @@ impl Connections {
         self.accepted_count += 1;
         SocketId::Accepted(self.accepted_count)
     }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        assert_eq!(self.sockets.len(), self.by_socket.len(), "the number of sockets");
+        for (route, socket) in self.sockets.iter() {
+            assert_eq!(self.route_of(*socket), Some(*route), "the connection of {socket:?}");
+        }
+        self.sockets.len()
+    }
 }

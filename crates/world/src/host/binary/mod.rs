@@ -404,6 +404,11 @@ impl HostedBinary {
             self.server.push(Input::IterationDuration(duration.0));
         }
     }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self) -> usize {
+        self.connections.assert_bookkeeping()
+    }
 }
 
 /// Gives the host a redis.conf if the scenario asks for one, unless an earlier process has rewritten that file.

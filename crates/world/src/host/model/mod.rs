@@ -36,7 +36,7 @@ use rcsim_node::replication::BulkPiece;
 use rcsim_node::{ClientInput, ConnectionId, Context, LinkId, Node, prefetch_fields};
 use rcsim_observe::{Event, NodeView, StoredValue};
 use rcsim_protocol::bus::Message;
-use rcsim_protocol::{Command, Settings};
+use rcsim_protocol::{Command, Registry, Settings};
 use rcsim_scenario::Session;
 
 use super::machine::Machine;
@@ -298,5 +298,20 @@ impl ModelProcess {
     /// Parses the RDB file that a real master has sent. `is_streamed`: the file came from a diskless sync.
     pub(crate) fn parse_snapshot(&self, file: &[u8], is_streamed: bool) -> Result<BulkPiece, String> {
         self.node.read_snapshot(file, is_streamed).map_err(|error| error.to_string())
+    }
+
+    /// Returns the number of items recounted.
+    pub(super) fn assert_bookkeeping(&self, registry: &Registry) -> usize {
+        self.event_loop.assert_bookkeeping(self.inbox.len());
+        for link in &self.connecting_links {
+            assert!(self.sockets.link_connection(*link).is_some(), "{link:?} connects without a socket");
+        }
+        for (link, _) in &self.unsent_messages {
+            assert!(
+                self.connecting_links.contains(link),
+                "a message waits for {link:?}, which is not connecting"
+            );
+        }
+        self.node.assert_bookkeeping(registry)
     }
 }

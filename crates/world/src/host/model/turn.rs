@@ -94,6 +94,14 @@ impl EventLoop {
     pub(super) fn on_inbox_item_removed(&mut self, index: usize) {
         self.items_to_read -= usize::from(index < self.items_to_read);
     }
+
+    pub(super) fn assert_bookkeeping(&self, inbox_length: usize) {
+        assert!(
+            self.items_to_read <= inbox_length,
+            "{} of {inbox_length} inputs are left to read",
+            self.items_to_read
+        );
+    }
 }
 
 impl ModelProcess {
