@@ -2,16 +2,16 @@
 # Runs the test suites of client libraries against a simulated cluster and against a real one, and compares: what passes
 # on the real one only is a fault of rcsim, or has its reason in client-suites/reasons.txt.
 #
-#   scripts/client-suites.sh                     all suites; renews the table of docs/trust.md
-#   scripts/client-suites.sh ioredis node-redis  these suites, and no table
-#   scripts/client-suites.sh --quick             redis-py on the simulated cluster only, without git
+#   scripts/client-suites.sh --sources DIR                     all suites; renews the table of docs/trust.md
+#   scripts/client-suites.sh --sources DIR ioredis node-redis  these suites, and no table
+#   scripts/client-suites.sh --sources DIR --quick             redis-py on the simulated cluster only
 #
-#   --sources DIR   where the sources of the suites are, or are put, each in a folder with the library's name
-#                   (default: target/client-suites)
+#   --sources DIR   your copies of the libraries, ready to run their tests. Nothing is downloaded or built: the script
+#                   lists what is missing
 #   --rcsim-only    compare with the results that the real cluster had in an earlier run
 #
 # RCSIM names the binary (default: target/release/rcsim). REDIS_8 names the redis-server 8.6 and VALKEY the valkey-server
-# 9.1 for the suites that run on these. Needs redis-server 7.0, python3 with venv, git and npm. The suites dial fixed
+# 9.1 for the suites that run on these. Needs redis-server 7.0, python3 and Node.js. The suites dial fixed
 # ports, so they run in a network namespace, which needs root or user namespaces.
 # Exit code: 0, or 1 if a test fails for no known reason, or 2 if the suites cannot be run.
 set -euo pipefail
@@ -44,48 +44,36 @@ say() {
 
 # --- The sources, and what they need ---------------------------------------------------------------------------------
 
-# $1 the folder, $2 the package, $3 its version
-download_python() {
-  [ ! -d "$sources/$1" ] || return 0
-  say "download $1 $3"
-  local archive
-  archive=$(mktemp -d)
-  python3 -m pip download --quiet --no-deps --no-binary :all: --dest "$archive" "$2==$3"
-  mkdir -p "$sources/$1"
-  tar xf "$archive"/*.tar.gz --strip-components 1 --directory "$sources/$1"
-  rm -r "$archive"
+# $1 a path in the sources, $2 what belongs there
+report_if_missing() {
+  [ -e "$sources/$1" ] || echo "$sources/$1 is missing: $2"
 }
 
-# $1 the folder, then the packages that its tests need
-install_python() {
-  local venv=$sources/$1-venv
-  shift
-  [ ! -x "$venv/bin/pytest" ] || return 0
-  say 'install pytest'
-  python3 -m venv "$venv"
-  "$venv/bin/pip" install --quiet pytest pytest-timeout "$@"
+# $1 the library, $2 its version, $3 the packages that its tests need
+report_missing_python() {
+  report_if_missing "$1" "the source of $1 $2, with its tests"
+  report_if_missing "$1-venv/bin/pytest" "a virtual environment with pytest pytest-timeout $3"
 }
 
-# $1 the folder, $2 the repository, $3 its tag
-clone() {
-  if [ ! -d "$sources/$1" ]; then
-    say "clone $2 $3"
-    git -c advice.detachedHead=false clone --quiet --depth 1 --branch "$3" "https://github.com/$2" "$sources/$1"
-  fi
-}
-
-# The same arguments
-prepare_node() {
-  clone "$@"
-  if [ ! -e "$sources/$1/node_modules/.complete" ]; then
-    say "install what $1 needs"
-    (
-      cd "$sources/$1"
-      npm ci --ignore-scripts --no-audit --no-fund --loglevel error
-      [ "$1" = ioredis ] || npx tsc --build packages/client packages/test-utils packages/bloom
-      touch node_modules/.complete
-    )
-  fi
+# Prints a line for each thing that suite $1 lacks.
+report_missing() {
+  case $1 in
+    redis-py*) report_missing_python redis-py "$redis_py" "pytest-asyncio redis==$redis_py" ;;
+    valkey-py)
+      report_missing_python valkey-py "$valkey_py" "pytest-asyncio cachetools valkey==$valkey_py"
+      report_if_missing valkey-py/dockers/stunnel/keys 'a folder, which may be empty'
+      ;;
+    valkey-glide) report_missing_python "$1" "$glide" "anyio[trio] psutil valkey-glide==$glide valkey-glide-sync==$glide" ;;
+    coredis)
+      report_missing_python "$1" "$coredis" \
+        "pytest<9.1 lovely-pytest-docker pytest-env pytest-lazy-fixtures pytest-mock beartype redis trio coredis==$coredis"
+      ;;
+    ioredis) report_if_missing ioredis/node_modules/.bin/mocha "the source of ioredis $ioredis, with its npm packages" ;;
+    node-redis*)
+      report_if_missing node-redis/node_modules/.bin/mocha \
+        "the source of node-redis $node_redis, with its npm packages, and with client, test-utils and bloom compiled"
+      ;;
+  esac
 }
 
 # --- Clusters ---------------------------------------------------------------------------------------------------------
@@ -259,7 +247,7 @@ run_node_redis() {
 
 # --- Arguments --------------------------------------------------------------------------------------------------------
 
-sources=target/client-suites quick='' rcsim_only='' inside='' suites=()
+sources='' quick='' rcsim_only='' inside='' suites=()
 while [ $# -gt 0 ]; do
   case $1 in
     --sources)
@@ -276,7 +264,8 @@ while [ $# -gt 0 ]; do
   esac
   shift
 done
-mkdir -p "$sources" target/client-suites/results
+[ -d "$sources" ] || fail 'name the folder with your copies of the libraries: --sources DIR'
+mkdir -p target/client-suites/results
 rm -rf target/client-suites/results/cluster
 sources=$(realpath "$sources") out=$(realpath target/client-suites/results)
 rcsim=${RCSIM:-target/release/rcsim}
@@ -296,30 +285,8 @@ else
 fi
 
 if [ -z "$inside" ]; then
-  for suite in "${suites[@]}"; do
-    case $suite in
-      redis-py*)
-        download_python redis-py redis "$redis_py"
-        install_python redis-py pytest-asyncio "$sources/redis-py"
-        ;;
-      valkey-py)
-        download_python valkey-py valkey "$valkey_py"
-        # The tests do not load without the folder of their TLS certificates.
-        mkdir -p "$sources/valkey-py/dockers/stunnel/keys"
-        install_python valkey-py pytest-asyncio cachetools "$sources/valkey-py"
-        ;;
-      valkey-glide)
-        clone valkey-glide valkey-io/valkey-glide "v$glide"
-        install_python valkey-glide 'anyio[trio]' psutil "valkey-glide==$glide" "valkey-glide-sync==$glide"
-        ;;
-      coredis)
-        clone coredis alisaifee/coredis "$coredis"
-        install_python coredis 'pytest<9.1' lovely-pytest-docker pytest-{env,lazy-fixtures,mock} beartype redis trio "coredis==$coredis"
-        ;;
-      ioredis) prepare_node ioredis redis/ioredis "$ioredis" ;;
-      node-redis*) prepare_node node-redis redis/node-redis "$node_redis" ;;
-    esac
-  done
+  missing=$(for suite in "${suites[@]}"; do report_missing "$suite"; done | sort -u)
+  [ -z "$missing" ] || fail "$missing"
   namespace=(unshare --net)
   [ "$(id -u)" -eq 0 ] || namespace=(unshare --map-root-user --net)
   "${namespace[@]}" ip link set lo up ||

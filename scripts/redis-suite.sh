@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Runs the cluster tests of Redis with real servers only, and with simulated nodes in the place of every second one.
 #
-#   scripts/redis-suite.sh                    all test files; renews the table in docs/trust.md
-#   scripts/redis-suite.sh 02-failover 24     the files whose names begin so, and no table
-#   scripts/redis-suite.sh --simulated [...]  only with simulated nodes
+#   scripts/redis-suite.sh --source DIR                    all test files; renews the table in docs/trust.md
+#   scripts/redis-suite.sh --source DIR 02-failover 24     the files whose names begin so, and no table
+#   scripts/redis-suite.sh --source DIR --simulated [...]  only with simulated nodes
 #
-#   --source DIR   the source of Redis 7.0.15 (default: target/redis-suite/source, where it is put if it is not there)
+# DIR is your copy of Redis 7.0.15, of which only the folder tests is read. Nothing is downloaded or built.
 #
 # RCSIM names the binary (default: target/release/rcsim). Needs redis-server 7.0.15, redis-cli, tclsh, python3 and ip. The
 # servers have fixed ports, so they run in a network namespace, which needs root or user namespaces. The logs are in
@@ -61,7 +61,8 @@ run_cluster_test() {
   for ((number = 0; number < half; number++)); do
     ports+=($((first_simulated + number)) $((first_real + number)))
   done
-  REDIS_SUITE_PORTS="${ports[*]}" timeout "$limit" tclsh "$here/main.tcl" --single "tests/$1.tcl"
+  cat "$here/ports.tcl" >>tests/instances.tcl
+  REDIS_SUITE_PORTS="${ports[*]}" timeout "$limit" tclsh tests/cluster/run.tcl --single "tests/$1.tcl"
 }
 
 # tests/unit/cluster belongs to the main suite, which starts a few servers for each group of tests, on the first free ports.
@@ -130,11 +131,7 @@ rcsim=${RCSIM:-target/release/rcsim}
 rcsim=$(realpath "$rcsim")
 redis-server --version | grep -q "v=$version " || fail "redis-server $version is needed, here is: $(redis-server --version)"
 
-if [ -z "$source" ]; then
-  source=$out/source
-  [ -d "$source" ] ||
-    git -c advice.detachedHead=false clone --quiet --depth 1 --branch "$version" https://github.com/redis/redis "$source"
-fi
+[ -n "$source" ] || fail "name your copy of Redis $version with --source DIR"
 [ -e "$source/tests/cluster/run.tcl" ] || fail "$source has no tests/cluster: it is not the source of Redis"
 
 if [ -z "$inside" ]; then

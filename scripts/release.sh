@@ -8,7 +8,8 @@
 # Archive, npm package and image take their binary from the wheel, so each platform has one binary. It is
 # profile-guided only for this machine's own target, because the first build must run.
 #
-# Needs rustup's llvm-tools and the targets, Python, Node.js, and buildah for the image. It installs its other tools.
+# Needs rustup's llvm-tools and the targets, Python, Node.js, cargo-about, and buildah for the image.
+# It installs its other tools.
 # RCSIM_PROFILE names another Cargo profile than dist, for a quick trial. RCSIM_BASE_IMAGE replaces the image's base.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -74,6 +75,7 @@ build_wheels() {
   local target
   host=$(rustc --print host-tuple)
   for target in "${@:-$host}"; do check_target "$target"; done
+  need cargo-about
   install_tools
   # maturin takes licence files only from the package's folder.
   trap 'rm -f "$root"/packages/python/LICENSE-{CRATES,RUST.html,ZIG}' EXIT

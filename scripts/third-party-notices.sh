@@ -3,14 +3,12 @@
 #
 #   scripts/third-party-notices.sh FOLDER     writes LICENSE-CRATES and LICENSE-RUST.html there
 #
-# docs/notices.md has the notices for rcsim's own code. The first call compiles cargo-about.
+# docs/notices.md has the notices for rcsim's own code. Needs cargo-about 0.9.3 with its feature cli.
 set -euo pipefail
 
 folder=$(cd "${1:?name the folder for the notices}" && pwd)
 cd "$(dirname "$0")/.."
-tools=$PWD/target/release-tools
 
-cargo install --quiet --locked --features cli --root "$tools" cargo-about@0.9.3
-"$tools/bin/cargo-about" generate --locked --fail --config packages/notices/about.toml \
+cargo about generate --locked --fail --config packages/notices/about.toml \
   --manifest-path crates/cli/Cargo.toml --output-file "$folder/LICENSE-CRATES" packages/notices/about.hbs
 cp "$(rustc --print sysroot)/share/doc/rust/COPYRIGHT-library.html" "$folder/LICENSE-RUST.html"

@@ -19,6 +19,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component llvm-tools
+      - run: cargo install --locked --features cli cargo-about@0.9.3
       - run: scripts/release.sh --wheel
       - uses: actions/upload-artifact@v4
         with:

@@ -18,6 +18,7 @@ jobs:
       - uses: actions/checkout@v5
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target wasm32-unknown-unknown
       - run: cargo install --locked mdbook --version '^0.5'
+      - run: cargo install --locked --features cli cargo-about@0.9.3
       - run: scripts/build_site.py
       # The lab contains the simulator.
       - run: scripts/third-party-notices.sh target/site

@@ -8,6 +8,9 @@ use super::stage::Stage;
 /// No server listens on these ports.
 pub(super) const NOBODY: [u16; 4] = [22290, 31999, 7599, 32190];
 
+/// The first line of the repair of one slot.
+const REPAIR: &str = ">>> Fixing open slot ";
+
 impl Stage {
     /// What has to be equal: lines, each node with what is told of it below; sorted where nodes are gone through.
     pub(super) fn comparable(&self, text: &str) -> Vec<String> {
@@ -41,7 +44,7 @@ impl Stage {
         for group in items.chunk_by_mut(|one, other| kind(one).is_some() && kind(one) == kind(other)) {
             group.sort();
         }
-        items
+        with_sorted_repairs(items)
     }
 
     /// Addresses that are told as an IP and a port, without both: the id beside them identifies the node.
@@ -72,6 +75,11 @@ impl Stage {
             let address = words[1].split('@').next().unwrap_or_default();
             return [&[words[0], address, words[2], words[3], words[7]], &words[8..]].concat().join(" ");
         }
+        if let Some((warning, slots)) = line.split_once(" slots are open: ") {
+            let mut slots: Vec<&str> = slots.trim_end_matches('.').split(',').collect();
+            slots.sort_unstable();
+            return format!("{warning} slots are open: {slots:?}");
+        }
         // A dot for each question.
         if let Some((before, after)) = line.split_once(" via atomic slot migration") {
             let after = self.line(after.trim_start_matches('.'), chance);
@@ -96,6 +104,18 @@ impl Stage {
     }
 }
 
+/// The real tool repairs open slots in the order of a hash table.
+fn with_sorted_repairs(items: Vec<String>) -> Vec<String> {
+    let mut sections: Vec<&[String]> =
+        items.chunk_by(|_, next| !next.starts_with(REPAIR) && !next.starts_with(">>> Check ")).collect();
+    for repairs in
+        sections.chunk_by_mut(|one, next| one[0].starts_with(REPAIR) && next[0].starts_with(REPAIR))
+    {
+        repairs.sort();
+    }
+    sections.concat()
+}
+
 /// Whether a line tells more of the node that an item begins with.
 fn is_told_of(item: &str, line: &str) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
@@ -104,7 +124,7 @@ fn is_told_of(item: &str, line: &str) -> bool {
     is_node && indent(line) == indent(first) + 3
 }
 
-/// The kind of a line that is printed once for each node, in the order of a table.
+/// The kind of a line that is printed once for each node or slot, in the order of a table.
 fn kind(item: &str) -> Option<&'static str> {
     let kinds = [
         ("Could not connect to ", "connection"),
@@ -114,6 +134,7 @@ fn kind(item: &str) -> Option<&'static str> {
         ("[WARNING] Node ", "warning"),
         ("*** Found keys about", "keys"),
         ("*** New timeout set", "timeout"),
+        (">>> Covering slot ", "cover"),
     ];
     let known = kinds.into_iter().find(|(beginning, _)| item.starts_with(beginning)).map(|(_, kind)| kind);
     let name = item.split([' ', ':']).next().unwrap_or_default();

@@ -38,6 +38,16 @@ fn dv_81_scripts_return_what_they_return_on_the_server() {
 }
 
 #[test]
+fn json_errors_bit_arguments_estimates_and_distances_are_those_of_the_server() {
+    let mut node = master_as(Model::Redis70);
+    let replies = replies(include_str!("../data/scripts-libraries.txt"), "", Model::Redis70);
+    assert!(replies.len() > 50, "{}", replies.len());
+    for (script, expected) in replies {
+        assert_eq!(eval(&mut node, script, "").split(" script: ").next(), Some(expected), "{script}");
+    }
+}
+
+#[test]
 fn struct_and_cmsgpack_treat_edge_cases_as_the_server_does() {
     let mut node = master_as(Model::Redis70);
     let replies = replies(include_str!("../data/scripts-packing.txt"), "", Model::Redis70);
