@@ -3,6 +3,7 @@
 
 Each case gets an input and one that is ten times as large, under a cap of 4 GB. The figures are processor time, the
 least of three runs, without the time for an input of size 1. The exit status is 1 if a ratio is above 15.
+With --once in place of a name, each case runs once, and nothing is measured.
 """
 
 import json
@@ -259,6 +260,10 @@ def main() -> None:
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     rcsim, wanted, worst = str(Path(sys.argv[1]).resolve()), "".join(sys.argv[2:]), 0.0
+    if wanted == "--once":
+        for case in CASES:
+            seconds(rcsim, case, case.size)
+        return
     print("| Input | Size | Time | Time for ten times the size | Ratio |\n|---|--:|--:|--:|--:|")
     for case in (case for case in CASES if wanted in case.name):
         sizes = (1, case.size, 10 * case.size)

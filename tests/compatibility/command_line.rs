@@ -74,6 +74,7 @@ fn run_line(line: &str) -> CommandOutput {
 }
 
 #[test]
+#[ignore = "slow"]
 fn command_lines_end_with_the_same_exit_codes() {
     for (code, line) in COMMAND_LINES {
         let ended = run_line(line);
@@ -90,6 +91,7 @@ fn word_lists(text: &str) -> impl Iterator<Item = (&str, impl Iterator<Item = &s
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_command_still_lists_the_options_of_the_first_release() {
     for (command, options) in word_lists(&read("0.1/options.txt")) {
         let help = run_line(&format!("{command} --help")).stdout;
@@ -101,6 +103,7 @@ fn every_command_still_lists_the_options_of_the_first_release() {
 
 /// Arguments are parsed in order, so `--help` is only reached after a valid option, and nothing is run.
 #[test]
+#[ignore = "slow"]
 fn every_command_still_accepts_its_options_and_their_values() {
     for (command, options) in word_lists(&read("0.2/options.txt")) {
         for option in options.chain([""]) {
@@ -112,6 +115,7 @@ fn every_command_still_accepts_its_options_and_their_values() {
 
 /// Commands, scenario files and links to the lab refer to these names.
 #[test]
+#[ignore = "slow"]
 fn scenarios_events_faults_and_invariants_keep_their_names() {
     for (command, names) in word_lists(&read("0.2/names.txt")) {
         let list = run_line(command).stdout;
@@ -136,6 +140,7 @@ fn alternatives<'s>(schema: &'s Value, part: &'s Value, found: &mut Vec<&'s Valu
 
 /// Each line of `scenario-keys.txt` is a path in a scenario, with the keys and the `=values` that are allowed there.
 #[test]
+#[ignore = "slow"]
 fn the_scenario_format_still_has_its_keys_and_values() {
     let schema: Value = serde_json::from_str(&run_line("schema").stdout).expect("the schema is JSON");
     for (path, words) in word_lists(&read("0.2/scenario-keys.txt")) {
@@ -159,6 +164,7 @@ fn the_scenario_format_still_has_its_keys_and_values() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn scenario_files_are_still_valid() {
     for line in read("0.1/scenarios.jsonl").lines() {
         let checked = rcsim_reading(line, &["plan", "-"]);
@@ -191,6 +197,7 @@ fn compare(old: &Value, new: &Value, path: &str, missing: &mut Vec<String>) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_reader_of_json_reports_finds_all_that_it_knows() {
     for line in read("0.1/reports.jsonl").lines() {
         let old: Value = serde_json::from_str(line).expect("a scenario and its report");
@@ -209,6 +216,7 @@ fn assert_same_shape(old: &Value, new: &str, source: &str) {
 
 /// The stored output has only the first element of each array, and the beginning of each string.
 #[test]
+#[ignore = "slow"]
 fn a_reader_of_any_json_output_finds_all_that_it_knows() {
     for line in read("0.2/outputs.jsonl").lines() {
         let old: Value = serde_json::from_str(line).expect("a command and its output");
@@ -232,6 +240,7 @@ fn path_text(path: &Path) -> &str {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_folder_of_a_sweep_is_opened_and_finished() {
     for release in ["0.1", "0.2"] {
         let folder = empty_folder(&format!("sweep-of-{release}"));
@@ -248,6 +257,7 @@ fn the_folder_of_a_sweep_is_opened_and_finished() {
 
 /// The two files are the shards of a comparison with two seeds.
 #[test]
+#[ignore = "slow"]
 fn result_files_of_a_comparison_are_merged_and_continued() {
     let folder = empty_folder("comparison-of-0.2");
     let [first, second] = ["comparison-1.jsonl", "comparison-2.jsonl"].map(|name| {
@@ -331,6 +341,7 @@ impl Served {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_client_of_the_orders_makes_a_failover() {
     let mut served = Served::start();
     let (mut n1, mut n4) = (served.connect("n1"), served.connect("n4"));
@@ -379,6 +390,7 @@ const ORDERS: &[(&str, &str)] = &[
 ];
 
 #[test]
+#[ignore = "slow"]
 fn every_order_has_its_reply() {
     let mut served = Served::start();
     let mut n2 = served.connect("n2");

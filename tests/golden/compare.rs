@@ -1,5 +1,5 @@
 //! Golden files: committed text that a test generates. The tests of every crate include this file, so that
-//! With `RCSIM_BLESS=1`, `cargo test` and `cargo slow-test` renew them.
+//! With `RCSIM_BLESS=1`, `cargo test` and `scripts/test.sh` renew them.
 
 use std::collections::BTreeMap;
 use std::fs;

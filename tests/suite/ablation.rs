@@ -98,7 +98,7 @@ fn the_page_names_the_rules_without_which_nothing_breaks() {
 }
 
 #[test]
-#[ignore = "makes the failures of some trials small, with some hundred runs each"]
+#[ignore = "long"]
 fn what_breaks_in_a_trial_is_told_with_ten_entries_at_most() {
     let trials = ablation::trials();
     let interrupted = std::sync::atomic::AtomicBool::new(false);

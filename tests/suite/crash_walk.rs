@@ -168,7 +168,7 @@ fn ao_10_a_node_recovers_from_a_crash_at_some_of_its_disk_operations() {
 }
 
 #[test]
-#[ignore = "minutes; .ci/run asks for it"]
+#[ignore = "slow"]
 fn ao_10_a_node_recovers_from_a_crash_at_each_of_its_disk_operations() {
     for policy in ["always", "everysec", "no"] {
         walk(policy, 1);

@@ -74,7 +74,7 @@ fn the_codec_loses_nothing() {
 }
 
 #[test]
-#[ignore = "with all scenarios it takes a minute"]
+#[ignore = "long"]
 fn the_codec_loses_nothing_in_any_scenario() {
     assert_the_codec_loses_nothing(1);
 }

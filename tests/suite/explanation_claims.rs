@@ -171,7 +171,7 @@ fn wrong_client_errors(run: &Summary, truth: &Truth) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn every_sentence_is_true_on_every_version() {
     let seeds =
         std::env::var("RCSIM_CLAIM_SEEDS").map_or(SEEDS, |text| text.parse().expect("a number of seeds"));

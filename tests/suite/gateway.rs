@@ -23,7 +23,7 @@ fn words(line: &str) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "needs redis-cli, which .ci/run installs"]
+#[ignore = "needs a real server, and real time"]
 fn the_real_redis_cli_makes_a_cluster_moves_slots_and_finds_all_well() {
     let mut scenario = Scenario::named("bare nodes");
     scenario.cluster.formed = false;

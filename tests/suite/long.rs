@@ -1,4 +1,4 @@
-//! What takes minutes: `cargo test --profile ci -p rcsim-tests -- --ignored long::`. RCSIM_SEEDS sets how many seeds of
+//! What takes minutes: `scripts/test.sh --tier sweep`. RCSIM_SEEDS sets how many seeds of
 //! each nemesis and of a manual failover under load are tried, PROPTEST_CASES how many generated plans.
 
 use rcsim_observe::{Finding, Summary, Verdict};
@@ -39,7 +39,7 @@ fn variations(committed: &Committed) -> Vec<(String, Scenario)> {
 }
 
 #[test]
-#[ignore = "a thousand seeds of every nemesis take minutes"]
+#[ignore = "sweep"]
 fn every_seed_of_every_nemesis_ends_without_an_unexplained_finding() {
     let mut tried = 0;
     let nemeses = SCENARIOS.iter().filter(|committed| committed.scenario.nemesis.is_some());
@@ -59,7 +59,7 @@ fn every_seed_of_every_nemesis_ends_without_an_unexplained_finding() {
 }
 
 #[test]
-#[ignore = "a thousand seeds of a busy scenario take minutes"]
+#[ignore = "sweep"]
 fn mf_8_a_manual_failover_under_load_loses_nothing_whatever_the_seed() {
     let name = "library/manual-failover-under-load";
     let committed = SCENARIOS.iter().find(|committed| committed.name == name).expect("it is committed");
@@ -76,7 +76,7 @@ fn mf_8_a_manual_failover_under_load_loses_nothing_whatever_the_seed() {
 }
 
 #[test]
-#[ignore = "hundreds of generated plans take minutes"]
+#[ignore = "sweep"]
 fn many_generated_plans_leave_no_finding() {
     properties::hold(1, properties::cases(400));
     properties::hold(2, properties::cases(200));

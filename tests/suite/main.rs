@@ -36,7 +36,7 @@
 //! | `transcripts` | does one node do, packet by packet, what its stories in `tests/transcripts` tell? |
 //! | `versions`, `versions_replay` | do nodes of later versions do, and answer, what these do? |
 //! | `releases` | do small scenarios print with each version what they printed with the real releases? |
-//! | `long` | the same questions a thousand times; ignored unless asked for with `--ignored` |
+//! | `long` | the same questions a thousand times |
 //! | `recorded_state` | does a cluster go on from what its nodes said of it? |
 //! | `repository`, `committed`, `outline`, `recorded`, `bench` | helpers: the tree, its scenarios, their runs in brief, its transcripts, nodes without a world |
 //!
@@ -93,7 +93,6 @@ mod real_servers;
 mod recipes;
 mod recorded;
 mod recorded_state;
-#[cfg(feature = "slow-tests")]
 mod redis_rs;
 #[macro_use]
 #[path = "../compatibility/surface/mod.rs"]

@@ -18,7 +18,7 @@ const TABLE: &str = "tests/golden/slot-move-walk.md";
 const HEAD: &str = "\
 # What remains of a move that is interrupted
 
-Written by `tests/suite/move_walk.rs` (`RCSIM_BLESS=1 cargo slow-test move_walk`); `docs/slot-migration.md` explains it. Moments in
+Written by `tests/suite/move_walk.rs` (`RCSIM_BLESS=1 scripts/test.sh move_walk`); `docs/slot-migration.md` explains it. Moments in
 a row with the same end are one line; two lines with the same first column differ in the messages that were under way.
 ";
 

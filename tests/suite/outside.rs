@@ -33,7 +33,7 @@ fn write(path: PathBuf, text: &str) {
 }
 
 #[test]
-#[ignore = "builds the library anew, in a crate outside of the workspace"]
+#[ignore = "long"]
 fn the_examples_work_in_a_crate_outside_of_the_workspace() {
     let home = Path::new(env!("CARGO_TARGET_TMPDIR")).join("outside");
     let profile = crate::repository::read("tests/data/library-profile.toml");

@@ -85,7 +85,7 @@ fn order(cluster: &BackgroundGateway, order: &str) {
 }
 
 #[test]
-#[ignore = "needs redis-server, which .ci/run installs"]
+#[ignore = "needs a real server, and real time"]
 fn real_and_simulated_masters_fail_and_are_replaced_by_each_other() {
     let cluster = three_masters(&[("cluster-node-timeout", NODE_TIMEOUT)]);
     let simulated: Vec<u16> = cluster.addresses().iter().map(|address| address.port()).collect();
@@ -141,7 +141,7 @@ fn real_and_simulated_masters_fail_and_are_replaced_by_each_other() {
 }
 
 #[test]
-#[ignore = "needs redis-server, which .ci/run installs"]
+#[ignore = "needs a real server, and real time"]
 fn real_and_simulated_servers_lk_9_a_link_is_dropped_when_a_stopped_server_leaves_too_much_unread() {
     let limit = ("cluster-link-sendbuf-limit", "1mb");
     let cluster = three_masters(&[("cluster-node-timeout", LONG_NODE_TIMEOUT), limit]);

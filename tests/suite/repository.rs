@@ -1,4 +1,4 @@
-//! The repository as a tree of files, and a check that Cargo finds every test in it.
+//! The repository as a tree of files, and checks that every test in it runs.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -78,6 +78,25 @@ fn no_manifest_hides_a_test() {
         }
     }
     assert!(hidden.is_empty(), "{hidden:#?}");
+}
+
+#[test]
+fn ci_runs_every_tier_and_the_test_command_of_the_readme() {
+    let (ci, guide) = (read(".ci/run"), read("CONTRIBUTING.md"));
+    for path in [files("crates", ".rs"), files("tests", ".rs")].concat() {
+        for line in read(&path).lines().filter(|line| line.trim_start().starts_with("#[ignore")) {
+            let tier = line.split('"').nth(1).unwrap_or_default();
+            assert!(
+                ci.contains(&format!("tier '{tier}'\n")) && guide.contains(&format!("| `{tier}` |")),
+                "{path}: {line} must name a tier that CONTRIBUTING.md lists and .ci/run runs"
+            );
+        }
+    }
+    let readme = read("README.md");
+    let line =
+        readme.lines().find(|line| line.starts_with("cargo test")).expect("the README has the command");
+    let command = line.split('#').next().unwrap_or(line).trim();
+    assert!(ci.contains(&format!("\n.ci/optimised {command}\n")), ".ci/run lacks `{command}`");
 }
 
 /// Whether a doc comment has a fenced block that is not marked as `text`, or includes a file.

@@ -28,7 +28,7 @@ fn every_committed_scenario_passes() {
 #[test]
 #[ignore = "slow"]
 fn every_committed_scenario_has_its_golden_fingerprint() {
-    let mut text = String::from("# scenario seed fingerprint; RCSIM_BLESS=1 cargo slow-test rewrites this\n");
+    let mut text = String::from("# scenario seed fingerprint; RCSIM_BLESS=1 scripts/test.sh rewrites this\n");
     for (committed, run) in SCENARIOS.iter().zip(&*RUNS) {
         writeln!(text, "{} {} {}", committed.name, committed.seed, run.fingerprint).expect("text");
     }
@@ -40,7 +40,7 @@ fn every_committed_scenario_has_its_golden_fingerprint() {
 #[ignore = "slow"]
 fn every_committed_scenario_has_its_golden_outline() {
     let mut text =
-        String::from("# The runs behind fingerprints.txt; RCSIM_BLESS=1 cargo slow-test rewrites this\n");
+        String::from("# The runs behind fingerprints.txt; RCSIM_BLESS=1 scripts/test.sh rewrites this\n");
     for (committed, run) in SCENARIOS.iter().zip(&*RUNS) {
         write!(text, "\n{} --seed {}\n{}", committed.name, committed.seed, outline(run)).expect("text");
     }

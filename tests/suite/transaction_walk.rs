@@ -161,7 +161,7 @@ fn ao_15_a_transaction_is_there_whole_or_not_at_all() {
 }
 
 #[test]
-#[ignore = "minutes; .ci/run asks for it"]
+#[ignore = "slow"]
 fn ao_15_a_transaction_is_there_whole_or_not_at_all_at_each_operation() {
     for policy in ["always", "everysec", "no"] {
         walk(policy, 1);

@@ -3,7 +3,7 @@
 //! Except for `kernel`, these tests are ignored, because they need servers. `RCSIM_BINARIES` has their paths, separated by colons:
 //!
 //! ```text
-//! RCSIM_BINARIES=/usr/bin/redis-server cargo test --workspace -- --ignored binary_
+//! RCSIM_BINARIES=/usr/bin/redis-server scripts/test.sh --tier 'needs server binaries'
 //! ```
 
 mod cluster;

@@ -46,7 +46,7 @@ fn drawn_scenarios_give_no_panic_and_no_finding_without_a_name() {
 }
 
 #[test]
-#[ignore = "ten thousand scenarios take minutes"]
+#[ignore = "sweep"]
 fn sweep() {
     let variable = |name: &str, default: &str| std::env::var(name).unwrap_or_else(|_| default.to_owned());
     let seeds = variable("RCSIM_DRAWN", "1..10000");

@@ -11,7 +11,7 @@ use crate::committed::{on_threads, parse};
 use crate::repository;
 
 const HEADER: &str =
-    "# Why each scenario in tests/data/false-alarms passes; RCSIM_BLESS=1 cargo slow-test rewrites this\n";
+    "# Why each scenario in tests/data/false-alarms passes; RCSIM_BLESS=1 scripts/test.sh rewrites this\n";
 
 #[test]
 #[ignore = "slow"]

@@ -7,6 +7,7 @@ use rcsim_observe::Verdict;
 use redis::cluster::ClusterClient;
 
 #[test]
+#[ignore = "slow"]
 fn a_client_library_finds_the_new_master_after_a_failover() -> Result<(), Box<dyn std::error::Error>> {
     let cluster = Gateway::spawn()?;
     let mut client = ClusterClient::new(cluster.urls())?.get_connection()?;
@@ -26,6 +27,7 @@ fn a_client_library_finds_the_new_master_after_a_failover() -> Result<(), Box<dy
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_order_that_nobody_understands_is_an_error_with_its_text() {
     let cluster = Gateway::spawn().expect("there are free ports");
     let error = cluster.order("crush n1").expect_err("there is no such order").to_string();

@@ -17,7 +17,7 @@ happened, and break the cluster yourself. The nodes behave like Redis 7.0.15, an
 
 The lessons are ordinary [scenarios](../scenarios/course) with the key [`lesson`](scenario-reference.md#lesson-step).
 
-<!-- Written by a test: RCSIM_BLESS=1 cargo slow-test learning -->
+<!-- Written by a test: RCSIM_BLESS=1 scripts/test.sh learning -->
 
 ";
 

@@ -30,7 +30,6 @@ mod ablating;
 mod answers;
 mod asking;
 mod binary;
-#[cfg(feature = "slow-tests")]
 #[path = "../../../../tests/compatibility/command_line.rs"]
 mod compatibility;
 #[path = "../../../../tests/compatibility/0.3/command_line.rs"]

@@ -70,7 +70,7 @@ fn variants_with_timelines_of_different_length_get_the_same_period() {
 }
 
 #[test]
-#[ignore = "needs RCSIM_BINARIES"]
+#[ignore = "needs server binaries"]
 fn binary_of_a_version_runs_only_in_the_rows_of_that_version() {
     let folder = folder_with_scenario("compare-versions");
     let compare = r#"server=${RCSIM_BINARIES%%:*}; rcsim compare my.json --seeds 1 --server "redis-7.0=$server" \

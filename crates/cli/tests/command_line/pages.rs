@@ -103,7 +103,7 @@ fn the_manual_shows_what_its_commands_print() {
 }
 
 #[test]
-#[ignore = "needs Redis 7.0.15 as the first path of RCSIM_BINARIES"]
+#[ignore = "needs server binaries"]
 fn binary_output_in_the_manual_is_what_its_commands_print() {
     let paths = env::var_os("RCSIM_BINARIES").expect("set RCSIM_BINARIES to the paths of server binaries");
     let server: PathBuf = env::split_paths(&paths).next().expect("a path");

@@ -82,7 +82,7 @@ fn a_scenario_names_real_servers_only_with_an_open_bus() {
 }
 
 #[test]
-#[ignore = "needs redis-server, which .ci/run installs"]
+#[ignore = "needs a real server, and real time"]
 fn real_and_simulated_servers_do_what_the_first_example_says() {
     if is_run_for_other_program() {
         return;
@@ -112,7 +112,7 @@ fn real_and_simulated_servers_do_what_the_first_example_says() {
 }
 
 #[test]
-#[ignore = "needs redis-server, which .ci/run installs"]
+#[ignore = "needs a real server, and real time"]
 fn real_and_simulated_servers_are_alike_for_orders_and_scenarios() {
     if is_run_for_other_program() {
         return;

@@ -53,7 +53,7 @@ fn run_alone() -> MutexGuard<'static, ()> {
 }
 
 #[test]
-#[ignore = "needs Python, and real time"]
+#[ignore = "long"]
 fn reference_client_passes_everything() {
     let _alone = run_alone();
     let output = suite("", &REFERENCE);

@@ -67,7 +67,7 @@ fn the_states_of_some_regressions_get_a_repair_and_a_scenario_that_agrees() {
 }
 
 #[test]
-#[ignore = "takes a minute"]
+#[ignore = "long"]
 fn the_states_of_all_regressions_get_a_repair_and_a_scenario_that_agrees() {
     let failures = failures(1);
     assert!(failures.is_empty(), "{}", failures.concat());

@@ -72,7 +72,7 @@ fn a_late_disk_leads_to_another_election() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn a_voter_without_memory_is_found_with_its_shortest_run() {
     let found =
         searched(&search(&[("cluster.without", "[\"one-vote-per-epoch\", \"one-vote-per-shard\"]")], 900), 2);
@@ -87,7 +87,7 @@ fn a_voter_without_memory_is_found_with_its_shortest_run() {
 /// Draws the latency of each kind of message on each link many times. Each resulting election has to be among
 /// those of the search.
 #[test]
-#[ignore = "two thousand runs: a minute"]
+#[ignore = "long"]
 fn elections_with_random_delays_are_among_those_of_the_search() {
     let search = search(&[], u64::MAX);
     let mut known = OrderSearch { waiting: VecDeque::from([Vec::new()]), ..OrderSearch::default() };

@@ -20,7 +20,7 @@ use super::{ComposeOptions, ComposeProject, Import, Surroundings, file, loader};
 type Answer = Result<BTreeSet<String>, String>;
 
 #[test]
-#[ignore = "needs docker-compose"]
+#[ignore = "needs Docker Compose"]
 fn generated_projects_against_real_docker_compose() {
     let seeds = env::var("RCSIM_COMPOSE_SEEDS").unwrap_or_else(|_| "0..40".to_owned());
     let (first, end) = seeds.split_once("..").expect("seeds are a range");

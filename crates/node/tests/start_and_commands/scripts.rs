@@ -187,7 +187,7 @@ fn nothing_depends_on_addresses_or_on_the_memory() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn a_script_without_an_end_is_ended() {
     let mut node = master();
     // Each command takes 2 ms, so the limit is reached soon.

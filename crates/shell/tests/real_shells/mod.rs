@@ -30,19 +30,19 @@ use self::generator::Grammar;
 const MOST_REFUSED: usize = 15;
 
 #[test]
-#[ignore = "needs bash and the programs of GNU"]
+#[ignore = "needs real shells"]
 fn against_real_bash() {
     compare(Dialect::Bash, &[program("RCSIM_BASH", "bash")]);
 }
 
 #[test]
-#[ignore = "needs dash and the programs of GNU"]
+#[ignore = "needs real shells"]
 fn against_real_dash() {
     compare(Dialect::Dash, &[program("RCSIM_DASH", "dash")]);
 }
 
 #[test]
-#[ignore = "needs BusyBox"]
+#[ignore = "needs real shells"]
 fn against_real_busybox() {
     compare(Dialect::Ash, &[program("RCSIM_BUSYBOX", "busybox"), "ash".into()]);
 }
