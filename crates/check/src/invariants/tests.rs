@@ -31,8 +31,8 @@ fn ids_count_up_and_every_invariant_cites_a_rule() {
 
 #[test]
 fn the_manual_describes_each_invariant() {
-    let page = std::fs::read_to_string(PAGE).expect("the page exists");
-    let (mut renewed, mut rest) = (String::new(), page.as_str());
+    let page = include_str!("../../../../docs/invariants.md");
+    let (mut renewed, mut rest) = (String::new(), page);
     for part in [sections(FindingKind::Safety), sections(FindingKind::Liveness), single_nodes()] {
         let (before, old) = rest.split_once(BEGIN).expect("the page has three generated parts");
         (_, rest) = old.split_once(END).expect("a generated part has an end");

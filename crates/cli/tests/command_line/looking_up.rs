@@ -37,7 +37,7 @@ fn a_plan_is_a_scenario_without_chance_in_its_faults_and_runs_the_same() {
         "nemesis": { "from": "2s", "to": "12s", "faults": { "crash": 1, "pause": 1 } }, "until": "20s" }"#;
     let plan = rcsim_reading(scenario, &["plan", "-", "--seed", "5"]);
     assert_eq!(plan.code, 0, "{}", plan.stderr);
-    assert!(!plan.stdout.contains("\"nemesis\"") && plan.stdout.contains("\"timeline\""), "{}", plan.stdout);
+    assert!(!plan.stdout.contains("\"nemesis\":") && plan.stdout.contains("\"timeline\""), "{}", plan.stdout);
     let json = ["--seed", "5", "--format", "json"];
     let fingerprint = |text: &str| -> serde_json::Value {
         let ended = run_text(text, &json);

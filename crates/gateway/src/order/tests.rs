@@ -1,3 +1,5 @@
+//! Tests of how orders are parsed and printed.
+
 use rcsim_scenario::{ActionKind, Span, State};
 
 use super::*;
