@@ -146,7 +146,7 @@ fn an_event_in_place_of_a_state_points_to_the_key_for_events() {
 #[test]
 fn reports_hide_the_passwords_of_commands_and_programs() {
     let scenario = r#"{ "name": "x", "until": "2s", "timeline": [
-        { "at": "1s", "command": { "node": "n1", "argv": ["ACL", "SETUSER", "bob", ">hunter2"] } },
+        { "at": "1s", "command": { "node": "n1", "argv": ["ACL", "SETUSER", "bob", ">my hunter2"] } },
         { "at": "1s", "cli": "-h n1 -a hunter2 PING" }] }"#;
     for options in [&["-v"][..], &["--format", "json"], &["--format", "ndjson"]] {
         let report = crate::binary::run_text(scenario, options).stdout;

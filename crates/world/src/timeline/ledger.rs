@@ -170,7 +170,9 @@ fn add_to_counter(counts: &mut BTreeMap<&'static str, u64>, name: &'static str, 
 fn describe_action(action: &Action, aim: Option<Aim>) -> Option<String> {
     match action {
         Action::Command { argv, .. } => {
-            Some(argv.iter().map(ToString::to_string).collect::<Vec<_>>().join(" "))
+            // The quotes also let a report hide the whole of a password with spaces.
+            let quoted = |word: String| if word.contains(' ') { format!("\"{word}\"") } else { word };
+            Some(argv.iter().map(ToString::to_string).map(quoted).collect::<Vec<_>>().join(" "))
         }
         Action::Messages { only, count, drop, .. } => {
             let names = only.iter().map(|traffic| traffic.word()).chain(drop.iter().map(|kind| kind.name()));
