@@ -22,8 +22,7 @@
 //! | [`shifts`], [`audit`] | episodes that fill a run with commands and small faults, and the check at their end |
 //! | [`admin`], [`tunables`] | single commands of an operator, and the settings that plans vary |
 //! | [`slips`], [`ambushes`] | additions to any episode: a mistake in its commands, and a fault on one of its messages |
-//! | [`steering`] | the known bugs that plans for binaries avoid |
-//! | [`own_meet`], [`unlogged_buffer`] | each keeps a plan for binaries from one bug of real servers |
+//! | [`steering`], [`own_meet`], [`unlogged_buffer`] | keep plans for binaries from known bugs of real servers |
 
 mod actions;
 mod admin;
