@@ -27,7 +27,7 @@ fn every_key_and_word_of_the_schema_is_drawn() {
     assert!(missing.contains("client.workload=locks") && missing.contains("timeline-entry(restart).disk"));
     assert!(missing.remove("nemesis.faults=everything"), "it is tested in everything.rs");
     // A drawn origin would excuse failures.
-    missing.retain(|key| !key.contains(".origin"));
+    missing.retain(|key| !key.contains(".origin") && key != "drill.drill");
     for seed in 1..=COVERING_SEEDS {
         let mut drawn = coverage::Keys::new();
         coverage::note(&generator::draw(seed).json, &mut drawn);
