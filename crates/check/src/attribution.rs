@@ -19,6 +19,9 @@ use crate::scene::Scene;
 use crate::violation::{Findings, Violation};
 use crate::weaknesses::{Mark, detectors, may_be_evidence};
 
+/// A finding's invariant, weakness, places and crash.
+type FindingKey = (&'static str, Option<&'static str>, Vec<Place>, Option<String>);
+
 /// The findings of a run and their causes. A violation at the same places with the same explanation is reported once,
 /// because a lasting one would fill the report.
 #[derive(Clone, Default)]
@@ -26,7 +29,7 @@ pub(crate) struct Attributor {
     findings: Vec<Finding>,
     facts: Vec<FindingFacts>,
     attributions: Vec<Attribution>,
-    reported: BTreeSet<(&'static str, Option<&'static str>, Vec<Place>, Option<String>)>,
+    reported: BTreeSet<FindingKey>,
     waiting: Vec<Waiting>,
     known_crashes: Vec<KnownCrash>,
     received: u64,
