@@ -1,0 +1,1 @@
+//! Tokio code inside a simulated cluster.
