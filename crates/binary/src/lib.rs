@@ -10,6 +10,7 @@ mod coverage;
 mod error;
 mod file;
 mod process;
+mod program;
 mod query;
 mod socket;
 
@@ -20,5 +21,6 @@ pub use process::{
     Binary, BinaryProcess, Clock, Exit, HANG_STACK, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
     STACK_OVERFLOW, Task, Wait,
 };
+pub use program::{Awaited, FilesRead, Invocation, Launcher};
 pub use query::Query;
 pub use socket::{SocketError, SocketId, Tuning};

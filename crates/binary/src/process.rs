@@ -4,8 +4,8 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    BinaryError, Coverage, FileAnswer, FileError, FileRequest, Query, RequestId, SocketError, SocketId,
-    Tuning,
+    Awaited, BinaryError, Coverage, FileAnswer, FileError, FileRequest, FilesRead, Query, RequestId,
+    SocketError, SocketId, Tuning,
 };
 
 /// The beginning of the last line in the log of a server that was ended, with SIGABRT, after the report of a sanitizer.
@@ -91,6 +91,16 @@ pub trait BinaryProcess: Debug + Send + Sync {
         None
     }
 
+    /// What its threads wait for.
+    fn awaited(&self) -> Awaited {
+        Awaited::default()
+    }
+
+    /// The machine's files that it has read. A server reads none.
+    fn files_read(&self) -> FilesRead {
+        FilesRead::default()
+    }
+
     /// Creates a second process in the same state, by replaying all inputs. If that is impossible, for example without
     /// [`Launch::keeps_inputs`], the new process fails in its first [`BinaryProcess::run`].
     fn replay(&self) -> Box<dyn BinaryProcess>;
@@ -155,6 +165,8 @@ pub enum Input {
     Failed(SocketId, SocketError),
     /// The send buffer has room for this many bytes.
     SendBufferRoom(SocketId, u64),
+    /// The other end has answered an [`Output::KeepAliveProbe`].
+    KeepAliveAnswer(SocketId),
     /// The answer to [`Output::File`].
     FileAnswer(RequestId, Result<FileAnswer, FileError>),
     /// The answer to [`Output::Resolve`]; `None` if the name is unknown.
@@ -193,6 +205,10 @@ pub enum Output {
     Read(SocketId, u64),
     /// Precedes the [`Output::Close`] of a connection that ends with RST instead of FIN.
     Reset(SocketId),
+    /// Sends FIN, and continues to read. Only a program does this.
+    EndWriting(SocketId),
+    /// Probes a program's idle connection, which fails if several probes in a row get no answer.
+    KeepAliveProbe(SocketId),
     /// Closes a connection.
     Close(SocketId),
     /// Uses the disk; the task is blocked until the answer.
@@ -206,8 +222,10 @@ pub enum Output {
         /// The memory that the server has allocated, in bytes.
         memory: u64,
     },
-    /// Writes to standard output or standard error; not always whole lines.
+    /// Writes to standard output, or to a server's standard error; not always whole lines.
     Log(Vec<u8>),
+    /// Writes to a program's standard error.
+    ErrorLog(Vec<u8>),
     /// A step of the event loop that has no other output; only with [`Launch::reports_steps`].
     Step(LoopStep),
     /// The server has ended, and its children with it. This is the last output.

@@ -209,6 +209,11 @@ action_kinds! {
         example: r#"{ "at": "20s", "audit": "health" }"#,
         ends: "when the audit ends",
         story: "runs" "a program";
+    Exec = "exec", Program, None,
+        about: "Runs a program of this machine in virtual time, and checks its exit status; it needs --allow-exec.",
+        example: r#"{ "at": "0s", "exec": ["python3", "worker.py", "n1:6379"], "as": "app" }"#,
+        ends: "when the program ends",
+        story: "runs" "a program";
 }
 
 impl ActionKind {

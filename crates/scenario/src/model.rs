@@ -32,6 +32,7 @@ mod session;
 mod target;
 mod timeline;
 mod traffic;
+mod variable;
 mod zones;
 
 pub use action::{Action, ActionKind, Address, DiskContents, FsyncFault, ProgramSpec};
@@ -68,6 +69,7 @@ pub use server_call::{
 pub use session::Session;
 pub use target::{SlotRef, Target};
 pub use timeline::{Awaited, Entry, When};
+pub use variable::Variable;
 
 pub(crate) use expectation::EXPECT;
 pub(crate) use timeline::{EntryKeys, TIMELINE};

@@ -179,6 +179,7 @@ fn kind_text(kind: &ValueKind) -> String {
         }
         ValueKind::Anchor => "action name or entry id, optionally after `end-of:`".to_owned(),
         ValueKind::Settings => "[settings](scenario-format.md#settings)".to_owned(),
+        ValueKind::Variables => "object of texts".to_owned(),
         ValueKind::Slots => "slots".to_owned(),
         ValueKind::OwnSlots => "slots or `none`".to_owned(),
         ValueKind::Ip => "IP address".to_owned(),

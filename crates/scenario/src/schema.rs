@@ -135,6 +135,10 @@ fn kind_schema(kind: &ValueKind) -> Json {
     match kind {
         ValueKind::Text => typed("string"),
         ValueKind::Lines => any_of([typed("string"), list(0, typed("string"))]),
+        ValueKind::Variables => Json::object([
+            ("type", Json::text("object")),
+            ("additionalProperties", any_of([typed("string"), typed("null")])),
+        ]),
         ValueKind::Flag => typed("boolean"),
         ValueKind::Yes => Json::object([("const", Json::raw(true))]),
         ValueKind::Whole(least, most) => whole(*least, *most),

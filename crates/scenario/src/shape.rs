@@ -28,6 +28,8 @@ pub(crate) fn check(node: &TreeNode, kind: &ValueKind, diagnostics: &mut Diagnos
             value::check_texts(node, kind, diagnostics)
         }
         ValueKind::Settings => settings::check(node, diagnostics),
+        ValueKind::Variables if is_object(node) => crate::Variable::check_all(node, diagnostics),
+        ValueKind::Variables => wrong_kind(node, "an object (environment variables)", diagnostics),
         ValueKind::Quantiles => value::check_quantiles(node, diagnostics),
         _ => value::check_scalar(node, kind, diagnostics),
     }

@@ -98,6 +98,8 @@ pub(crate) enum ValueKind {
     Anchor,
     /// Setting names with their values.
     Settings,
+    /// Environment variables, each with text or `null`.
+    Variables,
     /// Slots and ranges of slots, joined by commas.
     Slots,
     /// The same, or `none`.

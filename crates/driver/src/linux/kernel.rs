@@ -97,6 +97,7 @@ impl Kernel {
             Input::SendBufferRoom(socket, room) => {
                 self.update_connection(socket, |it| it.set_send_room(room))
             }
+            Input::KeepAliveAnswer(_) => {}
             Input::FileAnswer(request, answer) => self.deliver_file_answer(request, answer),
             Input::Resolved(request, ip) => drop(self.threads.deliver(request, Answer::Address(ip))),
             Input::Forked(request) => drop(self.threads.deliver(request, Answer::Forked)),

@@ -2,11 +2,13 @@
 //!
 //! This file has all that the scenario format needs to know of them. `CONTRIBUTING.md` has the steps for a new one.
 
-use super::{ActionKind, AuditDemand, AuditShutdown, ProgramSpec, Session, Span, Target};
-use crate::keys::{required, variants, with_default};
+use super::{
+    ActionKind, AuditDemand, AuditShutdown, CommandLine, ProgramSpec, Session, Span, Target, Variable,
+};
+use crate::keys::{optional, required, variants, with_default};
 use crate::read::Reading;
 use crate::source::TreeNode;
-use crate::table::{NAME, ValueKind};
+use crate::table::{NAME, TEXTS, ValueKind};
 
 variants! {
     /// An action that has no variant of [`Action`](super::Action). `Action::from` wraps it.
@@ -28,6 +30,22 @@ variants! {
             /// The terminal that runs it, as for `cli`.
             terminal: String = with_default("as", r#""auditor""#, r#""op1""#).of(NAME),
         },
+        /// A user's program on the simulated kernel.
+        Exec {
+            /// Runs a program of this machine with these arguments, in virtual time. It needs `--allow-exec`. `n1` works
+            /// as a host name, and `{ip-of:n1}` and the like are replaced as in `cli`.
+            words: Vec<String> = required("exec", r#"["python3", "worker.py", "n1:6379"]"#).of(TEXTS),
+            /// The host that runs it, which runs one program at a time and which faults can hit.
+            terminal: String = with_default("as", r#""app""#, r#""worker""#).of(NAME),
+            /// Its environment variables. `null` passes on the value that rcsim has, which thus stays out of all files.
+            variables: Vec<Variable> = with_default("env", "{}", r#"{ "MODE": "test", "TOKEN": null }"#),
+            /// The expected exit status.
+            exit: u8 = with_default("exit", "0", "1"),
+            /// Texts that the standard output must contain, in this order.
+            prints: Vec<String> = optional("prints", r#"["done"]"#).of(TEXTS),
+            /// Whether it may still run at the end, as a worker does.
+            is_background: bool = with_default("background", "false", "true"),
+        },
     }
 }
 
@@ -35,7 +53,7 @@ variants! {
 macro_rules! length_of {
     ($action:expr) => {
         match $action {
-            Extension::Session(_) | Extension::Audit { .. } => None,
+            Extension::Session(_) | Extension::Audit { .. } | Extension::Exec { .. } => None,
         }
     };
 }
@@ -45,7 +63,7 @@ macro_rules! targets_of {
     ($action:expr) => {
         match $action {
             Extension::Session(Session { node, .. }) => vec![node],
-            Extension::Audit { .. } => Vec::new(),
+            Extension::Audit { .. } | Extension::Exec { .. } => Vec::new(),
         }
     };
 }
@@ -55,7 +73,7 @@ impl Extension {
     pub fn details(&self) -> Option<String> {
         match self {
             Extension::Session(session) => Some(session.to_string()),
-            Extension::Audit { .. } => self.program().map(|program| program.title),
+            Extension::Audit { .. } | Extension::Exec { .. } => self.program().map(|program| program.title),
         }
     }
 
@@ -64,12 +82,24 @@ impl Extension {
         match self {
             Extension::Session(session) => reading.check_session(session, value),
             Extension::Audit { .. } => (),
+            Extension::Exec { words, .. } => {
+                CommandLine::from_words(words)
+                    .nodes()
+                    .for_each(|name| reading.check_node(value, name, false));
+            }
         }
     }
 
     pub(crate) fn program(&self) -> Option<ProgramSpec<'_>> {
-        let Extension::Audit { terminal, .. } = self else { return None };
-        Some(ProgramSpec { terminal, title: "the audit".to_owned(), exit: None, prints: &[] })
+        match self {
+            Extension::Audit { terminal, .. } => {
+                Some(ProgramSpec { terminal, title: "the audit".to_owned(), exit: None, prints: &[] })
+            }
+            Extension::Exec { words, terminal, exit, prints, .. } => {
+                Some(ProgramSpec { terminal, title: shell_words::join(words), exit: Some(*exit), prints })
+            }
+            _ => None,
+        }
     }
 
     pub(crate) const fn length(&self) -> Option<&Option<Span>> {

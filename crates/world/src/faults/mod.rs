@@ -248,7 +248,9 @@ impl Faults {
         let cluster = &mut cx.cluster;
         match action {
             Extension::Session(session) => self.write_to_session(session, run, cluster),
-            Extension::Audit { .. } => unreachable!("a program starts at its terminal"),
+            Extension::Audit { .. } | Extension::Exec { .. } => {
+                unreachable!("a program starts at its terminal")
+            }
         }
         Vec::new()
     }

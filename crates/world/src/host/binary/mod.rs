@@ -315,6 +315,9 @@ impl HostedBinary {
                 self.send_buffers.wait_for_room(socket, cx);
             }
             Output::Read(..) | Output::Step(_) => {}
+            Output::EndWriting(_) | Output::KeepAliveProbe(_) | Output::ErrorLog(_) => {
+                unreachable!("only a user's program has this output")
+            }
             Output::Reset(socket) => self.connections.announce_reset(socket, cx),
             Output::Close(socket) => {
                 self.send_buffers.forget(socket);

@@ -1,0 +1,52 @@
+//! A user's own program, which runs on the same kernel as a server.
+
+use std::fmt::Debug;
+use std::net::IpAddr;
+
+use crate::{BinaryError, BinaryProcess, SocketId};
+
+/// Starts programs of the real machine. A run that has no launcher executes none.
+pub trait Launcher: Debug + Send + Sync {
+    /// Creates a process. It has its own disk, and forks at no cost, so it asks its host for neither.
+    ///
+    /// # Errors
+    /// The program is missing, or cannot be simulated.
+    fn start(&self, invocation: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError>;
+}
+
+/// Everything that a program's process depends on, besides the machine's files.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Invocation {
+    /// The name of the host.
+    pub host_name: String,
+    /// The IP address of the host.
+    pub ip: IpAddr,
+    /// The program and its arguments.
+    pub words: Vec<String>,
+    /// Environment variables. `None` stands for the value in rcsim's own environment.
+    pub variables: Vec<(String, Option<String>)>,
+    /// The seed of its random bytes, its process ID, and the delays of its threads.
+    pub seed: u64,
+    /// Whether to keep all inputs, which [`BinaryProcess::replay`] needs.
+    pub keeps_inputs: bool,
+}
+
+/// The machine's files that a program has read. They are an input of the run, like the seed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct FilesRead {
+    /// Their number.
+    pub count: u32,
+    /// A hash of the bytes that were read.
+    pub digest: u64,
+}
+
+/// What the threads of a blocked process wait for.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Awaited {
+    /// The connections on which a thread reads, writes or polls, in ascending order.
+    pub sockets: Vec<SocketId>,
+    /// Whether a thread sleeps, or waits with a timeout.
+    pub has_timer: bool,
+    /// Whether the main thread waits for a lock or for another thread.
+    pub has_lock: bool,
+}
