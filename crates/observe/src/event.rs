@@ -19,8 +19,7 @@ macro_rules! declare {
         #[derive(Clone, Debug, PartialEq, Eq, Hash)]
         pub enum Event {
             $($($(#[doc = $doc])+ $variant $({ $(#[doc = $field_doc] $field: $kind),+ })?,)+)+
-            /// Not an event of the run, but the last record of its summary, which
-            /// [`Summary::judgement`](crate::Summary::judgement) reads. No list of events has it.
+            /// No run records it; use [`Summary::judgement`](crate::Summary::judgement).
             Judged {
                 /// What was not judged, and why violations do not count.
                 judgement: std::sync::Arc<crate::Judgement>,

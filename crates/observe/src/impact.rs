@@ -10,9 +10,8 @@ use std::sync::Arc;
 
 use rcsim_protocol::SlotSet;
 
-use crate::event::Event;
 use crate::judgement::Judgement;
-use crate::record::{Place, Record};
+use crate::record::Place;
 use crate::summary::Summary;
 pub use aftermath::{
     Evictions, FailedOperation, FailingClient, OpenSlot, OperationFailure, Repair, RepairStep,
@@ -93,7 +92,7 @@ impl Impact {
 
     /// Adds the repairs that were tried to a finished run.
     pub fn add_repairs(run: &mut Summary, repairs: Vec<Repair>) {
-        if let Some(Record { event: Event::Judged { judgement }, .. }) = run.records.last_mut()
+        if let Some(judgement) = &mut run.names.judgement
             && let Some(impact) = &mut Arc::make_mut(judgement).impact
         {
             impact.repairs = Some(repairs);
@@ -126,7 +125,7 @@ impl Impact {
     }
 }
 
-// Events are hashable, and the last one carries the impact. Sets of slots are not.
+// A judgement is hashable, and carries the impact. Sets of slots are not.
 impl Hash for Impact {
     fn hash<H: Hasher>(&self, state: &mut H) {
         (self.down_ns(), self.requests).hash(state);

@@ -1,6 +1,7 @@
 //! The results of a run, as plain data for reports and tests.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, SlotSet};
 
@@ -8,7 +9,6 @@ use crate::action_kind::{ActionKind, ActionSubject};
 use crate::client_failure::ClientFailure;
 use crate::consistency::Consistency;
 use crate::ending::Ending;
-use crate::event::Event;
 use crate::finding::Finding;
 use crate::history::Operation;
 use crate::judgement::{InvariantOutcome, Judgement};
@@ -101,8 +101,7 @@ pub struct Summary {
     pub nodes: Vec<NodeSummary>,
     /// The expectations of the scenario and their results, in order.
     pub expectations: Vec<ExpectationResult>,
-    /// All records, if the run was asked to keep them; else those kept for the story. The last one carries the
-    /// [`judgement`](Summary::judgement); [`event_records`](Summary::event_records) leaves it out.
+    /// All records, if the run was asked to keep them; else those kept for the story.
     pub records: Vec<Record>,
     /// Client operations, if the run was asked to keep them: those that ended, in that order, and then the writes that
     /// were under way.
@@ -114,11 +113,7 @@ pub struct Summary {
 impl Summary {
     /// The invariants that were not judged, and the causes of the violations that do not count.
     pub fn judgement(&self) -> &Judgement {
-        // A released struct cannot get a field, so the last record carries it.
-        match self.records.last().map(|record| &record.event) {
-            Some(Event::Judged { judgement }) => judgement,
-            _ => Judgement::EMPTY,
-        }
+        self.names.judgement.as_deref().unwrap_or(Judgement::EMPTY)
     }
 
     /// The id and the outcome of each invariant, in the order of `rcsim list invariants`.
@@ -136,12 +131,9 @@ impl Summary {
         judgement.invariants.iter().map(|id| (*id, outcome(id))).collect()
     }
 
-    /// The records of what happened in the run: all but the one that carries the judgement.
+    /// The same as the field `records`.
     pub fn event_records(&self) -> &[Record] {
-        match self.records.as_slice() {
-            [events @ .., Record { event: Event::Judged { .. }, .. }] => events,
-            events => events,
-        }
+        &self.records
     }
 }
 
@@ -158,6 +150,9 @@ pub struct Names {
     pub places: Vec<String>,
     /// By number: the clients' names in the scenario.
     pub clients: Vec<String>,
+    /// See [`Summary::judgement`]. The released `Summary` cannot get a field, but this part of it can.
+    #[doc(hidden)]
+    pub judgement: Option<Arc<Judgement>>,
 }
 
 impl Names {

@@ -57,28 +57,28 @@ fn at(micros: u64, place: Option<u32>, event: Event) -> Record {
     Record { at_ns: micros * 1000, place: place.map(Place), event }
 }
 
-fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Record {
+fn judged(unjudged: Vec<Unjudged>, attributions: Vec<Attribution>) -> Names {
     let judgement = Judgement::new(unjudged, attributions).of_invariants(vec!["S1", "S3", "L1"]);
     let invariants = vec![
         ("S3", "two replicas were elected in one epoch", Evidence::Last(&[&[EventKind::Promoted]])),
         ("L4", "no replica took over in time", Evidence::NoSuccessor),
     ];
     let judgement = JudgedFacts { invariants, ..JudgedFacts::default() }.attach_to(judgement);
-    at(60_000_000, None, Event::Judged { judgement: judgement.into() })
+    Names { judgement: Some(judgement.into()), ..names() }
 }
 
 /// The run with these facts, and its own invariants.
 pub(crate) fn with_facts(mut run: Summary, facts: JudgedFacts) -> Summary {
     let facts = JudgedFacts { invariants: JudgedFacts::of(&run).invariants.clone(), ..facts };
     let judgement = facts.attach_to(run.judgement().clone()).into();
-    run.records.last_mut().expect("the run is judged").event = Event::Judged { judgement };
+    run.names.judgement = Some(judgement);
     run
 }
 
 /// The run with these figures.
 pub(crate) fn with_impact(mut run: Summary, impact: Impact) -> Summary {
     let judgement = impact.attach_to(run.judgement().clone()).into();
-    run.records.last_mut().expect("the run is judged").event = Event::Judged { judgement };
+    run.names.judgement = Some(judgement);
     run
 }
 
@@ -141,7 +141,8 @@ pub(crate) fn with_unjudged(list: &str) -> Summary {
         losses: Vec::new(),
         nodes: Vec::new(),
         ending: Ending { has_served: true, ..Ending::default() },
-        records: vec![judged(unjudged, Vec::new())],
+        records: Vec::new(),
+        names: judged(unjudged, Vec::new()),
         ..summary()
     }
 }
@@ -237,7 +238,7 @@ fn results() -> Summary {
         lag: None,
     };
     let slot = |number| Slot::new(number).expect("a slot");
-    let mut records = records();
+    let records = records();
     let attribution =
         |id, explanation, at_ns, places| Attribution::new(id, explanation, at_ns, places, records[2].clone());
     let weakness =
@@ -245,7 +246,6 @@ fn results() -> Summary {
     let mut exemption =
         attribution("L4", Explanation::Exemption("silent-owner"), 40_000_000_000, vec![Place(0)]);
     exemption.count = 3;
-    records.push(judged(Vec::new(), vec![weakness, exemption]));
     Summary {
         scenario: "a master dies".to_owned(),
         seed: 7,
@@ -317,7 +317,7 @@ fn results() -> Summary {
         ],
         records,
         operations: Vec::new(),
-        names: names(),
+        names: judged(Vec::new(), vec![weakness, exemption]),
     }
 }
 

@@ -368,6 +368,7 @@ mod tests {
     fn an_unknown_cause_announces_no_steps_if_there_are_none() {
         let mut run = example::summary();
         run.records.clear();
+        run.names.judgement = None;
         let finding = Finding { known_as: None, ..run.findings[0].clone() };
         let answer = Explanation::of(&run, ExplanationRequest::Finding(&finding)).human(false, &Plain);
         assert!(answer.contains("cause unknown") && !answer.contains("steps"), "{answer}");

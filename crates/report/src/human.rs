@@ -473,16 +473,6 @@ mod tests {
     }
 
     #[test]
-    fn the_judgement_is_no_event_of_the_story() {
-        let mut run = example::summary();
-        // The words for a finding come from the judgement.
-        run.findings.clear();
-        let with_it = story(&run, Interest::Trace);
-        run.records.pop();
-        assert_eq!(with_it, story(&run, Interest::Trace));
-    }
-
-    #[test]
     fn without_a_level_only_what_is_wrong_is_shown() {
         let text = human(&example::summary(), &about(), None, &Plain);
         assert!(!text.contains("✓") && !text.contains("T+25.102s v"), "{text}");

@@ -91,7 +91,9 @@ impl<'a, 'd> Script<'a, 'd> {
     }
 
     fn aim_last(&mut self, aim: Aim) {
-        self.scenario.cluster.aims.extend(self.last_id.clone().map(|id| (id, aim)));
+        if let Some(id) = self.last_id.clone() {
+            self.scenario.set_aim(id, aim);
+        }
     }
 
     /// Adds a fault that begins when the last one ends. The next entry does not wait for it.

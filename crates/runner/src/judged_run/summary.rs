@@ -6,8 +6,8 @@ use rcsim_check::{history, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::summary::{Summary, Verdict};
-use rcsim_observe::{ClientFailure, Event, JudgedFacts, Judgement, Operation, Record};
+use rcsim_observe::summary::{Names, Summary, Verdict};
+use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Operation, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
@@ -78,7 +78,7 @@ impl Collected {
         meter: &ImpactMeter,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
-        let Collected { expectations, client_failures, failovers, mut records, operations } = self;
+        let Collected { expectations, client_failures, failovers, records, operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         world.assert_bookkeeping();
         let (scenario, view) = (world.scenario(), world.at(now_ns));
@@ -141,11 +141,6 @@ impl Collected {
             .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
         let judgement = Circumstances { blocks: view.blocks(), values }.attach_to(facts.attach_to(judgement));
-        records.push(Record {
-            at_ns: now_ns,
-            place: None,
-            event: Event::Judged { judgement: impact.attach_to(judgement).into() },
-        });
         let summary = Summary {
             scenario: scenario.name.clone(),
             seed: options.seed,
@@ -171,7 +166,7 @@ impl Collected {
                 true => operations.into_iter().chain(unfinished).collect(),
                 false => Vec::new(),
             },
-            names: world.names(),
+            names: Names { judgement: Some(impact.attach_to(judgement).into()), ..world.names() },
             findings,
         };
         (summary, unjudged)

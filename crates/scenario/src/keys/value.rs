@@ -360,7 +360,7 @@ impl KeyValue for Target {
     }
 
     fn write(&self, _: &ValueKind) -> Option<Json> {
-        Some(match self {
+        Some(match self.parents().unwrap_or(self) {
             Target::List(members) => Json::List(members.iter().map(Json::text).collect()),
             single => Json::text(single),
         })

@@ -444,7 +444,7 @@ impl Action {
     pub fn targets(&self) -> Vec<&Target> {
         match self.extension() {
             Some(extension) => extension.targets(),
-            None => targets_of!(self),
+            None => Vec::into_iter(targets_of!(self)).map(|it: &Target| it.parents().unwrap_or(it)).collect(),
         }
     }
 
@@ -452,7 +452,7 @@ impl Action {
     pub fn targets_mut(&mut self) -> Vec<&mut Target> {
         match self.extension_mut() {
             Ok(extension) => extension.targets_mut(),
-            Err(action) => targets_of!(action),
+            Err(action) => Vec::into_iter(targets_of!(action)).map(Target::nodes_mut).collect(),
         }
     }
 }

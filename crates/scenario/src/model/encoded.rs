@@ -3,6 +3,7 @@
 //! | Meaning | Encoding |
 //! |---|---|
 //! | aim, restart changes and origin of an entry | side tables in [`Cluster`], by the entry's id |
+//! | a `crash` of the forked child | also its target in two lists, so that a copy of the entry cannot kill the server |
 //! | an [`Extension`] | a `Command` with one [`Argument::Extension`] |
 //! | a [`Session`] in its older spelling | a `Command` whose first argument is `session:NAME`; `random-NAME` is not tracked |
 //! | a [`Model`] without a [`Version`] | the closest version, and a row in a side table |
@@ -14,7 +15,7 @@ use std::collections::BTreeMap;
 use rcsim_protocol::{Gather, Model, Version};
 
 use super::{
-    Action, ActionKind, Argument, Cluster, Edge, Entry, Extension, Origin, ROLLOUT, Scenario, Session,
+    Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, Extension, Origin, ROLLOUT, Scenario, Session,
     Target, When,
 };
 use crate::json::Json;
@@ -45,6 +46,28 @@ impl Target {
     #[doc(hidden)]
     pub fn entry_id(&self) -> Option<&str> {
         if let Target::Node(name) = self { name.strip_prefix(TARGETS_OF) } else { None }
+    }
+
+    /// The nodes whose forked children it stands for, if it does.
+    pub(crate) fn parents(&self) -> Option<&Target> {
+        let Target::List(outer) = self else { return None };
+        if let [Target::List(inner)] = outer.as_slice()
+            && let [parents] = inner.as_slice()
+        {
+            Some(parents)
+        } else {
+            None
+        }
+    }
+
+    /// Its [`Target::parents`], or else the target itself.
+    pub(super) fn nodes_mut(&mut self) -> &mut Target {
+        if self.parents().is_none() {
+            return self;
+        }
+        let Target::List(outer) = self else { unreachable!() };
+        let Target::List(inner) = &mut outer[0] else { unreachable!() };
+        &mut inner[0]
     }
 }
 
@@ -106,7 +129,15 @@ impl Action {
         Ok(extension)
     }
 
+    /// The nodes whose forked children it kills, if it does.
+    fn parents(&self) -> Option<&Target> {
+        if let Action::Crash(who) = self { who.parents() } else { None }
+    }
+
     fn decode(&self) -> PlannedAction {
+        if let Some(parents) = self.parents() {
+            return PlannedAction::Basic(Action::Crash(parents.clone()));
+        }
         let extension = self.extension().cloned().or_else(|| self.session().map(Extension::Session));
         extension.map_or_else(|| PlannedAction::Basic(self.clone()), PlannedAction::Extension)
     }
@@ -139,6 +170,22 @@ impl Scenario {
         self.timeline.push(entry);
     }
 
+    /// Narrows down the fault of the entry with this id.
+    #[doc(hidden)]
+    pub fn set_aim(&mut self, id: String, aim: Aim) {
+        if aim == Aim::Child
+            && let Some(Entry { action: Action::Crash(who), .. }) =
+                self.timeline.iter_mut().find(|it| it.id == id)
+        {
+            *who = Target::List(vec![Target::List(vec![who.clone()])]);
+        }
+        self.cluster.aims.insert(id, aim);
+    }
+
+    fn aim_of(&self, id: &str, action: &Action) -> Option<Aim> {
+        action.parents().map(|_| Aim::Child).or_else(|| self.cluster.aims.get(id).copied())
+    }
+
     /// Appends a user's entries.
     pub(crate) fn append(&mut self, addition: Addition) {
         // An entry that was removed may have left its row behind.
@@ -168,7 +215,7 @@ impl Scenario {
             kind: action.kind(),
             action: action.decode(),
             length: action.length(),
-            aim: self.cluster.aims.get(id).copied(),
+            aim: self.aim_of(id, action),
             restart_change: self.cluster.restart_changes.get(id).cloned().unwrap_or_default(),
             model: self.model_started_by(id, action),
             must_fire: *must_fire,
@@ -190,7 +237,7 @@ impl Scenario {
                 keys.extend(change.write_keys());
             }
             write_model(keys, self.model_started_by(id, action));
-            if let Some(aim) = self.cluster.aims.get(id) {
+            if let Some(aim) = self.aim_of(id, action) {
                 aim.write_into(keys);
             }
             let origin = self.origin_of(id);

@@ -35,7 +35,7 @@ pub(crate) fn scenario(
     let mut scenario = Scenario::read(named.as_ref().unwrap_or(root), &Scenario::KIND, &mut reading)?;
 
     scenario.cluster.restart_changes = std::mem::take(&mut reading.restart_changes);
-    scenario.cluster.aims = std::mem::take(&mut reading.aims);
+    std::mem::take(&mut reading.aims).into_iter().for_each(|(id, aim)| scenario.set_aim(id, aim));
     scenario.read_origins(std::mem::take(&mut reading.origins));
     root.get("cluster").into_iter().for_each(|node| scenario.cluster.read_models(node));
     scenario.read_end(root);

@@ -21,6 +21,7 @@ impl<'a> At<'a> {
         let node = |node| (io.registry.id(node), io.node_ids.place_of(node).or_else(|| real_place(node)));
         let simulated = io.directory.places().map(|place| io.directory.name(host_of(place)).to_owned());
         Names {
+            judgement: None,
             nodes: (0..io.registry.node_count()).map(NodeIx).map(node).collect(),
             began_ns: io.node_ids.first_start_times_ns().clone(),
             now_ns: None,
