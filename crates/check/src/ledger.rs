@@ -25,6 +25,7 @@ mod history;
 mod hosts;
 mod key_writes;
 mod real_writes;
+mod receipts;
 mod remedies;
 mod removals;
 mod report;
@@ -52,6 +53,7 @@ use follow::{Missing, fate};
 use history::History;
 use key_writes::{AcknowledgedWrite, KeyWrites, MissedWrite, Owner, contents_at};
 use real_writes::RealWrites;
+use receipts::Receipts;
 use remedies::Circumstances;
 pub(crate) use report::LostWrite;
 use trail::{Fate, Sighting, Trail};
@@ -124,6 +126,7 @@ pub struct WriteLedger {
     /// A server binary has evicted keys that no event names, so a missing key proves nothing any more.
     has_missed_eviction: bool,
     real: RealWrites,
+    receipts: Receipts,
 }
 
 impl WriteLedger {
@@ -237,6 +240,9 @@ impl WriteLedger {
         self.keys.values_mut().for_each(|held| held.forget_found(0));
         self.unserved = self.look_for_unserved(world);
         self.has_real_members = world.has_real_members();
+        if !self.receipts.is_empty() {
+            self.look_at_real_writes(world);
+        }
     }
 
     /// Notes the removals that are in flight: what they may have taken is not missing.
@@ -312,7 +318,12 @@ impl WriteLedger {
 
     /// The lost writes, in the order of their acknowledgement.
     pub fn losses(&self) -> Vec<Loss> {
-        self.fates().into_iter().map(|(loss, _)| loss).collect()
+        let mut losses: Vec<Loss> = self.fates().into_iter().map(|(loss, _)| loss).collect();
+        if !self.receipts.is_empty() {
+            losses.extend(self.missing_real_writes().into_iter().filter_map(|it| self.receipts.loss_of(it)));
+            losses.shared_sort_by_key(|loss| loss.acknowledged_ns);
+        }
+        losses
     }
 
     fn fates(&self) -> Vec<(Loss, Fate)> {

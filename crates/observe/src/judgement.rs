@@ -1,5 +1,6 @@
 //! The invariants that a run did not judge, and the causes of the violations that do not count.
 
+use crate::application::Application;
 use crate::binaries::Unjudged;
 use crate::circumstances::Circumstances;
 use crate::finding::Finding;
@@ -25,6 +26,7 @@ pub struct Judgement {
     pub(crate) circumstances: Circumstances,
     /// See `JudgedFacts::of`.
     pub(crate) facts: JudgedFacts,
+    pub(crate) applications: Vec<Application>,
 }
 
 impl Judgement {
@@ -36,6 +38,7 @@ impl Judgement {
         impact: None,
         circumstances: Circumstances::NONE,
         facts: JudgedFacts::NONE,
+        applications: Vec::new(),
     };
 
     /// Combines its parts.

@@ -42,7 +42,7 @@ pub struct RecordedWrite {
     pub place: Place,
     /// The virtual time in ns.
     pub at_ns: u64,
-    /// The number of the real client's connection; `None` for an operator or a program.
+    /// The number of the connection of a real client or an application; `None` for an operator or a script.
     pub connection: Option<u32>,
 }
 

@@ -25,6 +25,7 @@
 //! | [`history`] | the operations of clients, with their outcomes |
 //! | [`circumstances`] | what blocked a process, and the scenario's values that explanations quote |
 //! | [`client_failure`] | failed operations of clients, by reason |
+//! | [`application`] | the user's own programs and hosts: whether they met a fault, and what they wait for |
 //! | [`consistency`] | the result of checking the client history |
 //! | [`loss`] | lost acknowledged writes, and their causes |
 //! | [`impact`] | what a run cost its users: time down, requests not served, and the share of each fault |
@@ -33,6 +34,7 @@
 //! Narration, invariants, coverage and explanations all read this one stream; nothing parses text.
 
 pub mod action_kind;
+pub mod application;
 pub mod aspect;
 pub mod audit;
 pub mod binaries;
@@ -61,6 +63,7 @@ pub mod wire;
 pub mod world_view;
 
 pub use action_kind::{ActionHelp, ActionKind, ActionSubject, Harm};
+pub use application::{Application, AwaitedAnswer, PendingRequest, Receipt};
 pub use aspect::Aspect;
 pub use binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBinary};
 pub use blind_spot::{BlindSpot, Fact, Observable};

@@ -122,9 +122,9 @@ pub struct Loss {
     pub key: Arc<str>,
     /// The field of a hash, or the member of a sorted set.
     pub field: Option<Arc<str>>,
-    /// The command: SET, INCR, RPUSH …
+    /// The command: SET, INCR, RPUSH … An application's is in lower case, and for a script the one that it called.
     pub command: &'static str,
-    /// The written number, the returned count, or the element that was added or removed.
+    /// The written number, the returned count, or the element that was added or removed; 0 for an application's write.
     pub value: u64,
     /// Whether it removed something that is there again: a member of a set, an element that was popped, an entry that was
     /// processed, a lock.

@@ -148,7 +148,7 @@ pub struct Names {
     pub now_ns: Option<u64>,
     /// By place: its name in the scenario.
     pub places: Vec<String>,
-    /// By number: the clients' names in the scenario.
+    /// By number: the clients' names in the scenario, and then the hosts of applications.
     pub clients: Vec<String>,
     /// See [`Summary::judgement`]. The released `Summary` cannot get a field, but this part of it can.
     #[doc(hidden)]

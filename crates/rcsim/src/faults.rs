@@ -1,4 +1,6 @@
 //! Injects faults by the name of the node. [`Simulation::act`] executes every other action of a timeline.
+//!
+//! All but `stop`, `power_off` and `restart_as` also take the name of an application's host.
 
 use std::collections::BTreeSet;
 
@@ -70,7 +72,7 @@ impl Simulation {
     /// # Errors
     /// [`Error::UnknownNode`]
     pub fn stop(&mut self, node: &str) -> Result<(), Error> {
-        let who = self.target(node)?;
+        let who = self.node_target(node)?;
         self.act(Action::Stop { who, grace: STOP_GRACE });
         Ok(())
     }
@@ -80,7 +82,7 @@ impl Simulation {
     /// # Errors
     /// [`Error::UnknownNode`]
     pub fn power_off(&mut self, node: &str) -> Result<(), Error> {
-        let who = self.target(node)?;
+        let who = self.node_target(node)?;
         self.act(Action::PowerOff(who));
         Ok(())
     }
@@ -100,7 +102,7 @@ impl Simulation {
     /// # Errors
     /// [`Error::UnknownNode`]
     pub fn restart_as(&mut self, node: &str, version: Version) -> Result<(), Error> {
-        let who = self.target(node)?;
+        let who = self.node_target(node)?;
         self.act(Action::Upgrade { who, disk: DiskContents::Kept, address: Address::Same, version });
         Ok(())
     }
@@ -125,7 +127,22 @@ impl Simulation {
         Ok(())
     }
 
-    /// Drops all packets between these nodes and all other hosts, including clients, until [`Simulation::heal`].
+    /// Makes each iteration of the event loop of a node or an application take longer, for a time.
+    ///
+    /// # Errors
+    /// [`Error::UnknownNode`]
+    pub fn slow(
+        &mut self,
+        node: &str,
+        each_loop: impl Into<Span>,
+        length: impl Into<Span>,
+    ) -> Result<(), Error> {
+        let node = self.target(node)?;
+        self.act(Action::Slow { node, each_loop: each_loop.into(), length: Some(length.into()) });
+        Ok(())
+    }
+
+    /// Drops all packets between these nodes or hosts and all other hosts, including clients, until [`Simulation::heal`].
     ///
     /// # Errors
     /// [`Error::UnknownNode`]
@@ -158,7 +175,17 @@ impl Simulation {
         self.act(Action::Heal);
     }
 
-    fn target(&self, node: &str) -> Result<Target, Error> {
+    /// A node, or the host of an application, an external client or a program.
+    fn target(&self, name: &str) -> Result<Target, Error> {
+        match self.node_target(name) {
+            Err(_) if self.run.world().applications().is_terminal(name) => {
+                Ok(Target::Terminal(name.to_owned()))
+            }
+            node => node,
+        }
+    }
+
+    fn node_target(&self, node: &str) -> Result<Target, Error> {
         self.place(node).map(|_| Target::Node(node.to_owned()))
     }
 }

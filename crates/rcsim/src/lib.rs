@@ -53,6 +53,7 @@
 //! of that name.
 
 mod added_entries;
+mod application_hosts;
 #[cfg(feature = "binaries")]
 pub mod binaries;
 mod boxed_run;
@@ -70,14 +71,17 @@ mod states;
 #[cfg(feature = "proptest")]
 pub mod strategies;
 
+pub use application_hosts::HostNameError;
 pub use builder::Builder;
 pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
 pub use outcome::Outcome;
+pub use rcsim_observe::application::{Application, AwaitedAnswer, PendingRequest};
 pub use rcsim_observe::{Attribution, Explanation, InvariantOutcome, Judgement, Unjudged};
 pub use rcsim_runner::{Options, require_judged, run};
 pub use rcsim_world::real_servers::{RealServer, SocketTask};
+pub use rcsim_world::{ApplicationHost, HostEvent, StreamError, StreamId};
 #[doc(hidden)]
 pub use rcsim_world::{ConnectOutcome, keys_of, may_change_keys};
 pub use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};

@@ -84,6 +84,7 @@ pub fn rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
     rows.extend([requests(run), lost(run)]);
     rows.extend([evicted(run), failed(run, has_details), healed(run)].into_iter().flatten());
     rows.extend(crate::blocks::row(run).into_iter().chain(crate::loops::row(run)));
+    rows.extend(crate::applications::rows(run));
     rows.push(at_the_end(run));
     rows.extend(
         (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
@@ -149,7 +150,9 @@ fn requests(run: &Summary) -> AnswerRow {
         let reads = counted_with_commas(run.clients.stale_reads, "read");
         format!("{reads} returned stale data, up to {} out of date", rounded(run.clients.stalest_ns))
     });
-    row.with(slow).with(stale)
+    let attempts = (requests.not_served() > 0 && !run.judgement().applications().is_empty())
+        .then(|| "each attempt of an application counts, even if its retry succeeded".to_owned());
+    row.with(slow).with(stale).with(attempts)
 }
 
 /// The client with the smallest share of served requests, if there are several.
@@ -168,6 +171,9 @@ fn lost(run: &Summary) -> AnswerRow {
     match (run.losses.len(), &Impact::of(run).why_losses_are_unknown) {
         (0, _) if run.names.clients.is_empty() => {
             row(Style::Doubt, "not measured, because the scenario has no clients".to_owned())
+        }
+        (0, Some(why)) if !run.judgement().applications().is_empty() => {
+            row(Style::Doubt, format!("not judged, because {why}"))
         }
         (0, Some(why)) => row(Style::Doubt, format!("not measured, because {why}")),
         (0, None) if run.clients.unreachable_acknowledged > 0 => {
@@ -236,7 +242,8 @@ fn healed(run: &Summary) -> Option<AnswerRow> {
         [] => "the scenario".to_owned(),
         faults => shortened_list(faults.iter().map(|fault| run.faults[*fault].id.clone()).collect()),
     };
-    let requests = if run.names.clients.is_empty() { "" } else { "; later requests do not count" };
+    let has_clients = run.names.clients.len() > run.judgement().applications().len();
+    let requests = if has_clients { "; later requests do not count" } else { "" };
     Some(AnswerRow::new(
         "healed",
         Style::Doubt,

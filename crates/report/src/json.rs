@@ -50,7 +50,7 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
             "failures": client_failures::json(summary),
             "unreachable_acknowledged": summary.clients.unreachable_acknowledged,
         },
-        "losses": each(summary.losses.iter().map(|it| losses::json(it, &summary.names)).collect()),
+        "losses": each(summary.losses.iter().map(|it| losses::json(it, summary)).collect()),
         "history": summary.consistency.as_ref().map(|found| history::json(found, &summary.names)),
         "failovers": each(summary.failovers.iter().map(failover).collect()),
         "nodes": each(summary.nodes.iter().map(node).collect()),
@@ -61,6 +61,9 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
         "attributions": attributions_json(summary),
         "answer": crate::answer::to_json(summary),
     });
+    if !summary.judgement().applications().is_empty() {
+        object["applications"] = crate::applications::json(summary);
+    }
     if !binaries.is_empty() {
         object["servers"] = crate::binaries::json(binaries, &summary.names);
     }

@@ -51,6 +51,7 @@
 //! the last step, where times become JSON numbers.
 
 pub mod answer;
+pub mod applications;
 pub mod aspect;
 pub mod attributions;
 pub mod binaries;

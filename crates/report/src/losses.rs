@@ -2,7 +2,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{Loss, LossCause, Names, Place, Summary};
+use rcsim_observe::{Loss, LossCause, Place, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ pub(crate) fn lines(summary: &Summary, digits: usize, most: usize) -> Vec<String
         groups.entry((loss.cause, loss.acknowledged_by)).or_default().push(loss);
     }
     let group = |((cause, by), losses): (&(LossCause, Option<Place>), &Vec<&Loss>)| {
-        group_lines(*cause, *by, losses, &summary.names, digits)
+        group_lines(*cause, *by, losses, summary, digits)
     };
     let mut shown: Vec<_> = groups.iter().collect();
     if shown.len() > most {
@@ -31,9 +31,10 @@ fn group_lines(
     cause: LossCause,
     by: Option<Place>,
     losses: &[&Loss],
-    names: &Names,
+    run: &Summary,
     digits: usize,
 ) -> Vec<String> {
+    let names = &run.names;
     let (Some(first), Some(last)) = (losses.first(), losses.last()) else { return Vec::new() };
     let by = by.map_or("an unknown node".to_owned(), |place| names.place(place));
     let (from, to) = (stamp(first.acknowledged_ns, digits), stamp(last.acknowledged_ns, digits));
@@ -42,12 +43,10 @@ fn group_lines(
     let mut lines = vec![
         format!("{} lost: {by} acknowledged {when}", counted_with_commas(losses.len() as u64, "write")),
         format!("    cause: {} ({})", cause.sentence(), cause.word()),
-        format!("    example: {} {fate} on {}", described(last), names.place(last.owner)),
+        format!("    example: {} {fate} on {}", described(last, run), names.place(last.owner)),
     ];
     let waited = waited(losses);
-    lines.extend(
-        (waited > 0).then(|| format!("    WAIT had confirmed {waited} of these writes on a replica")),
-    );
+    lines.extend(wait_replies(losses).map(|line| format!("    {line}")));
     let remedies: Vec<String> =
         last.remedies.iter().map(|remedy| remedy_in_words(remedy, waited > 0)).collect();
     lines.extend(advice(&remedies).map(|advice| format!("    {advice}")));
@@ -55,9 +54,26 @@ fn group_lines(
 }
 
 /// A lost write in words: `the write to the key app:14 (SET, value 68)`.
-pub(crate) fn described(loss: &Loss) -> String {
+pub(crate) fn described(loss: &Loss, run: &Summary) -> String {
+    if let Some(application) = run.judgement().application(loss.client) {
+        return format!("the write of {} to the key {} ({})", application.name, loss.key, command(loss));
+    }
     let field = loss.field.as_ref().map(|field| format!(", field {field}")).unwrap_or_default();
     format!("the write to the key {} ({}{field}, value {})", loss.key, loss.command, loss.value)
+}
+
+/// The command as users write it. The ledger has those of applications as `xgroup|create`.
+fn command(loss: &Loss) -> String {
+    loss.command.replace('|', " ").to_ascii_uppercase()
+}
+
+/// What WAIT had returned for these writes, as sentences.
+pub(crate) fn wait_replies(losses: &[&Loss]) -> impl Iterator<Item = String> {
+    let (waited, refused) = (waited(losses), losses.iter().filter(|loss| loss.replicas == Some(0)).count());
+    let waited = (waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica"));
+    waited
+        .into_iter()
+        .chain((refused > 0).then(|| format!("WAIT had returned 0 for {refused} of these writes")))
 }
 
 /// The number of these writes that WAIT had confirmed on a replica.
@@ -98,12 +114,13 @@ pub(crate) fn advice(instructions: &[String]) -> Option<String> {
     Some(format!("to lose fewer writes: {others}{last}"))
 }
 
-pub(crate) fn json(loss: &Loss, names: &Names) -> Value {
+pub(crate) fn json(loss: &Loss, run: &Summary) -> Value {
+    let names = &run.names;
     let mut json = json!({
         "client": names.client(loss.client),
         "key": &*loss.key,
-        "command": loss.command,
-        "value": loss.value,
+        "command": command(loss),
+        "value": run.judgement().application(loss.client).is_none().then_some(loss.value),
         "acknowledged_by": loss.acknowledged_by.map(|place| names.place(place)),
         "acknowledged_ms": millis_json(Millis::from_ns(loss.acknowledged_ns)),
         "replicas": loss.replicas,

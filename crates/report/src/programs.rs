@@ -74,7 +74,7 @@ pub(crate) fn shortened(program: &ProgramRun, whole: bool, at_each_end: usize, m
 }
 
 /// Truncates a very long line: a rebalance prints a `#` for each slot.
-fn cut(line: &str) -> String {
+pub(crate) fn cut(line: &str) -> String {
     let length = line.chars().count();
     if length <= LONGEST_LINE {
         return line.to_owned();

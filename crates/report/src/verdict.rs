@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
 use rcsim_protocol::phrases::{enumerated, with_commas};
 
+use crate::applications::untested;
 use crate::ending::remarks;
 use crate::paint::Style;
 use crate::sentence::zone_risk;
@@ -153,7 +154,7 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
     let violations = violations::unexplained(run);
     let mut reasons = Vec::new();
     match run.verdict {
-        Verdict::Passed => return vec![why_passed(run, &violations)],
+        Verdict::Passed => return [why_passed(run, &violations)].into_iter().chain(untested(run)).collect(),
         Verdict::Nondeterministic => {
             reasons.push("two runs with the same scenario and seed differed".to_owned())
         }
@@ -168,7 +169,7 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
             reasons.push("an invariant was violated".to_owned());
         }
         Verdict::Violated => {}
-        Verdict::Vacuous => reasons.extend(idle_faults::clause(idle)),
+        Verdict::Vacuous => reasons.extend(idle_faults::clause(idle).into_iter().chain(untested(run))),
     }
     reasons.extend(violations);
     reasons.extend(missed_expectations(run));
@@ -222,7 +223,10 @@ fn missed_expectations(run: &Summary) -> Vec<String> {
 }
 
 fn lost_writes(run: &Summary) -> Option<String> {
-    Some(lost_writes_in_words(run.losses.len() as u64)? + durability_note(run))
+    let judgement = run.judgement();
+    let unknown = judgement.why_losses_are_unknown().filter(|_| !judgement.applications().is_empty());
+    let lost = lost_writes_in_words(run.losses.len() as u64).map(|lost| lost + durability_note(run));
+    lost.or_else(|| Some(format!("lost writes were not judged, because {}", unknown?)))
 }
 
 /// A remark after the number of lost writes, if Redis allows the loss; otherwise empty.

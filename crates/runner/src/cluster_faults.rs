@@ -1,7 +1,7 @@
 //! Tells which entries of the timeline disturb the cluster, and for how long after their end.
 
 use rcsim_check::Checks;
-use rcsim_observe::{Event, Record};
+use rcsim_observe::{ActionKind, Event, Record};
 use rcsim_scenario::{Action, Argument, Extension, PlannedAction, PlannedEntry, Target};
 
 /// The commands that can change a node's role, slots, settings, connections or files, or block its event loop.
@@ -69,9 +69,13 @@ pub(crate) fn disturbs(entry: &PlannedEntry) -> bool {
     if let PlannedAction::Extension(Extension::Session(session)) = &entry.action {
         return !session.commands().flatten().all(|line| is_ordinary(&line.words().concat()));
     }
-    let Some(action) = entry.basic() else { return true };
+    let Some(action) = entry.basic() else { return entry.kind != ActionKind::Exec };
     match action {
-        Action::Crash(who) | Action::Pause { who, .. } | Action::Resume(who) => may_be_node(who),
+        Action::Crash(who)
+        | Action::Restart { who, .. }
+        | Action::Slow { node: who, .. }
+        | Action::Pause { who, .. }
+        | Action::Resume(who) => may_be_node(who),
         Action::Partition { groups, .. } => {
             groups.iter().filter(|group| group.iter().any(may_be_node)).count() > 1
         }

@@ -24,7 +24,7 @@ use rcsim_observe::{
 };
 use rcsim_protocol::{Slot, SlotSet};
 use rcsim_scenario::{PlannedEntry, Scenario};
-use rcsim_world::{At, CommandResult, World};
+use rcsim_world::{At, CommandResult, Tally, World};
 
 use crate::judge::Judge;
 pub(crate) use end_state::open_slots;
@@ -51,6 +51,7 @@ pub(crate) struct Results<'a> {
     pub(crate) client_failures: &'a [ClientFailure],
     pub(crate) losses: &'a [Loss],
     pub(crate) failovers: &'a [Failover],
+    pub(crate) applications: &'a [Tally],
 }
 
 impl ImpactMeter {
@@ -136,9 +137,15 @@ impl ImpactMeter {
         let clients_end_ns = self.clients_stopped_ns.unwrap_or(end_ns);
         let overdue = world.at(clients_end_ns).overdue_requests();
         let Scenario { clients, .. } = world.scenario();
-        let requests =
-            RequestLog::new(results.operations, &overdue, clients, self.healed_ns.unwrap_or(u64::MAX));
-        let (requests_by_client, mut total) = (requests.by_client(clients.len()), Requests::default());
+        let requests = RequestLog::new(
+            results.operations,
+            &overdue,
+            results.applications,
+            clients,
+            self.healed_ns.unwrap_or(u64::MAX),
+        );
+        let (mut requests_by_client, mut total) = (requests.by_client(clients.len()), Requests::default());
+        requests_by_client.extend(results.applications.iter().map(Tally::requests));
         requests_by_client.iter().for_each(|requests| total += *requests);
         let open_slots = open_slots(&view);
         let half_moved = open_slots.iter().map(|open| SlotSet::range(open.slot, open.slot));
@@ -158,7 +165,8 @@ impl ImpactMeter {
             why_losses_are_unknown: obstacle(&[
                 Observable::Fact(Fact::Keys),
                 Observable::Event(EventKind::KeyEvicted),
-            ]),
+            ])
+            .or_else(|| judge.ledger().why_application_losses_are_unknown().map(str::to_owned)),
             healed_ns: self.healed_ns,
             healed_faults: self.healed_faults.clone(),
             requests: total,

@@ -215,11 +215,11 @@ impl Judge {
 
     /// The acknowledged writes.
     /// Handles a write of a real client, an operator or a program, before the record of its command.
-    pub(crate) fn note_write(&mut self, write: RecordedWrite, has_real_clients: bool, view: &dyn WorldView) {
+    pub(crate) fn note_write(&mut self, write: RecordedWrite, is_followed: bool, view: &dyn WorldView) {
         if self.ledger.announce_edit(&write) {
             self.checks.announce_edit(&write);
         }
-        if has_real_clients {
+        if is_followed {
             self.ledger.note_write(write, view);
         }
     }

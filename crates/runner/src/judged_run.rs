@@ -351,15 +351,17 @@ impl JudgedRun {
 
     fn check_results(&mut self, observer: &mut dyn Observer) {
         let now_ns = self.now_ns();
-        let (world, _) = self.engine.parts();
+        let (world, schedule) = self.engine.parts();
+        let receipts = world.application_hosts(schedule).take_receipts();
         let (records, edges) = (world.take_records(), world.take_entry_starts_and_ends());
         let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
         let audits = world.take_audit_reports();
         let mut writes = world.take_key_writes().into_iter().peekable();
-        let (view, has_real_clients) = (world.at(now_ns), world.has_real_clients());
+        let (view, is_followed) = (world.at(now_ns), world.applications().are_writes_followed());
+        receipts.into_iter().for_each(|receipt| self.judge.ledger_mut().note_receipt(receipt, &view));
         for (index, record) in records.iter().enumerate() {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
-                self.judge.note_write(write, has_real_clients, &view);
+                self.judge.note_write(write, is_followed, &view);
             }
             self.judge.observe(&records, index, world.plan(), &self.operations, &view);
             self.failovers.observe(record, &view);
@@ -369,7 +371,7 @@ impl JudgedRun {
             }
             observer.record(record, &view);
         }
-        writes.for_each(|(_, write)| self.judge.note_write(write, has_real_clients, &view));
+        writes.for_each(|(_, write)| self.judge.note_write(write, is_followed, &view));
         self.judge.collect_findings();
         self.impact.note_results(&commands, world.plan());
         match &mut self.expectations {

@@ -25,6 +25,7 @@
 //! | `repair` | tries repairs on forks of a run that ends with a broken cluster |
 //! | `bench` | clusters for benchmarks |
 
+mod applications;
 mod bench;
 mod clients;
 mod cluster_faults;

@@ -16,6 +16,7 @@ mod end;
 mod event;
 mod expectation;
 mod extension;
+mod hosts;
 mod included_bugs;
 mod lesson;
 mod log;
@@ -76,7 +77,7 @@ pub(crate) use timeline::{EntryKeys, TIMELINE};
 
 use crate::json::Json;
 use crate::keys::{completed, object, optional, required, with_default, words};
-use crate::table::ValueKind;
+use crate::table::{NAME, ValueKind};
 pub use traffic::Traffic;
 pub use zones::Zones;
 
@@ -131,6 +132,8 @@ object! {
         /// Known bugs of real servers that the nemesis `everything` does not steer around, or `"all"`. The option
         /// `--include-bug` adds to them.
         Vec<String> = optional(included_bugs::KEY, r#"["silent-bitfield"]"#),
+        /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
+        Vec<String> = optional(hosts::KEY, r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
     }
 }
 
@@ -182,6 +185,7 @@ impl Scenario {
         if let Some((_, Json::Object(cluster))) = keys.iter_mut().find(|(key, _)| key == "cluster") {
             self.cluster.write_models(cluster);
         }
+        keys.extend(self.write_hosts());
         keys.extend(self.write_end());
         keys.extend(self.write_included_bugs());
         Json::Object(keys).print()

@@ -74,6 +74,8 @@ pub(crate) struct Reading<'a> {
     pub(crate) clients: BTreeSet<String>,
     /// The names of all terminals.
     pub(crate) terminals: BTreeSet<String>,
+    /// Those of them that run applications.
+    pub(crate) application_hosts: BTreeSet<String>,
     /// Whether the cluster has replicas at all.
     pub(crate) has_replicas: bool,
     /// The timeline, for checking times.
@@ -104,6 +106,7 @@ impl<'a> Reading<'a> {
             aims: BTreeMap::new(),
             clients: BTreeSet::new(),
             terminals: BTreeSet::new(),
+            application_hosts: BTreeSet::new(),
             has_replicas: true,
             entries: Vec::new(),
             bounds: Vec::new(),

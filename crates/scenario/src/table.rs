@@ -239,21 +239,27 @@ pub(crate) struct Allowed {
     pub(crate) clients: bool,
     /// Terminals.
     pub(crate) terminals: bool,
+    /// The terminals that run applications.
+    pub(crate) applications: bool,
     /// `*`, all other hosts.
     pub(crate) rest: bool,
 }
 
 /// Nodes only.
 pub(crate) const NODES: ValueKind =
-    ValueKind::Target(Allowed { clients: false, terminals: false, rest: false });
+    ValueKind::Target(Allowed { clients: false, terminals: false, applications: false, rest: false });
+/// Nodes and applications.
+pub(crate) const NODES_AND_APPLICATIONS: ValueKind =
+    ValueKind::Target(Allowed { clients: false, terminals: false, applications: true, rest: false });
 /// Nodes and terminals.
 pub(crate) const NODES_AND_TERMINALS: ValueKind =
-    ValueKind::Target(Allowed { clients: false, terminals: true, rest: false });
+    ValueKind::Target(Allowed { clients: false, terminals: true, applications: true, rest: false });
 /// All processes: nodes, clients and terminals.
 pub(crate) const PROCESSES: ValueKind =
-    ValueKind::Target(Allowed { clients: true, terminals: true, rest: false });
+    ValueKind::Target(Allowed { clients: true, terminals: true, applications: true, rest: false });
 /// Everything that can be on a side of a partition.
-pub(crate) const ENDS: ValueKind = ValueKind::Target(Allowed { clients: true, terminals: true, rest: true });
+pub(crate) const ENDS: ValueKind =
+    ValueKind::Target(Allowed { clients: true, terminals: true, applications: true, rest: true });
 
 /// At least one text.
 pub(crate) const TEXTS: ValueKind = ValueKind::List(1, &ValueKind::Text);

@@ -49,6 +49,13 @@ pub enum WorldEvent {
         /// Counts the programs of the terminal; timers of earlier programs are ignored.
         incarnation: u32,
     },
+    /// A timer of an application's host is due.
+    Application {
+        /// The host.
+        terminal: TerminalIx,
+        /// The timer.
+        timer: ApplicationTimer,
+    },
     /// A timeline entry is executed.
     ExecuteEntry {
         /// Index of the entry in the timeline.
@@ -77,6 +84,15 @@ pub enum WorldEvent {
     },
     /// The zones are compared with the roles of the nodes.
     CheckZones,
+}
+
+/// A timer of an application's host.
+#[derive(Clone, Copy, Debug)]
+pub enum ApplicationTimer {
+    /// A slow application reads its input.
+    Turn,
+    /// The connection with this number, to an address that no host has, times out.
+    Connect(u32),
 }
 
 /// A step of a liveness probe.

@@ -14,7 +14,7 @@
 //! | `clients` | the clients of the scenario, and their failed operations |
 //! | `view` | read-only views for checkers and reports; resolves targets; evaluates states such as `cluster-ok` |
 //! | `timeline` | decides when timeline entries run, and keeps the ledger of their effects |
-//! | `terminals` | hosts that run redis-cli and shell scripts, or carry a client outside the simulation |
+//! | `terminals` | hosts that run redis-cli, shell scripts and applications, or carry a client outside the simulation |
 //! | [`real_servers`] | real processes that are members of the cluster |
 //! | `faults` | executes timeline entries, and undoes their faults |
 //! | `probes` | the liveness probe, which restarts nodes that fail it |
@@ -43,13 +43,16 @@ mod zones;
 pub use clients::OverdueRequests;
 pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;
-pub use io::{CommandResult, EntryEdge};
+pub use io::{ApplicationHost, CommandResult, EntryEdge, HostEvent, StreamError, StreamId};
 pub use quantities::{longest_latency_ns, longest_time_ns};
 pub use rcsim_binary::{Binary, Identity};
 pub use rcsim_devices::WallClock;
 pub use rcsim_node::{StackStore, keys_of, may_change_keys};
 pub use servers::{RunningBinary, ServerError, Servers, closest_version};
-pub use terminals::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
+pub use terminals::{
+    ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
+    ExternalClientHandle, Tally,
+};
 pub use view::{At, BinariesView, holds};
 pub use world::{World, start, start_at, start_with_servers};
 

@@ -26,7 +26,7 @@ const LAYERS: [&str; 16] = [
 ];
 
 /// The types that hold the state of a part, each with the file that declares it.
-const STATE_TYPES: [(&str, &str); 19] = [
+const STATE_TYPES: [(&str, &str); 20] = [
     ("servers/binaries.rs", "Binaries"),
     ("world/mod.rs", "World"),
     ("io/addresses.rs", "Addresses"),
@@ -40,6 +40,7 @@ const STATE_TYPES: [(&str, &str); 19] = [
     ("clients/mod.rs", "Clients"),
     ("timeline/ledger.rs", "Ledger"),
     ("timeline/triggers.rs", "Triggers"),
+    ("terminals/application.rs", "Application"),
     ("terminals/mod.rs", "Terminals"),
     ("terminals/terminal.rs", "Terminal"),
     ("real_servers/mod.rs", "RealServers"),

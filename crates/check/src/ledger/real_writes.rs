@@ -1,4 +1,4 @@
-//! The writes of real clients, of any type, and which of them are lost.
+//! The writes of real clients and applications, of any type, and which of them are lost.
 //!
 //! Each write says what its key was before and after it. So the writes of a key form a tree, in which a write's parent
 //! is the one that left the state which it found. The writes on the path to the present state at the slot's owner are
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use indexmap::IndexMap;
-use rcsim_observe::{Event, KeyState, MissingWrite, Place, Record, RecordedWrite, WorldView};
+use rcsim_observe::{Event, KeyState, MissingWrite, Place, Receipt, Record, RecordedWrite, WorldView};
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{SharedSort, Slot, key_slot};
 
@@ -30,6 +30,10 @@ pub(super) struct RealWrites {
     earlier_losses: Vec<MissingWrite>,
     /// The time in ns at which the ledger last began anew.
     forgotten_until_ns: Option<u64>,
+    /// Why the last comparison left out a key that an application has written, as a clause for users.
+    gap: Option<&'static str>,
+    /// A node has run a server binary, whose writes and key states are not reported.
+    has_seen_binary: bool,
 }
 
 /// The writes of one key, in the order of their execution; never empty.
@@ -81,6 +85,7 @@ impl WriteLedger {
             self.real = RealWrites {
                 earlier_losses,
                 forgotten_until_ns: Some(recorded.at_ns),
+                has_seen_binary: self.real.has_seen_binary,
                 ..RealWrites::default()
             };
         }
@@ -102,35 +107,81 @@ impl WriteLedger {
         history.versions.push(KeyVersion { recorded, parent, may_be_deleted, trail, is_missing, loss: None });
     }
 
+    /// Notes a reply that an application has got.
+    pub fn note_receipt(&mut self, receipt: Receipt, world: &dyn WorldView) {
+        self.real.has_seen_binary |= world.node(receipt.node).is_some_and(|node| node.is_binary());
+        self.receipts.add(receipt, &self.history, world);
+    }
+
+    /// Why applications may have lost more writes than the last count found, as a clause for users.
+    pub fn why_application_losses_are_unknown(&self) -> Option<&'static str> {
+        if self.receipts.is_empty() {
+            None
+        } else if self.real.has_seen_binary {
+            Some("rcsim does not track the writes of applications in server binaries")
+        } else if self.real.forgotten_until_ns.is_some() {
+            Some("rcsim tracks only a million writes of applications at a time")
+        } else {
+            self.real.gap
+        }
+    }
+
     /// Compares the writes of real clients with the owners of their slots. Slots without an owner are left as they are.
     pub fn look_at_real_writes(&mut self, world: &dyn WorldView) {
         if self.real.count == 0 || world.has_real_members() {
             return;
         }
         let (servers, past) = (Server::all(world), &self.history);
-        let mut owners = BTreeMap::new();
+        self.real.has_seen_binary |= servers.iter().any(|server| server.node.is_binary());
+        if self.real.has_seen_binary {
+            return;
+        }
+        let (mut owners, receipts, gap) = (BTreeMap::new(), &self.receipts, &mut self.real.gap);
+        *gap = None;
+        let mut leave_out = |history: &KeyHistory, why| {
+            let mut connections = history.versions.iter().filter_map(|version| version.recorded.connection);
+            if connections.any(|connection| receipts.has_connection(connection)) {
+                *gap = Some(why);
+            }
+        };
         for (database, keys) in &mut self.real.databases {
-            // The writes of the scenario's clients are not among these, so their keys cannot be judged here.
-            for (key, history) in keys.iter_mut().filter(|(key, _)| !is_shared(&self.keys, key)) {
+            for (key, history) in keys {
+                // The writes of the scenario's clients are not among these, so their keys cannot be judged here.
+                if is_shared(&self.keys, key) {
+                    leave_out(history, "an application wrote keys of the scenario's clients");
+                    continue;
+                }
                 let slot = history.slot;
                 let find_owner =
                     || owner(slot, past, &servers).map(|it| (it, open_towards_loaded(slot, it, world)));
-                let Some((owner, open)) = *owners.entry(slot).or_insert_with(find_owner) else { continue };
+                let Some((owner, open)) = *owners.entry(slot).or_insert_with(find_owner) else {
+                    leave_out(history, "an application wrote to slots that no master serves at the end");
+                    continue;
+                };
                 let state_at = |place| world.key_state(place, *database, key);
                 // If the owner does not have the key, it redirects the client with ASK (RD-8).
                 let place = match open {
                     Some(Some(target)) if state_at(owner).is_none() && !past.was_replaced(slot, target) => {
                         target
                     }
-                    Some(_) if state_at(owner).is_none() => continue,
+                    Some(_) if state_at(owner).is_none() => {
+                        leave_out(history, "an application wrote to a slot that is half moved at the end");
+                        continue;
+                    }
                     _ => owner,
                 };
                 let seen = Sighting { state: state_at(place), clock_ms: world.key_clock_ms(place), place };
                 let present = history.find(seen, || past.serves_since(slot, place));
                 let symptom = if seen.state.is_some() { Symptom::OtherValue } else { Symptom::NoKey };
                 history.mark_all_but_path_to(present, trail::Sighting::of(place, past, world), |version| {
-                    let KeyVersion { ref recorded, trail, .. } = *version;
+                    let KeyVersion { ref recorded, mut trail, .. } = *version;
                     let connection = recorded.connection?;
+                    if let Some(wait) =
+                        receipts.wait_after(connection, recorded.write.earlier_replies, recorded.at_ns)
+                    {
+                        (trail.is_on_all_replicas, trail.is_unconfirmed) =
+                            (wait.is_on_all_replicas, wait.replicas == 0);
+                    }
                     // A state does not tell which writes it contains.
                     let is_at = &|place| world.node(place).map(|_| state_at(place).is_some());
                     let write =

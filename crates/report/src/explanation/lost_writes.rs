@@ -11,7 +11,7 @@ use rcsim_protocol::phrases::with_commas;
 use rcsim_protocol::{Gather, SharedSort, Slot, key_slot};
 
 use crate::causality::fault_between;
-use crate::losses::{advice, described, remedy_in_words, waited};
+use crate::losses::{advice, described, remedy_in_words, wait_replies, waited};
 use crate::node_states::RecordedRun;
 
 /// Maximum number of groups that are explained, the largest first.
@@ -72,17 +72,14 @@ impl LossGroup<'_> {
         let by = first.acknowledged_by.map_or("an unknown node".to_owned(), |place| run.names.place(place));
         let (from, to) = (run.time(first.acknowledged_ns), run.time(last.acknowledged_ns));
         let mut remarks = vec![match losses.len() as u64 {
-            1 => format!("{by} acknowledged 1 lost write at {from}: {}", described(last)),
+            1 => format!("{by} acknowledged 1 lost write at {from}: {}", described(last, run.summary)),
             count => format!(
                 "{by} acknowledged {} lost writes from {from} to {to}; the last was {}",
                 with_commas(count),
-                described(last)
+                described(last, run.summary)
             ),
         }];
-        let waited = waited(losses);
-        remarks.extend(
-            (waited > 0).then(|| format!("WAIT had confirmed {waited} of these writes on a replica")),
-        );
+        remarks.extend(wait_replies(losses));
         remarks
     }
 

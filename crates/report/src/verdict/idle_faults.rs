@@ -176,7 +176,17 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
 
 /// A fault whose targets are clients or terminals.
 fn other_host(run: &Summary, kind: ActionKind, target: &String) -> (String, &'static str) {
+    let is_application = run.judgement().applications().iter().any(|it| it.name == *target);
     match kind {
+        ActionKind::Restart if is_application => {
+            (format!("{target} had not been killed"), "add `crash` first")
+        }
+        ActionKind::Slow if is_application => {
+            (format!("{target} got no input"), "schedule it while it sends requests")
+        }
+        ActionKind::Pause | ActionKind::Crash if is_application => {
+            (format!("{target} was not running"), "schedule it while the application runs")
+        }
         ActionKind::Pause => (format!("{target} was already paused"), "add `resume` first"),
         ActionKind::Resume => (format!("{target} was not paused"), "add `pause` first"),
         ActionKind::Crash if run.names.clients.contains(target) => {

@@ -22,9 +22,13 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         }
         Expectation::Owner { .. } => fact(Fact::NodeTable, None),
         Expectation::Role { node, .. } => fact(Fact::NodeTable, Some(node)),
-        Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => {
-            end.obstacle(rcsim_check::WriteLedger::NEEDS, None)
+        Expectation::LostAcknowledgedWrites { count, because } => {
+            end.obstacle(rcsim_check::WriteLedger::NEEDS, None).or_else(|| {
+                let why = end.ledger.why_application_losses_are_unknown()?;
+                (!is_settled_by(super::lost(*because, end.ledger), *count)).then(|| why.to_owned())
+            })
         }
+        Expectation::StaleReads { .. } => end.obstacle(rcsim_check::WriteLedger::NEEDS, None),
         Expectation::Finding(id) if super::shown(id, end.findings).is_err() => obstacle_to_finding(id, end),
         Expectation::Finding(_)
         | Expectation::Answered { .. }

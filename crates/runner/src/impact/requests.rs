@@ -6,7 +6,7 @@ use rcsim_observe::impact::{Latency, RequestInterval, Requests, SLOW_REQUEST_NS}
 use rcsim_observe::{Operation, OperationKind, OperationOutcome};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{ClientSpec, Pacing};
-use rcsim_world::OverdueRequests;
+use rcsim_world::{OverdueRequests, Tally};
 
 /// The shortest interval in ns, and the greatest number of intervals.
 const SHORTEST_INTERVAL_NS: u64 = 100_000_000;
@@ -26,6 +26,7 @@ pub(super) struct RequestLog<'a> {
     misses: Vec<Miss>,
     /// The number of requests that count before each of the `misses`, and after the last.
     missed_before: Vec<u64>,
+    applications: &'a [Tally],
 }
 
 /// Requests of one client that were not served.
@@ -40,6 +41,7 @@ impl<'a> RequestLog<'a> {
     pub(super) fn new(
         operations: &'a [Operation],
         overdue: &[OverdueRequests],
+        applications: &'a [Tally],
         clients: &[ClientSpec],
         last_due_ns: u64,
     ) -> RequestLog<'a> {
@@ -61,7 +63,7 @@ impl<'a> RequestLog<'a> {
             let count = if miss.due_ns <= last_due_ns { miss.requests.not_served() } else { 0 };
             missed_before.push(missed_before[index] + count);
         }
-        RequestLog { operations, due_ns, last_due_ns, misses, missed_before }
+        RequestLog { operations, due_ns, last_due_ns, misses, missed_before, applications }
     }
 
     /// The totals of each of so many clients.
@@ -97,7 +99,10 @@ impl<'a> RequestLog<'a> {
 
     pub(super) fn not_served_in(&self, period: &Range<u64>) -> u64 {
         let before = |ns: u64| self.missed_before[self.misses.partition_point(|miss| miss.at_ns < ns)];
+        let of_applications =
+            self.applications.iter().flat_map(Tally::misses).filter(|it| period.contains(&it.0));
         before(period.end) - before(period.start)
+            + of_applications.map(|(_, it)| it.not_served()).sum::<u64>()
     }
 
     /// The length of an interval in ns, and the intervals up to `end_ns`.

@@ -13,6 +13,7 @@ use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
 
 use super::JudgedRun;
+use crate::applications;
 use crate::clients::{availability, totals};
 use crate::expectations::{ExpectationResults, Expectations, RunEnd};
 use crate::failovers::Failovers;
@@ -93,6 +94,9 @@ impl Collected {
         let consistency = (options.history || expects_linearizability(scenario))
             .then(|| history::judge(&operations, &unfinished, &stale, evictions, history::MAX_STEPS_PER_KEY));
 
+        let tallies = world.applications().tallies(now_ns);
+        let applications = applications::describe(world, &tallies, &faults, &losses);
+
         let counting = findings.iter().filter(|finding| excuse(scenario, options, finding).is_none());
         let mut verdict = verdict(counting, &faults);
         let (mut results, mut unjudged, mut missed) = (Vec::new(), Vec::new(), Vec::new());
@@ -134,14 +138,16 @@ impl Collected {
             client_failures: &client_failures,
             losses: &losses,
             failovers: &failovers,
+            applications: &tallies,
         };
         let impact = meter.measure(&measured, judge, world, now_ns);
         let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
             .of_entries(entries)
+            .of_applications(applications)
             .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
         let judgement = Circumstances { blocks: view.blocks(), values }.attach_to(facts.attach_to(judgement));
-        let summary = Summary {
+        let mut summary = Summary {
             scenario: scenario.name.clone(),
             seed: options.seed,
             verdict,
@@ -169,6 +175,7 @@ impl Collected {
             names: Names { judgement: Some(impact.attach_to(judgement).into()), ..world.names() },
             findings,
         };
+        tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
         (summary, unjudged)
     }
 }

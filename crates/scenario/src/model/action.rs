@@ -15,7 +15,7 @@ use crate::json::Json;
 use crate::keys::{DeclaredKey, KeyValue, object, optional, required, variants, with_default, words};
 use crate::read::Reading;
 use crate::source::TreeNode;
-use crate::table::{ENDS, KeyRule, NAME, PROCESSES, TEXTS, ValueKind};
+use crate::table::{ENDS, KeyRule, NAME, NODES_AND_APPLICATIONS, PROCESSES, TEXTS, ValueKind};
 
 const STALL: ValueKind = ValueKind::Word(&[("stall", "does not return until the fault ends")]);
 
@@ -158,8 +158,8 @@ variants! {
             "slow" {
                 //! A slow event loop.
 
-                /// The node whose event loop is slow.
-                node: Target = required("node", r#""n1""#),
+                /// The node or application whose event loop is slow.
+                node: Target = required("node", r#""n1""#).of(NODES_AND_APPLICATIONS),
                 /// The extra time that each iteration of the event loop takes.
                 each_loop: Span = required("loop", r#""80ms""#),
             } = required("slow", r#"{ "node": "n1", "loop": "80ms" }"#),

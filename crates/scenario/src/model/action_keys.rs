@@ -9,7 +9,7 @@ use rcsim_protocol::bus::MessageKind;
 
 use super::{Action, Address, Bandwidth, DiskContents, Distribution, Ratio, Span, Target, Traffic};
 use crate::keys::{DeclaredKey, MODEL, Yes, object, optional, required, same, with_default};
-use crate::table::{ENDS, KeyRule, NODE_NAME, NODES_AND_TERMINALS, ValueKind};
+use crate::table::{ENDS, KeyRule, NODE_NAME, NODES_AND_APPLICATIONS, NODES_AND_TERMINALS, ValueKind};
 
 const fn away() -> DeclaredKey {
     optional("for", r#""6s""#).means(
@@ -76,8 +76,8 @@ object! {
     /// A process starts again.
     #[derive(Debug)]
     pub(super) struct Restarting = "restart" {
-        /// Starts a node that is down; a running node is left alone.
-        who: Target = required("restart", r#""n1""#),
+        /// Starts a node that is down, or an application that was killed; a running one is left alone.
+        who: Target = required("restart", r#""n1""#).of(NODES_AND_APPLICATIONS),
         /// The files that the new process finds.
         disk: DiskContents = with_default("disk", r#""kept""#, r#""empty""#),
         /// Where it listens.

@@ -58,6 +58,8 @@ object! {
         pub end: Option<super::RunEnd>,
         /// The same for its key `include-bugs`.
         pub included_bugs: Vec<String>,
+        /// The same for its key `hosts`.
+        pub hosts: Vec<String>,
     }
 }
 

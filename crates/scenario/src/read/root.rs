@@ -28,7 +28,7 @@ pub(crate) fn scenario(
         reading.has_replicas = cluster.replicas > 0 || !cluster.formed;
     }
     reading.name_clients(elements("clients"));
-    reading.name_terminals(elements("timeline"));
+    reading.name_terminals(elements("hosts"), elements("timeline"));
 
     // A scenario without a name is refused, and has other errors all the same.
     let named = root.get("name").and_then(TreeNode::text).is_none().then(|| root.with("name", ""));
@@ -39,6 +39,7 @@ pub(crate) fn scenario(
     scenario.read_origins(std::mem::take(&mut reading.origins));
     root.get("cluster").into_iter().for_each(|node| scenario.cluster.read_models(node));
     scenario.read_end(root);
+    scenario.read_hosts(root);
     scenario.read_included_bugs(root);
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);

@@ -129,6 +129,14 @@ impl<'a> Reading<'a> {
                 let help = "a client can be paused, partitioned and cut off";
                 (format!("the client \"{name}\" is not allowed here: expected a node"), help)
             }
+            Target::Terminal(name) if self.application_hosts.contains(name) => {
+                if allowed.applications && matches!(target, Target::Terminal(_)) {
+                    return;
+                }
+                let help =
+                    "an application can be crashed, restarted, paused, slowed, partitioned and cut off";
+                (format!("the application \"{name}\" is not allowed here: expected a node"), help)
+            }
             Target::Terminal(name) if !allowed.terminals || !matches!(target, Target::Terminal(_)) => {
                 let help = "a terminal can be crashed, paused, partitioned and cut off";
                 (format!("the terminal \"{name}\" is not allowed here: expected a node"), help)

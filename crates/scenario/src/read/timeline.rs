@@ -215,26 +215,33 @@ impl Reading<'_> {
         }
     }
 
-    /// Learns the names of all terminals that programs run on; a node or a client must not have one of them.
-    pub(super) fn name_terminals(&mut self, nodes: &[TreeNode]) {
-        for node in nodes {
-            let Some(key) = variant_of(node, &TIMELINE).and_then(|variant| variant.key("as")) else {
-                continue;
-            };
+    /// Learns the names of all terminals: the declared hosts, and those that the programs of entries run on.
+    pub(super) fn name_terminals(&mut self, hosts: &[TreeNode], entries: &[TreeNode]) {
+        for (place, name) in hosts.iter().filter_map(|host| Some((host, host.text()?))) {
+            self.name_terminal(name, place);
+            self.application_hosts.insert(name.to_owned());
+        }
+        for node in entries {
+            let Some(variant) = variant_of(node, &TIMELINE) else { continue };
+            let Some(key) = variant.key("as") else { continue };
             let name = match (node.get("as"), key.need) {
                 (Some(name), _) => name.text().map(str::to_owned),
                 (None, Need::Default(json)) => default(json).text().map(str::to_owned),
                 _ => None,
             };
-            let Some(name) = name.filter(|name| !self.terminals.contains(name)) else { continue };
-            let is_node = self.node_names.contains(&name);
-            if is_node || self.clients.contains(&name) {
-                let place = node.get("as").unwrap_or(node);
-                let holder = if is_node { "node" } else { "client" };
-                let message = format!("the name \"{name}\" belongs to a {holder}");
-                self.diagnostics.error(code::NAME_TWICE, place.place, message).at(&place.pointer);
-            }
-            self.terminals.insert(name);
+            let Some(name) = name else { continue };
+            self.name_terminal(&name, node.get("as").unwrap_or(node));
+            self.application_hosts.extend((variant.tag() == ActionKind::Exec.word()).then_some(name));
+        }
+    }
+
+    /// A node or a client must not have the name of a terminal.
+    fn name_terminal(&mut self, name: &str, place: &TreeNode) {
+        let is_node = self.node_names.contains(name);
+        if self.terminals.insert(name.to_owned()) && (is_node || self.clients.contains(name)) {
+            let holder = if is_node { "node" } else { "client" };
+            let message = format!("the name \"{name}\" belongs to a {holder}");
+            self.diagnostics.error(code::NAME_TWICE, place.place, message).at(&place.pointer);
         }
     }
 

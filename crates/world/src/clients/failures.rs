@@ -40,7 +40,7 @@ impl OverdueRequests {
 
 /// All failed client operations so far, grouped by cause.
 #[derive(Clone, Debug, Default)]
-pub(super) struct ClientFailures {
+pub(crate) struct ClientFailures {
     groups: Vec<ClientFailure>,
     /// Index of the newest group for each key.
     newest: BTreeMap<FailureKey, usize>,
@@ -96,12 +96,12 @@ impl ClientFailures {
     }
 
     /// The groups, sorted by the time of their first failure.
-    pub(super) fn into_sorted_groups(mut self) -> Vec<ClientFailure> {
+    pub(crate) fn into_sorted_groups(mut self) -> Vec<ClientFailure> {
         self.groups.shared_sort_by_key(|group| group.first_ns);
         self.groups
     }
 
-    fn add_to_group(&mut self, failure: ClientFailure) {
+    pub(crate) fn add_to_group(&mut self, failure: ClientFailure) {
         let key = (failure.client, failure.kind, failure.node, Arc::clone(&failure.why));
         let newest = self.newest.get(&key).map(|index| &mut self.groups[*index]);
         match newest.filter(|group| failure.first_ns <= group.last_ns + GROUP_GAP_NS) {

@@ -15,7 +15,7 @@ use rcsim_protocol::Reply;
 use crate::event::{ClientIx, Schedule, WorldEvent};
 use crate::io::{HostRole, Io, SocketUse};
 use crate::payload::Payload;
-use failures::ClientFailures;
+pub(crate) use failures::ClientFailures;
 pub use failures::OverdueRequests;
 pub(crate) use setup::client_policy;
 

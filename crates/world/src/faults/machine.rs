@@ -3,7 +3,8 @@
 use rcsim_devices::DiskFault;
 use rcsim_scenario::{FsyncFault, Ppm, Shift, Span, Target};
 
-use super::{Undo, select_target_nodes};
+use super::{FaultContext, Undo, select_target_hosts, select_target_nodes};
+use crate::io::HostRole;
 use crate::quantities::duration_sampler;
 use crate::timeline::ClusterContext;
 use crate::view::EntryRun;
@@ -64,16 +65,27 @@ pub(super) fn start_disk_fault(
     undo
 }
 
-/// Makes each event loop iteration of the target nodes take `delay`.
+/// Makes each event loop iteration of the target nodes and applications take `delay`.
 pub(super) fn slow_down_event_loop(
     who: &Target,
     delay: Span,
     run: EntryRun,
-    cx: &mut ClusterContext<'_>,
+    cx: &mut FaultContext<'_>,
 ) -> Vec<Undo> {
-    let places = select_target_nodes(who, run, cx);
-    places
-        .iter()
-        .for_each(|place| cx.hosts[*place].machine_mut().start_slow_event_loop_fault(run.entry, delay));
-    places.into_iter().map(Undo::EndSlowLoop).collect()
+    let (cluster, mut undo) = (&mut cx.cluster, Vec::new());
+    for host in select_target_hosts(who, run, cluster) {
+        match cluster.io.directory.role(host) {
+            HostRole::Node(place) => {
+                cluster.hosts[place].machine_mut().start_slow_event_loop_fault(run.entry, delay);
+                undo.push(Undo::EndSlowLoop(place));
+            }
+            HostRole::Terminal(terminal) => {
+                cx.terminals[terminal]
+                    .with_application(cluster, |it, _| it.set_delay(run.entry, Some(delay)));
+                undo.push(Undo::EndSlowApplication(terminal));
+            }
+            HostRole::Client(_) | HostRole::RealServer(_) => {}
+        }
+    }
+    undo
 }

@@ -23,7 +23,7 @@ use rcsim_scenario::{
 };
 
 use crate::clients::Clients;
-use crate::event::WorldEvent;
+use crate::event::{TerminalIx, WorldEvent};
 use crate::io::Io;
 use crate::terminals::{Terminals, expand_argument};
 use crate::timeline::ClusterContext;
@@ -70,6 +70,7 @@ enum Undo {
     EndClockDrift(Place),
     EndDiskFault(Place, DiskFaultId),
     EndSlowLoop(Place),
+    EndSlowApplication(TerminalIx),
     /// Sends SIGKILL after the grace period of `stop`, if the process with this incarnation number still runs.
     KillIfRunning(Place, u32),
 }
@@ -96,6 +97,7 @@ impl Faults {
             PlannedAction::Basic(action) => self.perform_action(action, run, cx),
             PlannedAction::Extension(action) => self.perform_extension(action, run, cx),
         };
+        cx.terminals.note_fault(&mut cx.cluster);
         if undo.is_empty() {
             return cx.cluster.record_entry_end(run.entry);
         }
@@ -199,7 +201,7 @@ impl Faults {
             Action::PowerOff(who) => process::power_off_targets(who, run, cluster),
             Action::Stop { who, .. } => return process::terminate_targets(who, run, cluster),
             Action::Restart { who, disk, address } | Action::Upgrade { who, disk, address, .. } => {
-                process::restart_targets(who, *disk, *address, run, cluster);
+                process::restart_targets(who, *disk, *address, run, cx);
             }
             Action::Backup(who) => process::back_up_targets(who, run, cluster),
             Action::Pause { who, .. } => return process::pause_targets(who, run, cx),
@@ -224,7 +226,7 @@ impl Faults {
                 return machine::start_disk_fault(node, fsync.as_ref(), *writes_stall, *full, run, cluster);
             }
             Action::Slow { node, each_loop, .. } => {
-                return machine::slow_down_event_loop(node, *each_loop, run, cluster);
+                return machine::slow_down_event_loop(node, *each_loop, run, cx);
             }
             Action::Command { node, argv, .. } => self.send_console_command(node, argv, run, cluster),
             Action::Cli { .. } | Action::Script { .. } => {
@@ -346,6 +348,9 @@ impl Undo {
             Undo::EndSlowLoop(place) => {
                 let delayed_turns = cluster.hosts[place].machine_mut().end_slow_event_loop_fault(entry);
                 cluster.ledger.count_effect(entry, "turns_delayed", delayed_turns);
+            }
+            Undo::EndSlowApplication(terminal) => {
+                cx.terminals[terminal].with_application(cluster, |it, _| it.set_delay(entry, None));
             }
             Undo::KillIfRunning(place, incarnation) => {
                 let machine = cluster.hosts[place].machine();

@@ -60,17 +60,22 @@ pub(super) fn power_off_targets(who: &Target, run: EntryRun, cx: &mut ClusterCon
     }
 }
 
-/// Starts the target nodes that are down; running nodes are left alone.
+/// Starts the target nodes that are down, and the applications that were killed; running ones are left alone.
 pub(super) fn restart_targets(
     who: &Target,
     disk: DiskContents,
     address: Address,
     run: EntryRun,
-    cx: &mut ClusterContext<'_>,
+    FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
 ) {
     let entry = &cx.io.plan[run.entry];
     let (version, change) = (entry.model, entry.restart_change.clone());
-    for place in select_target_nodes(who, run, cx) {
+    for host in select_target_hosts(who, run, cx) {
+        if let HostRole::Terminal(terminal) = cx.io.directory.role(host) {
+            let was_killed = terminals[terminal].with_application(cx, |it, _| it.restart()) == Some(true);
+            cx.ledger.count_effect(run.entry, "processes", was_killed.into());
+        }
+        let Some(place) = cx.io.directory.place_of(host) else { continue };
         if cx.hosts[place].machine().is_down() && !cx.io.directory.is_removed(place) {
             let heir_of = change.old_address_of.as_ref().and_then(|name| cx.io.directory.find_node(name));
             if (address == Address::New || heir_of.is_some()) && cx.io.registry.served().is_some() {
@@ -114,15 +119,15 @@ pub(super) fn back_up_targets(who: &Target, run: EntryRun, cx: &mut ClusterConte
 pub(super) fn pause_targets(who: &Target, run: EntryRun, cx: &mut FaultContext<'_>) -> Vec<Undo> {
     let (cluster, mut undo) = (&mut cx.cluster, Vec::new());
     for host in select_target_hosts(who, run, cluster) {
-        let (was_running, incarnation) = match cluster.io.directory.role(host) {
+        let paused = match cluster.io.directory.role(host) {
             HostRole::Node(place) => {
-                (cluster.host(place).pause(), cluster.hosts[place].machine().incarnation())
+                cluster.host(place).pause().then(|| cluster.hosts[place].machine().incarnation())
             }
-            HostRole::Client(client) => (cx.clients.pause(client), 0),
-            HostRole::Terminal(terminal) => (cx.terminals[terminal].pause(), 0),
-            HostRole::RealServer(_) => continue,
+            HostRole::Client(client) => cx.clients.pause(client).then_some(0),
+            HostRole::Terminal(terminal) => cx.terminals[terminal].pause(cluster),
+            HostRole::RealServer(_) => None,
         };
-        if was_running {
+        if let Some(incarnation) = paused {
             cluster.ledger.count_effect(run.entry, "processes", 1);
             undo.push(Undo::Resume(host, incarnation));
         }
@@ -139,7 +144,7 @@ pub(super) fn resume_host(entry: usize, host: HostIx, incarnation: u32, cx: &mut
             cluster.ledger.count_effect(entry, "inputs_held", delayed_inputs);
         }
         HostRole::Client(client) => cx.clients.resume(client, cluster.io, cluster.schedule),
-        HostRole::Terminal(terminal) => cx.terminals[terminal].resume(cluster),
+        HostRole::Terminal(terminal) => cx.terminals[terminal].resume(incarnation, cluster),
         HostRole::RealServer(_) => {}
     }
 }

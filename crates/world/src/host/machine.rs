@@ -193,7 +193,7 @@ impl Machine {
     }
 
     #[inline]
-    pub(super) fn is_paused(&self) -> bool {
+    pub(crate) fn is_paused(&self) -> bool {
         self.state == ProcessState::Paused
     }
 

@@ -7,7 +7,11 @@ use rcsim_devices::HostIx;
 use rcsim_node::StackStore;
 use rcsim_observe::Place;
 
+use super::StreamId;
 use crate::event::{ClientIx, TerminalIx};
+
+/// The ledger of writes knows connections by their numbers, and those of real clients start at 0.
+const FIRST_STREAM_ID: u32 = 1 << 31;
 
 /// The kind of software that runs on a host of the network.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,6 +49,10 @@ pub(crate) struct Directory {
     external_clients: Vec<HostIx>,
     /// The terminal whose connections mirror real sockets, and the store for the stacks of its clients' Lua scripts.
     real_clients: Option<(HostIx, StackStore)>,
+    /// The terminals on which applications have run, in the order of their first start.
+    applications: Vec<HostIx>,
+    /// The number of connections that they have opened.
+    stream_count: u32,
 }
 
 impl Directory {
@@ -146,6 +154,22 @@ impl Directory {
 
     pub(super) fn is_external_client(&self, host: HostIx) -> bool {
         self.external_clients.binary_search(&host).is_ok()
+    }
+
+    /// Returns the number of earlier applications.
+    pub(crate) fn add_application(&mut self, host: HostIx) -> u32 {
+        self.mark_as_external_client(host);
+        self.applications.push(host);
+        self.applications.len() as u32 - 1
+    }
+
+    pub(crate) fn applications(&self) -> &[HostIx] {
+        &self.applications
+    }
+
+    pub(crate) fn next_stream_id(&mut self) -> StreamId {
+        self.stream_count += 1;
+        StreamId(FIRST_STREAM_ID + (self.stream_count - 1))
     }
 
     pub(crate) fn mark_as_host_of_real_clients(&mut self, host: HostIx, stacks: StackStore) {

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Event, Fsync, Operation, Packet, Place, Record, RecordedWrite};
+use rcsim_observe::{Event, Fsync, Operation, Packet, Place, Receipt, Record, RecordedWrite};
 use rcsim_protocol::Reply;
 use rcsim_scenario::Edge;
 
+use super::{ApplicationHost, HostEvent};
 use crate::event::Schedule;
 
 /// A Redis command that a timeline entry sent to a node, and its reply.
@@ -45,6 +46,10 @@ pub(crate) struct Journal {
     pub(crate) operations: Vec<Operation>,
     /// The writes of clients without a history, each with the length of `records` at that moment.
     pub(crate) key_writes: Vec<(usize, RecordedWrite)>,
+    /// The replies that have reached applications.
+    pub(crate) receipts: Vec<Receipt>,
+    /// The input of the applications that a Rust test runs.
+    pub(crate) host_events: Vec<(ApplicationHost, HostEvent)>,
     pub(crate) command_results: Vec<CommandResult>,
     pub(crate) entry_edges: Vec<EntryEdge>,
     /// Timeline indexes of the `check` entries whose expectations have to be evaluated now.
@@ -79,9 +84,12 @@ impl Journal {
         self.records.push(record);
     }
 
-    /// Whether any events, starts or ends of timeline entries, or command results wait to be taken.
+    /// Whether any events, starts or ends of timeline entries, command results or receipts wait to be taken.
     #[inline]
     pub(crate) fn has_entry_results(&self) -> bool {
-        !self.records.is_empty() || !self.entry_edges.is_empty() || !self.command_results.is_empty()
+        !self.records.is_empty()
+            || !self.entry_edges.is_empty()
+            || !self.command_results.is_empty()
+            || !self.receipts.is_empty()
     }
 }

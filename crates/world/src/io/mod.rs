@@ -10,6 +10,7 @@
 //! | `socket_use` | the purpose of a connection, stored in its label |
 //! | `replies` | batches the replies to a pipeline |
 //! | `journal` | everything that a run outputs |
+//! | `host_events` | the output for the owners of applications |
 //! | `capture` | encodes messages as the bytes on the wire |
 //! | `decoder`, `master_stream` | decodes the bytes of binaries and real servers into messages |
 
@@ -17,6 +18,7 @@ mod addresses;
 mod capture;
 mod decoder;
 mod directory;
+mod host_events;
 mod journal;
 mod master_stream;
 mod node_ids;
@@ -45,6 +47,7 @@ pub(crate) use capture::WireEncoder;
 pub(crate) use decoder::{Decoded, Decoder, take_packet};
 use directory::Directory;
 pub(crate) use directory::{HostRole, host_of};
+pub use host_events::{ApplicationHost, HostEvent, StreamError, StreamId};
 use journal::Journal;
 pub use journal::{CommandResult, EntryEdge};
 use node_ids::NodeIds;

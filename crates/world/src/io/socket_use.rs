@@ -6,6 +6,8 @@ use rcsim_devices::Label;
 use rcsim_node::exchange::TargetId;
 use rcsim_node::{ConnectionId, LinkId, SlotConnectionId};
 
+use super::StreamId;
+
 /// The purpose for which a process uses its end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SocketUse {
@@ -21,6 +23,8 @@ pub(crate) enum SocketUse {
     Slots(SlotConnectionId),
     /// The end that belongs to a client, a program or a real server, with that owner's number for the connection.
     ClientSide(u32),
+    /// The end that belongs to an application.
+    Application(StreamId),
 }
 
 /// The top four bits of a label hold the `SocketUse` variant.
@@ -31,6 +35,7 @@ const MASTER: u64 = 3;
 const CLIENT_SIDE: u64 = 4;
 const TARGET: u64 = 5;
 const SLOTS: u64 = 6;
+const APPLICATION: u64 = 7;
 
 impl SocketUse {
     pub(crate) fn to_label(self) -> Label {
@@ -39,6 +44,7 @@ impl SocketUse {
             SocketUse::Client(client) => (CLIENT, u64::from(client.0)),
             SocketUse::Master => (MASTER, 0),
             SocketUse::ClientSide(number) => (CLIENT_SIDE, u64::from(number)),
+            SocketUse::Application(stream) => (APPLICATION, u64::from(stream.0)),
             SocketUse::Target(target) => (TARGET, u64::from(target.0)),
             SocketUse::Slots(connection) => (SLOTS, u64::from(connection.0)),
         };
@@ -57,6 +63,7 @@ impl SocketUse {
             CLIENT => Some(SocketUse::Client(ConnectionId(number))),
             MASTER => Some(SocketUse::Master),
             CLIENT_SIDE => Some(SocketUse::ClientSide(number)),
+            APPLICATION => Some(SocketUse::Application(StreamId(number))),
             TARGET => Some(SocketUse::Target(TargetId(number))),
             SLOTS => Some(SocketUse::Slots(SlotConnectionId(number))),
             _ => None,
@@ -77,6 +84,7 @@ mod tests {
             SocketUse::Master,
             SocketUse::Slots(SlotConnectionId(7)),
             SocketUse::ClientSide(0),
+            SocketUse::Application(StreamId(u32::MAX)),
         ] {
             assert_eq!(SocketUse::from_label(what.to_label()), Some(what));
         }

@@ -6,8 +6,12 @@
 //! | `command_line` | fills node IDs, addresses and ports into command lines |
 //! | `script` | shell scripts as programs, and the servers that they start |
 //! | `audit` | sets up the audit |
+//! | `application` | the byte streams and the faults of a user's own code |
+//! | `application_hosts` | the interface of applications for other crates |
 //! | `external_client` | clients outside the simulation, including those on real sockets |
 
+mod application;
+mod application_hosts;
 mod audit;
 mod command_line;
 mod external_client;
@@ -23,6 +27,8 @@ use rcsim_client::program::Program;
 use crate::event::TerminalIx;
 use crate::io::{HostRole, Io, host_of};
 use crate::timeline::ClusterContext;
+pub use application::Tally;
+pub use application_hosts::{ApplicationsHandle, ApplicationsView};
 pub(crate) use command_line::expand_argument;
 pub use external_client::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
 use terminal::Terminal;
@@ -36,10 +42,15 @@ pub(crate) struct Terminals {
 }
 
 impl Terminals {
-    /// Creates a terminal for each terminal name in the scenario's timeline.
+    /// Creates a terminal for each of the scenario's `hosts`, and for each terminal name in its timeline.
     pub(crate) fn for_timeline(io: &mut Io) -> Terminals {
         let programs = io.plan.iter().filter_map(|entry| entry.program());
-        let names: Vec<String> = programs.map(|program| program.terminal.to_owned()).collect();
+        let names: Vec<String> = io
+            .scenario
+            .hosts()
+            .into_iter()
+            .chain(programs.map(|program| program.terminal.to_owned()))
+            .collect();
         let mut terminals = Terminals::default();
         for name in names {
             terminals.find_or_add_terminal(&name, io);
@@ -77,6 +88,13 @@ impl Terminals {
             (self.find_or_add_terminal(terminal, cx.io), self.custom_programs.remove(&entry));
         cx.ledger.record_targets(entry, &[self[index].host()], cx.io);
         self[index].enqueue_program(entry, custom, cx);
+    }
+
+    /// Lets the applications note whether a fault that has just started concerns them.
+    pub(crate) fn note_fault(&mut self, cx: &mut ClusterContext<'_>) {
+        for terminal in &mut self.terminals {
+            terminal.with_application(cx, |application, cx| application.note_fault(cx));
+        }
     }
 
     /// Takes the snapshot and replication stream bytes that have arrived for real clients, with connection numbers.

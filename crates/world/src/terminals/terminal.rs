@@ -17,11 +17,12 @@ use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::PlannedAction::{self, Basic};
 use rcsim_scenario::{Action, Extension};
 
+use super::application::Application;
 use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
 use super::script::{answer_script_request, resolve_localhost, script_as_program};
 use crate::event::{TerminalIx, WorldEvent};
-use crate::io::{Io, SocketUse, WireEncoder};
+use crate::io::{ApplicationHost, Io, SocketUse, WireEncoder};
 use crate::payload::Payload;
 use crate::timeline::ClusterContext;
 
@@ -49,6 +50,8 @@ pub(crate) struct Terminal {
     inbox: Vec<ProgramInput>,
     /// Set if a client outside the simulation uses this terminal; programs never start here then.
     external: Option<ExternalInput>,
+    /// Set once the user's own code has run here.
+    application: Option<Application>,
 }
 
 /// The program that currently runs at a terminal.
@@ -85,6 +88,7 @@ impl Terminal {
             is_paused: false,
             inbox: Vec::new(),
             external: None,
+            application: None,
         }
     }
 
@@ -112,14 +116,18 @@ impl Terminal {
         }
     }
 
-    /// Stops the terminal's program, as SIGSTOP does. Returns `false` if the terminal was already paused.
-    pub(crate) fn pause(&mut self) -> bool {
-        !std::mem::replace(&mut self.is_paused, true)
+    /// Stops the terminal's program, as SIGSTOP does. Returns the number that `resume` needs; `None` if it has no effect.
+    pub(crate) fn pause(&mut self, cx: &mut ClusterContext<'_>) -> Option<u32> {
+        if self.belongs_to_application() {
+            return self.with_application(cx, Application::pause).flatten();
+        }
+        (!std::mem::replace(&mut self.is_paused, true)).then_some(0)
     }
 
     /// Resumes a paused program, and passes it all input that arrived meanwhile.
-    pub(crate) fn resume(&mut self, cx: &mut ClusterContext<'_>) {
+    pub(crate) fn resume(&mut self, incarnation: u32, cx: &mut ClusterContext<'_>) {
         self.is_paused = false;
+        self.with_application(cx, |application, cx| application.resume(incarnation, cx));
         for input in std::mem::take(&mut self.inbox).into_iter().chain([ProgramInput::Wake]) {
             self.pass_input(input, cx);
         }
@@ -128,6 +136,9 @@ impl Terminal {
     /// Kills the running program and starts the next one. Returns the number of connections that were reset; `None` if
     /// no program was running.
     pub(crate) fn kill_program(&mut self, cx: &mut ClusterContext<'_>) -> Option<u32> {
+        if self.belongs_to_application() {
+            return self.with_application(cx, Application::kill).flatten();
+        }
         self.running.as_ref()?;
         self.connections.clear();
         self.inbox.clear();
@@ -252,7 +263,14 @@ impl Terminal {
 
     /// Passes network input to the program or external client: replies, or a connection that was opened or closed.
     pub(crate) fn receive(&mut self, label: Label, what: What<Payload>, cx: &mut ClusterContext<'_>) {
-        let Some(SocketUse::ClientSide(number)) = SocketUse::from_label(label) else { return };
+        let number = match SocketUse::from_label(label) {
+            Some(SocketUse::ClientSide(number)) => number,
+            Some(SocketUse::Application(stream)) => {
+                self.with_application(cx, |application, cx| application.receive(stream, what, cx));
+                return;
+            }
+            _ => return,
+        };
         let input = match what {
             What::Connected => match self.peer_ip(number, cx.io) {
                 Some(peer) => ProgramInput::Connected(number, peer),
@@ -344,6 +362,44 @@ impl Terminal {
     /// Gives up an open connection, so that another host can take it over.
     pub(crate) fn release_connection(&mut self, number: u32) -> Option<ConnId> {
         self.connections.remove(&number)
+    }
+
+    // ---- applications -----------------------------------------------------------------------------------------
+
+    /// Notes that the user's own code starts here, for the first time or again. On a paused terminal it starts paused.
+    pub(super) fn start_application(&mut self, cx: &mut ClusterContext<'_>) {
+        self.application.get_or_insert_with(|| Application::new(self.index, self.host, cx.io)).start();
+        if std::mem::take(&mut self.is_paused) {
+            self.with_application(cx, Application::pause);
+        }
+    }
+
+    pub(super) fn application(&self) -> Option<&Application> {
+        self.application.as_ref()
+    }
+
+    /// Acts on the terminal's application, and passes the resulting events to its owner. `None` if there is none.
+    pub(crate) fn with_application<T>(
+        &mut self,
+        cx: &mut ClusterContext<'_>,
+        act: impl FnOnce(&mut Application, &mut ClusterContext<'_>) -> T,
+    ) -> Option<T> {
+        let result = act(self.application.as_mut()?, cx);
+        self.pass_host_events(cx);
+        Some(result)
+    }
+
+    /// Whether signals go to an application, and not to redis-cli or a script.
+    fn belongs_to_application(&self) -> bool {
+        self.application.as_ref().is_some_and(|application| application.is_alive() || self.running.is_none())
+    }
+
+    fn pass_host_events(&mut self, cx: &mut ClusterContext<'_>) {
+        let events = self.application.as_mut().map(Application::take_events).unwrap_or_default();
+        cx.io
+            .journal
+            .host_events
+            .extend(events.into_iter().map(|event| (ApplicationHost(self.index), event)));
     }
 
     // ---- external clients -------------------------------------------------------------------------------------

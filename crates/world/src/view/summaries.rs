@@ -20,13 +20,20 @@ impl<'a> At<'a> {
         let real_place = |node| Some(Place(node_count + io.real_hosts.index_of_node(node)? as u32));
         let node = |node| (io.registry.id(node), io.node_ids.place_of(node).or_else(|| real_place(node)));
         let simulated = io.directory.places().map(|place| io.directory.name(host_of(place)).to_owned());
+        let applications = io.directory.applications().iter().map(|host| io.directory.name(*host).to_owned());
         Names {
             judgement: None,
             nodes: (0..io.registry.node_count()).map(NodeIx).map(node).collect(),
             began_ns: io.node_ids.first_start_times_ns().clone(),
             now_ns: None,
             places: simulated.chain(io.real_hosts.servers().iter().map(|it| it.name.clone())).collect(),
-            clients: io.scenario.clients.iter().map(|client| client.name.clone()).collect(),
+            clients: io
+                .scenario
+                .clients
+                .iter()
+                .map(|client| client.name.clone())
+                .chain(applications)
+                .collect(),
         }
     }
 

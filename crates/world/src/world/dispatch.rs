@@ -38,6 +38,10 @@ impl EventHandler for World {
                 let (_, mut cx) = self.split_into_parts(schedule);
                 cx.terminals[terminal].wake_program(incarnation, &mut cx.cluster);
             }
+            WorldEvent::Application { terminal, timer } => {
+                let (_, mut cx) = self.split_into_parts(schedule);
+                cx.terminals[terminal].with_application(&mut cx.cluster, |it, cx| it.handle_timer(timer, cx));
+            }
             WorldEvent::ExecuteEntry { entry, trigger_host, round } => {
                 let (faults, mut cx) = self.split_into_parts(schedule);
                 faults.execute_entry(EntryRun { entry: entry as usize, round, trigger_host }, &mut cx);

@@ -29,7 +29,10 @@ use crate::host::{DiskTrap, Hosts};
 use crate::io::{CommandResult, EntryEdge, Io, RealServer, WireEncoder, host_of};
 use crate::probes::Probes;
 use crate::real_servers::{RealServers, RealServersHandle};
-use crate::terminals::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle, Terminals};
+use crate::terminals::{
+    ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
+    ExternalClientHandle, Terminals,
+};
 use crate::timeline::{ClusterContext, Ledger, Triggers};
 use crate::view::{At, BinariesView};
 use crate::zones::Zones;
@@ -77,11 +80,6 @@ impl World {
     #[inline]
     pub fn take_key_writes(&mut self) -> Vec<(usize, RecordedWrite)> {
         take(&mut self.io.journal.key_writes)
-    }
-
-    /// Whether real clients can connect to the cluster.
-    pub fn has_real_clients(&self) -> bool {
-        self.io.directory.host_of_real_clients().is_some()
     }
 
     /// Takes the commands of timeline entries that have been answered or abandoned since the last call.
@@ -381,6 +379,21 @@ impl World {
     /// The number of offered ports that no node has taken.
     pub fn offered_port_count(&self) -> usize {
         self.io.port_moves.offered_count()
+    }
+}
+
+/// The user's own code.
+impl World {
+    /// The applications, and their results so far.
+    #[inline]
+    pub fn applications(&self) -> ApplicationsView<'_> {
+        ApplicationsView { terminals: &self.terminals, hosts: &self.hosts, io: &self.io }
+    }
+
+    /// Borrows their hosts, in order to connect, write and read.
+    pub fn application_hosts<'a>(&'a mut self, schedule: &'a mut Schedule) -> ApplicationsHandle<'a> {
+        let (_, cx) = self.split_into_parts(schedule);
+        ApplicationsHandle { terminals: cx.terminals, cx: cx.cluster }
     }
 }
 

@@ -264,6 +264,7 @@ impl ModelProcess {
             self.sockets.clients.get(&client).and_then(|conn| cx.io.network.receiver(*conn, End::Opener));
         let connection = match opener.map(|(host, label)| (host, SocketUse::from_label(label))) {
             Some((host, Some(SocketUse::ClientSide(number)))) if Some(host) == real_clients => Some(number),
+            Some((_, Some(SocketUse::Application(stream)))) => Some(stream.0),
             _ => None,
         };
         let recorded = RecordedWrite { write, place: cx.place(), at_ns: cx.now().0, connection };

@@ -1,0 +1,108 @@
+//! The user's own code in a run: a program of `exec`, or the host of a Rust test.
+//!
+//! Each also counts as a client, after those of the scenario, so its lost writes and failed requests are among theirs.
+
+use crate::judgement::Judgement;
+use crate::record::Place;
+
+/// What happened to the application on one host.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Application {
+    /// The name of its host.
+    pub name: String,
+    /// Its number among the clients, as in [`Loss::client`](crate::Loss::client).
+    pub client: u32,
+    /// Whether a fault hit its host, or made one of its requests fail, wait, be redirected or be lost. If not, the run
+    /// shows nothing about its handling of faults.
+    pub has_met_fault: bool,
+    /// What each of its connections still waits for, the longest wait first.
+    pub waiting: Vec<PendingRequest>,
+    /// The lines that it has added to the story, each after its virtual time in ns.
+    pub notes: Vec<(u64, String)>,
+    /// For a program, the number of real files that it has read and a hash of their bytes. They are an input, like the seed.
+    pub files_read: Option<(u32, u64)>,
+}
+
+/// The oldest request on a connection that has no answer yet.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct PendingRequest {
+    /// The node; `None` if no node has the address.
+    pub node: Option<Place>,
+    /// The answer that is missing.
+    pub awaited: AwaitedAnswer,
+    /// The start of the wait, in virtual ns.
+    pub since_ns: u64,
+}
+
+/// What an application waits for.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum AwaitedAnswer {
+    /// The node has not accepted the connection yet.
+    Connection,
+    /// The reply to the command with this name, in upper case.
+    Reply(String),
+    /// A Pub/Sub message.
+    Message,
+}
+
+impl PendingRequest {
+    /// Combines its parts.
+    pub fn new(node: Option<Place>, awaited: AwaitedAnswer, since_ns: u64) -> PendingRequest {
+        PendingRequest { node, awaited, since_ns }
+    }
+
+    /// The wait without its time: `the reply to BLPOP from n1`.
+    pub fn in_words(&self, names: &crate::Names) -> String {
+        let node = self.node.map_or("an address that no node has".to_owned(), |node| names.place(node));
+        match &self.awaited {
+            AwaitedAnswer::Connection => format!("a connection to {node}"),
+            AwaitedAnswer::Reply(command) => format!("the reply to {command} from {node}"),
+            AwaitedAnswer::Message => format!("a Pub/Sub message from {node}"),
+        }
+    }
+}
+
+/// A reply has reached an application. It acknowledges the writes of its command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Receipt {
+    /// The application's number among the clients.
+    pub client: u32,
+    /// The number of the connection, as in [`RecordedWrite`](crate::RecordedWrite).
+    pub connection: u32,
+    /// The number of replies that the connection got before.
+    pub earlier_replies: u64,
+    /// The node that replied.
+    pub node: Place,
+    /// When the command was sent, in ns.
+    pub sent_ns: u64,
+    /// When the application got the reply, in ns.
+    pub received_ns: u64,
+    /// The reply, if the command was WAIT.
+    pub replicas: Option<u32>,
+}
+
+impl Judgement {
+    /// The user's own programs and hosts, in the order of their first start.
+    pub fn applications(&self) -> &[Application] {
+        &self.applications
+    }
+
+    /// The application that has this number among the clients; `None` for a client of the scenario.
+    pub fn application(&self, client: u32) -> Option<&Application> {
+        self.applications.iter().find(|application| application.client == client)
+    }
+
+    /// Adds the applications.
+    #[must_use]
+    pub fn of_applications(self, applications: Vec<Application>) -> Judgement {
+        Judgement { applications, ..self }
+    }
+
+    /// Why more writes may be lost than [`Summary::losses`](crate::Summary::losses) lists; `None` if the list is complete.
+    pub fn why_losses_are_unknown(&self) -> Option<&str> {
+        self.impact.as_ref()?.why_losses_are_unknown.as_deref()
+    }
+}

@@ -1,0 +1,156 @@
+//! Reports the user's own programs and hosts: their output, their lost writes, what they wait for, and whether they met a
+//! fault.
+
+use std::collections::BTreeMap;
+
+use rcsim_observe::summary::{Millis, ProgramRun};
+use rcsim_observe::{ActionKind, Application, AwaitedAnswer, Loss, PendingRequest, Summary};
+use rcsim_protocol::phrases::{counted_with_commas, enumerated};
+use serde_json::{Value, json};
+
+use crate::answer::AnswerRow;
+use crate::narration::StoryLine;
+use crate::paint::Style;
+use crate::programs::cut;
+use crate::sentence::{Interest, Sentence, Symbol};
+use crate::time::{millis_json, second_digits, stamp};
+
+/// Without details, the story has this many lines from each end of an application's output.
+const LINES_AT_EACH_END: usize = 6;
+/// The number of an application's waits that are listed.
+const WAITS_SHOWN: usize = 3;
+
+/// The lines for the story.
+pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
+    let mut lines = Vec::new();
+    for application in run.judgement().applications() {
+        let mut add = |at_ns, symbol, verb, rest, why| {
+            let sentence =
+                Sentence { symbol, interest: Interest::Story, subjects: Vec::new(), verb, rest, why };
+            lines.push(StoryLine {
+                at_ns,
+                last_ns: at_ns,
+                who: vec![application.name.clone()],
+                sentence,
+                again: 0,
+            });
+        };
+        let said = output(run, application);
+        let is_long = level == Interest::Story && said.len() > 3 * LINES_AT_EACH_END;
+        let hidden = if is_long { LINES_AT_EACH_END..said.len() - LINES_AT_EACH_END } else { 0..0 };
+        for (index, (at_ns, text)) in said.into_iter().enumerate() {
+            if !hidden.contains(&index) {
+                add(at_ns, Symbol::Rest, "prints", format!("\"{}\"", cut(&text)), String::new());
+            } else if index == hidden.start {
+                add(
+                    at_ns,
+                    Symbol::Rest,
+                    "prints",
+                    format!("{} more lines", hidden.len()),
+                    "-v shows them".to_owned(),
+                );
+            }
+        }
+        for (count, loss) in loss_groups(run, application) {
+            let by = run.names.place(loss.acknowledged_by.unwrap_or(loss.owner));
+            let what = format!("{} that {by} has acknowledged", counted_with_commas(count, "write"));
+            add(loss.noticed_ns, Symbol::Down, "loses", what, loss.cause.sentence().to_owned());
+        }
+        for wait in waits(run, application) {
+            add(run.sim_ns, Symbol::Rest, "is", format!("still waiting for {wait}"), String::new());
+        }
+    }
+    lines
+}
+
+/// The clause for a run in which no application has met a fault.
+pub fn untested(run: &Summary) -> Option<String> {
+    let applications = run.judgement().applications();
+    let names: Vec<String> = applications.iter().map(|it| it.name.clone()).collect();
+    (!names.is_empty() && !applications.iter().any(|it| it.has_met_fault))
+        .then(|| format!("{} met no fault", enumerated(&names, "and")))
+}
+
+/// The rows below the verdict.
+pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
+    let applications = run.judgement().applications();
+    let spared = Vec::from_iter(applications.iter().filter(|it| !it.has_met_fault).map(|it| it.name.clone()));
+    let untested = (!spared.is_empty()).then(|| {
+        let who = enumerated(&spared, "and");
+        let line = format!("{who} met no fault: none made a request fail, wait or go to another node");
+        AnswerRow::new("untested", Style::Doubt, line)
+    });
+    let lines = Vec::from_iter(
+        applications
+            .iter()
+            .flat_map(|it| waits(run, it).into_iter().map(|wait| format!("{}, for {wait}", it.name))),
+    );
+    let waiting = (!lines.is_empty()).then_some(AnswerRow { label: "waiting", lines, style: Style::Doubt });
+    untested.into_iter().chain(waiting).collect()
+}
+
+pub(crate) fn json(run: &Summary) -> Value {
+    let millis = |ns| millis_json(Millis::from_ns(ns));
+    let wait = |request: &PendingRequest| {
+        let (awaited, command) = match &request.awaited {
+            AwaitedAnswer::Reply(command) => ("reply", Some(command)),
+            AwaitedAnswer::Message => ("message", None),
+            _ => ("connection", None),
+        };
+        let node = request.node.map(|node| run.names.place(node));
+        json!({ "for": awaited, "command": command, "node": node, "since_ms": millis(request.since_ns) })
+    };
+    let object = |application: &Application| {
+        let notes =
+            application.notes.iter().map(|(at_ns, text)| json!({ "at_ms": millis(*at_ns), "text": text }));
+        json!({
+            "name": application.name,
+            "met_fault": application.has_met_fault,
+            "waiting": Value::from_iter(application.waiting.iter().map(wait)),
+            "notes": Value::from_iter(notes),
+        })
+    };
+    run.judgement().applications().iter().map(object).collect()
+}
+
+/// The notes of an application and the lines of its programs, each after the time of its start in ns.
+fn output(run: &Summary, application: &Application) -> Vec<(u64, String)> {
+    let is_own = |program: &&ProgramRun| {
+        program.terminal == application.name
+            && run.faults.iter().any(|it| it.id == program.id && it.action_kind() == Some(ActionKind::Exec))
+    };
+    let mut lines = application.notes.clone();
+    for program in run.programs.iter().filter(is_own) {
+        let mut is_line_open = false;
+        for said in &program.output {
+            for piece in said.text.split_inclusive('\n') {
+                let text = piece.trim_end_matches(['\r', '\n']);
+                match lines.last_mut().filter(|_| is_line_open) {
+                    Some((_, line)) => line.push_str(text),
+                    None => lines.push((said.at_ns, text.to_owned())),
+                }
+                is_line_open = !piece.ends_with('\n');
+            }
+        }
+    }
+    lines.retain(|(_, line)| !line.trim().is_empty());
+    lines
+}
+
+/// The size and the first of each group of lost writes that have the same moment, node and cause.
+fn loss_groups<'a>(run: &'a Summary, application: &Application) -> Vec<(u64, &'a Loss)> {
+    let mut groups = BTreeMap::new();
+    for loss in run.losses.iter().filter(|loss| loss.client == application.client) {
+        groups.entry((loss.noticed_ns, loss.acknowledged_by, loss.cause)).or_insert((0, loss)).0 += 1;
+    }
+    groups.into_values().collect()
+}
+
+fn waits(run: &Summary, application: &Application) -> Vec<String> {
+    let since = |request: &PendingRequest| stamp(request.since_ns, second_digits(run));
+    let shown = application.waiting.iter().take(WAITS_SHOWN);
+    let others = application.waiting.len().saturating_sub(WAITS_SHOWN) as u64;
+    let others =
+        (others > 0).then(|| format!("answers on {}", counted_with_commas(others, "more connection")));
+    shown.map(|it| format!("{} since {}", it.in_words(&run.names), since(it))).chain(others).collect()
+}

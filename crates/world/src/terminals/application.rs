@@ -1,0 +1,386 @@
+//! The host of an application: carries its byte streams to the nodes, and applies the faults of its process.
+//!
+//! The application's code runs elsewhere, in a Rust test or on the simulated kernel. That *owner* connects, writes and
+//! closes here, and takes [`HostEvent`]s.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `stream` | one connection |
+//! | `conversation` | RESP on a connection, and the commands that have no reply yet |
+//! | `tally` | served and failed requests |
+
+mod conversation;
+mod stream;
+mod tally;
+
+use std::collections::BTreeMap;
+use std::mem::take;
+use std::net::SocketAddr;
+
+use rcsim_devices::{End, Ended, HostIx, What};
+use rcsim_observe::{ClientFailureKind, Receipt};
+use rcsim_protocol::resp::{ProtocolError, RespVersion};
+use rcsim_protocol::{Reply, SharedSort};
+use rcsim_scenario::Span;
+
+use super::script::resolve_localhost;
+use crate::event::{ApplicationTimer, TerminalIx, WorldEvent};
+use crate::host::Hosts;
+use crate::io::{HostEvent, Io, SocketUse, StreamError, StreamId, ephemeral_port};
+use crate::payload::Payload;
+use crate::quantities::longest_latency_ns;
+use crate::timeline::ClusterContext;
+use stream::Stream;
+pub use tally::Tally;
+
+/// Linux gives up connecting after this time.
+const CONNECT_TIMEOUT: Span = Span::from_secs(127);
+/// An answer is late if it takes this much longer than the slowest round trip without a fault, in ns.
+const LATE_NS: u64 = 50_000_000;
+/// At the end of a run, a request hangs if it is late by this much, in ns.
+const HANGING_NS: u64 = 1_000_000_000;
+
+/// The application on a terminal, through all its starts.
+#[derive(Clone, Debug)]
+pub(crate) struct Application {
+    terminal: TerminalIx,
+    host: HostIx,
+    state: State,
+    /// The number of times that it was killed.
+    incarnation: u32,
+    streams: BTreeMap<StreamId, Stream>,
+    /// The input that waits because the application is paused or slow.
+    inbox: Vec<(StreamId, What<Payload>)>,
+    /// The active `slow` faults: each timeline entry, with its delay.
+    delays: Vec<(usize, Span)>,
+    /// The events that the owner has not taken yet.
+    events: Vec<HostEvent>,
+    /// An answer that takes longer is late, in ns.
+    late_ns: u64,
+    tally: Tally,
+    notes: Vec<(u64, String)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum State {
+    Running,
+    Paused,
+    Killed,
+    Exited,
+}
+
+/// The calls of the owner. Those for a stream that has ended do nothing.
+impl Application {
+    pub(super) fn new(terminal: TerminalIx, host: HostIx, io: &mut Io) -> Application {
+        Application {
+            terminal,
+            host,
+            state: State::Running,
+            incarnation: 0,
+            streams: BTreeMap::new(),
+            inbox: Vec::new(),
+            delays: Vec::new(),
+            events: Vec::new(),
+            late_ns: 2 * longest_latency_ns(&io.scenario) + LATE_NS,
+            tally: Tally::new(io.scenario.clients.len() as u32 + io.directory.add_application(host)),
+            notes: Vec::new(),
+        }
+    }
+
+    /// Starts it again after its end.
+    pub(super) fn start(&mut self) {
+        if !self.is_alive() {
+            self.state = State::Running;
+        }
+    }
+
+    /// Starts to connect to the name or the IP address of a node.
+    pub(super) fn connect(&mut self, name: &str, port: u16, cx: &mut ClusterContext<'_>) -> StreamId {
+        let (id, now_ns) = (cx.io.directory.next_stream_id(), cx.schedule.now().0);
+        if !self.is_alive() {
+            return id;
+        }
+        let ip = cx.io.registry.ip_of_name(name).or_else(|| resolve_localhost(name));
+        let own_ip = cx.io.addresses.ip(self.host);
+        let route = ip.and_then(|ip| cx.io.addresses.route_connection(own_ip, SocketAddr::new(ip, port)));
+        let conn = route.map(|to| cx.io.connect(self.host, to, SocketUse::Application(id), cx.schedule));
+        let node = route.and_then(|(host, _)| cx.io.directory.place_of(host));
+        self.streams.insert(id, Stream::new(conn, node, now_ns));
+        match (ip, conn) {
+            (None, _) => self.end_stream(id, Some(StreamError::UnknownHost), now_ns),
+            (Some(ip), None) if ip.is_loopback() => self.end_stream(id, Some(StreamError::Refused), now_ns),
+            (_, None) => self.set_timer(CONNECT_TIMEOUT, ApplicationTimer::Connect(id.0), cx),
+            (_, Some(_)) => {}
+        }
+        id
+    }
+
+    pub(super) fn write(&mut self, id: StreamId, bytes: &[u8], cx: &mut ClusterContext<'_>) {
+        let Some(stream) = self.streams.get_mut(&id) else { return };
+        cx.schedule.fingerprint().mix_bytes(bytes);
+        stream.write(bytes, cx);
+        if stream.waits_in_vain(self.host, cx.hosts, cx.io) {
+            self.tally.note_trouble(cx.schedule.now().0);
+        }
+    }
+
+    /// Half-closes a connection. The node sends the replies that are ready, and then closes its side.
+    pub(super) fn shut_down_writing(&mut self, id: StreamId, cx: &mut ClusterContext<'_>) {
+        if let Some(stream) = self.streams.get_mut(&id) {
+            stream.shut_down_writing(cx);
+        }
+    }
+
+    pub(super) fn close(&mut self, id: StreamId, cx: &mut ClusterContext<'_>) {
+        let Some(stream) = self.streams.remove(&id) else { return };
+        let now_ns = cx.schedule.now().0;
+        if stream
+            .owed_since_ns(self.host, cx.hosts, cx.io)
+            .is_some_and(|since_ns| now_ns - since_ns > self.late_ns)
+        {
+            let why = if stream.is_established { "no reply in time" } else { "no connection in time" };
+            self.tally.note_trouble(now_ns);
+            self.count_unanswered(&stream, why, now_ns);
+        }
+        if let Some(conn) = stream.conn {
+            cx.io.network.close(conn, End::Opener, cx.schedule);
+        }
+    }
+
+    /// Closes all connections of an application that has ended by itself. No `restart` starts it again.
+    pub(super) fn exit(&mut self, cx: &mut ClusterContext<'_>) {
+        if self.is_alive() {
+            while let Some(&id) = self.streams.keys().next() {
+                self.close(id, cx);
+            }
+            self.inbox.clear();
+            self.state = State::Exited;
+        }
+    }
+
+    /// Adds a line to the story.
+    pub(super) fn add_note(&mut self, text: &str, cx: &mut ClusterContext<'_>) {
+        cx.schedule.fingerprint().mix_bytes(text.as_bytes());
+        self.notes.push((cx.schedule.now().0, text.to_owned()));
+    }
+
+    pub(super) fn take_events(&mut self) -> Vec<HostEvent> {
+        take(&mut self.events)
+    }
+}
+
+/// Faults.
+impl Application {
+    pub(super) fn is_alive(&self) -> bool {
+        matches!(self.state, State::Running | State::Paused)
+    }
+
+    /// Returns the incarnation that [`Application::resume`] needs; `None` if it was not running.
+    pub(crate) fn pause(&mut self, cx: &mut ClusterContext<'_>) -> Option<u32> {
+        (self.state == State::Running).then(|| {
+            self.state = State::Paused;
+            self.tally.note_trouble(cx.schedule.now().0);
+            self.events.push(HostEvent::Paused);
+            self.incarnation
+        })
+    }
+
+    pub(crate) fn resume(&mut self, incarnation: u32, cx: &mut ClusterContext<'_>) {
+        if self.state == State::Paused && self.incarnation == incarnation {
+            self.state = State::Running;
+            self.events.push(HostEvent::Resumed);
+            self.read_inbox(cx);
+        }
+    }
+
+    /// Returns the number of connections that were closed; `None` if it had ended already.
+    pub(crate) fn kill(&mut self, cx: &mut ClusterContext<'_>) -> Option<u32> {
+        self.is_alive().then(|| {
+            (self.state, self.incarnation) = (State::Killed, self.incarnation + 1);
+            self.streams.clear();
+            self.inbox.clear();
+            self.tally.note_trouble(cx.schedule.now().0);
+            self.events.push(HostEvent::Killed);
+            cx.io.network.crash_process(self.host, cx.schedule)
+        })
+    }
+
+    /// Returns whether it had been killed.
+    pub(crate) fn restart(&mut self) -> bool {
+        let was_killed = self.state == State::Killed;
+        if was_killed {
+            self.state = State::Running;
+            self.events.push(HostEvent::Restarted);
+        }
+        was_killed
+    }
+
+    /// Starts the `slow` fault of a timeline entry, or ends it with `None`.
+    pub(crate) fn set_delay(&mut self, entry: usize, delay: Option<Span>) {
+        self.delays.retain(|(other, _)| *other != entry);
+        self.delays.extend(delay.map(|delay| (entry, delay)));
+        self.events.push(HostEvent::Slowed(self.delay().unwrap_or(Span::ZERO)));
+    }
+
+    /// Notes whether a fault that has just started keeps a node from answering the application.
+    pub(super) fn note_fault(&mut self, cx: &ClusterContext<'_>) {
+        if self.streams.values().any(|stream| stream.waits_in_vain(self.host, cx.hosts, cx.io)) {
+            self.tally.note_trouble(cx.schedule.now().0);
+        }
+    }
+
+    fn delay(&self) -> Option<Span> {
+        self.delays.iter().map(|(_, delay)| *delay).max()
+    }
+}
+
+/// Input.
+impl Application {
+    pub(super) fn receive(&mut self, id: StreamId, what: What<Payload>, cx: &mut ClusterContext<'_>) {
+        if !self.streams.contains_key(&id) {
+            return;
+        }
+        if self.state == State::Running && self.inbox.is_empty() {
+            let Some(delay) = self.delay() else { return self.read(id, what, cx) };
+            self.delays.iter().for_each(|(entry, _)| cx.ledger.count_effect(*entry, "turns_delayed", 1));
+            self.tally.note_trouble(cx.schedule.now().0);
+            self.set_timer(delay, ApplicationTimer::Turn, cx);
+        }
+        self.inbox.push((id, what));
+    }
+
+    pub(crate) fn handle_timer(&mut self, timer: ApplicationTimer, cx: &mut ClusterContext<'_>) {
+        match timer {
+            ApplicationTimer::Turn if self.state == State::Running => self.read_inbox(cx),
+            ApplicationTimer::Turn => {}
+            ApplicationTimer::Connect(id) => {
+                self.receive(StreamId(id), What::ConnectFailed(Ended::TimedOut), cx)
+            }
+        }
+    }
+
+    fn set_timer(&self, delay: Span, timer: ApplicationTimer, cx: &mut ClusterContext<'_>) {
+        cx.schedule.after(delay, WorldEvent::Application { terminal: self.terminal, timer });
+    }
+
+    fn read_inbox(&mut self, cx: &mut ClusterContext<'_>) {
+        take(&mut self.inbox).into_iter().for_each(|(id, what)| self.read(id, what, cx));
+    }
+
+    fn read(&mut self, id: StreamId, what: What<Payload>, cx: &mut ClusterContext<'_>) {
+        let Some(stream) = self.streams.get_mut(&id) else { return };
+        let now_ns = cx.schedule.now().0;
+        if stream
+            .owed_since_ns(self.host, cx.hosts, cx.io)
+            .is_some_and(|since_ns| now_ns - since_ns > self.late_ns)
+        {
+            self.tally.note_trouble(now_ns);
+        }
+        stream.active_ns = now_ns;
+        match what {
+            What::Connected => {
+                let local =
+                    SocketAddr::new(cx.io.addresses.ip(self.host), stream.conn.map_or(0, ephemeral_port));
+                self.events.push(HostEvent::Connected { stream: id, local });
+                stream.is_established = true;
+                stream.flush(cx);
+            }
+            What::Message(Payload::Reply(reply)) => self.read_replies(id, &[reply], cx),
+            What::Message(Payload::Replies(replies)) => self.read_replies(id, &replies, cx),
+            What::Closed(ended) | What::ConnectFailed(ended) => {
+                if stream.pending_request().is_some() {
+                    self.tally.note_trouble(now_ns);
+                }
+                let error = match ended {
+                    Ended::Finished => None,
+                    Ended::Reset => Some(StreamError::Reset),
+                    Ended::Refused => Some(StreamError::Refused),
+                    Ended::TimedOut => Some(StreamError::TimedOut),
+                };
+                self.end_stream(id, error, now_ns);
+            }
+            What::Message(_) | What::Accepted { .. } => {}
+        }
+    }
+
+    fn read_replies(&mut self, id: StreamId, replies: &[Reply], cx: &mut ClusterContext<'_>) {
+        let Some(Stream { conversation, node, .. }) = self.streams.get_mut(&id) else { return };
+        let (mut bytes, received_ns) = (Vec::new(), cx.schedule.now().0);
+        for reply in replies {
+            let earlier_replies = conversation.reply_count();
+            let Some(request) = conversation.encode_reply(reply, &mut bytes) else { continue };
+            self.tally.count_reply(&request, reply, *node, received_ns, cx.io);
+            let replicas = match reply {
+                Reply::Integer(count) if request.name == "WAIT" => u32::try_from(*count).ok(),
+                _ => None,
+            };
+            if replicas == Some(0) {
+                self.tally.note_trouble(received_ns);
+            }
+            let (client, connection, sent_ns) = (self.tally.client(), id.0, request.sent_ns);
+            let receipt =
+                |node| Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas };
+            cx.io.journal.receipts.extend(node.map(receipt));
+        }
+        self.events.push(HostEvent::Data(id, bytes));
+    }
+
+    /// Tells the owner that a connection has ended, without an `error` in the orderly way.
+    fn end_stream(&mut self, id: StreamId, error: Option<StreamError>, now_ns: u64) {
+        let Some(stream) = self.streams.remove(&id) else { return };
+        let why = match error {
+            None => "connection closed",
+            Some(StreamError::UnknownHost) => "unknown host name",
+            Some(StreamError::Refused) => "connection refused",
+            Some(StreamError::Reset) => "connection reset",
+            Some(StreamError::TimedOut) => "connection timed out",
+        };
+        self.count_unanswered(&stream, why, now_ns);
+        if let Some(reply) =
+            stream.conversation.error().and_then(ProtocolError::reply).filter(|_| error.is_none())
+        {
+            let mut bytes = Vec::new();
+            reply.write_resp(RespVersion::Resp2, &mut bytes);
+            self.events.push(HostEvent::Data(id, bytes));
+        }
+        self.events.push(error.map_or(HostEvent::EndOfStream(id), |error| HostEvent::Failed(id, error)));
+    }
+
+    fn count_unanswered(&mut self, stream: &Stream, why: &str, now_ns: u64) {
+        let (count, kind) = match stream.conversation.requests().len() {
+            _ if !stream.is_established => (1, ClientFailureKind::Failed),
+            0 => return,
+            count => (count as u64, ClientFailureKind::Unknown),
+        };
+        self.tally.count_failures(count, kind, stream.node, why, (now_ns, now_ns));
+    }
+}
+
+/// Results.
+impl Application {
+    /// Its state for reports, without the judgement whether it has met a fault.
+    pub(super) fn describe(&self, io: &Io) -> rcsim_observe::Application {
+        let mut described = rcsim_observe::Application::default();
+        (described.name, described.client) = (io.directory.name(self.host).to_owned(), self.tally.client());
+        described.waiting.extend(self.streams.values().filter_map(Stream::pending_request));
+        described.waiting.shared_sort_by_key(|request| request.since_ns);
+        described.notes.clone_from(&self.notes);
+        described
+    }
+
+    /// Its requests, including those that hang at `now_ns`.
+    pub(super) fn tally(&self, now_ns: u64, hosts: &Hosts, io: &Io) -> Tally {
+        let mut tally = self.tally.clone();
+        for stream in self.streams.values().filter(|_| self.state == State::Running) {
+            let owed_ns = stream.owed_since_ns(self.host, hosts, io);
+            let Some(since_ns) = owed_ns.filter(|it| it + self.late_ns + HANGING_NS < now_ns) else {
+                continue;
+            };
+            let why = if stream.is_established { "no reply" } else { "no connection" };
+            let count = stream.conversation.requests().len().max(1) as u64;
+            tally.count_failures(count, ClientFailureKind::Hanging, stream.node, why, (since_ns, now_ns));
+            tally.note_trouble(now_ns);
+        }
+        tally
+    }
+}
