@@ -247,6 +247,12 @@ impl Scenario {
         until: Span,
         vocabulary: &Vocabulary<'_>,
     ) -> Result<Addition, String> {
+        if entry.get(ActionKind::Exec.word()).is_some() {
+            return Err(
+                "\"exec\" runs a program of the machine, which only `rcsim run --allow-exec` and the like do"
+                    .to_owned(),
+            );
+        }
         let mut whole = Scenario { until, ..self.clone() };
         // With the later end, a periodic entry could exceed the limit for its rounds.
         for other in &mut whole.timeline {

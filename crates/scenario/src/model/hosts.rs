@@ -1,6 +1,6 @@
 //! The hosts of applications that the timeline does not start itself: the key `hosts`.
 
-use super::Scenario;
+use super::{ActionKind, Scenario};
 use crate::json::Json;
 use crate::source::TreeNode;
 
@@ -17,6 +17,11 @@ impl Scenario {
         if !self.cluster.hosts.iter().any(|host| host == name) {
             self.cluster.hosts.push(name.to_owned());
         }
+    }
+
+    /// Whether its timeline has an `exec`.
+    pub fn runs_programs(&self) -> bool {
+        self.timeline.iter().any(|entry| entry.action.kind() == ActionKind::Exec)
     }
 
     pub(crate) fn read_hosts(&mut self, root: &TreeNode) {

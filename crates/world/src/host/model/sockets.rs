@@ -61,7 +61,7 @@ impl Sockets {
             SocketUse::Target(target) => self.targets.get(&target) == Some(&conn),
             SocketUse::Slots(connection) => self.slot_connections.get(&connection) == Some(&conn),
             SocketUse::Master => self.master == Some(conn),
-            SocketUse::ClientSide(_) => true,
+            SocketUse::ClientSide(_) | SocketUse::Application(_) => true,
         };
         is_same.then_some(then)
     }
