@@ -59,7 +59,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "driver",
         &["binary", "preload"],
-        &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls"],
+        &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls", "xxhash-rust"],
     ),
     arrows("inspect", &["protocol", "observe", "formats", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),

@@ -1,13 +1,14 @@
-//! Runs unmodified server binaries on a small simulated Linux kernel, in virtual time.
+//! Runs unmodified server binaries and users' programs on a small simulated Linux kernel, in virtual time.
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!
 //! It implements the traits of the crate `binary`. A server is a real process with the library of the crate `preload`
 //! inside, which forwards every system call. Below `linux`:
 //!
-//! * `kernel` answers those calls. It is safe, deterministic code without I/O.
+//! * `kernel` answers those calls. It is safe, deterministic code without I/O of its own.
 //! * `system` uses the real operating system: it starts, continues, watches and kills processes. Only it has unsafe code.
 //! * `server` connects the two, and `executable` checks a file before it is started.
+//! * `launcher` starts a user's program. Its disk is an `overlay` in memory above the `machine_files`.
 //! * `coverage`, `gcov` and `sanitizer` serve builds with `--coverage` and `-fsanitize`.
 //!
 //! As the crate that starts processes, it also has [`ChildProcess`] and [`preserving_nohup`], which work on every platform.
@@ -16,13 +17,20 @@ mod child;
 mod hangup;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod linux;
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+mod other_platform;
 
 use std::path::Path;
 use std::sync::Arc;
 
 pub use child::{ChildProcess, Pipes};
 pub use hangup::preserving_nohup;
-use rcsim_binary::{Binary, BinaryError};
+use rcsim_binary::{Binary, BinaryError, Launcher};
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+use linux::launcher as platform;
+#[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+use other_platform as platform;
 
 /// Checks that a file is a server that can be simulated, and reads its identity.
 ///
@@ -38,4 +46,28 @@ pub fn open(path: &Path) -> Result<Arc<dyn Binary>, BinaryError> {
          the model",
         path.display()
     )))
+}
+
+/// Starts users' programs, each with these further environment variables. It reads each of the machine's files once, so
+/// all of its runs see the same contents.
+pub fn launcher(variables: Vec<(String, String)>) -> Arc<dyn Launcher> {
+    Arc::new(platform::Programs::new(variables))
+}
+
+/// Checks that the program of a command line can be simulated, without running it.
+///
+/// # Errors
+/// The platform or the file is not supported; the text names the cause.
+pub fn check_program(words: &[String]) -> Result<(), BinaryError> {
+    platform::check(words)
+}
+
+/// Whether this machine forbids switching off address space randomisation, so that some programs do not repeat.
+pub fn randomises_addresses() -> bool {
+    platform::randomises_addresses()
+}
+
+/// The error for something that a user's program can do only in real time.
+fn needs_serve(cause: &str) -> BinaryError {
+    BinaryError::Unsupported(format!("{cause}; `rcsim serve` works with any program, in real time"))
 }

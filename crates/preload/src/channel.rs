@@ -38,7 +38,7 @@ pub const SANITIZER_OPTIONS: &str = "\
 /// The maximum number of processes that share a channel; each has a slot, and the server has slot 0.
 pub const SLOTS: usize = 16;
 /// The maximum number of threads in a process.
-pub const THREADS: usize = 160;
+pub const THREADS: usize = 1024;
 /// Descriptors below this number can have a [`Shortcut`].
 pub const SHORTCUTS: usize = 1024;
 /// The maximum number of bytes that one call reads or writes.
@@ -193,6 +193,8 @@ pub struct Setup {
     pub driver_id: u64,
     /// Not 0 if the process is no server, and only saves [`Mailbox::counts`] in real files.
     pub saves_counts: u64,
+    /// Not 0 if the process is a user's program, and no server.
+    pub is_user_program: u64,
     /// The sanitizers that the program is built with.
     pub sanitizers: Sanitizers,
     /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not have it.
@@ -417,7 +419,7 @@ impl CallHeader {
 
 /// Calls that Linux does not have.
 pub mod request {
-    /// The library is ready, and waits for permission to run the server.
+    /// The library is ready, and waits for permission to run the server. Argument 0 is an address at the top of the stack.
     pub const START: i64 = -1;
     /// The thread has computed for the number of ns in argument 0.
     pub const COMPUTE: i64 = -2;

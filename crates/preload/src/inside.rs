@@ -30,6 +30,7 @@ mod shortcuts;
 pub mod start;
 mod threads;
 mod trap;
+mod user_program;
 
 use core::cell::Cell;
 use core::ops::Deref;

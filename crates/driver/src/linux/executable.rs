@@ -36,6 +36,7 @@ pub(super) struct Executable {
     /// The value of LD_LIBRARY_PATH, which may be empty.
     pub(super) library_path: OsString,
     pub(super) spin_limit: Duration,
+    pub(super) is_user_program: bool,
 }
 
 impl Executable {
@@ -57,9 +58,42 @@ impl Executable {
         let library_path = std::env::var_os("LD_LIBRARY_PATH").unwrap_or_default();
         let sha256 = hash(&file).map_err(|error| error.to_string())?;
         Ok((
-            Self { file, functions, symbols, counters, sanitizer, library_path, spin_limit: SPIN_LIMIT },
+            Self {
+                file,
+                functions,
+                symbols,
+                counters,
+                sanitizer,
+                library_path,
+                spin_limit: SPIN_LIMIT,
+                is_user_program: false,
+            },
             sha256,
         ))
+    }
+
+    /// Opens a user's program, whose symbols are not needed.
+    pub(super) fn open_user_program(path: &Path) -> Result<Self, String> {
+        let file = File::open(path).map_err(|error| error.to_string())?;
+        let elf = Elf::open_stream(&file)
+            .map_err(|_| "it is not a Linux executable; name its interpreter first")?;
+        check_linking(&elf, &file)?;
+        check_mode(path)?;
+        Ok(Self {
+            file,
+            functions: [0; _],
+            symbols: Vec::new(),
+            counters: Counters::find(Vec::new())?,
+            sanitizer: Sanitizer::find(Vec::new())?,
+            library_path: OsString::new(),
+            spin_limit: SPIN_LIMIT,
+            is_user_program: true,
+        })
+    }
+
+    /// What messages call it.
+    pub(super) fn noun(&self) -> &'static str {
+        if self.is_user_program { "program" } else { "server" }
     }
 }
 

@@ -2,9 +2,10 @@
 //!
 //! A call either has a result at once, or blocks its thread. A blocked call is kept and executed again whenever it might
 //! succeed, so no call has to remember how far it got. Each submodule implements one family of calls; `dispatch` is the
-//! table of all of them.
+//! table of all of them, except for those that `user_program` adds.
 
 mod address;
+mod awaited;
 mod call;
 mod deadlock;
 mod descriptors;
@@ -20,6 +21,7 @@ mod pseudo_files;
 mod scheduler;
 mod signals;
 mod sockets;
+mod user_program;
 mod waits;
 
 use rcsim_binary::{Clock, Input, Launch, LoopStep, Output, SocketId};
@@ -34,6 +36,8 @@ use polling::EventLoop;
 use processes::ProcessTable;
 use scheduler::{Answer, Threads};
 use sockets::Network;
+use user_program::UserProgram;
+pub(super) use user_program::{TEMPORARY_DIRECTORY, USER_NAME};
 
 pub(super) struct Kernel {
     clock: Clock,
@@ -49,6 +53,8 @@ pub(super) struct Kernel {
     stores: Stores,
     outputs: Vec<Output>,
     reports_steps: bool,
+    /// `None` for a server.
+    user_program: Option<UserProgram>,
 }
 
 impl Kernel {
@@ -69,6 +75,7 @@ impl Kernel {
             stores: Stores::default(),
             outputs: Vec::new(),
             reports_steps: launch.reports_steps,
+            user_program: None,
         }
     }
 
@@ -82,6 +89,7 @@ impl Kernel {
             self.threads.note_that_time_passed();
         }
         self.clock = clock;
+        self.probe_idle_connections();
     }
 
     pub(super) fn push(&mut self, input: Input) {
@@ -97,7 +105,7 @@ impl Kernel {
             Input::SendBufferRoom(socket, room) => {
                 self.update_connection(socket, |it| it.set_send_room(room))
             }
-            Input::KeepAliveAnswer(_) => {}
+            Input::KeepAliveAnswer(socket) => self.end_silence(socket),
             Input::FileAnswer(request, answer) => self.deliver_file_answer(request, answer),
             Input::Resolved(request, ip) => drop(self.threads.deliver(request, Answer::Address(ip))),
             Input::Forked(request) => drop(self.threads.deliver(request, Answer::Forked)),
@@ -125,6 +133,8 @@ impl Kernel {
     }
 
     pub(super) fn move_outputs_to(&mut self, outputs: &mut Vec<Output>) {
+        self.deliver_on_loopback();
+        self.network.loopback.move_outputs_to(outputs);
         outputs.append(&mut self.outputs);
     }
 

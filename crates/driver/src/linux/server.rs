@@ -1,16 +1,17 @@
-//! A running server: the loop that passes calls to the kernel and orders to the processes.
+//! A running server or user's program: the loop that passes calls to the kernel and orders to the processes.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rcsim_binary::{
-    BinaryError, BinaryProcess, Clock, Exit, HANG_STACK, Input, Launch, Output, Query, STACK_OVERFLOW,
-    SocketId, Wait,
+    Awaited, BinaryError, BinaryProcess, Clock, Exit, FilesRead, HANG_STACK, Input, Launch, Output, Query,
+    STACK_OVERFLOW, SocketId, Wait,
 };
 use rcsim_preload::channel::{CallHeader, request};
 
 use super::executable::Executable;
 use super::kernel::{Calls, Kernel};
+use super::launcher::Surroundings;
 use super::letter::Letter;
 use super::queries::{Queries, Question};
 use super::sanitizer::REPORTED;
@@ -20,6 +21,8 @@ pub(super) struct Server {
     executable: Arc<Executable>,
     program: String,
     launch: Launch,
+    /// `None` for a server.
+    surroundings: Option<Surroundings>,
     /// Behind a lock only because [`BinaryProcess::query`] takes `&self`.
     state: Mutex<State>,
 }
@@ -51,9 +54,24 @@ impl Server {
         program: &str,
         launch: Launch,
     ) -> Result<Self, BinaryError> {
-        let kernel = Kernel::new(&launch, program);
+        Self::start_in(None, executable, program, launch)
+    }
+
+    pub(super) fn start_in(
+        surroundings: Option<Surroundings>,
+        executable: &Arc<Executable>,
+        program: &str,
+        launch: Launch,
+    ) -> Result<Self, BinaryError> {
+        let mut kernel = Kernel::new(&launch, program);
+        let mut variables = Vec::new();
+        if let Some(surroundings) = &surroundings {
+            kernel.prepare_user_program(surroundings, &launch);
+            variables
+                .extend(surroundings.variables.iter().map(|(name, value)| (name.as_str(), value.clone())));
+        }
         let arguments = [program.to_owned()].into_iter().chain(launch.arguments.iter().cloned()).collect();
-        let processes = Processes::start(executable, arguments, kernel.server_id())?;
+        let processes = Processes::start(executable, arguments, &variables, kernel.server_id())?;
         let history = launch.keeps_inputs.then(Vec::new);
         let state = State {
             kernel,
@@ -68,6 +86,7 @@ impl Server {
             executable: Arc::clone(executable),
             program: program.to_owned(),
             launch,
+            surroundings,
             state: state.into(),
         })
     }
@@ -83,9 +102,13 @@ impl Server {
     fn try_replay(&self) -> Result<Self, BinaryError> {
         let original = self.lock();
         let history = original.history.as_ref().ok_or_else(|| {
-            BinaryError::Unsupported("cannot copy a server binary whose inputs were not kept".to_owned())
+            BinaryError::Unsupported(format!(
+                "cannot copy a {} binary whose inputs were not kept",
+                self.executable.noun()
+            ))
         })?;
-        let mut copy = Self::start(&self.executable, &self.program, self.launch.clone())?;
+        let mut copy =
+            Self::start_in(self.surroundings.clone(), &self.executable, &self.program, self.launch.clone())?;
         for step in history.iter().cloned() {
             match step {
                 Step::Push(input) => copy.push(input),
@@ -128,6 +151,14 @@ impl BinaryProcess for Server {
 
     fn backlog_room(&self, port: u16) -> Option<u32> {
         self.lock().kernel.backlog_room(port)
+    }
+
+    fn awaited(&self) -> Awaited {
+        self.lock().kernel.awaited()
+    }
+
+    fn files_read(&self) -> FilesRead {
+        self.lock().kernel.files_read()
     }
 
     fn replay(&self) -> Box<dyn BinaryProcess> {

@@ -28,6 +28,7 @@ use affinity::Placement;
 use family::{ChildState, Family, ProcessId};
 use real::Linux;
 use shared_memory::SharedMemory;
+pub(crate) use spawn::randomises_addresses;
 
 /// The real time between two checks of a process that holds the baton.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -79,17 +80,23 @@ impl Processes {
     pub(super) fn start(
         executable: &Arc<Executable>,
         arguments: Vec<String>,
+        variables: &[(&str, OsString)],
         virtual_id: i32,
     ) -> Result<Self, BinaryError> {
-        Self::spawn(executable, arguments, virtual_id)
-            .map_err(|error| BinaryError::System(limits::explain_start(&error)))
+        Self::spawn(executable, arguments, variables, virtual_id)
+            .map_err(|error| BinaryError::System(limits::explain_start(executable.noun(), &error)))
     }
 
-    fn spawn(executable: &Arc<Executable>, arguments: Vec<String>, virtual_id: i32) -> io::Result<Self> {
+    fn spawn(
+        executable: &Arc<Executable>,
+        arguments: Vec<String>,
+        variables: &[(&str, OsString)],
+        virtual_id: i32,
+    ) -> io::Result<Self> {
         let (mut memory, channel) = create_channel(executable, false)?;
         memory.write_letter(&Letter { process_id: virtual_id, ..Letter::default() });
         let errors = shared_memory::create_file(c"rcsim-errors")?;
-        let id = spawn::spawn(executable, &channel, &errors, arguments, &[])?;
+        let id = spawn::spawn(executable, &channel, &errors, arguments, variables)?;
         Ok(Self {
             memory,
             family: Family::new(Linux, ProcessId::new(id).expect("a new process has an ID above 1")),
@@ -146,7 +153,9 @@ impl Processes {
         let mut outcome = self.watch(slot, self.executable.spin_limit);
         if let Err(loss) = &mut outcome {
             self.collect_counts(slot);
-            if let Loss::Spinning(stack) = loss {
+            if let Loss::Spinning(stack) = loss
+                && !self.executable.is_user_program
+            {
                 *stack = self.trace_loop(slot);
             }
             self.family.kill(slot);
@@ -262,31 +271,34 @@ impl Processes {
     }
 
     fn explain_death(&mut self, end: Option<ChildState>) -> Loss {
-        let text = read_errors(&self.errors, LONGEST_QUOTE);
+        let (text, noun) = (read_errors(&self.errors, LONGEST_QUOTE), self.executable.noun());
         Loss::Failed(BinaryError::System(match end {
-            Some(ChildState::Signalled(libc::SIGSEGV)) => match limits::explain_stack_overflow() {
+            Some(ChildState::Signalled(libc::SIGSEGV)) => match limits::explain_stack_overflow(noun) {
                 Some(error) => error,
                 None => return Loss::StackOverflow,
             },
-            Some(ChildState::Signalled(libc::SIGSYS)) => {
-                "Linux ended the server's process, because it made a system call that bypassed the simulation; \
-                 look for an invalid pointer in the server"
-                    .to_owned()
-            }
-            Some(ChildState::Signalled(signal)) => limits::explain_signal(signal),
-            Some(ChildState::Exited(127)) if text.contains("cannot open shared object file: No such file") => format!(
-                "the server's process cannot run: {}; install the library, or name its folder in LD_LIBRARY_PATH",
-                text.trim_end()
+            Some(ChildState::Signalled(libc::SIGSYS)) => format!(
+                "Linux ended the {noun}'s process, because it made a system call that bypassed the simulation; \
+                 look for an invalid pointer in the {noun}"
             ),
+            Some(ChildState::Signalled(signal)) => limits::explain_signal(noun, signal),
+            Some(ChildState::Exited(127))
+                if text.contains("cannot open shared object file: No such file") =>
+            {
+                format!(
+                    "the {noun}'s process cannot run: {}; install the library, or name its folder in LD_LIBRARY_PATH",
+                    text.trim_end()
+                )
+            }
             // The dynamic loader and the library fail with this status.
-            Some(ChildState::Exited(127)) => format!("the server's process cannot run: {}", text.trim_end()),
+            Some(ChildState::Exited(127)) => format!("the {noun}'s process cannot run: {}", text.trim_end()),
             Some(_) => format!(
-                "the server's process ran without the preloaded library, as it does with file capabilities (see \
+                "the {noun}'s process ran without the preloaded library, as it does with file capabilities (see \
                  `getcap`); it printed {text:?}"
             ),
             None => format!(
-                "the server's process has ended, and its status is lost; do not ignore SIGCHLD in the program that \
-                 starts rcsim; the server printed {text:?}"
+                "the {noun}'s process has ended, and its status is lost; do not ignore SIGCHLD in the program that \
+                 starts rcsim; the {noun} printed {text:?}"
             ),
         }))
     }
@@ -325,6 +337,7 @@ fn create_channel(executable: &Executable, saves_counts: bool) -> io::Result<(Sh
     memory.write_setup(Setup {
         driver_id: std::process::id().into(),
         saves_counts: saves_counts.into(),
+        is_user_program: executable.is_user_program.into(),
         sanitizers: executable.sanitizer.kinds,
         functions: executable.functions,
     });

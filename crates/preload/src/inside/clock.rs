@@ -7,9 +7,12 @@
 //! * A series of monotonic reads from the same stack frame is a loop that watches its time limit, as a script does.
 //!
 //! Both prices rise as the loop continues, so that an endless loop reaches any time limit quickly.
+//!
+//! A user's program reads clocks in loops that do real work, where those prices would cause false timeouts. Each of its
+//! reads instead shows a slightly later time than the last, and the thread waits whenever that has added up.
 
 use super::baton::with_mailbox;
-use super::{Global, forward, queries, threads};
+use super::{Global, forward, queries, threads, user_program};
 use crate::channel::request;
 
 const BATCH: u64 = 4096;
@@ -19,6 +22,16 @@ const FREE_REPEATS: u64 = 32;
 const REPEAT_STEP_NS: u64 = 8_000;
 const HIGHEST_PRICE_NS: u64 = 50_000_000;
 
+/// Two reads of a user's program differ by at least this, which a `double` with the seconds since 1970 can still show.
+const TICK_NS: u64 = 250;
+/// The most that its clocks are ahead. No message is that fast, so times on different hosts keep their order.
+const LONGEST_LEAD_NS: u64 = 16_000;
+/// After this many waits in a row, each is longer by [`LONGEST_LEAD_NS`].
+const WAITS_PER_STEP: u64 = 512;
+
+/// The monotonic time that a user's program has seen last.
+static LAST_SHOWN_NS: Global<u64> = Global::new(0);
+static WAITS_IN_A_ROW: Global<u64> = Global::new(0);
 static READS: Global<u64> = Global::new(0);
 static REPEATS: Global<u64> = Global::new(0);
 static LAST_FRAME: Global<usize> = Global::new(0);
@@ -32,7 +45,13 @@ const BOOTTIME: i32 = 7;
 
 /// The time of a clock in ns; `None` for clocks that the driver answers. `frame` is an address on the caller's stack.
 pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
+    let mut lead_ns = 0;
     match clock {
+        REALTIME | MONOTONIC | MONOTONIC_RAW | BOOTTIME | REALTIME_COARSE | MONOTONIC_COARSE
+            if user_program::is_running() =>
+        {
+            lead_ns = tick()
+        }
         REALTIME => charge(None),
         MONOTONIC | MONOTONIC_RAW | BOOTTIME => charge(Some(frame)),
         // The allocator reads the coarse clock, at moments that depend on addresses and on queries.
@@ -40,7 +59,27 @@ pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
         _ => return None,
     }
     let is_wall = matches!(clock, REALTIME | REALTIME_COARSE);
-    Some(with_mailbox(|mailbox| if is_wall { mailbox.wall_ns } else { mailbox.monotonic_ns as i64 }))
+    Some(
+        with_mailbox(|mailbox| if is_wall { mailbox.wall_ns } else { mailbox.monotonic_ns as i64 })
+            + lead_ns as i64,
+    )
+}
+
+/// Advances the clocks of a user's program, and returns how far they are ahead of virtual time.
+fn tick() -> u64 {
+    let now = || with_mailbox(|mailbox| mailbox.monotonic_ns);
+    if LAST_SHOWN_NS.get() < now() {
+        WAITS_IN_A_ROW.set(0);
+    } else if LAST_SHOWN_NS.get() - now() >= LONGEST_LEAD_NS {
+        let waits = WAITS_IN_A_ROW.get() + 1;
+        forward::request(
+            request::COMPUTE,
+            (LONGEST_LEAD_NS * (1 + waits / WAITS_PER_STEP)).min(HIGHEST_PRICE_NS),
+        );
+        WAITS_IN_A_ROW.set(waits);
+    }
+    LAST_SHOWN_NS.set(now().max(LAST_SHOWN_NS.get() + TICK_NS));
+    LAST_SHOWN_NS.get() - now()
 }
 
 /// Resets the prices, because the thread is about to wait.

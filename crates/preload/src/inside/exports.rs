@@ -11,7 +11,7 @@ use core::ptr::copy_nonoverlapping;
 
 use super::baton::{self, with_mailbox};
 use super::forward::{self, Interruption};
-use super::{Global, clock, linux, queries, threads};
+use super::{Global, clock, linux, queries, threads, user_program};
 use crate::channel::{PROCESS_STATUS, query, request};
 
 /// The descriptor of `/proc/self/stat`, which the driver never hears of.
@@ -95,7 +95,7 @@ pub unsafe extern "C" fn epoll_wait(poller: i32, events: *mut c_void, capacity: 
 #[cfg_attr(preloaded, unsafe(no_mangle))]
 pub unsafe extern "C" fn open64(path: *const c_char, flags: i32, mode: u32) -> i64 {
     // SAFETY: the path is a string.
-    if unsafe { CStr::from_ptr(path) } == c"/proc/self/stat" {
+    if unsafe { CStr::from_ptr(path) } == c"/proc/self/stat" && !user_program::is_running() {
         IS_STATUS_READ.set(false);
         report_step(request::MEMORY_READ, 0);
         return STATUS_DESCRIPTOR.into();
@@ -201,4 +201,12 @@ pub unsafe extern "C" fn mkostemp64(template: *mut c_char, flags: i32) -> i64 {
 pub unsafe extern "C" fn mkstemp64(template: *mut c_char) -> i64 {
     // SAFETY: both functions have the same contract.
     unsafe { mkostemp64(template, 0) }
+}
+
+/// The original asks Linux over netlink. The simulated machine lists no interfaces.
+#[cfg_attr(preloaded, unsafe(no_mangle))]
+pub unsafe extern "C" fn getifaddrs(list: *mut *mut c_void) -> i32 {
+    // SAFETY: the pointer is valid.
+    unsafe { *list = core::ptr::null_mut() };
+    0
 }

@@ -8,6 +8,9 @@ use super::linux::{self, Context, SignalInfo};
 use super::{inputs, queries, sanitizer, shortcuts, threads};
 use crate::channel::{Area, CallHeader, Delivery, LARGEST_TRANSFER, Order, request};
 
+/// `writev` with the flags of `send` as its fourth argument. The driver never sees this number.
+pub(super) const SEND_VECTORS: i64 = i64::MAX;
+
 /// The arguments that Linux gives to a signal handler; null if no real signal is being handled.
 #[derive(Clone, Copy)]
 pub(super) struct Interruption {
@@ -56,17 +59,18 @@ pub(super) fn request(number: i64, argument: u64) -> i64 {
     unsafe { call(number, linux::pad([argument]), Interruption::NONE) }
 }
 
-/// Appends a call with its input. `writev` becomes `write`.
+/// Appends a call with its input. `writev` becomes `write`, and [`SEND_VECTORS`] becomes `sendto`.
 ///
 /// # Safety
 /// The arguments must be valid for the call.
 pub(super) unsafe fn append(calls: &mut Area, number: i64, arguments: &[u64; 6], predicted: i64) {
     let header = CallHeader { number, arguments: *arguments, predicted, input_lengths: [0, 0] };
-    if number == linux::WRITEV {
+    if matches!(number, linux::WRITEV | SEND_VECTORS) {
         // SAFETY: the caller vouches for the arguments.
         let mut remaining = unsafe { write_length(number, arguments) }.min(LARGEST_TRANSFER as u64);
         let input_lengths = [remaining as usize, 0];
-        let header = CallHeader { number: linux::WRITE, input_lengths, ..header }.encode();
+        let number = if number == SEND_VECTORS { linux::SENDTO } else { linux::WRITE };
+        let header = CallHeader { number, input_lengths, ..header }.encode();
         // SAFETY: as above.
         let parts = unsafe { vectors(arguments) }.iter().map(|&[address, length]| {
             // SAFETY: as above.
@@ -116,7 +120,7 @@ pub(super) unsafe fn write_length(number: i64, arguments: &[u64; 6]) -> u64 {
 
 /// # Safety
 /// The arguments must be valid for `writev`.
-unsafe fn vectors(arguments: &[u64; 6]) -> &[[u64; 2]] {
+pub(super) unsafe fn vectors(arguments: &[u64; 6]) -> &[[u64; 2]] {
     match arguments[2] as u32 {
         0 => &[],
         // SAFETY: the caller vouches for the array of `iovec`.

@@ -4,8 +4,12 @@
 use core::ffi::CStr;
 use core::slice;
 
+use super::Global;
 use super::linux::*;
 use crate::channel::{LARGEST_TRANSFER, request};
+
+/// The size of an `fd_set` in bytes.
+const SET: usize = 128;
 
 /// The memory behind up to two pointer arguments. A null pointer gives no bytes.
 ///
@@ -29,17 +33,23 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
     match number {
         WRITE | PWRITE | SENDTO => [sized(1, third), NONE],
         CONNECT | BIND => [sized(1, u64::from(third as u32)), NONE],
-        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK | CHMOD => [string(0), NONE],
-        OPENAT | MKDIRAT | NEWFSTATAT | UNLINKAT | FACCESSAT => [string(1), NONE],
-        RENAME | request::RESOLVE => [string(0), string(1)],
-        RENAMEAT => [string(1), string(3)],
+        OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK | CHMOD | READLINK
+        | EXECVE => [string(0), NONE],
+        OPENAT | MKDIRAT | NEWFSTATAT | UNLINKAT | FACCESSAT | READLINKAT | FCHMODAT => [string(1), NONE],
+        RENAME | LINK | SYMLINK | request::RESOLVE => [string(0), string(1)],
+        SYMLINKAT => [string(0), string(2)],
+        UTIMENSAT => [string(1), sized(2, 2 * TIME)],
+        RENAMEAT | LINKAT => [string(1), string(3)],
         ACCEPT | ACCEPT4 | GETSOCKNAME | GETPEERNAME => [sized(2, 4), NONE],
         SETSOCKOPT => [sized(3, u64::from(arguments[4] as u32)), NONE],
         IOCTL if second == FIONBIO => [sized(2, 4), NONE],
         EPOLL_CTL => [sized(3, 12), NONE],
         POLL => [sized(0, second * 8), NONE],
         PPOLL => [sized(0, second * 8), sized(2, TIME)],
-        SELECT | PSELECT => [sized(1, u64::from(first as u32).div_ceil(64) * 8), sized(4, TIME)],
+        SELECT | PSELECT => {
+            let length = (u64::from(first as u32).div_ceil(64) * 8).min(SET as u64);
+            [join_sets([sized(1, length), sized(2, length)], length as usize), sized(4, TIME)]
+        }
         FUTEX if matches!(second & 0x7f, FUTEX_WAIT | FUTEX_WAIT_BITSET) => [sized(0, 4), sized(3, TIME)],
         NANOSLEEP => [sized(0, TIME), NONE],
         CLOCK_NANOSLEEP => [sized(2, TIME), NONE],
@@ -51,6 +61,18 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
         PRCTL if first == PR_SET_NAME => [string(1), NONE],
         _ => [NONE, NONE],
     }
+}
+
+/// The sets of `select` for reading and for writing, with `length` bytes each. The result is valid until the next call.
+fn join_sets(sets: [&[u8]; 2], length: usize) -> &'static [u8] {
+    static JOINED: Global<[u8; 2 * SET]> = Global::new([0; _]);
+    let mut joined = [0; _];
+    for (index, set) in sets.into_iter().enumerate() {
+        joined[index * length..][..set.len()].copy_from_slice(set);
+    }
+    JOINED.set(joined);
+    // SAFETY: the caller copies the bytes before any other system call.
+    unsafe { bytes(JOINED.as_ptr() as u64, 2 * length as u64) }
 }
 
 /// At most [`LARGEST_TRANSFER`] bytes at an address.

@@ -1,10 +1,11 @@
-//! Replaces `getaddrinfo`, which would read files of the machine and ask its name servers.
+//! Replaces `getaddrinfo` and `gethostbyname`, which would read files of the machine and ask its name servers.
 
 use core::ffi::{CStr, c_char};
 use core::net::Ipv4Addr;
 use core::ptr::null_mut;
 use core::str::FromStr;
 
+use super::Global;
 use super::forward::{self, Interruption};
 use crate::channel::request;
 
@@ -71,6 +72,29 @@ pub unsafe extern "C" fn getaddrinfo(
         *result = info;
     }
     0
+}
+
+/// Gives one IPv4 address in a `hostent`, which the next call overwrites.
+///
+/// # Safety
+/// The name must be a string.
+#[cfg_attr(preloaded, unsafe(no_mangle))]
+pub unsafe extern "C" fn gethostbyname(name: *const c_char) -> *mut [u64; 4] {
+    static ADDRESS: Global<[u32; 4]> = Global::new([0; _]);
+    static LIST: Global<[u64; 2]> = Global::new([0; _]);
+    static ENTRY: Global<[u64; 4]> = Global::new([0; _]);
+    let (address, list) = (ADDRESS.as_ptr() as u64, LIST.as_ptr() as u64);
+    // SAFETY: the caller vouches for the name, and `ADDRESS` has the size of a `sockaddr_in`.
+    if unsafe {
+        forward::call(request::RESOLVE, [name as u64, 0, 0, AF_INET.into(), address, 0], Interruption::NONE)
+    } < 0
+    {
+        return null_mut();
+    }
+    let (ip, no_aliases, length_and_family) = (address + 4, list + 8, 4 << 32 | u64::from(AF_INET));
+    LIST.set([ip, 0]);
+    ENTRY.set([name as u64, no_aliases, length_and_family, list]);
+    ENTRY.as_ptr()
 }
 
 /// Converts a numeric IPv4 address and port without a round trip, and returns the length of the result. A server does

@@ -4,7 +4,7 @@ use core::ffi::c_char;
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
-use super::{counters, debugging, forward, queries, real_clocks, sanitizer, threads, trap};
+use super::{counters, debugging, forward, queries, real_clocks, sanitizer, threads, trap, user_program};
 use crate::channel::{CHANNEL_DESCRIPTOR, LOADER_VARIABLES, STACK_LIMIT, request};
 
 const AT_EXECFN: u64 = 31;
@@ -20,6 +20,7 @@ static CONSTRUCTOR: unsafe extern "C" fn(i32, *const *const c_char, *const *cons
 /// Only the dynamic loader may call this, with the arguments of `main`.
 pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environment: *const *const c_char) {
     const AT_ENTRY: u64 = 9;
+    const AT_RANDOM: u64 = 25;
     const AT_SYSINFO_EHDR: u64 = 33;
     const PR_SET_NAME: u64 = 15;
     const PR_SET_PTRACER: u64 = 0x5961_6d61;
@@ -39,11 +40,22 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     baton::die_with_driver();
     counters::hide();
     sanitizer::prepare(path);
-    // A server copies its environment to the heap, where the length of LD_LIBRARY_PATH would move everything else.
-    // SAFETY: the array is writable, and the driver has put these variables at its end.
-    unsafe {
-        environment.cast_mut().add(count_variables(environment) - LOADER_VARIABLES).write(core::ptr::null())
-    };
+    if with_mailbox(|mailbox| mailbox.setup.is_user_program != 0) {
+        user_program::begin();
+        // Go seeds its maps and its scheduler with these bytes.
+        let seed = [with_mailbox(|mailbox| mailbox.process_id); 4];
+        // SAFETY: Linux has put 16 bytes at this address on the stack.
+        unsafe { (auxiliary_value(environment, AT_RANDOM) as *mut [i32; 4]).write_unaligned(seed) };
+    } else {
+        // A server copies its environment to the heap, where the length of LD_LIBRARY_PATH would move everything else.
+        // SAFETY: the array is writable, and the driver has put these variables at its end.
+        unsafe {
+            environment
+                .cast_mut()
+                .add(count_variables(environment) - LOADER_VARIABLES)
+                .write(core::ptr::null())
+        };
+    }
     // Any process of the same user may attach a debugger.
     linux::set_attribute(PR_SET_PTRACER, u64::MAX);
     // SAFETY: there is always a program name.
@@ -58,10 +70,12 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     debugging::publish_library_path();
     threads::register_main();
     replace_real_thread_state();
-    queries::prepare();
+    if !user_program::is_running() {
+        queries::prepare();
+    }
     real_clocks::forbid(vdso);
     trap::install();
-    forward::request(request::START, 0);
+    forward::request(request::START, arguments as u64);
 }
 
 /// The stack limit decides the size of thread stacks and the layout of memory, so a process that has inherited an unusual

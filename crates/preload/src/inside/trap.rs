@@ -7,9 +7,10 @@ use core::ptr::null_mut;
 use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{clock, counters, hang, memory, queries, real_clocks, threads};
+use super::{clock, counters, hang, memory, queries, real_clocks, threads, user_program};
 use crate::channel::{HANG_SIGNAL, request};
 
+const SIGCHLD: u64 = 17;
 const SIGSYS: i32 = 31;
 /// SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV.
 const FAULTS: [i32; 5] = [4, 5, 7, 8, 11];
@@ -43,8 +44,10 @@ fn set_handler(signal: i32, handler: extern "C" fn(i32, *mut SignalInfo, *mut Co
     const SA_SIGINFO: u64 = 4;
     // Handlers nest, and switch to other threads.
     const SA_NODEFER: u64 = 0x4000_0000;
+    // Only the threads of a user's program have a stack for signals.
+    const SA_ONSTACK: u64 = 0x800_0000;
     let mut action = [0; _];
-    (action[0], action[17]) = (handler as *const () as u64, SA_SIGINFO | SA_NODEFER);
+    (action[0], action[17]) = (handler as *const () as u64, SA_SIGINFO | SA_NODEFER | SA_ONSTACK);
     // SAFETY: the action is valid.
     unsafe { __sigaction(signal, &raw const action, null_mut()) };
 }
@@ -67,9 +70,10 @@ type ArgumentTest = (u32, u16, u64);
 
 /// The real calls of the library, each with a test of one argument. It makes no others, unless a stray write has changed
 /// its variables; then a call such as `kill` or `unlink` must not reach the machine.
-const OWN_CALLS: [(i64, Option<ArgumentTest>); 8] = [
+const OWN_CALLS: [(i64, Option<ArgumentTest>); 9] = [
     (linux::FUTEX, None),
     (linux::ARCH_PRCTL, None),
+    (linux::SIGALTSTACK, None),
     (linux::GETPPID, None),
     (linux::EXIT_GROUP, None),
     (linux::MMAP, Some((3, JUMP_IF_SET, memory::MAP_ANONYMOUS))),
@@ -150,6 +154,15 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
             threads::clear_id();
             forward()
         }
+        // SAFETY: this is an ordinary fork, after which the driver learns the name of the program to execute.
+        linux::VFORK if user_program::is_running() => unsafe {
+            let arguments = linux::pad([SIGCHLD]);
+            finish_clone(forward::call(linux::CLONE, arguments, Interruption::NONE), &arguments, 0)
+        },
+        // SAFETY: the program has made this call with these arguments.
+        _ if user_program::is_running() => unsafe {
+            user_program::call(number, arguments, Interruption { info, context })
+        },
         _ => forward(),
     };
     // SAFETY: Linux passes a valid context.

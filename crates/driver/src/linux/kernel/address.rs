@@ -52,7 +52,11 @@ fn encode_v4(address: SocketAddrV4) -> [u8; 16] {
 
 /// Returns an address from a call whose arguments 1 and 2 are a buffer and its length.
 pub(super) fn store(address: SocketAddr, call: &Call<'_>, stores: &mut Stores) {
-    let (bytes, capacity) = (encode(address), u32::from_ne_bytes(field(call.inputs[0], 0)));
+    store_bytes(&encode(address), call, stores);
+}
+
+pub(super) fn store_bytes(bytes: &[u8], call: &Call<'_>, stores: &mut Stores) {
+    let capacity = u32::from_ne_bytes(field(call.inputs[0], 0));
     stores.put(call.arguments[1], &bytes[..bytes.len().min(capacity as usize)]);
     stores.put_int(call.arguments[2], bytes.len() as i32);
 }
@@ -74,6 +78,7 @@ impl Kernel {
                 return Ok(libc::EAI_NONAME.into());
             }
             _ if name == "localhost" => loopback(family),
+            _ if self.is_user_program() && name == self.machine.host_name() => self.network.own_ip(),
             _ => return self.ask_host(|request| Output::Resolve(request, name.into_owned())),
         };
         if family != libc::AF_UNSPEC && family != family_of(ip) {

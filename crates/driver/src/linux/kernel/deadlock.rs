@@ -37,7 +37,8 @@ impl Kernel {
 
     /// Ends the server if no thread can ever wake its main thread. No thread may be ready to run.
     pub(in crate::linux) fn end_if_deadlocked(&mut self) {
-        if self.is_deadlocked() {
+        // A user's program may wait for a signal or a child in this way.
+        if !self.is_user_program() && self.is_deadlocked() {
             self.end_process(0, Exit::Deadlocked);
         }
     }

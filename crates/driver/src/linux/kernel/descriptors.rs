@@ -22,8 +22,10 @@ pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
 pub(super) struct Handle(usize);
 
 pub(super) enum Object {
-    /// Standard output and standard error.
+    /// Standard output and a server's standard error.
     Log,
+    /// The standard error of a user's program.
+    ErrorLog,
     Pseudo(PseudoFile),
     File(DiskFile),
     Socket(Socket),
@@ -42,6 +44,8 @@ pub(super) struct OpenFile {
     access: i32,
     /// The position in the order in which epoll reports ready files; `None` while the file is not known to be ready.
     pub(super) ready_rank: Option<u64>,
+    /// Counts the events after which edge-triggered epoll reports the file again.
+    pub(super) edges: u64,
     references: usize,
 }
 
@@ -96,14 +100,19 @@ impl OpenFiles {
         let access = match object {
             Object::File(_) | Object::Pseudo(_) => flags & libc::O_ACCMODE,
             Object::PipeReader(_) => libc::O_RDONLY,
-            Object::PipeWriter(_) | Object::Log => libc::O_WRONLY,
+            Object::PipeWriter(_) | Object::Log | Object::ErrorLog => libc::O_WRONLY,
             Object::Socket(_) | Object::EventCounter(_) | Object::Poller(_) => libc::O_RDWR,
         };
         let (is_nonblocking, appends) = (flags & libc::O_NONBLOCK != 0, flags & libc::O_APPEND != 0);
-        let file = OpenFile { object, is_nonblocking, appends, access, ready_rank: None, references: 1 };
+        let file =
+            OpenFile { object, is_nonblocking, appends, access, ready_rank: None, edges: 0, references: 1 };
         let index = first_gap(&self.all, 0);
         put(&mut self.all, index, file);
         Handle(index)
+    }
+
+    pub(super) fn get_mut(&mut self, handle: Handle) -> Option<&mut OpenFile> {
+        self.all[handle.0].as_mut()
     }
 
     pub(super) fn inherit(&mut self, descriptors: &Descriptors) -> Descriptors {
@@ -122,6 +131,12 @@ impl OpenFiles {
         self.last_rank += 1;
         let rank = self.last_rank;
         *self[handle].ready_rank.get_or_insert(rank)
+    }
+
+    /// Like [`OpenFiles::mark_ready`], for a file to which something has happened.
+    pub(super) fn note_event(&mut self, handle: Handle) {
+        self[handle].edges += 1;
+        self.mark_ready(handle);
     }
 
     fn objects_mut(&mut self) -> impl Iterator<Item = &mut Object> {
@@ -285,12 +300,7 @@ impl Kernel {
             libc::F_GETFD => {
                 Ok(self.process().descriptors.closed_on_exec.contains(&(descriptor as usize)).into())
             }
-            libc::F_SETFD => {
-                self.process_mut()
-                    .descriptors
-                    .set_close_on_exec(descriptor as usize, argument & libc::FD_CLOEXEC != 0);
-                Ok(0)
-            }
+            libc::F_SETFD => self.set_close_on_exec(descriptor, argument & libc::FD_CLOEXEC != 0),
             libc::F_GETFL => Ok(self.open_files[handle].status_flags().into()),
             libc::F_SETFL => {
                 self.open_files[handle].appends = argument & libc::O_APPEND != 0;
@@ -320,6 +330,12 @@ impl Kernel {
         }
     }
 
+    pub(super) fn set_close_on_exec(&mut self, descriptor: i32, is_set: bool) -> Outcome {
+        self.handle(descriptor)?;
+        self.process_mut().descriptors.set_close_on_exec(descriptor as usize, is_set);
+        Ok(0)
+    }
+
     fn set_nonblocking(&mut self, handle: Handle, is_nonblocking: bool) -> Outcome {
         self.open_files[handle].is_nonblocking = is_nonblocking;
         Ok(0)
@@ -337,7 +353,7 @@ impl Kernel {
             Object::EventCounter(counter) => counter.read(address, length, &mut self.stores),
             Object::Pseudo(file) => file.read(address, length, &mut self.machine, &mut self.stores),
             Object::File(_) => self.read_file(handle, address, length, None),
-            Object::Log | Object::PipeWriter(_) | Object::Poller(_) => fail(libc::EINVAL),
+            Object::Log | Object::ErrorLog | Object::PipeWriter(_) | Object::Poller(_) => fail(libc::EINVAL),
         };
         self.report_if_lost(handle, &outcome);
         self.block_if_necessary(handle, outcome, libc::SO_RCVTIMEO)
@@ -377,11 +393,23 @@ impl Kernel {
                 self.outputs.push(Output::Log(bytes.to_vec()));
                 Ok(bytes.len() as i64)
             }
+            Object::ErrorLog => {
+                self.outputs.push(Output::ErrorLog(bytes.to_vec()));
+                Ok(bytes.len() as i64)
+            }
             Object::Socket(socket) => {
                 socket.write(bytes, self.network.pick_short_write(bytes.len()), &mut self.outputs)
             }
-            &mut Object::PipeWriter(reader) => self.write_pipe(reader, bytes),
-            Object::EventCounter(counter) => counter.write(bytes),
+            &mut Object::PipeWriter(reader) => {
+                let outcome = self.write_pipe(reader, bytes);
+                // A full pipe is reported again as soon as it has room.
+                self.open_files[handle].edges += u64::from(outcome != Ok(bytes.len() as i64));
+                outcome
+            }
+            Object::EventCounter(counter) => {
+                file.edges += 1;
+                counter.write(bytes)
+            }
             Object::Pseudo(_) => Ok(bytes.len() as i64),
             Object::File(_) => self.write_file(handle, bytes, None),
             Object::PipeReader(_) | Object::Poller(_) => fail(libc::EINVAL),

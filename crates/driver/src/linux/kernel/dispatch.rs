@@ -17,6 +17,10 @@ const YIELD_NS: u64 = 10_000;
 
 impl Kernel {
     pub(super) fn dispatch(&mut self, call: &Call<'_>) -> Outcome {
+        if self.is_user_program() { self.dispatch_for_user_program(call) } else { self.dispatch_common(call) }
+    }
+
+    pub(super) fn dispatch_common(&mut self, call: &Call<'_>) -> Outcome {
         self.descriptor_call(call)
             .or_else(|| self.task_call(call))
             .or_else(|| self.socket_call(call))

@@ -11,7 +11,7 @@ use super::call::{Call, Outcome, SECOND_NS, Stop, Stores, fail};
 use super::descriptors::{Handle, Object, OpenFile};
 use super::inodes::{Attributes, Inode};
 use super::machine::USER_ID;
-use super::pseudo_files::{self, PseudoFile};
+use super::pseudo_files::PseudoFile;
 use super::scheduler::Answer;
 
 /// The disk keeps files in memory and has no holes, so a garbage offset or length would exhaust the machine's memory.
@@ -43,8 +43,11 @@ impl DiskFile {
 impl Kernel {
     /// Blocks until the disk has answered, and returns the answer when the call is executed again.
     pub(super) fn ask_disk(&mut self, request: FileRequest) -> Outcome<FileAnswer> {
+        if let Some(disk) = self.own_disk() {
+            return Ok(disk.answer(request)?);
+        }
         if let Some(Answer::File(answer)) = self.threads.take_answer() {
-            return answer.map_err(|error| Stop::Errno(errno_of(error)));
+            return Ok(answer?);
         }
         let task = self.threads.current().task();
         self.ask_host(|id| Output::File(id, task, request))
@@ -52,7 +55,10 @@ impl Kernel {
 
     /// Makes a request whose answer nobody waits for.
     pub(super) fn tell_disk(&mut self, request: FileRequest) {
-        self.outputs.push(Output::File(self.threads.new_request(), Task::Child, request));
+        match self.own_disk() {
+            Some(disk) => drop(disk.answer(request)),
+            None => self.outputs.push(Output::File(self.threads.new_request(), Task::Child, request)),
+        }
     }
 
     pub(super) fn deliver_file_answer(&mut self, request: RequestId, answer: Result<FileAnswer, FileError>) {
@@ -66,6 +72,15 @@ impl Kernel {
 
     /// The absolute form of a path that is relative to a directory descriptor or to AT_FDCWD.
     pub(super) fn path(&mut self, directory: i32, path: &[u8]) -> Outcome<String> {
+        self.absolute_path(directory, path, true)
+    }
+
+    /// Like [`Kernel::path`], but a symbolic link at the end is not followed.
+    pub(super) fn path_of_name(&mut self, directory: i32, path: &[u8]) -> Outcome<String> {
+        self.absolute_path(directory, path, false)
+    }
+
+    fn absolute_path(&mut self, directory: i32, path: &[u8], follows_last: bool) -> Outcome<String> {
         let path = String::from_utf8_lossy(path);
         let base = match directory {
             _ if path.is_empty() => return fail(libc::ENOENT),
@@ -73,7 +88,12 @@ impl Kernel {
             libc::AT_FDCWD => &self.process().directory,
             _ => &self.disk_file(self.handle(directory)?)?.path,
         };
-        Some(join(base, &path))
+        let path = format!("{base}/{path}");
+        let path = match self.own_disk() {
+            Some(disk) => disk.resolve(&path, follows_last).ok_or(Stop::Errno(libc::ELOOP))?,
+            None => without_dots(&path),
+        };
+        Some(path)
             .filter(|path| path.len() < libc::PATH_MAX as usize)
             .filter(|path| path.split('/').all(|name| name.len() <= LONGEST_NAME))
             .ok_or(Stop::Errno(libc::ENAMETOOLONG))
@@ -88,13 +108,13 @@ impl Kernel {
 
     pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32, permissions: u32) -> Outcome {
         let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
-        if path.ends_with(".so") || path.contains(".so.") {
+        if !self.is_user_program() && (path.ends_with(".so") || path.contains(".so.")) {
             return Err(Stop::Refused(BinaryError::Unsupported(format!(
                 "the server tried to load a library at run time ({path}); modules are not simulated, so run it without \
                  `loadmodule`"
             ))));
         }
-        if pseudo_files::owns(&path) {
+        if self.is_pseudo_file(&path) {
             return self.open_object(self.open_pseudo_file(&path)?, flags);
         }
         let has = |flag: i32| flags & flag != 0;
@@ -109,7 +129,7 @@ impl Kernel {
             return fail(libc::EIO);
         };
         let permissions = mode.creates.then_some(permissions & !self.process().umask);
-        let inode = self.inodes.at(&path, permissions, self.clock.wall_ns);
+        let inode = self.inode_at(&path, permissions);
         if mode.truncates {
             self.inodes.note_change(inode, self.clock.wall_ns);
         }
@@ -223,15 +243,15 @@ impl Kernel {
     }
 
     pub(super) fn make_directory(&mut self, directory: i32, path: &[u8], permissions: u32) -> Outcome {
-        let path = self.path(directory, path)?;
+        let path = self.path_of_name(directory, path)?;
         self.ask_disk(FileRequest::MakeDirectory { path: path.clone() })?;
-        self.inodes.at(&path, Some(permissions & !self.process().umask), self.clock.wall_ns);
+        self.inode_at(&path, Some(permissions & !self.process().umask));
         Ok(0)
     }
 
     /// `unlinkat`.
     pub(super) fn remove(&mut self, directory: i32, path: &[u8], flags: i32) -> Outcome {
-        let path = self.path(directory, path)?;
+        let path = self.path_of_name(directory, path)?;
         self.ask_disk(match flags {
             0 => FileRequest::Unlink { path: path.clone() },
             libc::AT_REMOVEDIR => FileRequest::RemoveDirectory { path: path.clone() },
@@ -242,7 +262,7 @@ impl Kernel {
     }
 
     pub(super) fn rename(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
-        let (from, to) = (self.path(directories[0], from)?, self.path(directories[1], to)?);
+        let (from, to) = (self.path_of_name(directories[0], from)?, self.path_of_name(directories[1], to)?);
         if to.strip_prefix(&from).is_some_and(|rest| rest.starts_with('/')) {
             return fail(libc::EINVAL);
         }
@@ -285,11 +305,11 @@ impl Kernel {
     /// `stat`; with a null address, `access`.
     pub(super) fn stat(&mut self, directory: i32, path: &[u8], address: u64) -> Outcome {
         let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
-        let (status, attributes) = if pseudo_files::owns(&path) {
+        let (status, attributes) = if self.is_pseudo_file(&path) {
             ((file_type(&self.open_pseudo_file(&path)?), 0), NOT_ON_DISK)
         } else {
             let status = self.ask_status(FileRequest::PathStatus { path: path.clone() })?;
-            let inode = self.inodes.at(&path, None, self.clock.wall_ns);
+            let inode = self.inode_at(&path, None);
             (status, self.inodes.attributes(inode))
         };
         if needs_directory && status.0 != libc::S_IFDIR {
@@ -354,10 +374,10 @@ fn check_position(position: u64) -> Outcome<u64> {
     }
 }
 
-/// Appends a path to an absolute one, and removes `.` and `..`.
-fn join(base: &str, path: &str) -> String {
+/// Removes `.` and `..` from an absolute path.
+fn without_dots(path: &str) -> String {
     let mut parts = Vec::new();
-    for part in base.split('/').chain(path.split('/')) {
+    for part in path.split('/') {
         match part {
             "" | "." => {}
             ".." => drop(parts.pop()),
@@ -376,21 +396,23 @@ fn file_type(object: &Object) -> u32 {
     }
 }
 
-fn errno_of(error: FileError) -> i32 {
-    match error {
-        FileError::NotFound => libc::ENOENT,
-        FileError::Exists => libc::EEXIST,
-        FileError::IsDirectory => libc::EISDIR,
-        FileError::NotDirectory => libc::ENOTDIR,
-        FileError::NotEmpty => libc::ENOTEMPTY,
-        FileError::NoSpace => libc::ENOSPC,
-        FileError::ReadOnly => libc::EROFS,
-        FileError::Io => libc::EIO,
+impl From<FileError> for Stop {
+    fn from(error: FileError) -> Self {
+        Self::Errno(match error {
+            FileError::NotFound => libc::ENOENT,
+            FileError::Exists => libc::EEXIST,
+            FileError::IsDirectory => libc::EISDIR,
+            FileError::NotDirectory => libc::ENOTDIR,
+            FileError::NotEmpty => libc::ENOTEMPTY,
+            FileError::NoSpace => libc::ENOSPC,
+            FileError::ReadOnly => libc::EROFS,
+            FileError::Io => libc::EIO,
+        })
     }
 }
 
 /// Writes a `stat`. Its three times are all that of the last change.
-fn store_status(
+pub(super) fn store_status(
     (file_type, length): (u32, u64),
     attributes: Attributes,
     address: u64,

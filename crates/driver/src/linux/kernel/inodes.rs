@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, fail};
 use super::descriptors::Object;
+use crate::linux::overlay::File;
 
 /// The bits of a mode that are not the file type.
 const PERMISSIONS: u32 = 0o7777;
@@ -33,7 +34,7 @@ pub(super) struct Inodes {
 
 impl Inodes {
     /// The file at a path that exists. The other arguments describe it if it is new.
-    pub(super) fn at(&mut self, path: &str, permissions: Option<u32>, wall_ns: i64) -> Inode {
+    fn at(&mut self, path: &str, permissions: Option<u32>, wall_ns: i64) -> Inode {
         if let Some(inode) = self.by_path.get(path) {
             return *inode;
         }
@@ -51,9 +52,14 @@ impl Inodes {
         self.all[inode.0].modified_ns = wall_ns;
     }
 
+    pub(super) fn link(&mut self, inode: Inode, path: String) {
+        self.all[inode.0].links += 1;
+        self.by_path.insert(path, inode);
+    }
+
     pub(super) fn unlink(&mut self, path: &str) {
         if let Some(inode) = self.by_path.remove(path) {
-            self.all[inode.0].links = 0;
+            self.all[inode.0].links -= 1;
         }
     }
 
@@ -75,10 +81,20 @@ impl Inodes {
 }
 
 impl Kernel {
+    /// The file at a path that exists. It gets the permissions if it is new.
+    pub(super) fn inode_at(&mut self, path: &str, permissions: Option<u32>) -> Inode {
+        match self.own_disk().map(|disk| disk.get(path)) {
+            Some(Ok(&File::Real { status, .. })) => {
+                self.inodes.at(path, Some(status.mode), status.modified_ns)
+            }
+            _ => self.inodes.at(path, permissions, self.clock.wall_ns),
+        }
+    }
+
     pub(super) fn chmod(&mut self, path: &[u8], mode: u32) -> Outcome {
         self.stat(libc::AT_FDCWD, path, 0)?;
         let path = self.path(libc::AT_FDCWD, path)?;
-        let inode = self.inodes.at(&path, None, self.clock.wall_ns);
+        let inode = self.inode_at(&path, None);
         self.inodes.all[inode.0].permissions = Some(mode & PERMISSIONS);
         Ok(0)
     }

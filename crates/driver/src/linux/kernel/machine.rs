@@ -21,6 +21,10 @@ impl Machine {
         Self { host_name: launch.host_name.clone(), random: ChaCha8Rng::seed_from_u64(launch.seed) }
     }
 
+    pub(super) fn host_name(&self) -> &str {
+        &self.host_name
+    }
+
     /// Servers seed `rand` with their process ID and the time, so servers that start together need different IDs.
     pub(super) fn pick_process_id(&mut self) -> i32 {
         (10_000 + self.random.next_u32() % 80_000) as i32

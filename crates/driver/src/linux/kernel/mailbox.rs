@@ -55,7 +55,9 @@ impl Kernel {
             let Some(file) = handle.map(|handle| &self.open_files[handle]) else { continue };
             shortcut.flags = 0;
             match &file.object {
-                Object::Log => shortcut.write_room = u32::MAX,
+                Object::Log | Object::ErrorLog => shortcut.write_room = u32::MAX,
+                // A call on one end changes the other.
+                Object::Socket(socket) if self.network.loopback.carries(socket) => {}
                 Object::Socket(socket) => {
                     shortcut.flags = socket_flags(file, socket);
                     if let Some(connection) = socket.connection() {
@@ -82,8 +84,10 @@ impl Kernel {
         for descriptor in self.event_loop.readable() {
             let Ok(file) = self.handle(descriptor).map(|handle| &self.open_files[handle]) else { continue };
             let Object::Socket(socket) = &file.object else { continue };
-            let Some((connection, shortcut)) =
-                socket.connection().zip(letter.shortcuts.get_mut(descriptor as usize))
+            let Some((connection, shortcut)) = socket
+                .connection()
+                .filter(|_| !self.network.loopback.carries(socket))
+                .zip(letter.shortcuts.get_mut(descriptor as usize))
             else {
                 continue;
             };

@@ -116,13 +116,13 @@ impl Kernel {
         }
         let length = bytes.len().min(pipe.room());
         pipe.bytes.extend(&bytes[..length]);
-        self.open_files.mark_ready(reader);
+        self.open_files.note_event(reader);
         Ok(length as i64)
     }
 
     pub(super) fn close_pipe_writer(&mut self, reader: Handle) {
         self.pipe_mut(reader).is_writer_closed = true;
-        self.open_files.mark_ready(reader);
+        self.open_files.note_event(reader);
     }
 
     pub(super) fn pipe_writer_readiness(&self, reader: Option<Handle>) -> i32 {

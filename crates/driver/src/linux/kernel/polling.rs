@@ -12,8 +12,10 @@ use super::descriptors::{Handle, Object};
 const FREE_BUSY_POLLS: u64 = 16;
 const BUSY_POLL_STEP_NS: u64 = 2000;
 const LONGEST_BUSY_POLL_NS: u64 = 10_000_000;
+/// A user's program polls in this way between pieces of real work, where long waits would cause false timeouts.
+const LONGEST_USER_POLL_NS: u64 = 20_000;
 
-/// An epoll instance. It is level-triggered.
+/// An epoll instance.
 #[derive(Default)]
 pub(super) struct Poller {
     watches: Vec<Watch>,
@@ -25,6 +27,8 @@ struct Watch {
     handle: Handle,
     events: i32,
     data: [u8; 8],
+    /// The `edges` of the file when it was last reported.
+    reported_at: Option<u64>,
 }
 
 impl Poller {
@@ -78,8 +82,8 @@ impl EventLoop {
         watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| watch.descriptor).chain(self.accepted)
     }
 
-    fn busy_poll_ns(&self) -> u64 {
-        (self.busy_polls.saturating_sub(FREE_BUSY_POLLS) * BUSY_POLL_STEP_NS).min(LONGEST_BUSY_POLL_NS)
+    fn busy_poll_ns(&self, longest_ns: u64) -> u64 {
+        (self.busy_polls.saturating_sub(FREE_BUSY_POLLS) * BUSY_POLL_STEP_NS).min(longest_ns)
     }
 }
 
@@ -91,13 +95,29 @@ impl Kernel {
             Object::PipeReader(pipe) => pipe.readiness(),
             Object::PipeWriter(reader) => self.pipe_writer_readiness(*reader),
             Object::EventCounter(counter) => counter.readiness(),
-            Object::Log | Object::Pseudo(_) | Object::File(_) => EPOLLIN | EPOLLOUT,
+            Object::Log | Object::ErrorLog | Object::Pseudo(_) | Object::File(_) => EPOLLIN | EPOLLOUT,
+            Object::Poller(poller) if poller.watches.iter().any(|watch| self.new_events(watch) != 0) => {
+                EPOLLIN
+            }
             Object::Poller(_) => 0,
         }
     }
 
     fn ready_events(&self, handle: Handle, wanted: i32) -> i32 {
         self.readiness(handle) & (wanted | EPOLLERR | EPOLLHUP)
+    }
+
+    /// The events that `epoll_wait` would report now.
+    fn new_events(&self, watch: &Watch) -> i32 {
+        match watch.reported_at {
+            Some(_) if watch.events & libc::EPOLLONESHOT != 0 => 0,
+            Some(edges)
+                if watch.events & libc::EPOLLET != 0 && edges == self.open_files[watch.handle].edges =>
+            {
+                0
+            }
+            _ => self.ready_events(watch.handle, watch.events),
+        }
     }
 
     fn poller_mut(&mut self, descriptor: i32) -> Outcome<&mut Poller> {
@@ -111,16 +131,21 @@ impl Kernel {
     pub(super) fn epoll_ctl(&mut self, call: &Call<'_>) -> Outcome {
         let (descriptor, event) = (call.int(2), call.inputs[0]);
         let handle = self.handle(descriptor)?;
-        let watch =
-            Watch { descriptor, handle, events: i32::from_ne_bytes(field(event, 0)), data: field(event, 4) };
-        if watch.events & (libc::EPOLLET | libc::EPOLLONESHOT) != 0 {
-            return Err(Stop::unsimulated("epoll_ctl (with EPOLLET or EPOLLONESHOT)"));
-        }
+        let watch = Watch {
+            descriptor,
+            handle,
+            events: i32::from_ne_bytes(field(event, 0)),
+            data: field(event, 4),
+            reported_at: None,
+        };
         if matches!(self.open_files[handle].object, Object::File(_)) {
             return fail(libc::EPERM);
         }
         if handle == self.handle(call.int(0))? {
             return fail(libc::EINVAL);
+        }
+        if matches!(self.open_files[handle].object, Object::Poller(_)) {
+            return Err(Stop::unsimulated("epoll_ctl (of another epoll instance)"));
         }
         let watches = &mut self.poller_mut(call.int(0))?.watches;
         match (call.int(1), watches.iter().position(|it| (it.descriptor, it.handle) == (descriptor, handle)))
@@ -148,8 +173,12 @@ impl Kernel {
         }
         let (now, timeout_ms) = (self.now(), call.int(3));
         let is_main = self.threads.current().task() == Task::MainThread;
-        let timeout_ns =
-            if timeout_ms == 0 { Some(self.event_loop.busy_poll_ns()) } else { milliseconds(timeout_ms) };
+        let longest_ns = if self.is_user_program() { LONGEST_USER_POLL_NS } else { LONGEST_BUSY_POLL_NS };
+        let timeout_ns = if timeout_ms == 0 {
+            Some(self.event_loop.busy_poll_ns(longest_ns))
+        } else {
+            milliseconds(timeout_ms)
+        };
         let deadline = self.threads.deadline(now, timeout_ns);
         if is_main {
             self.event_loop.note_descriptor(call.int(0));
@@ -179,11 +208,11 @@ impl Kernel {
 
     /// Fills `reported` with the ready files of a poller, in the order in which they became ready.
     fn collect_ready_watches(&mut self, descriptor: i32, capacity: usize) -> Outcome<()> {
-        let watches = std::mem::take(&mut self.poller_mut(descriptor)?.watches);
+        let mut watches = std::mem::take(&mut self.poller_mut(descriptor)?.watches);
         self.event_loop.reported.clear();
         self.event_loop.accepted = None;
         for watch in &watches {
-            match self.ready_events(watch.handle, watch.events) {
+            match self.new_events(watch) {
                 0 => self.open_files[watch.handle].ready_rank = None,
                 events => {
                     let rank = self.open_files.mark_ready(watch.handle);
@@ -193,6 +222,11 @@ impl Kernel {
         }
         self.event_loop.reported.sort_by_key(|(rank, _)| *rank);
         self.event_loop.reported.truncate(capacity);
+        for watch in watches.iter_mut().filter(|it| it.events & (libc::EPOLLET | libc::EPOLLONESHOT) != 0) {
+            if self.event_loop.reported.iter().any(|(_, reported)| reported.descriptor == watch.descriptor) {
+                watch.reported_at = Some(self.open_files[watch.handle].edges);
+            }
+        }
         self.poller_mut(descriptor)?.watches = watches;
         Ok(())
     }
@@ -217,25 +251,33 @@ impl Kernel {
         Ok(count)
     }
 
-    /// Servers use `select` only to sleep and to wait for readable descriptors.
+    /// The input has the set for reading, and then that for writing. No file ever has an exception.
     pub(super) fn select(&mut self, call: &Call<'_>, timeout_ns: Option<u64>) -> Outcome {
-        if call.arguments[2] != 0 || call.arguments[3] != 0 {
-            return Err(Stop::unsimulated("select (for writing or exceptions)"));
-        }
-        let (wanted, mut count) = (call.inputs[0], 0);
-        let mut readable = vec![0; wanted.len()];
-        for descriptor in (0..wanted.len() * 8).filter(|index| wanted[index / 8] & 1 << (index % 8) != 0) {
-            if self.ready_events(self.handle(descriptor as i32)?, EPOLLIN) != 0 {
-                readable[descriptor / 8] |= 1 << (descriptor % 8);
-                count += 1;
+        let (reading, writing) = call.inputs[0].split_at(call.inputs[0].len() / 2);
+        let (mut results, mut count) = ([(); 3].map(|()| vec![0; writing.len()]), 0);
+        let wanted = [(reading, EPOLLIN | EPOLLERR | EPOLLHUP), (writing, EPOLLOUT | EPOLLERR)];
+        for ((set, events), result) in wanted.into_iter().zip(&mut results) {
+            for descriptor in members(set) {
+                if self.readiness(self.handle(descriptor as i32)?) & events != 0 {
+                    result[descriptor / 8] |= 1 << (descriptor % 8);
+                    count += 1;
+                }
             }
         }
         if count == 0 {
             self.block_for(Blocker::Poll, timeout_ns)?;
         }
-        self.stores.put(call.arguments[1], &readable);
+        call.arguments[1..]
+            .iter()
+            .zip(&results)
+            .for_each(|(&address, result)| self.stores.put(address, result));
         Ok(count)
     }
+}
+
+/// The descriptors in an `fd_set`.
+pub(super) fn members(set: &[u8]) -> impl Iterator<Item = usize> {
+    (0..set.len() * 8).filter(|index| set[index / 8] & 1 << (index % 8) != 0)
 }
 
 /// A timeout in ns; a negative number of milliseconds means none.

@@ -15,6 +15,7 @@ const RESOURCES: usize = 16;
 pub(super) struct Process {
     pub(super) id: i32,
     pub(super) parent_id: i32,
+    pub(super) group: i32,
     pub(super) descriptors: Descriptors,
     pub(super) directory: String,
     pub(super) signals: ProcessSignals,
@@ -49,8 +50,16 @@ impl ProcessTable {
     pub(super) fn new(server_id: i32, descriptors: Descriptors) -> Self {
         let (directory, signals) = (DATA_DIRECTORY.to_owned(), ProcessSignals::default());
         let limits = std::array::from_fn(|resource| [resource_limit(resource as u32); 2]);
-        let server =
-            Process { id: server_id, parent_id: 1, descriptors, directory, signals, umask: 0o022, limits };
+        let server = Process {
+            id: server_id,
+            parent_id: 1,
+            group: server_id,
+            descriptors,
+            directory,
+            signals,
+            umask: 0o022,
+            limits,
+        };
         Self { server_id, live: vec![Some(server)], zombies: Vec::new(), ended_slots: Vec::new() }
     }
 
@@ -105,6 +114,19 @@ impl Kernel {
         self.processes.get_mut(self.threads.current().slot)
     }
 
+    /// 0 stands for the current process.
+    pub(super) fn process_with_id(&mut self, id: i32) -> Outcome<&mut Process> {
+        let slot = if id == 0 { Some(self.threads.current().slot) } else { self.processes.slot_of(id) };
+        Ok(self.processes.get_mut(slot.ok_or(Stop::Errno(libc::ESRCH))?))
+    }
+
+    /// Moves a process into a group, or with 0 into its own, and returns the group.
+    pub(super) fn set_group(&mut self, id: i32, group: i32) -> Outcome {
+        let process = self.process_with_id(id)?;
+        process.group = if group == 0 { process.id } else { group };
+        Ok(process.group.into())
+    }
+
     pub(in crate::linux) fn take_ended_slot(&mut self) -> Option<usize> {
         self.processes.ended_slots.pop()
     }
@@ -142,6 +164,7 @@ impl Kernel {
         self.processes.live[slot] = Some(Process {
             id,
             parent_id: parent.id,
+            group: parent.group,
             descriptors: self.open_files.inherit(&parent.descriptors),
             directory: parent.directory.clone(),
             signals: parent.signals.inherit(),

@@ -32,7 +32,7 @@ pub(super) enum PseudoFile {
 }
 
 /// Whether a path is answered here instead of by the host's disk. Without `/etc/localtime` the time zone is UTC.
-pub(super) fn owns(path: &str) -> bool {
+fn owns(path: &str) -> bool {
     ["/proc/", "/sys/", "/dev/", "/etc/localtime"].iter().any(|prefix| path.starts_with(prefix))
 }
 
@@ -68,12 +68,18 @@ impl PseudoFile {
 }
 
 impl Kernel {
+    /// A user's program has further files in these folders, on its own disk.
+    pub(super) fn is_pseudo_file(&self, path: &str) -> bool {
+        owns(path) && (!self.is_user_program() || self.open_pseudo_file(path).is_ok())
+    }
+
     pub(super) fn open_pseudo_file(&self, path: &str) -> Outcome<Object> {
         let text = |bytes: &[u8]| PseudoFile::Text { bytes: bytes.to_vec(), offset: 0 };
         let path = path.replace(&format!("/proc/{}/", self.process().id), "/proc/self/");
         let slot = self.threads.current().slot;
         let mut threads = self.threads.iter().filter(|thread| thread.slot == slot);
         Ok(Object::Pseudo(match path.as_str() {
+            "/dev/stderr" if self.is_user_program() => return Ok(Object::ErrorLog),
             "/dev/stdout" | "/dev/stderr" => return Ok(Object::Log),
             "/dev/null" => PseudoFile::Null,
             "/dev/random" | "/dev/urandom" => PseudoFile::Random,

@@ -5,6 +5,8 @@
 use std::mem::{replace, take};
 use std::net::IpAddr;
 
+use rand::{Rng, SeedableRng};
+use rand_chacha::ChaCha8Rng;
 use rcsim_binary::{BinaryError, FileAnswer, FileError, Output, RequestId, Task, Wait};
 use rcsim_preload::channel::{CallHeader, Delivery, Order, THREADS, request};
 
@@ -19,6 +21,9 @@ const BUSY_NS: u64 = 10_000_000;
 /// The name of jemalloc's thread. Its timers depend on the state of the heap, which queries change, so they never wake
 /// the process; they fire when it runs anyway.
 const ALLOCATOR_THREAD: &[u8] = b"jemalloc_bg_thd";
+
+/// The timers of a user's program fire between one and two times this late, as on Linux. Shorter ones are exact.
+const TIMER_SLACK_NS: u64 = 50_000;
 
 const NO_THREAD: usize = usize::MAX;
 
@@ -85,6 +90,7 @@ pub(super) struct Threads {
     last_request: u32,
     futex_waits: u64,
     calls_at_this_instant: u32,
+    timer_slack: Option<ChaCha8Rng>,
 }
 
 impl Thread {
@@ -124,6 +130,10 @@ impl Thread {
         }
     }
 
+    pub(super) fn blocked_call(&self) -> Option<Call<'_>> {
+        self.blocker().and_then(|_| Calls::new(&self.call).next())
+    }
+
     fn finish_call(&mut self, result: i64) {
         (self.state, self.deadline, self.answer, self.written) = (State::Ready(result), None, None, 0);
     }
@@ -140,7 +150,13 @@ impl Threads {
             last_request: 0,
             futex_waits: 0,
             calls_at_this_instant: 0,
+            timer_slack: None,
         }
+    }
+
+    /// Lets the seed decide the order of threads whose timers are due together.
+    pub(super) fn add_timer_slack(&mut self, seed: u64) {
+        self.timer_slack.insert(ChaCha8Rng::seed_from_u64(seed)).set_stream(1);
     }
 
     pub(super) fn current(&self) -> &Thread {
@@ -218,8 +234,12 @@ impl Threads {
 
     /// The deadline of the current call, which is fixed when the call is executed for the first time.
     pub(super) fn deadline(&mut self, now: u64, timeout_ns: Option<u64>) -> Option<u64> {
-        let thread = self.current_mut();
-        thread.deadline = thread.deadline.or(timeout_ns.map(|timeout| now.saturating_add(timeout)));
+        let thread = &mut self.all[self.current];
+        if let (None, Some(timeout)) = (thread.deadline, timeout_ns) {
+            let random = self.timer_slack.as_mut().filter(|_| timeout >= TIMER_SLACK_NS);
+            let slack = random.map_or(0, |random| TIMER_SLACK_NS + random.next_u64() % TIMER_SLACK_NS);
+            thread.deadline = Some(now.saturating_add(timeout).saturating_add(slack));
+        }
         thread.deadline
     }
 
@@ -261,10 +281,17 @@ impl Kernel {
         if call.predicted != CallHeader::WAITS {
             return self.execute_predicted(call);
         }
-        if self.threads.calls_at_this_instant > CALLS_PER_INSTANT && call.number != request::COMPUTE {
-            self.threads.current_mut().state = State::Delayed(self.now() + BUSY_NS);
-        } else {
+        self.deliver_on_loopback();
+        let is_busy =
+            self.threads.calls_at_this_instant > CALLS_PER_INSTANT && call.number != request::COMPUTE;
+        // The copy of a futex word is true only now, so a later start of the wait could miss its wake-up. If the call does
+        // not block, it has no effect and can be repeated.
+        let is_futex_wait = call.number == libc::SYS_futex && !call.inputs[0].is_empty();
+        if !is_busy || is_futex_wait {
             self.attempt(call)?;
+        }
+        if is_busy && self.threads.current().blocker().is_none() {
+            self.threads.current_mut().state = State::Delayed(self.now() + BUSY_NS);
         }
         if let Some(thread) = self.threads.all.get_mut(self.threads.current)
             && !matches!(thread.state, State::Ready(_))
@@ -305,9 +332,13 @@ impl Kernel {
     /// Chooses the thread that runs next; `None` if all are blocked.
     pub(in crate::linux) fn next_turn(&mut self) -> Result<Option<Turn>, BinaryError> {
         self.fire_alarms();
+        self.deliver_on_loopback();
         loop {
             let is_ready = |thread: &Thread| matches!(thread.state, State::Ready(_));
             if !self.threads.all.get(self.threads.current).is_some_and(is_ready) && !self.wake_oldest()? {
+                if self.deliver_on_loopback() {
+                    continue;
+                }
                 return Ok(None);
             }
             // A signal can end the thread instead, and then another one is chosen.
@@ -405,7 +436,11 @@ impl Kernel {
         });
         let main = self.threads.iter().find(|thread| thread.task() == Task::MainThread);
         Wait {
-            until_ns: wake_times.chain(self.next_alarm()).min().filter(|&ns| ns < NEVER_NS),
+            until_ns: wake_times
+                .chain(self.next_alarm())
+                .chain(self.next_probe())
+                .min()
+                .filter(|&ns| ns < NEVER_NS),
             is_polling: main.is_some_and(|main| matches!(main.state, State::Blocked(Blocker::EventLoop, _))),
         }
     }

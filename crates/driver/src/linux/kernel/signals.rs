@@ -5,7 +5,7 @@ use rcsim_binary::Exit;
 use rcsim_preload::channel::Delivery;
 
 use super::Kernel;
-use super::call::{Call, Outcome, Stop, fail, timeval_ns, word};
+use super::call::{Call, Outcome, SECOND_NS, Stop, fail, timeval_ns, word};
 
 const SIGNALS: usize = 64;
 const SI_USER: i32 = 0;
@@ -150,6 +150,19 @@ impl Kernel {
         if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
     }
 
+    /// 0 stands for the group of the current process.
+    pub(super) fn kill_group(&mut self, group: i32, signal: i32) -> Outcome {
+        check_signal(signal)?;
+        let (sender, group) = (self.process().id, if group == 0 { self.process().group } else { group });
+        let slots =
+            Vec::from_iter(self.processes.iter().filter(|(_, it)| it.group == group).map(|(slot, _)| slot));
+        if slots.is_empty() {
+            return fail(libc::ESRCH);
+        }
+        slots.into_iter().for_each(|slot| self.signal_process(slot, signal, sender));
+        if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
+    }
+
     pub(super) fn kill_thread(&mut self, id: i32, signal: i32) -> Outcome {
         check_signal(signal)?;
         self.threads.find_mut(id).ok_or(Stop::Errno(libc::ESRCH))?;
@@ -231,18 +244,38 @@ impl Kernel {
     }
 
     pub(super) fn setitimer(&mut self, call: &Call<'_>) -> Outcome {
-        if call.int(0) != libc::ITIMER_REAL || call.arguments[2] != 0 {
-            return Err(Stop::unsimulated("setitimer (other than setting ITIMER_REAL)"));
+        if call.int(0) != libc::ITIMER_REAL {
+            return Err(Stop::unsimulated("setitimer (other than ITIMER_REAL)"));
         }
         let (interval, delay) = call.inputs[0].split_at_checked(16).unwrap_or_default();
         if [interval, delay].iter().any(|time| word(time, 1) >= 1_000_000) {
             return fail(libc::EINVAL);
         }
+        self.store_alarm(call.arguments[2]);
         let (now, interval_ns) = (self.now(), timeval_ns(interval).unwrap_or(0));
         let delay_ns = timeval_ns(delay).filter(|&ns| ns > 0);
         self.process_mut().signals.alarm =
             delay_ns.map(|ns| Alarm { due_ns: now.saturating_add(ns), interval_ns });
         Ok(0)
+    }
+
+    /// Writes the timer as an `itimerval`.
+    pub(super) fn store_alarm(&mut self, address: u64) {
+        let alarm = self.process().signals.alarm;
+        let times = alarm.map_or([0; 2], |it| [it.interval_ns, it.due_ns.saturating_sub(self.now())]);
+        let [interval, rest] = times.map(|ns| (ns / SECOND_NS, ns % SECOND_NS / 1000));
+        self.stores.put_words(address, [interval.0, interval.1, rest.0, rest.1]);
+    }
+
+    /// Returns the seconds that the previous alarm had left.
+    pub(super) fn alarm(&mut self, seconds: u32) -> i64 {
+        let now = self.now();
+        let new =
+            (seconds > 0).then_some(Alarm { due_ns: now + u64::from(seconds) * SECOND_NS, interval_ns: 0 });
+        let old = std::mem::replace(&mut self.process_mut().signals.alarm, new);
+        old.map_or(0, |old| {
+            (old.due_ns.saturating_sub(now).saturating_add(SECOND_NS / 2) / SECOND_NS).max(1) as i64
+        })
     }
 
     pub(super) fn next_alarm(&self) -> Option<u64> {

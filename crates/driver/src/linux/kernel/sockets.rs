@@ -1,5 +1,8 @@
 //! TCP sockets. The host carries the bytes; a Unix socket can be created, but nothing ever connects to it.
 
+mod further_calls;
+mod keepalive;
+mod loopback;
 mod options;
 mod ports;
 
@@ -15,6 +18,8 @@ use super::call::{Call, Outcome, Stop, Stores, fail};
 use super::descriptors::{Handle, Object};
 use super::pipes::move_bytes;
 use super::{Kernel, address};
+use keepalive::Silence;
+use loopback::Loopback;
 use options::Options;
 use ports::Listener;
 
@@ -32,6 +37,7 @@ pub(super) struct Network {
     /// Listening sockets that other hosts can reach, by port.
     listeners: BTreeMap<u16, Handle>,
     opened: u32,
+    pub(super) loopback: Loopback,
 }
 
 pub(super) struct Socket {
@@ -43,6 +49,8 @@ pub(super) struct Socket {
 
 enum Role {
     Unused,
+    /// A UDP socket. Libraries create one to ask about interfaces; it cannot send.
+    Datagram,
     Listener(Listener),
     Connection(Connection),
 }
@@ -53,6 +61,9 @@ pub(super) struct Connection {
     phase: Phase,
     unread: VecDeque<u8>,
     has_received_end: bool,
+    has_sent_end: bool,
+    /// `None` if the other end was just heard from.
+    silence: Option<Silence>,
     /// Whether `connect` has yet to return how the attempt has ended.
     owes_connect_result: bool,
     send_buffer: u64,
@@ -80,7 +91,12 @@ impl Network {
             connections: BTreeMap::new(),
             listeners: BTreeMap::new(),
             opened: 0,
+            loopback: Loopback::default(),
         }
+    }
+
+    pub(super) fn own_ip(&self) -> IpAddr {
+        self.own_ip
     }
 
     /// The number of bytes that are certain to be taken whole, however the server divides them into writes.
@@ -104,6 +120,8 @@ impl Connection {
             phase,
             unread: VecDeque::new(),
             has_received_end: false,
+            has_sent_end: false,
+            silence: None,
             owes_connect_result: phase == Phase::Connecting,
             send_buffer,
             send_room: send_buffer,
@@ -112,6 +130,7 @@ impl Connection {
     }
 
     pub(super) fn receive(&mut self, bytes: Vec<u8>) {
+        self.silence = None;
         if self.unread.is_empty() {
             self.unread = bytes.into();
         } else {
@@ -163,7 +182,7 @@ impl Connection {
 
     /// The number of bytes that a write accepts now.
     fn writable_bytes(&self) -> u64 {
-        if self.phase == Phase::Established { self.send_room } else { 0 }
+        if self.phase == Phase::Established && !self.has_sent_end { self.send_room } else { 0 }
     }
 
     /// Whether more bytes can arrive.
@@ -178,7 +197,8 @@ impl Connection {
             Phase::Established => {
                 only_if(!self.unread.is_empty(), EPOLLIN)
                     | only_if(self.has_received_end, EPOLLIN | EPOLLRDHUP)
-                    | only_if(self.send_room > 0, EPOLLOUT)
+                    | only_if(self.send_room > 0 || self.has_sent_end, EPOLLOUT)
+                    | only_if(self.has_sent_end && self.has_received_end, EPOLLHUP)
             }
             Phase::Broken | Phase::ShutDown => {
                 EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLHUP | only_if(self.error.is_some(), EPOLLERR)
@@ -219,6 +239,7 @@ impl Socket {
     pub(super) fn readiness(&self) -> i32 {
         match &self.role {
             Role::Unused => EPOLLOUT | EPOLLHUP,
+            Role::Datagram => EPOLLOUT,
             Role::Listener(listener) if listener.has_connection() => EPOLLIN,
             Role::Listener(_) => 0,
             Role::Connection(connection) => connection.readiness(),
@@ -253,7 +274,7 @@ impl Socket {
     /// Takes as many bytes as fit. `memory` is a further limit, after which the buffer counts as full.
     pub(super) fn write(&mut self, bytes: &[u8], memory: Option<u64>, outputs: &mut Vec<Output>) -> Outcome {
         let connection = self.connection_mut().or(fail(libc::EPIPE))?;
-        if matches!(connection.phase, Phase::Broken | Phase::ShutDown) {
+        if matches!(connection.phase, Phase::Broken | Phase::ShutDown) || connection.has_sent_end {
             return fail(connection.error.take().unwrap_or(libc::EPIPE));
         }
         if let Some(memory) = memory.filter(|_| connection.phase == Phase::Established) {
@@ -285,7 +306,7 @@ impl Kernel {
         let Some(&handle) = self.network.connections.get(&id) else { return };
         if let Ok(connection) = self.socket_mut(handle).and_then(Socket::connection_mut) {
             change(connection);
-            self.open_files.mark_ready(handle);
+            self.open_files.note_event(handle);
         }
     }
 
@@ -378,7 +399,7 @@ impl Kernel {
                 self.close_connection(id, false);
                 return fail(errno);
             }
-            Role::Connection(_) | Role::Listener(_) => return fail(libc::EISCONN),
+            Role::Connection(_) | Role::Listener(_) | Role::Datagram => return fail(libc::EISCONN),
         };
         match self.block_if_necessary(handle, fail(libc::EAGAIN), libc::SO_SNDTIMEO) {
             Err(Stop::Errno(_)) => fail(progress),
@@ -388,23 +409,28 @@ impl Kernel {
 
     pub(super) fn shutdown(&mut self, call: &Call<'_>) -> Outcome {
         match call.int(1) {
-            libc::SHUT_RDWR => {}
-            libc::SHUT_RD | libc::SHUT_WR => return Err(Stop::unsimulated("shutdown (of one direction)")),
-            _ => return fail(libc::EINVAL),
+            libc::SHUT_RDWR => self.shut_down_both_directions(call),
+            libc::SHUT_RD | libc::SHUT_WR => Err(Stop::unsimulated("shutdown (of one direction)")),
+            _ => fail(libc::EINVAL),
         }
+    }
+
+    fn shut_down_both_directions(&mut self, call: &Call<'_>) -> Outcome {
         let connection = self.socket_of(call)?.connection_mut()?;
         if matches!(connection.phase, Phase::Broken | Phase::ShutDown) {
             return fail(libc::ENOTCONN);
         }
         connection.phase = Phase::ShutDown;
         let id = connection.id;
+        let handle = self.handle(call.int(0))?;
+        self.open_files[handle].edges += 1;
         self.close_connection(id, false);
         Ok(0)
     }
 
     pub(super) fn destroy_socket(&mut self, socket: Socket) {
         match socket.role {
-            Role::Unused => {}
+            Role::Unused | Role::Datagram => {}
             Role::Connection(connection) => {
                 let is_abortive = socket.options.resets_on_close || !connection.unread.is_empty();
                 self.close_connection(connection.id, is_abortive && connection.phase == Phase::Established);
@@ -421,13 +447,22 @@ impl Kernel {
     }
 
     pub(super) fn getsockname(&mut self, call: &Call<'_>) -> Outcome {
-        address::store(self.socket_of(call)?.local, call, &mut self.stores);
-        Ok(0)
+        let local = self.socket_of(call)?.local;
+        self.store_address(local, call)
     }
 
     pub(super) fn getpeername(&mut self, call: &Call<'_>) -> Outcome {
         let peer = self.socket_of(call)?.connection_mut()?.peer().ok_or(Stop::Errno(libc::ENOTCONN))?;
-        address::store(peer, call, &mut self.stores);
+        self.store_address(peer, call)
+    }
+
+    fn store_address(&mut self, address: SocketAddr, call: &Call<'_>) -> Outcome {
+        match self.socket_of(call)?.family {
+            libc::AF_UNIX => {
+                address::store_bytes(&(libc::AF_UNIX as u16).to_ne_bytes(), call, &mut self.stores)
+            }
+            _ => address::store(address, call, &mut self.stores),
+        }
         Ok(0)
     }
 }

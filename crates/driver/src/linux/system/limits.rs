@@ -5,9 +5,9 @@ use std::io;
 use rcsim_preload::channel::Channel;
 
 /// The error of starting a process, with the limit that it may mean.
-pub(super) fn explain_start(error: &io::Error) -> String {
+pub(super) fn explain_start(noun: &str, error: &io::Error) -> String {
     let larger_files = format!(
-        "; raise `ulimit -f` to at least {} MiB, because it also limits the memory that rcsim shares with a server",
+        "; raise `ulimit -f` to at least {} MiB, because it also limits the memory that rcsim shares with a {noun}",
         size_of::<Channel>().div_ceil(1 << 20)
     );
     let next_step = match error.raw_os_error() {
@@ -19,7 +19,7 @@ pub(super) fn explain_start(error: &io::Error) -> String {
         Some(libc::EFBIG) => larger_files.as_str(),
         _ => "",
     };
-    format!("cannot start the server's process: {error}{next_step}")
+    format!("cannot start the {noun}'s process: {error}{next_step}")
 }
 
 /// Fails if a file, even one in memory, may not have this length. Linux would end rcsim with SIGXFSZ.
@@ -31,7 +31,7 @@ pub(super) fn check_file_length(length: usize) -> io::Result<()> {
 }
 
 /// The error for a server that a signal of the real machine has ended.
-pub(super) fn explain_signal(signal: i32) -> String {
+pub(super) fn explain_signal(noun: &str, signal: i32) -> String {
     let cause = match signal {
         libc::SIGXCPU => "; raise `ulimit -t`",
         libc::SIGKILL => {
@@ -40,11 +40,11 @@ pub(super) fn explain_signal(signal: i32) -> String {
         }
         _ => "",
     };
-    format!("the server's process was ended from outside the simulation, by signal {signal}{cause}")
+    format!("the {noun}'s process was ended from outside the simulation, by signal {signal}{cause}")
 }
 
 /// The error for a stack that could not grow, if a limit of the machine may be the cause.
-pub(super) fn explain_stack_overflow() -> Option<String> {
+pub(super) fn explain_stack_overflow(noun: &str) -> Option<String> {
     let option = if limit_of(libc::RLIMIT_AS).rlim_cur != libc::RLIM_INFINITY {
         "-v"
     } else if limit_of(libc::RLIMIT_STACK).rlim_max < rcsim_preload::channel::STACK_LIMIT {
@@ -53,7 +53,7 @@ pub(super) fn explain_stack_overflow() -> Option<String> {
         return None;
     };
     Some(format!(
-        "the server's stack could not grow, either through its own fault or because of `ulimit {option}`; run it again \
+        "the {noun}'s stack could not grow, either through its own fault or because of `ulimit {option}`; run it again \
          without that limit"
     ))
 }

@@ -50,7 +50,7 @@ pub(super) fn spawn(
         [("LD_LIBRARY_PATH", executable.library_path.clone()), ("RCSIM_PADDING", padding.into())];
     let variables = variables
         .iter()
-        .chain(&for_loader)
+        .chain(for_loader.iter().filter(|_| !executable.is_user_program))
         .map(|(name, value)| [name.as_bytes(), b"=", value.as_bytes()].concat());
     let (result, receiver) = mpsc::channel();
     let job = Job {
@@ -67,6 +67,14 @@ pub(super) fn spawn(
     jobs.send(job).expect("the parent thread never ends");
     drop(parent);
     receiver.recv().expect("the parent thread answers each job")
+}
+
+pub(crate) fn randomises_addresses() -> bool {
+    // SAFETY: the calls concern only this thread's future children, and the second undoes the first.
+    unsafe {
+        let previous = libc::personality(libc::ADDR_NO_RANDOMIZE as _);
+        previous < 0 || libc::personality(previous as _) < 0
+    }
 }
 
 fn start_parent_thread() -> io::Result<Sender<Job>> {

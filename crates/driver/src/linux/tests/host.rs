@@ -144,9 +144,16 @@ impl Hosts {
                 self.push(host, Input::Resolved(request, ip));
             }
             Output::Fork { request, .. } => self.push(host, Input::Forked(request)),
-            Output::Log(bytes) => self.all[host].log += &String::from_utf8_lossy(&bytes),
+            Output::Log(bytes) | Output::ErrorLog(bytes) => {
+                self.all[host].log += &String::from_utf8_lossy(&bytes)
+            }
             Output::Exit(exit) => self.all[host].exit = Some(exit),
-            Output::Listen { .. } | Output::Read(..) | Output::Reset(_) | Output::Step(_) => {}
+            Output::Listen { .. }
+            | Output::Read(..)
+            | Output::Reset(_)
+            | Output::Step(_)
+            | Output::EndWriting(_)
+            | Output::KeepAliveProbe(_) => {}
         }
     }
 

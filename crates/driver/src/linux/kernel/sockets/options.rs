@@ -1,4 +1,5 @@
-//! Socket options. Only the timeouts, the send buffer, SO_LINGER and SO_REUSEADDR have an effect.
+//! Socket options. Only the timeouts, the send buffer, SO_LINGER and SO_REUSEADDR have an effect, and in a
+//! user's program those for keep-alive.
 
 use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 use rcsim_binary::LoopStep;
@@ -10,8 +11,10 @@ use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, field, ti
 /// The least and the most that SO_SNDBUF can be, in bytes: `SOCK_MIN_SNDBUF`, and twice the default `wmem_max`.
 const SEND_BUFFER_RANGE: (u64, u64) = (4608, 425_984);
 
+const SO_INCOMING_NAPI_ID: i32 = 56;
+
 /// The options whose value is only kept: the level, the name, and the default of Linux.
-const NUMBERS: [(i32, i32, i32); 7] = [
+const NUMBERS: [(i32, i32, i32); 12] = [
     (SOL_SOCKET, libc::SO_REUSEADDR, 0),
     (SOL_SOCKET, libc::SO_KEEPALIVE, 0),
     (IPPROTO_TCP, libc::TCP_NODELAY, 0),
@@ -19,6 +22,11 @@ const NUMBERS: [(i32, i32, i32); 7] = [
     (IPPROTO_TCP, libc::TCP_KEEPIDLE, 7200),
     (IPPROTO_TCP, libc::TCP_KEEPINTVL, 75),
     (IPPROTO_TCP, libc::TCP_KEEPCNT, 9),
+    (SOL_SOCKET, libc::SO_REUSEPORT, 0),
+    (SOL_SOCKET, libc::SO_OOBINLINE, 0),
+    (SOL_SOCKET, libc::SO_RCVBUF, 131_072),
+    (SOL_SOCKET, SO_INCOMING_NAPI_ID, 0),
+    (IPPROTO_TCP, libc::TCP_QUICKACK, 1),
 ];
 
 /// An accepted connection inherits these from its listener.
@@ -39,7 +47,7 @@ impl Options {
         self.number(SOL_SOCKET, libc::SO_REUSEADDR) == Some(1)
     }
 
-    fn number(&self, level: i32, name: i32) -> Option<i32> {
+    pub(super) fn number(&self, level: i32, name: i32) -> Option<i32> {
         position_of(level, name).map(|index| self.numbers[index].unwrap_or(NUMBERS[index].2))
     }
 }
@@ -89,7 +97,15 @@ impl Kernel {
         let socket = self.socket_of(call)?;
         let number = match (call.int(1), call.int(2)) {
             (SOL_SOCKET, libc::SO_ERROR) => self.take_socket_error(call)?,
+            (SOL_SOCKET, libc::SO_TYPE) if matches!(socket.role, Role::Datagram) => libc::SOCK_DGRAM,
             (SOL_SOCKET, libc::SO_TYPE) => libc::SOCK_STREAM,
+            (SOL_SOCKET, libc::SO_PROTOCOL) if socket.family == libc::AF_UNIX => 0,
+            (SOL_SOCKET, libc::SO_PROTOCOL) => IPPROTO_TCP,
+            (SOL_SOCKET, libc::SO_LINGER) => {
+                let is_on = socket.options.resets_on_close;
+                self.stores.put_words(call.arguments[3], [is_on.into()]);
+                return Ok(0);
+            }
             (SOL_SOCKET, libc::SO_DOMAIN) => socket.family,
             (SOL_SOCKET, libc::SO_ACCEPTCONN) => matches!(socket.role, Role::Listener(_)).into(),
             (SOL_SOCKET, libc::SO_SNDBUF) => socket.options.send_buffer.unwrap_or(default_send_buffer) as i32,

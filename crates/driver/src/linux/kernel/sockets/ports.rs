@@ -11,10 +11,10 @@ use crate::linux::kernel::descriptors::{Handle, Object};
 use crate::linux::kernel::{Kernel, address};
 
 /// The ports that Linux chooses from (`ip_local_port_range`).
-const EPHEMERAL_PORTS: std::ops::RangeInclusive<u16> = 32_768..=60_999;
+pub(super) const EPHEMERAL_PORTS: std::ops::RangeInclusive<u16> = 32_768..=60_999;
 
 pub(super) struct Listener {
-    /// Whether other hosts can connect to it.
+    /// Whether other hosts can connect to it, or a user's program itself.
     is_reachable: bool,
     /// Linux queues one connection more than this.
     backlog: u32,
@@ -51,7 +51,7 @@ impl Kernel {
         if !local.ip().is_unspecified() && !local.ip().is_loopback() && local.ip() != own_ip {
             return fail(libc::EADDRNOTAVAIL);
         }
-        if socket.local.port() != 0 || !matches!(socket.role, Role::Unused) {
+        if socket.local.port() != 0 || !matches!(socket.role, Role::Unused | Role::Datagram) {
             return fail(libc::EINVAL);
         }
         self.claim_address(handle, local).map(|_| 0)
@@ -81,11 +81,11 @@ impl Kernel {
                 listener.backlog = backlog;
                 return Ok(0);
             }
-            Role::Connection(_) => return fail(libc::EINVAL),
+            Role::Connection(_) | Role::Datagram => return fail(libc::EINVAL),
         }
         let local = self.claim_address(handle, local)?;
-        let is_reachable =
-            family == address::family_of(own_ip) && (local.ip().is_unspecified() || local.ip() == own_ip);
+        let is_reachable = family == address::family_of(own_ip)
+            && (local.ip().is_unspecified() || local.ip() == own_ip || self.is_user_program());
         if is_reachable {
             self.network.listeners.insert(local.port(), handle);
             self.outputs.push(Output::Listen { port: local.port(), is_open: true });
@@ -123,7 +123,7 @@ impl Kernel {
         if let Ok(Socket { role: Role::Listener(listener), .. }) = self.socket_mut(listener) {
             listener.queue.push_back(handle);
         }
-        self.open_files.mark_ready(listener);
+        self.open_files.note_event(listener);
     }
 
     pub(in crate::linux::kernel) fn accept(&mut self, call: &Call<'_>, flags: i32) -> Outcome {

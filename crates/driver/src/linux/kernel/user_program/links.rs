@@ -1,0 +1,108 @@
+//! Links and file attributes, which only the disk of a user's program has.
+
+use libc::*;
+
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::call::{Call, Outcome, Stop, fail, timespec_ns, word};
+use crate::linux::kernel::files::store_status;
+use crate::linux::overlay::File;
+
+impl Kernel {
+    pub(super) fn link_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
+        let ([_, second, third, fourth, ..], [path, _]) = (call.arguments, call.inputs);
+        let directory = call.int(0);
+        Some(match call.number {
+            SYS_readlink => self.read_link(AT_FDCWD, path, second, third),
+            SYS_readlinkat => self.read_link(directory, path, third, fourth),
+            SYS_symlink => self.create_symbolic_link(AT_FDCWD, call.inputs),
+            SYS_symlinkat => self.create_symbolic_link(call.int(1), call.inputs),
+            SYS_link => self.create_hard_link([AT_FDCWD; 2], call.inputs),
+            SYS_linkat => self.create_hard_link([directory, call.int(2)], call.inputs),
+            SYS_lstat => return self.stat_link(AT_FDCWD, path, second),
+            SYS_newfstatat if call.int(3) & AT_SYMLINK_NOFOLLOW != 0 => {
+                return self.stat_link(directory, path, third);
+            }
+            SYS_open if call.int(1) & O_NOFOLLOW != 0 && self.find_link(AT_FDCWD, path).is_some() => {
+                fail(ELOOP)
+            }
+            SYS_openat if call.int(2) & O_NOFOLLOW != 0 && self.find_link(directory, path).is_some() => {
+                fail(ELOOP)
+            }
+            SYS_access => self.check_access(AT_FDCWD, path, call.int(1)),
+            SYS_faccessat => self.check_access(directory, path, call.int(2)),
+            SYS_fchmodat => {
+                self.path(directory, path).and_then(|path| self.chmod(path.as_bytes(), third as u32))
+            }
+            SYS_fchdir => self.path(directory, b".").and_then(|path| self.change_directory(path.as_bytes())),
+            SYS_utimensat => self.set_times(directory, call.inputs),
+            _ => return None,
+        })
+    }
+
+    /// The absolute path and the target, if the file is a symbolic link.
+    fn find_link(&mut self, directory: i32, path: &[u8]) -> Option<(String, String)> {
+        let path = self.path_of_name(directory, path).ok()?;
+        let Ok(File::Link(target)) = self.disk().get(&path) else { return None };
+        Some((path, target.clone()))
+    }
+
+    fn read_link(&mut self, directory: i32, path: &[u8], address: u64, room: u64) -> Outcome {
+        let Some((_, target)) = self.find_link(directory, path) else {
+            return self.stat(directory, path, 0).and(fail(EINVAL));
+        };
+        let length = target.len().min(room as usize);
+        self.stores.put(address, &target.as_bytes()[..length]);
+        Ok(length as i64)
+    }
+
+    fn stat_link(&mut self, directory: i32, path: &[u8], address: u64) -> Option<Outcome> {
+        let (path, target) = self.find_link(directory, path)?;
+        let inode = self.inode_at(&path, Some(0o777));
+        Some(store_status(
+            (S_IFLNK, target.len() as u64),
+            self.inodes.attributes(inode),
+            address,
+            &mut self.stores,
+        ))
+    }
+
+    fn create_symbolic_link(&mut self, directory: i32, [target, path]: [&[u8]; 2]) -> Outcome {
+        let (target, path) =
+            (String::from_utf8_lossy(target).into_owned(), self.path_of_name(directory, path)?);
+        self.disk().create(&path, File::Link(target)).map(|_| 0).map_err(Stop::from)
+    }
+
+    fn create_hard_link(&mut self, directories: [i32; 2], [from, to]: [&[u8]; 2]) -> Outcome {
+        let (from, to) = (self.path_of_name(directories[0], from)?, self.path_of_name(directories[1], to)?);
+        self.disk().link(&from, &to)?;
+        let inode = self.inode_at(&from, None);
+        self.inodes.link(inode, to);
+        Ok(0)
+    }
+
+    fn check_access(&mut self, directory: i32, path: &[u8], wanted: i32) -> Outcome {
+        self.stat(directory, path, 0)?;
+        let path = self.path(directory, path)?;
+        let inode = self.inode_at(&path, None);
+        let is_executable = self.inodes.attributes(inode).permissions.is_none_or(|mode| mode & 0o111 != 0);
+        if wanted & X_OK == 0 || is_executable { Ok(0) } else { fail(EACCES) }
+    }
+
+    /// Only the time of the last change is kept.
+    fn set_times(&mut self, directory: i32, [path, times]: [&[u8]; 2]) -> Outcome {
+        let inode = if path.is_empty() {
+            self.disk_file(self.handle(directory)?)?.inode
+        } else {
+            self.stat(directory, path, 0)?;
+            let path = self.path(directory, path)?;
+            self.inode_at(&path, None)
+        };
+        let time = times.get(size_of::<timespec>()..).unwrap_or_default();
+        match (word(time, 1) as i64, timespec_ns(time)) {
+            (UTIME_OMIT, _) => {}
+            (UTIME_NOW, _) | (_, None) => self.inodes.note_change(inode, self.clock.wall_ns),
+            (_, Some(ns)) => self.inodes.note_change(inode, ns as i64),
+        }
+        Ok(0)
+    }
+}

@@ -1,0 +1,209 @@
+//! Finds the file of a user's program, and starts it with a small environment.
+
+use std::collections::BTreeMap;
+use std::ffi::OsString;
+use std::fs::File;
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
+use std::path::{self, Path, PathBuf};
+use std::sync::Arc;
+use std::{env, fmt};
+
+use rcsim_binary::{BinaryError, BinaryProcess, Invocation, Launch, Launcher, Tuning};
+
+use super::executable::Executable;
+use super::kernel::{TEMPORARY_DIRECTORY, USER_NAME};
+use super::machine_files::MachineFiles;
+use super::server::Server;
+pub(crate) use super::system::randomises_addresses;
+use crate::needs_serve;
+
+/// The variables that a program inherits, because its runtime finds code with them.
+const SEARCH_PATHS: [&str; 9] = [
+    "CLASSPATH",
+    "HOME",
+    "JAVA_HOME",
+    "LD_LIBRARY_PATH",
+    "NODE_PATH",
+    "PYTHONHOME",
+    "PYTHONPATH",
+    "PYTHONUSERBASE",
+    "VIRTUAL_ENV",
+];
+
+const DEFAULT_VARIABLES: [(&str, &str); 6] = [
+    // Go would interrupt threads between system calls, and ask name servers itself.
+    ("GODEBUG", "asyncpreemptoff=1,netdns=cgo"),
+    ("LANG", "C.UTF-8"),
+    // Nothing that is written outlives the process.
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    // Each line gets its own time in the story, and a crash loses none.
+    ("PYTHONUNBUFFERED", "1"),
+    ("TMPDIR", TEMPORARY_DIRECTORY),
+    ("USER", USER_NAME),
+];
+
+/// Interpreters whose scripts exist to start other programs.
+const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
+/// Linux follows this many `#!` lines, and reads this many bytes of each.
+const MOST_INTERPRETERS: usize = 4;
+const LONGEST_FIRST_LINE: u64 = 256;
+
+pub(crate) struct Programs {
+    variables: Vec<(String, String)>,
+    files: Arc<MachineFiles>,
+}
+
+/// What a user's program needs beyond its [`Launch`].
+#[derive(Clone)]
+pub(super) struct Surroundings {
+    /// The path of the executable, without links.
+    pub(super) executable: String,
+    pub(super) directory: String,
+    pub(super) variables: BTreeMap<String, OsString>,
+    pub(super) files: Arc<MachineFiles>,
+}
+
+/// A command line whose program is no script.
+struct Command {
+    executable: Executable,
+    /// Absolute, but with its links, by which Python finds a virtual environment.
+    path: PathBuf,
+    arguments: Vec<String>,
+}
+
+impl Programs {
+    pub(crate) fn new(variables: Vec<(String, String)>) -> Self {
+        Self { variables, files: Arc::default() }
+    }
+
+    fn environment(
+        &self,
+        program: &Path,
+        given: Vec<(String, Option<String>)>,
+    ) -> Result<BTreeMap<String, OsString>, BinaryError> {
+        let mut all = BTreeMap::new();
+        all.extend(DEFAULT_VARIABLES.map(|(name, value)| (name.to_owned(), value.into())));
+        all.extend(SEARCH_PATHS.iter().filter_map(|&name| Some((name.to_owned(), env::var_os(name)?))));
+        // The real PATH differs between terminals, and would move the program's heap.
+        let folder = program.parent().unwrap_or(program).display();
+        all.insert("PATH".to_owned(), format!("{folder}:/usr/local/bin:/usr/bin:/bin").into());
+        for (name, value) in
+            given.into_iter().filter(|(name, _)| self.variables.iter().all(|it| it.0 != *name))
+        {
+            let value = value.map(OsString::from).or_else(|| env::var_os(&name)).ok_or_else(|| {
+                BinaryError::Unsupported(format!(
+                    "the program inherits the variable {name}, which is not set; export it"
+                ))
+            })?;
+            all.insert(name, value);
+        }
+        all.extend(self.variables.iter().map(|(name, value)| (name.clone(), value.into())));
+        // Either would run code outside the simulation.
+        match ["LD_PRELOAD", "LD_AUDIT"].into_iter().find(|name| all.contains_key(*name)) {
+            Some(name) => Err(needs_serve(&format!(
+                "the program cannot have {name}, because rcsim must load its own library first"
+            ))),
+            None => Ok(all),
+        }
+    }
+}
+
+impl Launcher for Programs {
+    fn start(&self, invocation: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {
+        let Invocation { host_name, ip, words, variables, seed, keeps_inputs } = invocation;
+        let Command { executable, path, arguments } = Command::find(&words)?;
+        let surroundings = Surroundings {
+            executable: without_links(&path)?,
+            directory: without_links(Path::new("."))?,
+            variables: self.environment(&path, variables)?,
+            files: Arc::clone(&self.files),
+        };
+        let launch = Launch {
+            host_name,
+            ip,
+            arguments,
+            seed,
+            tuning: Tuning::default(),
+            keeps_inputs,
+            reports_steps: false,
+        };
+        Ok(Box::new(Server::start_in(
+            Some(surroundings),
+            &Arc::new(executable),
+            &path.to_string_lossy(),
+            launch,
+        )?))
+    }
+}
+
+/// Leaves out the variables, which may be secrets.
+impl fmt::Debug for Programs {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Programs").finish_non_exhaustive()
+    }
+}
+
+pub(crate) fn check(words: &[String]) -> Result<(), BinaryError> {
+    Command::find(words).map(drop)
+}
+
+impl Command {
+    fn find(words: &[String]) -> Result<Self, BinaryError> {
+        let (mut name, mut arguments) =
+            words.split_first().map(|(name, rest)| (name.clone(), rest.to_vec())).unwrap_or_default();
+        for _ in 0..=MOST_INTERPRETERS {
+            let path = search(&name)?;
+            let refuse = |reason: &str| needs_serve(&format!("cannot run {}: {reason}", path.display()));
+            let Some((interpreter, options)) = read_interpreter(&path) else {
+                let executable = Executable::open_user_program(&path).map_err(|reason| refuse(&reason))?;
+                return Ok(Self { executable, path, arguments });
+            };
+            if SHELLS.iter().any(|shell| Path::new(&interpreter).ends_with(shell)) {
+                return Err(refuse(
+                    "it is a shell script, and subprocesses are not simulated; name the program that it starts, such as \
+                     .venv/bin/python or \"$(pyenv which python3)\"",
+                ));
+            }
+            arguments = [options, vec![path.display().to_string()], arguments].concat();
+            name = interpreter;
+        }
+        Err(BinaryError::Unsupported(format!(
+            "cannot run {name}: its `#!` lines form a loop; name the interpreter"
+        )))
+    }
+}
+
+/// The file that a shell would run.
+fn search(name: &str) -> Result<PathBuf, BinaryError> {
+    let (found, problem) = if name.contains('/') {
+        (Some(PathBuf::from(name)).filter(|path| path.is_file()), "there is no such file")
+    } else {
+        let is_executable =
+            |path: &PathBuf| path.metadata().is_ok_and(|it| it.is_file() && it.mode() & 0o111 != 0);
+        let folders = env::var_os("PATH").unwrap_or_default();
+        (env::split_paths(&folders).map(|folder| folder.join(name)).find(is_executable), "it is not in PATH")
+    };
+    found.and_then(|path| path::absolute(path).ok()).ok_or_else(|| {
+        BinaryError::Unsupported(format!(
+            "cannot run {name:?}: {problem}; give the path of the program, or its interpreter first"
+        ))
+    })
+}
+
+/// The program in a script's `#!` line, and its options.
+fn read_interpreter(path: &Path) -> Option<(String, Vec<String>)> {
+    let mut bytes = Vec::new();
+    File::open(path).ok()?.take(LONGEST_FIRST_LINE).read_to_end(&mut bytes).ok()?;
+    let text = String::from_utf8_lossy(bytes.strip_prefix(b"#!")?);
+    let words = text.lines().next()?.split_whitespace();
+    let mut words = words.skip_while(|word| word.ends_with("/env") || *word == "-S").map(str::to_owned);
+    Some((words.next()?, words.collect()))
+}
+
+fn without_links(path: &Path) -> Result<String, BinaryError> {
+    let found = path
+        .canonicalize()
+        .map_err(|error| BinaryError::System(format!("cannot find {}: {error}", path.display())))?;
+    Ok(found.display().to_string())
+}

@@ -1,0 +1,273 @@
+//! The disk of a user's program: the machine's files, under a layer in memory that takes all changes.
+//!
+//! Except in [`Overlay::resolve`], paths are absolute, and only their last name can be a link.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, FilesRead, OpenMode};
+
+use super::machine_files::{Content, Entry, MachineFiles, Status};
+
+const ROOT: FileId = FileId(0);
+/// Linux follows this many links in one path.
+const MOST_LINKS: u32 = 40;
+/// In bytes. Files are kept in memory whole.
+const LARGEST_FILE: u64 = 1 << 30;
+
+type Answer<T> = Result<T, FileError>;
+
+pub(super) struct Overlay {
+    machine: Arc<MachineFiles>,
+    /// By file ID.
+    files: Vec<File>,
+    files_read: FilesRead,
+}
+
+pub(super) enum File {
+    Directory(Directory),
+    Link(String),
+    /// An unchanged file of the machine, with its content once that was read.
+    Real {
+        path: String,
+        status: Status,
+        content: Option<Arc<Content>>,
+    },
+    Written(Vec<u8>),
+}
+
+#[derive(Default)]
+pub(super) struct Directory {
+    /// The machine's directory that shows through, with a slash at its end.
+    real_path: Option<String>,
+    /// The names that were looked up or changed; `None` for one that does not exist.
+    names: BTreeMap<String, Option<FileId>>,
+}
+
+impl File {
+    pub(super) fn empty_directory() -> Self {
+        Self::Directory(Directory::default())
+    }
+
+    fn real_directory(path: &str) -> Self {
+        Self::Directory(Directory { real_path: Some(format!("{path}/")), names: BTreeMap::new() })
+    }
+}
+
+impl Overlay {
+    pub(super) fn new(machine: Arc<MachineFiles>) -> Self {
+        Self { machine, files: vec![File::real_directory("")], files_read: FilesRead::default() }
+    }
+
+    pub(super) fn files_read(&self) -> FilesRead {
+        self.files_read
+    }
+
+    /// Removes `.`, `..` and links from an absolute path, which need not exist; `None` if the links form a loop.
+    pub(super) fn resolve(&mut self, path: &str, follows_last: bool) -> Option<String> {
+        let (mut done, mut links) = (Vec::<(String, Answer<FileId>)>::new(), 0);
+        let mut rest: Vec<String> = path.rsplit('/').map(str::to_owned).collect();
+        while let Some(name) = rest.pop() {
+            if name == ".." {
+                done.pop();
+            } else if !name.is_empty() && name != "." {
+                let file = done
+                    .last()
+                    .map_or(Ok(ROOT), |last| last.1)
+                    .and_then(|parent| self.look_up(parent, &name));
+                match file.map(|file| self.file(file)) {
+                    Ok(File::Link(_)) if links == MOST_LINKS => return None,
+                    Ok(File::Link(target)) if follows_last || !rest.is_empty() => {
+                        links += 1;
+                        rest.extend(target.rsplit('/').map(str::to_owned));
+                        if target.starts_with('/') {
+                            done.clear();
+                        }
+                    }
+                    _ => done.push((name, file)),
+                }
+            }
+        }
+        Some(format!("/{}", Vec::from_iter(done.into_iter().map(|(name, _)| name)).join("/")))
+    }
+
+    pub(super) fn get(&mut self, path: &str) -> Answer<&File> {
+        let file = self.find(path)?;
+        Ok(self.file(file))
+    }
+
+    /// Creates a file, in place of any other.
+    pub(super) fn put(&mut self, path: &str, file: File) -> Answer<FileId> {
+        let file = self.add(file);
+        self.set_name(path, Some(file)).map(|()| file)
+    }
+
+    pub(super) fn create(&mut self, path: &str, file: File) -> Answer<FileId> {
+        if self.find(path).is_ok() { Err(FileError::Exists) } else { self.put(path, file) }
+    }
+
+    /// Gives a file a second name.
+    pub(super) fn link(&mut self, from: &str, to: &str) -> Answer<()> {
+        match self.find(from)? {
+            _ if self.find(to).is_ok() => Err(FileError::Exists),
+            file if self.is_directory(file) => Err(FileError::IsDirectory),
+            file => self.set_name(to, Some(file)),
+        }
+    }
+
+    pub(super) fn answer(&mut self, request: FileRequest) -> Answer<FileAnswer> {
+        match request {
+            FileRequest::Open { path, mode } => return self.open(&path, mode).map(FileAnswer::Opened),
+            FileRequest::Read { file, offset, length } => {
+                let rest = self.bytes(file)?.get(offset as usize..).unwrap_or_default();
+                return Ok(FileAnswer::Bytes(rest[..rest.len().min(length as usize)].to_vec()));
+            }
+            FileRequest::FileStatus { file } => return Ok(self.status(file)),
+            FileRequest::PathStatus { path } => return self.find(&path).map(|file| self.status(file)),
+            FileRequest::List { path } => return self.list(&path).map(FileAnswer::Names),
+            FileRequest::Write { file, offset, bytes } => {
+                let content = self.bytes_mut(file)?;
+                let start = offset.map_or(content.len(), |offset| offset as usize);
+                if (start + bytes.len()) as u64 > LARGEST_FILE {
+                    return Err(FileError::NoSpace);
+                }
+                content.resize(content.len().max(start + bytes.len()), 0);
+                content[start..][..bytes.len()].copy_from_slice(&bytes);
+            }
+            FileRequest::Truncate { file, length } => self.bytes_mut(file)?.resize(length as usize, 0),
+            FileRequest::Rename { from, to } => self.rename(&from, &to)?,
+            FileRequest::Unlink { path } => self.remove(&path, false)?,
+            FileRequest::RemoveDirectory { path } => self.remove(&path, true)?,
+            FileRequest::MakeDirectory { path } => _ = self.create(&path, File::empty_directory())?,
+            FileRequest::Sync { .. } | FileRequest::Close { .. } => {}
+        }
+        Ok(FileAnswer::Done)
+    }
+
+    fn open(&mut self, path: &str, mode: OpenMode) -> Answer<FileId> {
+        let file = match self.find(path) {
+            Err(FileError::NotFound) if mode.creates && mode.needs_directory => {
+                return Err(FileError::IsDirectory);
+            }
+            Err(FileError::NotFound) if mode.creates => return self.put(path, File::Written(Vec::new())),
+            Ok(_) if mode.creates && mode.is_exclusive => return Err(FileError::Exists),
+            found => found?,
+        };
+        match self.is_directory(file) {
+            true if mode.writes || mode.creates || mode.truncates => return Err(FileError::IsDirectory),
+            false if mode.needs_directory => return Err(FileError::NotDirectory),
+            false if mode.truncates => *self.file(file) = File::Written(Vec::new()),
+            _ => {}
+        }
+        Ok(file)
+    }
+
+    fn status(&mut self, file: FileId) -> FileAnswer {
+        let length = match self.file(file) {
+            File::Directory(_) => 0,
+            File::Link(target) => target.len() as u64,
+            File::Real { status, .. } => status.length,
+            File::Written(bytes) => bytes.len() as u64,
+        };
+        FileAnswer::Status { is_directory: self.is_directory(file), length }
+    }
+
+    fn list(&mut self, path: &str) -> Answer<Vec<String>> {
+        let (machine, file) = (Arc::clone(&self.machine), self.find(path)?);
+        let Directory { real_path, names } = self.directory(file)?;
+        let mut all = BTreeSet::new();
+        all.extend(real_path.iter().flat_map(|path| machine.names(path)).chain(names.keys().cloned()));
+        Ok(all.into_iter().filter(|name| names.get(name) != Some(&None)).collect())
+    }
+
+    fn rename(&mut self, from: &str, to: &str) -> Answer<()> {
+        let file = self.find(from)?;
+        match self.find(to) {
+            Ok(replaced) if replaced == file => return Ok(()),
+            Ok(_) => self.remove(to, self.is_directory(file))?,
+            Err(_) => {}
+        }
+        self.set_name(to, Some(file))?;
+        self.set_name(from, None)
+    }
+
+    fn remove(&mut self, path: &str, expects_directory: bool) -> Answer<()> {
+        match self.find(path)? {
+            _ if expects_directory && !self.list(path)?.is_empty() => Err(FileError::NotEmpty),
+            file if !expects_directory && self.is_directory(file) => Err(FileError::IsDirectory),
+            _ => self.set_name(path, None),
+        }
+    }
+
+    fn bytes(&mut self, file: FileId) -> Answer<&[u8]> {
+        match &mut self.files[file.0 as usize] {
+            File::Written(bytes) => Ok(bytes),
+            File::Real { status, .. } if status.length > LARGEST_FILE => Err(FileError::NoSpace),
+            File::Real { path, content, .. } => {
+                if content.is_none() {
+                    let digest = content.insert(self.machine.content(path).ok_or(FileError::Io)?).digest;
+                    self.files_read.count += 1;
+                    self.files_read.digest = self.files_read.digest.wrapping_add(digest);
+                }
+                Ok(content.as_ref().map_or(&[][..], |content| &content.bytes))
+            }
+            File::Directory(_) | File::Link(_) => Err(FileError::IsDirectory),
+        }
+    }
+
+    fn bytes_mut(&mut self, file: FileId) -> Answer<&mut Vec<u8>> {
+        if matches!(self.file(file), File::Real { .. }) {
+            *self.file(file) = File::Written(self.bytes(file)?.to_vec());
+        }
+        if let File::Written(bytes) = self.file(file) { Ok(bytes) } else { Err(FileError::IsDirectory) }
+    }
+
+    fn find(&mut self, path: &str) -> Answer<FileId> {
+        path.split('/')
+            .filter(|name| !name.is_empty())
+            .try_fold(ROOT, |parent, name| self.look_up(parent, name))
+    }
+
+    fn look_up(&mut self, parent: FileId, name: &str) -> Answer<FileId> {
+        let directory = self.directory(parent)?;
+        if let Some(known) = directory.names.get(name) {
+            return known.ok_or(FileError::NotFound);
+        }
+        let path = format!("{}{name}", directory.real_path.as_ref().ok_or(FileError::NotFound)?);
+        let file = self.add(match self.machine.entry(&path).ok_or(FileError::NotFound)? {
+            Entry::Directory => File::real_directory(&path),
+            Entry::Link(target) => File::Link(target),
+            Entry::File(status) => File::Real { path, status, content: None },
+        });
+        self.directory(parent)?.names.insert(name.to_owned(), Some(file));
+        Ok(file)
+    }
+
+    fn set_name(&mut self, path: &str, file: Option<FileId>) -> Answer<()> {
+        let (parent, name) = path.rsplit_once('/').unwrap_or_default();
+        let parent = self.find(parent)?;
+        self.directory(parent)?.names.insert(name.to_owned(), file);
+        Ok(())
+    }
+
+    fn add(&mut self, file: File) -> FileId {
+        self.files.push(file);
+        FileId(self.files.len() as u32 - 1)
+    }
+
+    fn file(&mut self, file: FileId) -> &mut File {
+        &mut self.files[file.0 as usize]
+    }
+
+    fn is_directory(&self, file: FileId) -> bool {
+        matches!(self.files[file.0 as usize], File::Directory(_))
+    }
+
+    fn directory(&mut self, file: FileId) -> Answer<&mut Directory> {
+        if let File::Directory(directory) = self.file(file) {
+            Ok(directory)
+        } else {
+            Err(FileError::NotDirectory)
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! Refuses users' programs on a platform that has no simulated kernel.
+
+use rcsim_binary::{BinaryError, BinaryProcess, Invocation, Launcher};
+
+const CAUSE: &str = "programs run in virtual time only with a build of rcsim for Linux on x86-64 with glibc";
+
+#[derive(Debug)]
+pub(crate) struct Programs;
+
+impl Programs {
+    pub(crate) fn new(_: Vec<(String, String)>) -> Self {
+        Self
+    }
+}
+
+impl Launcher for Programs {
+    fn start(&self, _: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {
+        Err(crate::needs_serve(CAUSE))
+    }
+}
+
+pub(crate) fn check(_: &[String]) -> Result<(), BinaryError> {
+    Err(crate::needs_serve(CAUSE))
+}
+
+pub(crate) fn randomises_addresses() -> bool {
+    true
+}

@@ -1,0 +1,132 @@
+//! The calls of a user's program that the library answers itself, or turns into simpler ones.
+
+use super::forward::{self, Interruption, SEND_VECTORS};
+use super::linux::{self, pad, system_call};
+use super::{Global, memory, threads};
+
+static IS_RUNNING: Global<bool> = Global::new(false);
+
+/// `msghdr`.
+#[repr(C)]
+struct Message {
+    name: u64,
+    name_length: u32,
+    vectors: u64,
+    vector_count: u64,
+    control: u64,
+    control_length: u64,
+    flags: u32,
+}
+
+pub(super) fn begin() {
+    IS_RUNNING.set(true);
+}
+
+/// Whether this process is a user's program, and no server.
+pub(super) fn is_running() -> bool {
+    IS_RUNNING.get()
+}
+
+/// Makes a simulated system call.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interruption) -> i64 {
+    const MSG_PEEK: u64 = 2;
+    const MSG_DONTWAIT: u64 = 0x40;
+    const MSG_WAITALL: u64 = 0x100;
+    let [descriptor, second, third, fourth, fifth, _] = arguments;
+    // SAFETY: the caller vouches for the arguments, and each simpler call gets a part of the same memory.
+    unsafe {
+        let forward = |number, arguments| forward::call(number, arguments, interruption);
+        let receive = |vectors: &[u64; 6], flags: u64| {
+            for_each_vector(vectors, &|address, length, done| {
+                let flags = if done > 0 && flags & MSG_WAITALL == 0 { flags | MSG_DONTWAIT } else { flags };
+                match done {
+                    1.. if flags & MSG_PEEK != 0 => 0,
+                    _ => forward(linux::RECVFROM, pad([descriptor, address, length, flags])),
+                }
+            })
+        };
+        let message = second as *mut Message;
+        match number {
+            linux::MMAP => map_file(arguments),
+            // Handlers run on the library's stack for signals, and Go must know that stack.
+            linux::SIGALTSTACK => {
+                if let Some(old) = (second as *mut [u64; 3]).as_mut() {
+                    *old = threads::signal_stack();
+                }
+                0
+            }
+            // These two have shortcuts.
+            linux::SENDTO if (fourth, fifth) == (0, 0) => forward(linux::WRITE, arguments),
+            linux::RECVFROM if (fourth, fifth) == (0, 0) => forward(linux::READ, arguments),
+            linux::READV => receive(&arguments, 0),
+            linux::PREADV | linux::PWRITEV => for_each_vector(&arguments, &|address, length, done| {
+                let number = if number == linux::PREADV { linux::PREAD } else { linux::PWRITE };
+                forward(number, pad([descriptor, address, length, fourth + done]))
+            }),
+            linux::SENDMSG if (*message).control_length == 0 => {
+                forward(SEND_VECTORS, pad([descriptor, (*message).vectors, (*message).vector_count, third]))
+            }
+            linux::RECVMSG => {
+                ((*message).name_length, (*message).control_length, (*message).flags) = (0, 0, 0);
+                receive(&pad([descriptor, (*message).vectors, (*message).vector_count]), third)
+            }
+            _ => forward(number, arguments),
+        }
+    }
+}
+
+/// Transfers one buffer after the other, until one is not filled. `transfer` gets its address, its length, and the bytes
+/// so far.
+///
+/// # Safety
+/// The arguments must be valid for `readv`.
+unsafe fn for_each_vector(arguments: &[u64; 6], transfer: &dyn Fn(u64, u64, u64) -> i64) -> i64 {
+    let mut done = 0;
+    // SAFETY: the caller vouches for the arguments.
+    for &[address, length] in unsafe { forward::vectors(arguments) } {
+        let result = transfer(address, length, done as u64);
+        if result < 0 && done == 0 {
+            return result;
+        }
+        done += result.max(0);
+        if result != length as i64 {
+            break;
+        }
+    }
+    done
+}
+
+/// Maps anonymous memory and reads the file into it, so the process needs no real descriptor. Changes never reach the file.
+///
+/// # Safety
+/// The arguments must be valid for `mmap`.
+unsafe fn map_file([address, length, access, flags, file, offset]: [u64; 6]) -> i64 {
+    const READ_AND_WRITE: u64 = 3;
+    const PAGE: u64 = 4096;
+    /// A part that stays in the processor's cache while it is copied.
+    const PART: u64 = 256 << 10;
+    // SAFETY: the caller vouches for the address, and the other calls stay inside the new mapping.
+    unsafe {
+        let base = memory::map([address, length, READ_AND_WRITE, flags | memory::MAP_ANONYMOUS, u64::MAX, 0]);
+        if base < 0 {
+            return base;
+        }
+        let (mut done, length) = (0, length.next_multiple_of(PAGE));
+        while done < length {
+            let arguments = pad([file, base as u64 + done, PART.min(length - done), offset + done]);
+            match forward::call(linux::PREAD, arguments, Interruption::NONE) {
+                0 => break,
+                error @ ..0 => {
+                    system_call(linux::MUNMAP, [base as u64, length]);
+                    return error;
+                }
+                read => done += read as u64,
+            }
+        }
+        system_call(linux::MPROTECT, [base as u64, length, access]);
+        base
+    }
+}
