@@ -45,13 +45,13 @@ pub use event::{Wakeup, WorldEvent};
 pub use host::DiskTrap;
 pub use io::{ApplicationHost, CommandResult, EntryEdge, HostEvent, StreamError, StreamId};
 pub use quantities::{longest_latency_ns, longest_time_ns};
-pub use rcsim_binary::{Binary, Identity};
+pub use rcsim_binary::{Binary, Identity, Launcher};
 pub use rcsim_devices::WallClock;
 pub use rcsim_node::{StackStore, keys_of, may_change_keys};
 pub use servers::{RunningBinary, ServerError, Servers, closest_version};
 pub use terminals::{
     ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
-    ExternalClientHandle, Tally,
+    ExternalClientHandle, ProgramFacts, Tally,
 };
 pub use view::{At, BinariesView, holds};
 pub use world::{World, start, start_at, start_with_servers};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use rcsim_binary::{Binary, BinaryError, Exit, Identity};
+use rcsim_binary::{Binary, BinaryError, Exit, Identity, Launcher};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
 use rcsim_observe::binaries::{BinaryReport, Exchange, NodeFiles, Omission, OmissionKind, UsedBinary};
@@ -62,7 +62,7 @@ impl Binaries {
     /// Selects the server of each node at time 0.
     pub(crate) fn new(servers: &Servers, scenario: &Scenario) -> Result<Binaries, ServerError> {
         if servers.is_empty() {
-            return Ok(Binaries::default());
+            return Ok(Binaries { servers: servers.clone(), ..Binaries::default() });
         }
         check_model_is_not_needed(servers, scenario)?;
         let mut binaries = Binaries {
@@ -173,6 +173,10 @@ impl Binaries {
         unknown.iter().any(|unknown| Settings::directive(name).is_some_and(|it| it.name == *unknown))
     }
 
+    pub(crate) fn launcher(&self) -> Option<&dyn Launcher> {
+        self.servers.launcher.as_deref()
+    }
+
     pub(crate) fn keeps_inputs(&self) -> bool {
         self.servers.keeps_inputs
     }
@@ -259,9 +263,13 @@ impl Binaries {
     /// Fails the run, unless it has failed before.
     pub(crate) fn fail_because(&mut self, place: Place, now: Nanos, cause: String) {
         let node = &self.nodes[place.index()];
-        let mut log = node.process_log_lines();
+        self.fail_on_host(node.name.clone(), now, cause, node.process_log_lines());
+    }
+
+    /// Like [`Binaries::fail_because`], for the process on any host, with the lines that it has printed.
+    pub(crate) fn fail_on_host(&mut self, host: String, now: Nanos, cause: String, mut log: Vec<String>) {
         log.drain(..log.len().saturating_sub(SHOWN_LOG_LINES));
-        let (node, report) = (node.name.clone(), Box::default());
+        let (node, report) = (host, Box::default());
         self.error.get_or_insert(ServerError::Failed { node, at_ns: now.0, cause, log, report });
     }
 

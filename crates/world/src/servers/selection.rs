@@ -3,7 +3,7 @@
 use std::fmt;
 use std::sync::Arc;
 
-use rcsim_binary::Binary;
+use rcsim_binary::{Binary, Launcher};
 use rcsim_protocol::Version;
 use rcsim_scenario::Scenario;
 
@@ -20,6 +20,7 @@ pub struct Servers {
     pub(super) keeps_files: bool,
     pub(super) keeps_inputs: bool,
     pub(super) keeps_exchanges: bool,
+    pub(super) launcher: Option<Arc<dyn Launcher>>,
     breakpoint: Option<Breakpoint>,
 }
 
@@ -70,6 +71,17 @@ impl Servers {
         self.for_versions.retain(|(other, _)| *other != version);
         self.for_versions.push((version, binary));
         self
+    }
+
+    /// Lets `exec` entries start programs of this machine. Without this, each of them fails with the status 126.
+    #[must_use]
+    pub fn with_programs(self, launcher: Arc<dyn Launcher>) -> Servers {
+        Servers { launcher: Some(launcher), ..self }
+    }
+
+    /// Whether `exec` entries may start programs.
+    pub fn runs_programs(&self) -> bool {
+        self.launcher.is_some()
     }
 
     /// Adds the whole log and the files of each binary's node to the report.

@@ -18,7 +18,7 @@ use std::mem::take;
 use std::net::SocketAddr;
 
 use rcsim_devices::{End, Ended, HostIx, What};
-use rcsim_observe::{ClientFailureKind, Receipt};
+use rcsim_observe::{ClientFailureKind, Place, Receipt};
 use rcsim_protocol::resp::{ProtocolError, RespVersion};
 use rcsim_protocol::{Reply, SharedSort};
 use rcsim_scenario::Span;
@@ -145,6 +145,32 @@ impl Application {
         if let Some(conn) = stream.conn {
             cx.io.network.close(conn, End::Opener, cx.schedule);
         }
+    }
+
+    /// Sends a keep-alive probe, and returns whether the connection lives. A host that has forgotten it resets it.
+    pub(super) fn probe(&mut self, id: StreamId, cx: &mut ClusterContext<'_>) -> bool {
+        let network = &mut cx.io.network;
+        let Some(conn) = self.streams.get(&id).and_then(|stream| stream.conn) else { return false };
+        let Some(peer) = network.host_of(conn, End::Acceptor) else { return false };
+        // Linux does not probe while it retransmits, which has its own time limit.
+        if network.send_buffer(cx.schedule.now(), conn, End::Opener) > 0 {
+            return true;
+        }
+        let is_open = |from, to| network.reaches(from, to) && !network.is_cut(from, to);
+        let is_answered = is_open(self.host, peer) && is_open(peer, self.host);
+        if is_answered && !network.is_open(conn, End::Acceptor) {
+            network.close(conn, End::Opener, cx.schedule);
+            self.receive(id, What::Closed(Ended::Reset), cx);
+        }
+        is_answered
+    }
+
+    pub(super) fn host(&self) -> HostIx {
+        self.host
+    }
+
+    pub(super) fn node_of(&self, id: StreamId) -> Option<Place> {
+        self.streams.get(&id)?.node
     }
 
     /// Closes all connections of an application that has ended by itself. No `restart` starts it again.

@@ -5,7 +5,7 @@ use std::mem::take;
 use rcsim_observe::Receipt;
 
 use super::application::{Application, Tally};
-use super::{Terminal, Terminals};
+use super::{ProgramFacts, Terminal, Terminals};
 use crate::host::Hosts;
 use crate::io::{ApplicationHost, HostEvent, Io, StreamId};
 use crate::timeline::ClusterContext;
@@ -108,7 +108,17 @@ impl<'a> ApplicationsView<'a> {
 
     /// The state of each, in the order of their first start. None is marked as having met a fault.
     pub fn describe(self) -> Vec<rcsim_observe::Application> {
-        self.all().map(|application| application.describe(self.io)).collect()
+        let describe = |terminal: &Terminal| {
+            let mut described = terminal.application()?.describe(self.io);
+            described.files_read = terminal.files_read();
+            Some(described)
+        };
+        self.used_terminals().filter_map(describe).collect()
+    }
+
+    /// The state of the program with this index among those of the run; `None` unless it is a process of `exec`.
+    pub fn program_facts(self, index: usize) -> Option<ProgramFacts> {
+        self.used_terminals().find_map(|terminal| terminal.program_facts(index))
     }
 
     /// The requests of each up to `now_ns`, in the same order.
@@ -117,8 +127,12 @@ impl<'a> ApplicationsView<'a> {
     }
 
     fn all(self) -> impl Iterator<Item = &'a Application> {
+        self.used_terminals().filter_map(Terminal::application)
+    }
+
+    fn used_terminals(self) -> impl Iterator<Item = &'a Terminal> {
         let on_host =
             move |host: &_| self.terminals.terminals.iter().find(|terminal| terminal.host() == *host);
-        self.io.directory.applications().iter().filter_map(on_host).filter_map(Terminal::application)
+        self.io.directory.applications().iter().filter_map(on_host)
     }
 }

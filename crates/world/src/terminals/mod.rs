@@ -8,6 +8,7 @@
 //! | `audit` | sets up the audit |
 //! | `application` | the byte streams and the faults of a user's own code |
 //! | `application_hosts` | the interface of applications for other crates |
+//! | `process` | a user's program on the simulated kernel |
 //! | `external_client` | clients outside the simulation, including those on real sockets |
 
 mod application;
@@ -15,6 +16,7 @@ mod application_hosts;
 mod audit;
 mod command_line;
 mod external_client;
+mod process;
 mod script;
 mod terminal;
 
@@ -31,6 +33,7 @@ pub use application::Tally;
 pub use application_hosts::{ApplicationsHandle, ApplicationsView};
 pub(crate) use command_line::expand_argument;
 pub use external_client::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
+pub use process::ProgramFacts;
 use terminal::Terminal;
 
 /// All terminals, indexed by `TerminalIx`.

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
 use litemap::LiteMap;
+use rcsim_binary::FilesRead;
 use rcsim_client::operator::redis_cli_at_terminal;
 use rcsim_client::program::{ConnectError, Outlet, Program, ProgramEffect, ProgramInput};
 use rcsim_devices::{ConnId, End, Ended, HostIx, Label, What};
@@ -20,9 +21,10 @@ use rcsim_scenario::{Action, Extension};
 use super::application::Application;
 use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
+use super::process::{Ending, Process, ProgramFacts, Start};
 use super::script::{answer_script_request, resolve_localhost, script_as_program};
 use crate::event::{TerminalIx, WorldEvent};
-use crate::io::{ApplicationHost, Io, SocketUse, WireEncoder};
+use crate::io::{ApplicationHost, HostEvent, Io, SocketUse, WireEncoder};
 use crate::payload::Payload;
 use crate::timeline::ClusterContext;
 
@@ -52,6 +54,10 @@ pub(crate) struct Terminal {
     external: Option<ExternalInput>,
     /// Set once the user's own code has run here.
     application: Option<Application>,
+    /// The running program of an `exec` entry.
+    process: Option<Process>,
+    /// The processes that have ended here, in order.
+    past_processes: Vec<(Start, Ending, FilesRead)>,
 }
 
 /// The program that currently runs at a terminal.
@@ -89,6 +95,8 @@ impl Terminal {
             inbox: Vec::new(),
             external: None,
             application: None,
+            process: None,
+            past_processes: Vec::new(),
         }
     }
 
@@ -113,6 +121,7 @@ impl Terminal {
     pub(crate) fn wake_program(&mut self, incarnation: u32, cx: &mut ClusterContext<'_>) {
         if self.incarnation == incarnation {
             self.pass_input(ProgramInput::Wake, cx);
+            self.run_process(cx);
         }
     }
 
@@ -149,7 +158,7 @@ impl Terminal {
 
     /// Starts the next queued program, unless the terminal is in use.
     fn start_next_program(&mut self, cx: &mut ClusterContext<'_>) {
-        if self.running.is_some() || self.external.is_some() {
+        if self.running.is_some() || self.process.is_some() || self.external.is_some() {
             return;
         }
         let Some((entry, custom)) = self.queue.pop_front() else { return };
@@ -163,12 +172,20 @@ impl Terminal {
             (PlannedAction::Extension(Extension::Audit { rounds, shutdown, .. }), _) => {
                 (audit_as_program(*rounds, *shutdown, cx), title)
             }
+            (PlannedAction::Extension(Extension::Exec { .. }), _) => {
+                return self.start_process(entry, title, cx);
+            }
             _ => panic!("entry {entry} was queued at a terminal but is not a program"),
         };
-        self.incarnation += 1;
         let (program, journal_index) =
-            (program.numbered_from(self.next_connection), cx.io.journal.programs.len());
+            (program.numbered_from(self.next_connection), self.record_start(entry, line, cx));
         self.running = Some(RunningProgram { entry, journal_index, program });
+        self.pass_input(ProgramInput::Start, cx);
+    }
+
+    /// Returns the index of the new program in the journal.
+    fn record_start(&mut self, entry: usize, line: String, cx: &mut ClusterContext<'_>) -> usize {
+        self.incarnation += 1;
         cx.io.journal.programs.push(ProgramRun {
             id: cx.io.plan[entry].id.clone(),
             terminal: cx.io.directory.name(self.host).to_owned(),
@@ -178,12 +195,16 @@ impl Terminal {
             output: Vec::new(),
         });
         cx.ledger.count_effect(entry, "programs", 1);
-        self.pass_input(ProgramInput::Start, cx);
+        cx.io.journal.programs.len() - 1
     }
 
     /// Records the exit of the running program, and starts the next one.
     fn end_program(&mut self, status: i32, cx: &mut ClusterContext<'_>) {
         let Some(RunningProgram { entry, journal_index, .. }) = self.running.take() else { return };
+        self.record_end(entry, journal_index, status, cx);
+    }
+
+    fn record_end(&mut self, entry: usize, journal_index: usize, status: i32, cx: &mut ClusterContext<'_>) {
         cx.io.journal.programs[journal_index].ended = Some(ProgramEnd { at_ns: cx.schedule.now().0, status });
         cx.record(None, Event::ProgramEnded { fault: cx.ledger.fault_number(entry), status });
         cx.record_entry_end(entry);
@@ -395,11 +416,69 @@ impl Terminal {
     }
 
     fn pass_host_events(&mut self, cx: &mut ClusterContext<'_>) {
+        if self.process.is_some() {
+            return self.run_process(cx);
+        }
         let events = self.application.as_mut().map(Application::take_events).unwrap_or_default();
+        if let Some(&(Start { entry, .. }, ..)) = self.past_processes.last() {
+            if events.iter().any(|event| matches!(event, HostEvent::Restarted)) {
+                cx.record_entry_start(entry);
+                self.enqueue_program(entry, None, cx);
+            }
+            return;
+        }
         cx.io
             .journal
             .host_events
             .extend(events.into_iter().map(|event| (ApplicationHost(self.index), event)));
+    }
+
+    // ---- processes --------------------------------------------------------------------------------------------
+
+    fn start_process(&mut self, entry: usize, line: String, cx: &mut ClusterContext<'_>) {
+        let journal_index = self.record_start(entry, line, cx);
+        let start = Start { terminal: self.index, incarnation: self.incarnation, entry, journal_index };
+        match Process::new(start, self.host, self.random.next_u64(), cx) {
+            Ok(process) => {
+                self.process = Some(process);
+                self.start_application(cx);
+                self.run_process(cx);
+            }
+            Err(status) => self.record_end(entry, journal_index, status, cx),
+        }
+    }
+
+    fn run_process(&mut self, cx: &mut ClusterContext<'_>) {
+        let Some((process, application)) = self.process.as_mut().zip(self.application.as_mut()) else {
+            return;
+        };
+        let Some(ending) = process.run(application, cx) else { return };
+        let start = process.start();
+        application.exit(cx);
+        self.past_processes.push((start, ending, process.files_read()));
+        self.process = None;
+        let status = if let Ending::Status(status) = ending { status } else { KILLED_STATUS };
+        self.record_end(start.entry, start.journal_index, status, cx);
+    }
+
+    /// `None` unless the program with this index in the journal is a process of this terminal.
+    pub(super) fn program_facts(&self, journal_index: usize) -> Option<ProgramFacts> {
+        if let Some(process) = self.process.as_ref().filter(|it| it.start().journal_index == journal_index) {
+            return Some(process.facts(self.application.as_ref()?));
+        }
+        let (_, ending, _) =
+            self.past_processes.iter().find(|(start, ..)| start.journal_index == journal_index)?;
+        Some(ProgramFacts { was_killed: *ending == Ending::Killed, ..ProgramFacts::default() })
+    }
+
+    /// The number and the digest of the files that its processes have read; `None` if it has had no process.
+    pub(super) fn files_read(&self) -> Option<(u32, u64)> {
+        let all = self
+            .past_processes
+            .iter()
+            .map(|(.., files)| *files)
+            .chain(self.process.as_ref().map(Process::files_read));
+        all.map(|it| (it.count, it.digest)).reduce(|sum, next| (sum.0 + next.0, sum.1.wrapping_add(next.1)))
     }
 
     // ---- external clients -------------------------------------------------------------------------------------

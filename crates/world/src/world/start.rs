@@ -27,7 +27,11 @@ pub fn start(scenario: &Scenario, seed: u64) -> Engine<World> {
 
 /// Like [`start`], but with `unix_ms` the clocks show that Unix time at virtual time 0 instead of a fixed date.
 pub fn start_at(scenario: &Scenario, seed: u64, unix_ms: Option<i64>) -> Engine<World> {
-    let mut engine = create_hosts(Io::new(scenario, seed, Binaries::default()), unix_ms);
+    start_models(Io::new(scenario, seed, Binaries::default()), unix_ms)
+}
+
+fn start_models(io: Io, unix_ms: Option<i64>) -> Engine<World> {
+    let mut engine = create_hosts(io, unix_ms);
     setup::start_long_running_models(&mut cluster_of(&mut engine));
     start_scenario(engine)
 }
@@ -43,7 +47,7 @@ pub fn start_with_servers(
     servers: &Servers,
 ) -> Result<Engine<World>, ServerError> {
     if servers.is_empty() {
-        return Ok(start_at(scenario, seed, unix_ms));
+        return Ok(start_models(Io::new(scenario, seed, Binaries::new(servers, scenario)?), unix_ms));
     }
     let scenario = &*crate::servers::without_optional_migrations(scenario, servers);
     let binaries = Binaries::new(servers, scenario)?;

@@ -1,0 +1,261 @@
+//! The process of an `exec` entry: a user's program on the simulated kernel, which owns the application of its terminal.
+
+mod output;
+mod sockets;
+
+use std::collections::BTreeSet;
+
+use rcsim_binary::{BinaryProcess, Clock, Exit, FilesRead, Input, Invocation, Output};
+use rcsim_devices::HostIx;
+use rcsim_engine::{Nanos, Span};
+use rcsim_observe::Place;
+use rcsim_scenario::{Extension, MemberRole, PlannedAction};
+
+use super::application::Application;
+use super::command_line::expand_lines;
+use crate::event::{TerminalIx, WorldEvent};
+use crate::io::{HostEvent, Io, host_of};
+use crate::timeline::ClusterContext;
+use output::Printer;
+use sockets::Sockets;
+
+/// The variable with the nodes, as in `n1:6379,n2:6379`.
+const NODES_VARIABLE: &str = "RCSIM_NODES";
+/// The monotonic clock at virtual time 0, in ns. Programs take 0 for "long ago".
+const UPTIME_NS: u64 = 86_400_000_000_000;
+/// The exit status that a shell shows for a program that it cannot execute.
+const CANNOT_EXECUTE: i32 = 126;
+/// A shell adds the number of a fatal signal to this status.
+const SIGNAL_STATUS: i32 = 128;
+
+/// What a program's [`ProgramRun`](rcsim_observe::summary::ProgramRun) does not show.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ProgramFacts {
+    /// Whether a fault has killed it.
+    pub was_killed: bool,
+    /// The nodes on whose connections its threads read or poll.
+    pub awaited_nodes: Vec<Place>,
+    /// Whether a thread sleeps, or waits with a timeout.
+    pub has_timer: bool,
+    /// Whether its main thread waits for a lock or for another thread.
+    pub has_lock: bool,
+}
+
+/// One start of a program.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Start {
+    pub(super) terminal: TerminalIx,
+    pub(super) incarnation: u32,
+    pub(super) entry: usize,
+    /// Its index in the journal's list of programs.
+    pub(super) journal_index: usize,
+}
+
+/// The way in which a process has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    Status(i32),
+    Killed,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Process {
+    start: Start,
+    program: Replayable,
+    sockets: Sockets,
+    printer: Printer,
+    /// The times of the timers in the event queue.
+    timers: BTreeSet<Nanos>,
+    is_paused: bool,
+    /// What a `slow` fault adds to each timer.
+    delay: Span,
+}
+
+#[derive(Debug)]
+struct Replayable(Box<dyn BinaryProcess>);
+
+impl Clone for Replayable {
+    fn clone(&self) -> Replayable {
+        Replayable(self.0.replay())
+    }
+}
+
+impl Process {
+    /// Creates the process, or returns the exit status of one that cannot start.
+    pub(super) fn new(
+        start: Start,
+        host: HostIx,
+        seed: u64,
+        cx: &mut ClusterContext<'_>,
+    ) -> Result<Process, i32> {
+        let mut printer = Printer::new(start.journal_index);
+        // Callers without a launcher, such as the lab, cannot take an error of the run.
+        let Some(launcher) = cx.io.binaries.launcher() else {
+            printer.print(
+                b"rcsim: not started; \"exec\" needs the command line and --allow-exec\n",
+                true,
+                cx,
+            );
+            return Err(CANNOT_EXECUTE);
+        };
+        let program = launcher.start(invocation(start.entry, host, seed, cx.io));
+        let program = Replayable(program.map_err(|error| fail_run(start, error.to_string(), cx))?);
+        Ok(Process {
+            start,
+            program,
+            sockets: Sockets::default(),
+            printer,
+            timers: BTreeSet::new(),
+            is_paused: false,
+            delay: Span::ZERO,
+        })
+    }
+
+    pub(super) fn start(&self) -> Start {
+        self.start
+    }
+
+    pub(super) fn files_read(&self) -> FilesRead {
+        self.program.0.files_read()
+    }
+
+    pub(super) fn facts(&self, application: &Application) -> ProgramFacts {
+        let awaited = self.program.0.awaited();
+        let mut nodes = BTreeSet::new();
+        nodes.extend(
+            awaited.sockets.iter().filter_map(|&socket| application.node_of(self.sockets.stream(socket)?)),
+        );
+        ProgramFacts {
+            was_killed: false,
+            awaited_nodes: Vec::from_iter(nodes),
+            has_timer: awaited.has_timer,
+            has_lock: awaited.has_lock,
+        }
+    }
+
+    /// Passes the application's events to the program, and runs it until it waits. Returns its end if that has come.
+    pub(super) fn run(
+        &mut self,
+        application: &mut Application,
+        cx: &mut ClusterContext<'_>,
+    ) -> Option<Ending> {
+        self.try_run(application, cx)
+            .unwrap_or_else(|cause| Some(Ending::Status(fail_run(self.start, cause, cx))))
+    }
+
+    /// The error is the reason why the program cannot be simulated any further.
+    fn try_run(
+        &mut self,
+        application: &mut Application,
+        cx: &mut ClusterContext<'_>,
+    ) -> Result<Option<Ending>, String> {
+        let now = cx.schedule.now();
+        let wall_ns = cx.io.start_ms.saturating_mul(1_000_000).saturating_add_unsigned(now.0);
+        let (clock, mut outputs) = (Clock { monotonic_ns: UPTIME_NS + now.0, wall_ns }, Vec::new());
+        let mut events = application.take_events();
+        self.timers.remove(&now);
+        loop {
+            if events.iter().any(|event| matches!(event, HostEvent::Killed)) {
+                return Ok(Some(Ending::Killed));
+            }
+            events.into_iter().for_each(|event| self.handle_event(event));
+            if self.is_paused {
+                return Ok(None);
+            }
+            let (wait, mut has_input) = (self.program.0.run(clock, &mut outputs), false);
+            for output in outputs.drain(..) {
+                match output {
+                    Output::Log(bytes) => self.printer.print(&bytes, false, cx),
+                    Output::ErrorLog(bytes) => self.printer.print(&bytes, true, cx),
+                    Output::Exit(exit) => {
+                        return exit_status(exit).map(|status| Some(Ending::Status(status)));
+                    }
+                    _ => {
+                        if let Some(answer) = self.sockets.apply(output, application, cx)? {
+                            self.program.0.push(answer);
+                            has_input = true;
+                        }
+                    }
+                }
+            }
+            let until_ns = wait.map_err(|error| error.to_string())?.until_ns;
+            self.printer.check_amount()?;
+            events = application.take_events();
+            if events.is_empty() && !has_input {
+                until_ns
+                    .into_iter()
+                    .for_each(|ns| self.set_timer(Nanos(ns - UPTIME_NS).max(now) + self.delay, cx));
+                return Ok(None);
+            }
+        }
+    }
+
+    fn handle_event(&mut self, event: HostEvent) {
+        match event {
+            HostEvent::Paused => self.is_paused = true,
+            HostEvent::Resumed => {
+                self.is_paused = false;
+                self.program.0.push(Input::Continue);
+            }
+            HostEvent::Slowed(delay) => self.delay = delay,
+            _ => self.sockets.input_for(event).into_iter().for_each(|input| self.program.0.push(input)),
+        }
+    }
+
+    /// An earlier timer is enough, because the process then sets the next one.
+    fn set_timer(&mut self, at: Nanos, cx: &mut ClusterContext<'_>) {
+        if self.timers.first().is_none_or(|&first| at < first) {
+            let Start { terminal, incarnation, .. } = self.start;
+            self.timers.insert(at);
+            cx.schedule.at(at, WorldEvent::Program { terminal, incarnation });
+        }
+    }
+}
+
+fn invocation(entry: usize, host: HostIx, seed: u64, io: &Io) -> Invocation {
+    let PlannedAction::Extension(Extension::Exec { words, variables, .. }) = &io.plan[entry].action else {
+        panic!("entry {entry} was started as a process but is no exec")
+    };
+    let nodes = (NODES_VARIABLE.to_owned(), Some(node_addresses(io).join(",")));
+    Invocation {
+        host_name: io.directory.name(host).to_owned(),
+        ip: io.addresses.ip(host),
+        words: expand_lines(words, io),
+        variables: [nodes]
+            .into_iter()
+            .chain(variables.iter().map(|it| (it.name.clone(), it.value.clone())))
+            .collect(),
+        seed,
+        keeps_inputs: io.binaries.keeps_inputs(),
+    }
+}
+
+/// Leaves out the spare nodes of a formed cluster, which would tell a client that there are no slots.
+fn node_addresses(io: &Io) -> Vec<String> {
+    let members = io.scenario.cluster.members().into_iter();
+    let members = members.filter(|it| it.role != MemberRole::Bare || !io.scenario.cluster.formed);
+    let address =
+        |place| format!("{}:{}", io.directory.name(host_of(place)), io.addresses.ports(place).client);
+    members.filter_map(|member| io.directory.find_node(&member.name)).map(address).collect()
+}
+
+fn exit_status(exit: Exit) -> Result<i32, String> {
+    match exit {
+        Exit::Status(status) => Ok(status),
+        Exit::Signal(number) => Ok(SIGNAL_STATUS + number),
+        Exit::Spinning | Exit::Deadlocked => Err(
+            "the program has computed for 10 s without a system call: it hangs in a loop, or spins until another thread \
+             acts, which is not simulated; let the loop sleep, or use `rcsim serve`"
+                .to_owned(),
+        ),
+    }
+}
+
+/// Ends the run with an error, and returns the status of the program.
+fn fail_run(start: Start, cause: String, cx: &mut ClusterContext<'_>) -> i32 {
+    let run = &cx.io.journal.programs[start.journal_index];
+    let lines = run.shown().lines().map(str::to_owned).collect();
+    cx.io.binaries.fail_on_host(run.terminal.clone(), cx.schedule.now(), cause, lines);
+    CANNOT_EXECUTE
+}
