@@ -5,6 +5,7 @@
 //! | `architecture` | do the crates use only what they may; do citations, links and headers hold? |
 //! | `actions` | do newer actions work and survive saving, and is an entry's name without meaning? |
 //! | `answers` | do the clients confirm the closing lines of a report, and does its advice work? |
+//! | `application_hosts` | do the byte streams of applications meet faults, and does the report have their losses? |
 //! | `scenarios` | does every committed scenario pass, with its golden fingerprint? |
 //! | `determinism` | is a run a value, with and without observers, with one and with several threads, codec or not? |
 //! | `explanations` | does the explanation of every finding go back to the timeline, and name what decided? |
@@ -46,6 +47,7 @@ mod ablation;
 mod actions;
 mod addresses;
 mod answers;
+mod application_hosts;
 mod architecture;
 mod bench;
 mod binaries;

@@ -5,6 +5,7 @@ mod catalogues;
 mod help;
 mod imports;
 mod model_check;
+mod programs;
 mod questions;
 mod servers;
 mod sweeps;
@@ -24,6 +25,7 @@ pub(crate) use catalogues::{
 pub(crate) use help::parse;
 pub(crate) use imports::{FuzzerArguments, ImportKind, LogsArguments, LogsFormat, NodesArguments};
 pub(crate) use model_check::ModelCheckArguments;
+pub(crate) use programs::ProgramArguments;
 pub(crate) use questions::{
     DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
     StartDate,
@@ -47,6 +49,7 @@ Examples:
   rcsim run my.json --set cluster-node-timeout=2s
   rcsim run my.json --format json | jq .verdict    get the result as JSON
   rcsim run my.json --server ./valkey-server       run a real server binary in virtual time
+  rcsim explore -- python3 worker.py               test your application under random faults
   rcsim run docker-compose.yml                     simulate the cluster of a compose file
   rcsim run cluster-chaos.yaml                     run a valkey-fuzzer scenario
   rcsim explore library/nemesis-3+3 --seeds 1000   run a thousand seeds on all cores
@@ -66,6 +69,7 @@ Examples:
   rcsim run my.json --trace run.pcapng             capture all network packets for Wireshark
   rcsim run my.json --history history.edn          write the client history for other checkers
   rcsim run lessons/kill-a-master --html run.html  save the run as an interactive web page
+  rcsim run my.json -- python3 worker.py n1:6379   run your application in virtual time
   rcsim run my.json --twice                        check that the run is deterministic
   rcsim run my.json --server redis-server          run a real server binary in virtual time
   rcsim run my.json --server n1=./valkey-server    run a real binary on n1, and simulate the others
@@ -302,6 +306,8 @@ pub(crate) struct RunArguments {
     /// Stop at this virtual time, print a gdb command for each server binary, and wait for Enter
     #[arg(long, value_name = "TIME", value_parser = span, requires = "choices")]
     pub(crate) debug_at: Option<Span>,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
 }
 
 /// How to treat findings that are known weaknesses of real servers.
@@ -413,7 +419,8 @@ pub(crate) struct CheckArguments {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct PlanArguments {
     /// A file, `-` for standard input, or a name from `rcsim list scenarios`
-    pub(crate) scenario: String,
+    #[arg(required_unless_present = "words")]
+    pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
     /// Use the same random subset of fault types that `rcsim explore --swarm` uses for this seed
@@ -421,6 +428,8 @@ pub(crate) struct PlanArguments {
     pub(crate) swarm: bool,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
 }
 
 #[derive(Clone, Debug, Args)]

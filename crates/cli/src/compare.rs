@@ -17,7 +17,7 @@ use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
 use crate::servers::OpenBinaries;
 use crate::terminal::Terminal;
-use crate::{interrupt, reproduction, source, used_files};
+use crate::{interrupt, programs, reproduction, source, used_files};
 
 /// More combinations than this are a mistake, or take days.
 const MOST_VARIANTS: usize = 200;
@@ -175,7 +175,8 @@ fn comparison(
     for values in &combinations {
         let (common, chosen) = arguments.of_variant(values);
         check_model_is_used(values, &chosen)?;
-        let (scenario, seed) = source::for_variant(&text, &common, &mut warnings, terminal)?;
+        let (scenario, seed) =
+            programs::variant(&text, &common, &arguments.program, &mut warnings, terminal)?;
         first = seed;
         scenarios.push((scenario, chosen));
     }

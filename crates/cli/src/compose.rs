@@ -20,7 +20,8 @@ pub(crate) fn complete(command: &mut CliCommand) {
     record_password_uses(command);
     let (scenario, compose) = match command {
         CliCommand::Run(run) if run.scenario.is_none() && run.common.compose.files.is_empty() => {
-            return run.scenario = has_file_variable().then(|| ".".to_owned());
+            return run.scenario =
+                (has_file_variable() && run.program.words.is_empty()).then(|| ".".to_owned());
         }
         CliCommand::Run(run) => (&mut run.scenario, &mut run.common.compose),
         CliCommand::Explore(explore) => (&mut explore.scenario, &mut explore.common.compose),

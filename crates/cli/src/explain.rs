@@ -13,15 +13,19 @@ use rcsim_scenario::{Expectation, Scenario, State, Target};
 use crate::arguments::{ExplainArguments, RunArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::{Ansi, Terminal};
-use crate::{interrupt, reproduction, servers, source};
+use crate::{interrupt, programs, reproduction, servers};
 
 /// The event that is explained by default if nothing bad happened.
 const DEFAULT_EVENT: &str = "promoted";
 
 /// Runs the scenario and prints the explanation.
 pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let source = programs::find_source(
+        arguments.scenario.as_deref(),
+        (&arguments.common, &arguments.servers, &arguments.program),
+        terminal,
+    )?;
+    let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let known_weaknesses = arguments.known_weaknesses.into();
     let options = Options { keep: Keep::All, known_weaknesses, ..Options::seeded(seed) };
@@ -39,7 +43,8 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
         TableFormat::Json => terminal.exact(&format!("{}\n", answer.to_json()))?,
         TableFormat::Human => {
             let again = RunArguments {
-                scenario: Some(arguments.scenario.clone()),
+                scenario: arguments.scenario.clone(),
+                program: arguments.program.clone(),
                 common: arguments.common.clone(),
                 servers: arguments.servers.clone(),
                 known_weaknesses: arguments.known_weaknesses,

@@ -22,7 +22,7 @@ use crate::progress::ProgressDisplay;
 use crate::servers::OpenBuilds;
 use crate::sweep_page::SweepPage;
 use crate::terminal::{Ansi, Terminal};
-use crate::{checks, exhaustive, gate, interrupt, reproduction, source, used_files};
+use crate::{checks, exhaustive, gate, interrupt, programs, reproduction, used_files};
 
 /// Runs or resumes a sweep, and prints the results.
 pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -136,7 +136,8 @@ fn finish(
     }
     print((format, file), description, swept, servers, folder.as_ref(), terminal)?;
     if swept.stop == SweepStop::Interrupted {
-        let resume = folder.map(|folder| reproduction::of_resuming(folder.path(), &servers.words()));
+        let resume =
+            folder.map(|folder| reproduction::of_resuming(description, folder.path(), &servers.words()));
         return Ok(interrupted(resume, terminal));
     }
     Ok(Exit::of(swept.ended()))
@@ -161,13 +162,24 @@ fn prepare(
         // Check this before the folder is changed.
         let (_, stored) = Folder::open_to_read(path).map_err(because)?;
         check_same_binaries(path, &stored, &binaries)?;
+        if stored.scenario.runs_programs() && !arguments.program.allow_exec {
+            return Err(programs::not_allowed(&format!("the sweep in {}", path.display())));
+        }
         let builds = binaries.builds_for(&stored.scenario)?;
         return reopen(path, builds, terminal);
     }
-    let source = source::find(arguments.scenario_name())?;
-    let (scenario, first) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let source = programs::find_source(
+        arguments.scenario_name(),
+        (&arguments.common, &arguments.servers, &arguments.program),
+        terminal,
+    )?;
+    let (scenario, first) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let builds = binaries.builds_for(&scenario)?;
-    let seeds = Seeds::new(first, arguments.seeds).map_err(because)?;
+    // Without a scenario, only a program that fails anyway gets no faults.
+    let is_hopeless =
+        arguments.scenario_name().is_none() && scenario.runs_programs() && scenario.nemesis.is_none();
+    let seeds = Seeds::new(first, if is_hopeless && arguments.shard.is_none() { 1 } else { arguments.seeds })
+        .map_err(because)?;
     let (records, baseline) = binaries.records();
     let description = SweepDefinition {
         version: VERSION.to_owned(),
@@ -289,7 +301,7 @@ fn print(
     }
     let again = match folder {
         Some(folder) if swept.stop != SweepStop::Complete => {
-            reproduction::of_resuming(folder.path(), &servers.words())
+            reproduction::of_resuming(description, folder.path(), &servers.words())
         }
         _ => reproduction::of_sweep(description, &servers.words()),
     };

@@ -83,7 +83,7 @@ pub(crate) fn finish(
             ),
         }
     };
-    let resume = path.as_deref().map(|path| reproduction::of_resuming(path, &builds.words()));
+    let resume = path.as_deref().map(|path| reproduction::of_resuming(definition, path, &builds.words()));
     let is_finished = gated.swept.stop == SweepStop::Complete && gated.conclusion.is_settled;
     let again = resume.clone().filter(|_| !is_finished);
     let again = again.unwrap_or_else(|| reproduction::of_sweep(definition, &builds.words()));

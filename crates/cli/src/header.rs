@@ -50,7 +50,9 @@ fn end(scenario: &Scenario, until: Option<Span>) -> String {
         RunEnd::Judged => ", then until every invariant is judged",
         RunEnd::Timeline => " or the end of the timeline, then until every invariant is judged",
     };
-    format!("{} of virtual time{then}", until.unwrap_or(scenario.until))
+    let programs =
+        if until.is_none() && scenario.runs_programs() { ", or longer if a program still runs" } else { "" };
+    format!("{} of virtual time{programs}{then}", until.unwrap_or(scenario.until))
 }
 
 /// Names the server binaries that ran, in place of the scenario's version if all nodes ran one.

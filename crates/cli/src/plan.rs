@@ -1,14 +1,20 @@
 //! `rcsim plan`: prints the random faults for a seed as a scenario.
 
-use crate::arguments::PlanArguments;
+use crate::arguments::{PlanArguments, ProgramArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{servers, source};
+use crate::{programs, servers, source};
 
 /// Prints the scenario with the faults of its nemesis in the timeline.
 pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let source = programs::find_source(
+        arguments.scenario.as_deref(),
+        (&arguments.common, &arguments.servers, &arguments.program),
+        terminal,
+    )?;
+    // Printing an `exec` does not run it.
+    let program = ProgramArguments { allow_exec: true, ..arguments.program.clone() };
+    let (scenario, seed) = programs::scenario(&source, &arguments.common, &program, terminal)?;
     let scenario = source::varied(scenario, seed, arguments.swarm)?;
     if scenario.nemesis.is_none() {
         terminal.note("this scenario has no nemesis (random faults), so the plan is the same for every seed");

@@ -10,8 +10,8 @@ use rcsim_runner::{KnownWeaknesses, Servers};
 use rcsim_scenario::Scenario;
 
 use crate::arguments::{
-    BuildArguments, CompareArguments, ExploreArguments, KnownWeaknessMode, RunArguments, ScenarioArguments,
-    ServerArguments,
+    BuildArguments, CompareArguments, ExploreArguments, KnownWeaknessMode, ProgramArguments, RunArguments,
+    ScenarioArguments, ServerArguments,
 };
 use crate::{library, source};
 
@@ -31,6 +31,7 @@ pub(crate) fn of_run(arguments: &RunArguments, seed: u64) -> String {
     words.extend(arguments.swarm.then(|| "--swarm".to_owned()));
     words.extend(known_weaknesses(arguments.known_weaknesses));
     words.extend(arguments.require_judged.then(|| "--require-judged".to_owned()));
+    words.extend(arguments.program.to_words());
     shell::command(&words)
 }
 
@@ -55,9 +56,14 @@ fn of_piped_plan(
     words.extend(scenario(arguments.scenario.as_deref()));
     words.extend(changes(&arguments.common));
     words.extend(planner.words());
+    words.extend(arguments.program.to_words());
     let run = RunArguments {
         scenario: Some("-".to_owned()),
         common: ScenarioArguments { set, ..ScenarioArguments::default() },
+        program: ProgramArguments {
+            allow_exec: !arguments.program.to_words().is_empty(),
+            ..ProgramArguments::default()
+        },
         ..arguments.clone()
     };
     format!("{} | {}", with_seed(&words, seed), of_run(&run, seed))
@@ -70,6 +76,7 @@ pub(crate) fn with_creation(arguments: &RunArguments) -> String {
     words.extend(changes(&arguments.common));
     words.extend(arguments.servers.words());
     words.push("--create".to_owned());
+    words.extend(arguments.program.to_words());
     shell::command(&words)
 }
 
@@ -98,6 +105,7 @@ pub(crate) fn of_comparison(arguments: &CompareArguments, first_seed: u64) -> St
     words.extend(changes(&arguments.common));
     words.extend(arguments.servers.words());
     words.extend(known_weaknesses(arguments.known_weaknesses));
+    words.extend(arguments.program.to_words());
     shell::command(&words)
 }
 
@@ -117,6 +125,7 @@ pub(crate) fn of_compared(
     let has_foreign_plan = variant.scenario.draws_everything() && planner.choices != servers.choices;
     let run = RunArguments {
         scenario: Some(arguments.scenario.clone()),
+        program: arguments.program.clone(),
         common,
         servers,
         until: arguments.until,
@@ -140,6 +149,7 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     words.extend(arguments.swarm.then(|| "--swarm".to_owned()));
     words.extend(known_weaknesses(arguments.known_weaknesses));
     words.extend(arguments.require_judged.then(|| "--require-judged".to_owned()));
+    words.extend(arguments.program.to_words());
     words
 }
 
@@ -163,7 +173,7 @@ pub(crate) fn of_seed(
             }
             shell::command(&words)
         }
-        _ => with_seed(&[description.command.clone(), servers.words()].concat(), seed),
+        _ => with_seed(&with_options(&description.command, &servers.words()), seed),
     }
 }
 
@@ -214,27 +224,25 @@ pub(crate) fn of_file(
     servers: &ServerArguments,
 ) -> String {
     let words = ["rcsim".to_owned(), "run".to_owned(), file.display().to_string()];
-    shell::command(&[words.to_vec(), for_nodes_of(servers, original, scenario).words()].concat())
+    shell::command(
+        &[words.to_vec(), for_nodes_of(servers, original, scenario).words(), permission(scenario)].concat(),
+    )
 }
 
 /// The command that repeats a whole sweep. `binaries` are the options that name them.
 pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> String {
-    let mut words = [description.command.as_slice(), binaries].concat();
+    let mut words = with_options(&description.command, binaries);
     words[1] = "explore".to_owned();
     let seeds = description.seeds;
-    words.extend([
-        "--seed".to_owned(),
-        seeds.first().to_string(),
-        "--seeds".to_owned(),
-        seeds.count().to_string(),
-    ]);
-    shell::command(&words)
+    let range =
+        ["--seed".to_owned(), seeds.first().to_string(), "--seeds".to_owned(), seeds.count().to_string()];
+    shell::command(&with_options(&words, &range))
 }
 
 /// The command that resumes the sweep in a folder.
-pub(crate) fn of_resuming(folder: &Path, binaries: &[String]) -> String {
+pub(crate) fn of_resuming(description: &SweepDefinition, folder: &Path, binaries: &[String]) -> String {
     let words = ["rcsim", "explore", "--resume", &folder.display().to_string()].map(str::to_owned);
-    shell::command(&[words.as_slice(), binaries].concat())
+    shell::command(&[words.as_slice(), binaries, &permission(&description.scenario)].concat())
 }
 
 /// The command that prints the plan of one seed of a gate.
@@ -256,8 +264,18 @@ fn for_nodes_of(servers: &ServerArguments, original: &Scenario, derived: &Scenar
 
 /// The command with this seed.
 fn with_seed(words: &[String], seed: u64) -> String {
-    let seed = ["--seed".to_owned(), seed.to_string()];
-    shell::command(&words.iter().cloned().chain(seed).collect::<Vec<_>>())
+    shell::command(&with_options(words, &["--seed".to_owned(), seed.to_string()]))
+}
+
+/// Adds options to a command, before its `-- PROGRAM` if it has one.
+fn with_options(words: &[String], options: &[String]) -> Vec<String> {
+    let (own, program) = words.split_at(words.iter().position(|word| word == "--").unwrap_or(words.len()));
+    [own, options, program].concat()
+}
+
+/// The option that a file with this scenario needs.
+fn permission(scenario: &Scenario) -> Vec<String> {
+    ProgramArguments { allow_exec: scenario.runs_programs(), ..ProgramArguments::default() }.to_words()
 }
 
 fn scenario(name: Option<&str>) -> Option<String> {

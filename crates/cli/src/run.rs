@@ -23,13 +23,17 @@ use crate::log_folder::LogFolder;
 use crate::observers::Observers;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::{Ansi, Terminal};
-use crate::{checks, debugger, header, interrupt, reproduction, servers, source};
+use crate::{checks, debugger, header, interrupt, programs, reproduction, servers, source};
 
 /// Runs the scenario and prints the report.
 pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let source = source::find(arguments.scenario.as_deref())?;
+    let source = programs::find_source(
+        arguments.scenario.as_deref(),
+        (&arguments.common, &arguments.servers, &arguments.program),
+        terminal,
+    )?;
     let source = source::readable(source, &arguments.common.compose, terminal)?;
-    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let scenario = source::varied(scenario, seed, arguments.swarm)?;
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let watched_servers = watched(servers.clone(), arguments, &scenario, terminal)?;
@@ -80,7 +84,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     }
     observers.finish(&summary)?;
     let wall_ms = watch.millis();
-    if arguments.twice && go_on() {
+    // A user's program may not be deterministic, and then the printed command would not repeat its failure.
+    let is_in_doubt = scenario.runs_programs() && summary.verdict >= Verdict::Liveness;
+    if (arguments.twice || is_in_doubt) && go_on() {
         // The second run keeps different records, because that must make no difference.
         let keep = if options.keep == Keep::All { Keep::Story } else { Keep::All };
         let options = Options { keep, ..options };
@@ -101,7 +107,8 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     if let (Some(page), Some(recording)) = (page, observers.recording) {
         let commands = Commands {
             again: reproduction::of_run(arguments, seed),
-            live: binaries.is_empty().then(|| reproduction::in_the_lab(arguments, seed)),
+            live: (binaries.is_empty() && !scenario.runs_programs())
+                .then(|| reproduction::in_the_lab(arguments, seed)),
         };
         let scenario = Scenario { until: arguments.until.unwrap_or(scenario.until), ..scenario.clone() };
         page.write(&recording.page(summary.clone(), scenario, &binaries, &commands))?;

@@ -1,5 +1,5 @@
 //! Opens the server binaries of a command line. No other part of the command turns a path into a binary, so a scenario or
-//! a stored sweep cannot make rcsim execute a file.
+//! a stored sweep cannot make rcsim execute a file without `--allow-exec`.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -47,6 +47,10 @@ impl OpenBinaries {
     pub(crate) fn servers_for(&self, scenario: &Scenario) -> Result<Servers, CommandError> {
         let node_names = scenario.node_names();
         let mut servers = Servers::default();
+        // `source` and `programs` let such a scenario through only if the user allows it.
+        if scenario.runs_programs() {
+            servers = servers.with_programs(rcsim_driver::launcher(Vec::new()));
+        }
         for (choice, binary) in &self.0 {
             let binary = Arc::clone(binary);
             servers = match choice.nodes.as_deref() {

@@ -9,6 +9,7 @@ use rcsim_explore::{ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
 use rcsim_observe::Verdict;
 use rcsim_protocol::RuleSet;
 use rcsim_protocol::phrases::counted;
+use rcsim_report::applications::WHY_RUNS_DIFFER;
 use rcsim_runner::{KnownWeaknesses, Servers};
 use rcsim_scenario::Scenario;
 
@@ -18,12 +19,16 @@ use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
 use crate::servers::OpenBuilds;
 use crate::terminal::Terminal;
-use crate::{interrupt, reproduction, servers, source};
+use crate::{interrupt, programs, reproduction, servers, source};
 
 /// Shrinks a scenario, and prints it or writes it to a file.
 pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let source = source::find(Some(&arguments.scenario))?;
-    let (scenario, seed) = source::for_many_seeds(&source, &arguments.common, terminal)?;
+    let source = programs::find_source(
+        arguments.scenario.as_deref(),
+        (&arguments.common, &arguments.servers, &arguments.program),
+        terminal,
+    )?;
+    let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let names = BuildArguments { servers: arguments.servers.clone(), baseline: arguments.baseline.clone() };
     let binaries = OpenBuilds::open(&names)?;
     let (patched, scenario) = binaries.patched().with_plan(scenario, seed)?;
@@ -71,6 +76,15 @@ fn keeping_finding(
     let pulse = Spinner::new("shrinking", terminal);
     let Some(first) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
     let signature = signature_of(&first, arguments.finding.as_deref())?;
+    if scenario.runs_programs() {
+        let Some(second) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
+        if second.fingerprint != first.fingerprint {
+            return Err(CommandError::Message(format!(
+                "two runs with seed {} differ, so the scenario cannot be shrunk; {WHY_RUNS_DIFFER}",
+                first.seed
+            )));
+        }
+    }
     pulse.note(&format!("shrinking the scenario while keeping the finding {signature}"));
     let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
     let Some(shrunk) = shrink.run(scenario, go_on, &mut progress_notes(&pulse)) else { return Ok(None) };

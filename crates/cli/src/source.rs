@@ -9,7 +9,7 @@ use rcsim_scenario::{Diagnostic, Diagnostics, Scenario, Severity, Vocabulary, co
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
 use crate::exit::CommandError;
 use crate::terminal::Terminal;
-use crate::{compose, import, library, unused_options, used_files};
+use crate::{compose, import, library, programs, unused_options, used_files};
 
 /// The seed for scenarios without one.
 const DEFAULT_SEED: u64 = 1;
@@ -161,7 +161,7 @@ pub(crate) fn scenario_with(
     vocabulary: &Vocabulary<'_>,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
-    let (scenario, seed) = checked(source, arguments, vocabulary, &mut ShownWarnings::new(), terminal)?;
+    let (scenario, seed) = without_programs(source, arguments, vocabulary, terminal)?;
     Ok((drawn(scenario, seed), seed))
 }
 
@@ -179,23 +179,24 @@ pub(crate) fn for_many_seeds(
     arguments: &ScenarioArguments,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
-    for_variant(source, arguments, &mut ShownWarnings::new(), terminal)
+    without_programs(source, arguments, &rcsim_runner::vocabulary(), terminal)
 }
 
 /// The JSON pointer and the message of each warning that was printed.
 pub(crate) type ShownWarnings = BTreeSet<(String, String)>;
 
-/// Like [`for_many_seeds`], for one of several variants of a file: a warning that they share is printed only once.
-pub(crate) fn for_variant(
+fn without_programs(
     source: &ScenarioSource,
     arguments: &ScenarioArguments,
-    shown: &mut ShownWarnings,
+    vocabulary: &Vocabulary<'_>,
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
-    checked(source, arguments, &rcsim_runner::vocabulary(), shown, terminal)
+    let (scenario, seed) = with_programs(source, arguments, vocabulary, &mut ShownWarnings::new(), terminal)?;
+    if scenario.runs_programs() { Err(programs::not_allowed(&source.name)) } else { Ok((scenario, seed)) }
 }
 
-fn checked(
+/// Like [`for_many_seeds`], but the scenario may have `exec`. The caller must check that the user allows it.
+pub(crate) fn with_programs(
     source: &ScenarioSource,
     arguments: &ScenarioArguments,
     vocabulary: &Vocabulary<'_>,

@@ -35,7 +35,7 @@ impl SweepPage {
         let folder = folder.map(Folder::path);
         let command = |seed| reproduction::of_seed(description, servers, folder, seed);
         let again = match folder.filter(|_| swept.stop != SweepStop::Complete) {
-            Some(folder) => reproduction::of_resuming(folder, &servers.words()),
+            Some(folder) => reproduction::of_resuming(description, folder, &servers.words()),
             None => reproduction::of_sweep(description, &servers.words()),
         };
         let about = SweepInfo { command: &command, again, width: usize::MAX };

@@ -22,6 +22,7 @@ pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
     rows.extend(no_writes(tally));
     rows.extend([failovers(tally), requests(tally), lost(tally)]);
     rows.extend(evicted(tally));
+    rows.extend(tally.damage.untested_clause().map(|line| AnswerRow::new("untested", Style::Doubt, line)));
     rows.extend([at_the_end, findings(tally)]);
     let weaknesses = tally.weakness_clauses();
     rows.extend(

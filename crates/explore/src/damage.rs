@@ -48,6 +48,8 @@ pub struct Damage {
     pub has_lone_node: bool,
     /// Whether a master was left without a replica.
     pub lacks_replica: bool,
+    /// Whether the user's programs ran, and none of them met a fault.
+    pub is_untested: bool,
 }
 
 impl Damage {
@@ -72,6 +74,7 @@ impl Damage {
             is_down,
             has_lone_node: !membership.alone.is_empty(),
             lacks_replica: !membership.without_replica.is_empty(),
+            is_untested: rcsim_report::applications::untested(run).is_some(),
         }
     }
 
@@ -85,7 +88,7 @@ impl Damage {
     pub(crate) fn to_json(self) -> Value {
         // `merge` writes old results anew, and must not turn what their release did not measure into "no".
         let if_measured = |is_so: bool| (is_so || self.failovers.is_some()).then_some(is_so);
-        json!({
+        let mut json = json!({
             "lost_writes": self.lost_writes,
             "down": self.is_down,
             "lone_node": self.has_lone_node,
@@ -102,7 +105,11 @@ impl Damage {
             "served": self.requests.map(|(served, _)| served),
             "not_served": self.requests.map(|(_, not_served)| not_served),
             "failovers": self.failovers,
-        })
+        });
+        if self.is_untested {
+            json["met_no_fault"] = true.into();
+        }
+        json
     }
 
     /// Results files of earlier releases lack the object or some keys. They do not say whether losses were measured.
@@ -123,6 +130,7 @@ impl Damage {
             is_down: value["down"] == true,
             has_lone_node: value["lone_node"] == true,
             lacks_replica: value["without_replica"] == true,
+            is_untested: value["met_no_fault"] == true,
         }
     }
 }
@@ -148,6 +156,7 @@ pub struct DamageTotals {
     pub(crate) stays_down: Option<Runs>,
     pub(crate) never_served: Option<Runs>,
     pub(crate) degraded_links: Option<Runs>,
+    pub(crate) untested: Option<Runs>,
     with_loss: Option<Runs>,
     down: Option<Runs>,
     lone_node: Option<Runs>,
@@ -183,6 +192,7 @@ impl DamageTotals {
             (damage.is_down, &mut self.down),
             (damage.has_lone_node, &mut self.lone_node),
             (damage.lacks_replica, &mut self.without_replica),
+            (damage.is_untested, &mut self.untested),
         ];
         for (_, runs) in kinds.into_iter().filter(|(is_so, _)| *is_so) {
             runs.get_or_insert(Runs { count: 0, first_seed: seed }).add(seed);
@@ -196,7 +206,11 @@ impl DamageTotals {
             count => format!("{} acknowledged writes were lost", with_commas(count)),
         };
         let lost = self.with_loss.map(|runs| format!("{lost} {}", in_seeds(runs)));
-        lost.into_iter().chain(self.at_the_end()).collect()
+        lost.into_iter().chain(self.at_the_end()).chain(self.untested_clause()).collect()
+    }
+
+    pub(crate) fn untested_clause(&self) -> Option<String> {
+        self.untested.map(|runs| format!("the application met no fault {}", in_seeds(runs)))
     }
 
     /// A clause for each kind of damage to the cluster itself.
@@ -213,7 +227,7 @@ impl DamageTotals {
 
     pub(crate) fn to_json(&self) -> Value {
         let seen = |runs: Option<Runs>| runs.map(crate::json::seen);
-        json!({
+        let mut json = json!({
             "lost_writes": self.lost_writes.sum(),
             "with_loss": seen(self.with_loss),
             "down": seen(self.down),
@@ -230,7 +244,11 @@ impl DamageTotals {
                 "lost_writes": self.lost_writes.to_json(),
                 "failovers": self.failovers.to_json(),
             },
-        })
+        });
+        if let Some(runs) = seen(self.untested) {
+            json["met_no_fault"] = runs;
+        }
+        json
     }
 }
 

@@ -220,6 +220,9 @@ impl SweepReport<'_> {
         let ended = self.swept.ended();
         let worst = match self.swept.tally.ended.get(&ended) {
             Some(runs) => format!("{} had this verdict, and no run had a worse one", often(*runs)),
+            None if self.swept.tally.damage.untested.is_some() => {
+                "no run made the application meet a fault".to_owned()
+            }
             None => "no run had a worse verdict".to_owned(),
         };
         let inconclusive = format!("the sweep is inconclusive: {worst}");

@@ -112,9 +112,15 @@ pub struct Swept {
 }
 
 impl Swept {
-    /// The overall verdict: the worst one of all runs, and at least "unknown" if seeds are missing.
+    /// The overall verdict: the worst one of all runs, and at least "unknown" if seeds are missing. A sweep whose
+    /// programs never met a fault is inconclusive.
     pub fn ended(&self) -> RunConclusion {
         let least = match self.stop {
+            SweepStop::Complete
+                if self.tally.damage.untested.is_some_and(|runs| runs.count == self.tally.runs) =>
+            {
+                Verdict::Vacuous
+            }
             SweepStop::Complete => Verdict::Passed,
             SweepStop::Budget | SweepStop::Interrupted | SweepStop::PartsMissing => Verdict::Unknown,
         };
@@ -140,7 +146,7 @@ impl Sweep {
 
     /// Runs one seed; `None` if it was aborted.
     fn outcome(&self, seed: u64, servers: &Servers, go_on: &dyn Fn() -> bool) -> RunResult {
-        let outcome = outcome_with_servers(&self.varied(seed), &self.options(seed), servers, go_on)?;
+        let outcome = confirmed_outcome(&self.varied(seed), &self.options(seed), servers, go_on)?;
         Ok(outcome.map(|outcome| outcome.requiring_judged(self.requires_judged)))
     }
 
@@ -308,7 +314,25 @@ pub(crate) fn outcome_with_servers(
     outcome_and_summary(scenario, options, servers, go_on, &mut |_, _| ())
 }
 
-/// The same; `look` sees the summary of a run that came to its end.
+/// The same, but if a scenario with a user's program fails, it runs again. That program may not be deterministic.
+fn confirmed_outcome(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) -> RunResult {
+    let run = || outcome_with_servers(scenario, options, servers, go_on);
+    let Some(mut first) = run()? else { return Ok(None) };
+    if scenario.runs_programs() && first.ended >= RunConclusion::Judged(Verdict::Liveness) {
+        let Some(second) = run()? else { return Ok(None) };
+        if second.fingerprint != first.fingerprint {
+            first.ended = first.ended.max(RunConclusion::Judged(Verdict::Nondeterministic));
+        }
+    }
+    Ok(Some(first))
+}
+
+/// Like [`outcome_with_servers`]; `look` sees the summary of a run that came to its end.
 pub(crate) fn outcome_and_summary(
     scenario: &Scenario,
     options: &Options,

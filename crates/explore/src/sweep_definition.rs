@@ -27,7 +27,8 @@ const FORMAT_OF_GATE: u64 = 4;
 pub struct SweepDefinition {
     /// The version of rcsim that makes the runs.
     pub version: String,
-    /// The words of the command that runs one seed, without the seed and without `--server`.
+    /// The words of the command that runs one seed, without the seed and without `--server`. They may end with
+    /// `-- PROGRAM`.
     pub command: Vec<String>,
     /// The scenario, with all options of the command line applied.
     pub scenario: Scenario,
@@ -166,7 +167,10 @@ impl SweepDefinition {
 /// from others.
 fn is_run_command(words: &[String]) -> bool {
     matches!(words, [program, command, ..] if program == "rcsim" && command == "run")
-        && !words.iter().any(|word| matches!(word.split('=').next(), Some("--server" | "--baseline")))
+        && !words
+            .iter()
+            .take_while(|word| *word != "--")
+            .any(|word| matches!(word.split('=').next(), Some("--server" | "--baseline")))
 }
 
 const fn word(known_weaknesses: KnownWeaknesses) -> &'static str {

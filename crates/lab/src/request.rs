@@ -136,6 +136,9 @@ pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
     }
     let read = rcsim_scenario::parse(text, "the scenario", &rcsim_runner::vocabulary());
     let scenario = read.map_err(|wrong| wrong.render(rcsim_scenario::Colour::Plain))?;
+    if scenario.runs_programs() {
+        return Err("the lab never runs the programs of \"exec\"; use `rcsim run --allow-exec`".to_owned());
+    }
     let nodes = scenario.node_names().len();
     match nodes > NODES {
         true => Err(format!(

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::summary::{Millis, ProgramRun};
-use rcsim_observe::{ActionKind, Application, AwaitedAnswer, Loss, PendingRequest, Summary};
+use rcsim_observe::{ActionKind, Application, AwaitedAnswer, Finding, Loss, PendingRequest, Summary};
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use serde_json::{Value, json};
 
@@ -19,6 +19,10 @@ use crate::time::{millis_json, second_digits, stamp};
 const LINES_AT_EACH_END: usize = 6;
 /// The number of an application's waits that are listed.
 const WAITS_SHOWN: usize = 3;
+
+/// The next step if two runs of a program with one seed differ.
+pub const WHY_RUNS_DIFFER: &str = "a program does not repeat if a file that it reads changes, if it takes time or randomness \
+    directly from the processor, or if the machine does not let rcsim switch off address randomisation";
 
 /// The lines for the story.
 pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
@@ -71,6 +75,25 @@ pub fn untested(run: &Summary) -> Option<String> {
         .then(|| format!("{} met no fault", enumerated(&names, "and")))
 }
 
+/// The application whose program a finding is about.
+pub fn behind_finding<'a>(run: &'a Summary, finding: &Finding) -> Option<&'a Application> {
+    let id = run.judgement().entry_of(finding)?;
+    let entry = run.faults.iter().find(|it| it.id == id && it.action_kind() == Some(ActionKind::Exec))?;
+    run.judgement().applications().iter().find(|application| entry.targets.contains(&application.name))
+}
+
+/// A line about the real files that each program has read.
+pub(crate) fn inputs(run: &Summary) -> impl Iterator<Item = String> {
+    run.judgement().applications().iter().filter_map(|application| {
+        let (count, digest) = application.files_read?;
+        let files = counted_with_commas(count.into(), "file");
+        Some(format!(
+            "{} read {files} (digest {digest:016x}); with other files the run may differ",
+            application.name
+        ))
+    })
+}
+
 /// The rows below the verdict.
 pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
     let applications = run.judgement().applications();
@@ -107,6 +130,7 @@ pub(crate) fn json(run: &Summary) -> Value {
             "name": application.name,
             "met_fault": application.has_met_fault,
             "waiting": Value::from_iter(application.waiting.iter().map(wait)),
+            "files_read": application.files_read.map(|(count, digest)| json!({ "count": count, "digest": format!("{digest:016x}") })),
             "notes": Value::from_iter(notes),
         })
     };

@@ -10,6 +10,7 @@ mod evidence;
 mod lines;
 mod lost_writes;
 mod obstacles;
+mod programs;
 mod refusal;
 mod text;
 mod worst;

@@ -344,6 +344,7 @@ impl RunReport<'_> {
             ),
             format!("fingerprint {fingerprint}; to repeat the run:"),
         ];
+        let lines = crate::applications::inputs(self.summary).chain(lines);
         [wrap_all(lines, self.width), vec![self.about.reproduction.clone()]].concat()
     }
 

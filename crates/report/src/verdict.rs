@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
 use rcsim_protocol::phrases::{enumerated, with_commas};
 
-use crate::applications::untested;
+use crate::applications::{WHY_RUNS_DIFFER, untested};
 use crate::ending::remarks;
 use crate::paint::Style;
 use crate::sentence::zone_risk;
@@ -60,6 +60,15 @@ impl VerdictText {
             details.push(
                 "next: run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned(),
             );
+        }
+        match run.verdict {
+            Verdict::Nondeterministic if run.judgement().applications().iter().any(|it| it.files_read.is_some()) => {
+                details.push(format!("next: {WHY_RUNS_DIFFER}"));
+            }
+            Verdict::Vacuous if untested(run).is_some() => details.push(
+                "next: start the fault while the application sends requests, and aim it at a master of its keys".to_owned(),
+            ),
+            _ => {}
         }
         let mut reasons = reasons(run, &idle);
         if reasons.is_empty() && (unjudged.is_empty() || lacks_cluster(run)) {

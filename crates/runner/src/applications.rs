@@ -1,11 +1,37 @@
-//! Judges whether applications have met a fault, and adds their requests to those of the scenario's clients.
+//! The user's own code in a run: how long the run waits for it, whether it has met a fault, and its requests.
 
 use rcsim_observe::summary::{FaultLedger, Summary};
 use rcsim_observe::{Application, Loss};
 use rcsim_protocol::SharedSort;
+use rcsim_scenario::{Extension, PlannedAction, PlannedEntry, Span};
 use rcsim_world::{Tally, World};
 
 use crate::cluster_faults::disturbs;
+
+/// How long a run waits for a program after its `until` and its last fault. A program that takes longer hangs. This
+/// outlasts TCP's attempts to connect, and the usual retries of libraries.
+pub(crate) const PATIENCE: Span = Span::from_secs(300);
+
+/// Whether an entry is an `exec` whose program has to end.
+pub(crate) fn is_foreground(entry: &PlannedEntry) -> bool {
+    matches!(entry.action, PlannedAction::Extension(Extension::Exec { is_background: false, .. }))
+}
+
+/// Whether such a program still runs, or has yet to start.
+pub(crate) fn is_unfinished(world: &World) -> bool {
+    let last_run = |entry: &PlannedEntry| world.programs().iter().rfind(|run| run.id == entry.id);
+    world
+        .plan()
+        .iter()
+        .any(|entry| is_foreground(entry) && last_run(entry).is_none_or(|run| run.ended.is_none()))
+}
+
+/// Whether the scenario demands a fault, and yet none of its programs has met one.
+pub(crate) fn have_missed_faults(world: &World, applications: &[Application]) -> bool {
+    !applications.is_empty()
+        && !applications.iter().any(|application| application.has_met_fault)
+        && world.plan().iter().any(|entry| entry.must_fire && entry.kind.is_fault())
+}
 
 /// The applications as they are now. Trouble before the first fault, such as a wrong port, is not that of a fault.
 pub(crate) fn describe(

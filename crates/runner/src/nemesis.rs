@@ -72,7 +72,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         members.iter().all(|node| may_hit(&nemesis, node))
     };
     let allowed: Vec<usize> = (0..units.len()).filter(is_allowed).collect();
-    let mut entries = plan_faults(&nemesis, generator, (&allowed, max_victims), &streams);
+    let from = if scenario.runs_programs() { pick_first_start(&nemesis, &streams) } else { nemesis.from };
+    let mut entries =
+        plan_faults(&Nemesis { from, ..nemesis.clone() }, generator, (&allowed, max_victims), &streams);
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
@@ -102,6 +104,14 @@ pub(crate) fn idle_ledger() -> FaultLedger {
         must_fire: true,
         effect: BTreeMap::new(),
     }
+}
+
+/// A time between `from` and twice that. A program does the same at the same time with every seed, so a fixed time would
+/// always hit the same line of it.
+fn pick_first_start(nemesis: &Nemesis, streams: &Streams) -> Span {
+    let from_ns = nemesis.from.as_nanos();
+    let most_ns = from_ns.min(nemesis.to.as_nanos().saturating_sub(from_ns) / 2);
+    Span::from_nanos(from_ns + streams.stream("nemesis-start", &[]).between(0, most_ns))
 }
 
 fn may_hit(nemesis: &Nemesis, node: &str) -> bool {

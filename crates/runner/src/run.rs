@@ -1,7 +1,8 @@
 //! Runs a scenario from its start to its end.
 //!
 //! The scenario's *period* ends at its `until`. If a fault is still active then, it is healed, and the period continues
-//! for as long as the invariants need to judge the recovery. Unless the scenario or the options end the run there, it
+//! for as long as the invariants need to judge the recovery, and while a user's program runs.
+//! Unless the scenario or the options end the run there, it
 //! continues without clients and timeline until every invariant has been judged.
 
 use rcsim_observe::binaries::BinaryReport;
@@ -12,7 +13,7 @@ use rcsim_world::{ServerError, Servers, World};
 
 use crate::judged_run::JudgedRun;
 use crate::options::Options;
-use crate::repair;
+use crate::{applications, repair};
 
 /// Without a budget in the scenario, the run ends undecided after this many events.
 const EVENT_BUDGET: u64 = 2_000_000_000;
@@ -73,7 +74,9 @@ pub fn run_with_repairs(
     observer: &mut dyn Observer,
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
-    let needs_repair = is_complete && servers.breakpoint().is_none() && repair::is_broken(&run);
+    // A fork would run the user's programs again.
+    let needs_repair =
+        is_complete && !scenario.runs_programs() && servers.breakpoint().is_none() && repair::is_broken(&run);
     let has_writes = needs_repair && repair::has_writes(&run);
     let copy = (needs_repair && servers.is_empty()).then(|| run.clone());
     let (mut summary, binaries) = finish(&mut run, is_complete);
@@ -145,7 +148,7 @@ impl Driver<'_> {
             Some(until_ns) => (RunEnd::Until, until_ns),
             None => (scenario.end(), scenario.until.as_nanos()),
         };
-        if self.run_period(period_ns, end).is_err() {
+        if self.run_period(period_ns, end).is_err() || until_ns.is_none() && self.await_programs().is_err() {
             return false;
         }
         let is_open = self.run.is_disturbed() || self.run.invariant_deadline_ns().is_some();
@@ -167,6 +170,11 @@ impl Driver<'_> {
         };
         self.advance(until_ns)?;
         if self.run.heal_all_faults(self.observer) { self.await_recovery() } else { Ok(()) }
+    }
+
+    fn await_programs(&mut self) -> Result<(), Abort> {
+        let limit_ns = self.run.now_ns().saturating_add(applications::PATIENCE.as_nanos());
+        self.advance_while(limit_ns, |run| applications::is_unfinished(run.world()))
     }
 
     fn run_after_period(&mut self) -> Result<(), Abort> {

@@ -9,8 +9,8 @@ use rcsim_scenario::Span;
 
 use super::values::{event, finding};
 use super::{
-    KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat, assignment, rule, seed,
-    span,
+    KnownWeaknessMode, ProgramArguments, ScenarioArguments, ServerArguments, ServerChoice, TableFormat,
+    assignment, rule, seed, span,
 };
 
 pub(super) const EXPLAIN_EXAMPLES: &str = "\
@@ -158,7 +158,8 @@ pub(crate) enum LessonFormat {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ExplainArguments {
     /// A scenario or compose file, `-` for standard input, or a name from `rcsim list scenarios`
-    pub(crate) scenario: String,
+    #[arg(required_unless_present = "words")]
+    pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
@@ -185,6 +186,8 @@ pub(crate) struct ExplainArguments {
     /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use clap::builder::ArgPredicate;
 use clap::{Args, ValueEnum};
 use rcsim_explore::gate::SHRINK_RUNS;
 use rcsim_explore::{Shard, cores};
@@ -10,8 +11,8 @@ use rcsim_scenario::Span;
 
 use super::values::finding;
 use super::{
-    BuildArguments, KnownWeaknessMode, ScenarioArguments, ServerArguments, ServerChoice, TableFormat,
-    assignment, rule, seed, span,
+    BuildArguments, KnownWeaknessMode, ProgramArguments, ScenarioArguments, ServerArguments, ServerChoice,
+    TableFormat, assignment, rule, seed, span,
 };
 
 pub(super) const EXPLORE_EXAMPLES: &str = "\
@@ -22,6 +23,7 @@ Examples:
   rcsim explore library/two-candidates-three-voters --exhaustive --depth 2
   rcsim explore my.json --server ./valkey-server   use a real binary; repeat this option with --resume
   rcsim explore --server ./patched --baseline ./base --seeds 100000 --budget 10m
+  rcsim explore -- python3 worker.py n1:6379       test your application under random faults
   rcsim explore --resume found                     resume an interrupted search
   rcsim explore my.json --seeds 1000000 --shard 3/8 --out part-3
   rcsim merge part-* --out found                   merge the results of eight machines
@@ -114,6 +116,8 @@ pub(crate) struct CompareArguments {
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
 }
 
 impl CompareArguments {
@@ -148,7 +152,7 @@ pub(crate) struct ExploreArguments {
         value_parser = ServerChoice::parse_baseline,
         value_hint = clap::ValueHint::ExecutablePath,
         requires = "choices",
-        conflicts_with_all = ["exhaustive", "guided", "known_weaknesses"]
+        conflicts_with_all = ["exhaustive", "guided", "known_weaknesses", "words", "allow_exec"]
     )]
     pub(crate) baseline: Option<ServerChoice>,
     /// With --baseline: stop at the first confirmed regression
@@ -157,8 +161,9 @@ pub(crate) struct ExploreArguments {
     /// With --baseline: the number of smaller scenarios to try for a regression; 0 switches shrinking off
     #[arg(long, value_name = "N", default_value_t = SHRINK_RUNS, requires = "baseline")]
     pub(crate) shrink_runs: u64,
-    /// The number of seeds, starting with --seed
+    /// The number of seeds, starting with --seed; with PROGRAM the default is 20
     #[arg(long, value_name = "N", default_value = "1000", conflicts_with = "resume")]
+    #[arg(default_value_if("words", ArgPredicate::IsPresent, "20"))]
     pub(crate) seeds: u64,
     #[command(flatten)]
     pub(crate) parallel: Parallelism,
@@ -176,7 +181,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
     pub(crate) guided: bool,
     /// Instead of trying seeds, try the possible message orders of one election systematically
-    #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume"])]
+    #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume", "words", "allow_exec"])]
     pub(crate) exhaustive: bool,
     /// With --exhaustive: the maximum number of runs
     #[arg(long, value_name = "N", default_value = "100000", requires = "exhaustive")]
@@ -195,7 +200,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, requires = "out", conflicts_with_all = ["exhaustive", "resume"])]
     pub(crate) resume_if_same: bool,
     /// Resume the interrupted search whose results are in this folder
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without", "include_bug"])]
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without", "include_bug", "words"])]
     pub(crate) resume: Option<PathBuf>,
     /// Also write the results to this file as a web page with plots
     #[arg(long, value_name = "FILE", conflicts_with = "exhaustive")]
@@ -209,6 +214,8 @@ pub(crate) struct ExploreArguments {
     /// Make a run inconclusive (exit code 5) if an invariant was not judged
     #[arg(long, conflicts_with = "resume")]
     pub(crate) require_judged: bool,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
 }
 
 impl ExploreArguments {
@@ -218,7 +225,8 @@ impl ExploreArguments {
 
     /// The scenario of a sweep: the one that is named, none if compose files are given, else the default.
     pub(crate) fn scenario_name(&self) -> Option<&str> {
-        let default = self.common.compose.files.is_empty().then_some(crate::library::EVERYTHING);
+        let default = (self.common.compose.files.is_empty() && self.program.words.is_empty())
+            .then_some(crate::library::EVERYTHING);
         self.scenario.as_deref().or(default)
     }
 }
@@ -249,7 +257,8 @@ pub(crate) struct MergeArguments {
 #[derive(Clone, Debug, Args)]
 pub(crate) struct ShrinkArguments {
     /// A scenario or compose file, `-` for standard input, or a name from `rcsim list scenarios`
-    pub(crate) scenario: String,
+    #[arg(required_unless_present = "words")]
+    pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
@@ -261,7 +270,7 @@ pub(crate) struct ShrinkArguments {
         value_parser = ServerChoice::parse_baseline,
         value_hint = clap::ValueHint::ExecutablePath,
         requires = "choices",
-        conflicts_with = "known_weaknesses"
+        conflicts_with_all = ["known_weaknesses", "words", "allow_exec"]
     )]
     pub(crate) baseline: Option<ServerChoice>,
     /// The failure that the small scenario must keep, by its code from the report, such as S11 or 'L4 as EL-05'
@@ -277,6 +286,8 @@ pub(crate) struct ShrinkArguments {
     /// Whether known bugs of real servers fail a run
     #[arg(long, value_enum, default_value_t, value_name = "ANSWER")]
     pub(crate) known_weaknesses: KnownWeaknessMode,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
 }
 
 #[derive(Clone, Debug, Args)]

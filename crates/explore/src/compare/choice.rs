@@ -148,9 +148,13 @@ impl<'a> Choice<'a> {
         lines.extend((!reasons.is_empty()).then(|| ("why", reasons.join("; "))));
         lines.extend(self.trade_off(first).map(|text| ("but", text)));
         lines.extend(self.noise(first).map(|text| ("noise", text)));
-        let mut costs =
-            self.columns.iter().flat_map(|it| it.runs.values()).filter_map(|run| run.cost.as_ref());
-        let has_degraded_links = costs.any(|cost| cost.has_degraded_links);
+        let costs = self.columns.iter().flat_map(|it| it.runs.values()).filter_map(|run| run.cost.as_ref());
+        let has_degraded_links = costs.clone().any(|cost| cost.has_degraded_links);
+        let (untested, all) = (costs.clone().filter(|cost| cost.is_untested).count(), costs.count());
+        lines.extend(
+            (untested > 0)
+                .then(|| ("note", format!("the application met no fault in {untested} of {all} runs"))),
+        );
         lines.extend(has_degraded_links.then(|| ("note", DEGRADED_LINKS.to_owned())));
         lines
     }

@@ -9,6 +9,7 @@ use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome, Impact};
 use rcsim_observe::{ActionKind, FindingKind, Harm, Summary, Verdict};
 use rcsim_report::VerdictText;
 use rcsim_report::answer::{TimeDown, has_degraded_links};
+use rcsim_report::applications;
 use rcsim_runner::{Options, REPLY_ID, excuse};
 use rcsim_scenario::{Scenario, Span};
 use serde_json::{Value, json};
@@ -44,6 +45,8 @@ pub(super) struct RunCost {
     pub(super) due: u64,
     /// Whether all lost writes would have been noticed.
     pub(super) knows_losses: bool,
+    /// Whether the user's programs ran, and none of them met a fault.
+    pub(super) is_untested: bool,
     pub(super) faults: Vec<FaultCost>,
 }
 
@@ -126,6 +129,7 @@ impl RunCost {
             served: impact.requests.served,
             due: impact.requests.due(),
             knows_losses: impact.why_losses_are_unknown.is_none(),
+            is_untested: applications::untested(run).is_some(),
             faults: faults(run, plan),
         }
     }
@@ -138,7 +142,7 @@ impl RunCost {
         let fault = |it: &FaultCost| {
             json!([it.id, it.says, it.down_us, it.not_served, it.lost, it.overlaps, it.outcome.word()])
         };
-        json!({
+        let mut json = json!({
             "problems": self.problems,
             "inconclusive": self.inconclusive,
             "down_us": self.down_us,
@@ -150,7 +154,11 @@ impl RunCost {
             "due": self.due,
             "knows_losses": self.knows_losses,
             "faults": self.faults.iter().map(fault).collect::<Vec<_>>(),
-        })
+        });
+        if self.is_untested {
+            json["met_no_fault"] = true.into();
+        }
+        json
     }
 
     pub(super) fn from_json(value: &Value) -> Option<RunCost> {
@@ -176,6 +184,7 @@ impl RunCost {
             served: value["served"].as_u64()?,
             due: value["due"].as_u64()?,
             knows_losses: value["knows_losses"].as_bool()?,
+            is_untested: value["met_no_fault"] == true,
             faults: value["faults"].as_array()?.iter().map(fault).collect::<Option<_>>()?,
         })
     }
@@ -295,6 +304,7 @@ fn problems(run: &Summary, plan: &Scenario, options: &Options) -> BTreeSet<Strin
         .map(|it| format!("{MISSES} \"{}\"", it.text));
     let counting = run.findings.iter().filter(|finding| excuse(plan, options, finding).is_none());
     let found = counting.filter_map(|finding| match finding.kind {
+        FindingKind::Expectation if applications::behind_finding(run, finding).is_some() => None,
         FindingKind::Expectation => (finding.id == REPLY_ID).then(|| "gets an unexpected reply".to_owned()),
         FindingKind::Safety | FindingKind::Liveness => Some(format!("violates {}", finding.id)),
     });

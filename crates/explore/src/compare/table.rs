@@ -151,7 +151,11 @@ impl Comparison {
             "rcsim itself ended the faults that outlasted the scenario. Times and requests count only until then.",
         );
         note(costs().any(|cost| cost.down_us.is_none()), "Some server binaries do not show their time down.");
-        note(costs().any(|cost| !cost.knows_losses), "Some server binaries do not show their lost writes.");
+        let unknown_losses = match self.variants.iter().any(|variant| variant.scenario.runs_programs()) {
+            true => "Lost writes were not judged in some runs (`rcsim run` says why).",
+            false => "Some server binaries do not show their lost writes.",
+        };
+        note(costs().any(|cost| !cost.knows_losses), unknown_losses);
         note(
             costs().count() > 0 && costs().all(|cost| cost.due == 0),
             "No client sent a request, so no write could be lost: add a client.",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{ActionKind, Scenario};
 
 use super::{ScenarioSize, ShrinkStop};
 
@@ -59,6 +59,9 @@ impl<'a> ShrinkState<'a> {
         if self.is_over() || !self.tried.insert(text.clone()) {
             return false;
         }
+        if self.smallest.runs_programs() && !is_fair_to_programs(&self.smallest, &candidate) {
+            return false;
+        }
         // The candidate is invalid, for example because it refers to something that was removed.
         if rcsim_scenario::parse(&text, "candidate", &rcsim_runner::vocabulary()).is_err() {
             return false;
@@ -112,4 +115,24 @@ impl<'a> ShrinkState<'a> {
             piece /= 2;
         }
     }
+}
+
+/// Whether a candidate keeps the user's programs, their cluster and their time. An exit status does not tell why a program
+/// failed, and without its partner, a replica or enough time even a correct one would.
+fn is_fair_to_programs(scenario: &Scenario, candidate: &Scenario) -> bool {
+    let frame = |Scenario { cluster, until, .. }: &Scenario| {
+        (
+            cluster.masters,
+            cluster.replicas,
+            cluster.extra,
+            cluster.settings.clone(),
+            cluster.nodes.clone(),
+            *until,
+        )
+    };
+    let mut programs = scenario.timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Exec);
+    frame(scenario) == frame(candidate)
+        && programs.all(|kept| {
+            candidate.timeline.iter().any(|it| (&it.when, &it.action) == (&kept.when, &kept.action))
+        })
 }

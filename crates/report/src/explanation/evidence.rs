@@ -111,6 +111,9 @@ fn first_loss<'a>(run: RecordedRun<'a>, finding: &Finding) -> Option<&'a Loss> {
 
 /// An expectation can ask for anything, so no event is known to bear on it.
 fn of_expectation(run: RecordedRun<'_>, missed: &Finding) -> FindingEvidence {
+    if let Some(application) = crate::applications::behind_finding(run.summary, missed) {
+        return super::programs::evidence(run, application, missed.at_ns);
+    }
     let is_earlier = |other: &&Finding| other.kind != FindingKind::Expectation && other.at_ns <= missed.at_ns;
     let next = match run.findings.iter().find(is_earlier) {
         Some(Finding { id, at_ns, .. }) => {

@@ -7,8 +7,10 @@
 //! | `time_limit` | `eventually`: a state must be reached within a time limit, and then last |
 //! | `instant` | expectations that can be evaluated immediately: states, owners, roles |
 //! | `events` | counts events |
+//! | `counts` | counts operations and lost writes |
 //! | `miss` | the ways in which an expectation can be missed, and the resulting verdict |
 //! | `unobservable` | finds the expectations and triggers that need something which a server binary does not show |
+//! | `exec` | the exit status and the output of users' programs, and their hangs |
 //! | `audits` | turns the reports of audits into results |
 //! | `drawn` | asks the judge for the causes of failed steps in a drawn plan |
 //! | `cut_short` | finds the misses that more time could have undone |
@@ -21,9 +23,11 @@
 //! something that never happened, or `-undecided` if the budget was too small.
 
 mod audits;
+mod counts;
 mod cut_short;
 mod drawn;
 mod events;
+mod exec;
 mod instant;
 mod miss;
 mod of_finding;
@@ -36,12 +40,13 @@ mod unobservable;
 
 use rcsim_check::{BlindSpots, Dependence, WriteLedger, history, stale_reads};
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
-use rcsim_observe::{Consistency, Finding, Loss, LossCause, Operation, Record, Unjudged};
-use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Ratio, Scenario, Span};
+use rcsim_observe::{Application, Consistency, Finding, Loss, Operation, Record, Unjudged};
+use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
 use audits::Audits;
+use counts::{counted, lost, number_of, seen_often, share, shown, stale};
 use events::Sightings;
 use miss::Miss;
 pub(crate) use miss::MissedExpectation;
@@ -69,6 +74,8 @@ struct TrackedExpectation {
     checked_ns: Option<u64>,
     /// Its result at the end of the scenario's period, if the run went on.
     closed: Option<Outcome>,
+    /// Why lost writes could not be counted when it was evaluated.
+    unknown_losses: Option<&'static str>,
     /// The processes that it depends on, if rcsim has drawn it.
     dependence: Option<Dependence>,
     /// Why its miss does not count, as a clause for users.
@@ -246,6 +253,7 @@ impl Expectations {
                 Expectation::LostAcknowledgedWrites { count, because } => {
                     clients.ledger.count(operations, &world.at(now_ns));
                     item.judged = Some(counted(*count, lost(*because, clients.ledger)));
+                    item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
                 }
                 other => item.judged = instant::judge(other, world, now_ns),
             }
@@ -269,7 +277,7 @@ impl Expectations {
     /// expected finding may still come.
     pub(crate) fn close(&mut self, end: &RunEnd<'_>) {
         for item in self.items.iter_mut().filter(|item| !matches!(item.spec, Expectation::Finding(_))) {
-            item.closed = Some(item.verdict(end));
+            item.closed = Some(item.close(end));
         }
         self.replies.extend(programs::judge(end.world, end.now_ns));
         self.is_closed = true;
@@ -287,9 +295,10 @@ impl Expectations {
             derailed
         });
         let excuse = |is_open: bool| derailed.clone().or(self.abort.filter(|_| is_open).map(str::to_owned));
-        for item in self.items {
-            let (at_ns, miss, verdict) = item.closed.clone().unwrap_or_else(|| item.verdict(end));
+        for mut item in self.items {
+            let (at_ns, miss, verdict) = item.closed.clone().unwrap_or_else(|| item.close(end));
             let obstacle = unobservable::obstacle_to_expectation(&item.spec, item.seen, end);
+            let obstacle = obstacle.or(item.unknown_losses.map(str::to_owned));
             let text = item.sentence();
             let is_open = self.abort.is_some()
                 && item.checked_ns.is_none()
@@ -309,6 +318,7 @@ impl Expectations {
                 }
             }
         }
+        exec::judge(end, &mut all);
         self.audits.finish(end.world, end.now_ns, &excuse, &mut all);
         for Judged { entry, text, at_ns, ended_ns, verdict, known_cause, .. } in self.replies {
             match (verdict, excuse(ended_ns == end.now_ns), known_cause) {
@@ -424,6 +434,7 @@ pub(crate) struct RunEnd<'a> {
     pub(crate) ledger: &'a WriteLedger,
     pub(crate) consistency: Option<&'a Consistency>,
     pub(crate) faults: &'a [FaultLedger],
+    pub(crate) applications: &'a [Application],
     pub(crate) blind_spots: &'a BlindSpots,
     pub(crate) unjudged_invariants: &'a [Unjudged],
 }
@@ -441,6 +452,7 @@ impl TrackedExpectation {
             miss: Miss::Broken,
             checked_ns: None,
             closed: None,
+            unknown_losses: None,
             dependence: None,
             known_cause: None,
         }
@@ -468,6 +480,14 @@ impl TrackedExpectation {
         losses
             .filter(|loss| because.is_none_or(|cause| loss.cause == cause))
             .min_by_key(|loss| loss.noticed_ns)
+    }
+
+    /// Evaluates it for the last time.
+    fn close(&mut self, end: &RunEnd<'_>) -> Outcome {
+        if self.checked_ns.is_none() {
+            self.unknown_losses = unobservable::obstacle_to_losses(&self.spec, end.ledger);
+        }
+        self.verdict(end)
     }
 
     fn verdict(&self, end: &RunEnd<'_>) -> Outcome {
@@ -533,56 +553,5 @@ impl RunEnd<'_> {
     fn answered(&self, client: Option<&str>) -> (u64, u64) {
         let client = number_of(client, self.clients);
         answered(client, self.operations, &self.world.client_failures(self.now_ns))
-    }
-}
-
-/// The index of a named client.
-fn number_of(client: Option<&str>, clients: &[ClientSpec]) -> Option<u32> {
-    let index = client.and_then(|name| clients.iter().position(|client| client.name == name));
-    index.map(|index| index as u32)
-}
-
-/// The number of stale reads.
-fn stale(
-    client: Option<&str>,
-    clients: &[ClientSpec],
-    operations: &[Operation],
-    ledger: &WriteLedger,
-) -> u64 {
-    let index = number_of(client, clients);
-    let reads = stale_reads(operations, &ledger.losses(), ledger.evictions());
-    reads.iter().filter(|read| index.is_none_or(|index| read.client == index)).count() as u64
-}
-
-/// The number of lost writes, in total or for one cause.
-fn lost(because: Option<LossCause>, ledger: &WriteLedger) -> u64 {
-    let losses = ledger.losses();
-    losses.iter().filter(|loss| because.is_none_or(|cause| loss.cause == cause)).count() as u64
-}
-
-fn share((good, all): (u64, u64), at_least: Ratio) -> Result<String, String> {
-    let enough = u128::from(good) * u128::from(at_least.denominator)
-        >= u128::from(all) * u128::from(at_least.numerator);
-    let seen = format!("{good} of {all}");
-    if enough && all > 0 { Ok(seen) } else { Err(seen) }
-}
-
-fn counted(count: Count, number: u64) -> Result<String, String> {
-    if count.allows(number) { Ok(number.to_string()) } else { Err(number.to_string()) }
-}
-
-fn seen_often(count: Count, seen: u64) -> Result<String, String> {
-    let text = match seen {
-        0 => "never seen".to_owned(),
-        _ => format!("seen {}", sentence::often(seen)),
-    };
-    if count.allows(seen) { Ok(text) } else { Err(text) }
-}
-
-fn shown(id: &str, findings: &[Finding]) -> Result<String, String> {
-    let named = |finding: &&Finding| finding.id == id || finding.known_as == Some(id);
-    match findings.iter().filter(named).count() {
-        0 => Err("it did not occur".to_owned()),
-        times => Ok(format!("occurred {}", sentence::often(times as u64))),
     }
 }

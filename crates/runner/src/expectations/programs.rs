@@ -1,7 +1,7 @@
 //! Expectations about the output and the exit status of programs.
 
 use rcsim_observe::summary::ProgramRun;
-use rcsim_scenario::ProgramSpec;
+use rcsim_scenario::{ActionKind, ProgramSpec};
 use rcsim_world::World;
 
 use super::Judged;
@@ -10,10 +10,10 @@ use super::drawn::dependence_of_program;
 /// Number of lines that are quoted if the expected text is missing.
 const LINES_QUOTED: usize = 5;
 
-/// Evaluates these expectations for every program of the timeline.
+/// Evaluates these expectations for every redis-cli and script of the timeline.
 pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
     let mut judged = Vec::new();
-    for entry in world.plan().iter() {
+    for entry in world.plan().iter().filter(|entry| entry.kind != ActionKind::Exec) {
         let Some(ProgramSpec { exit, prints, .. }) = entry.program() else { continue };
         let runs = Vec::from_iter(world.programs().iter().enumerate().filter(|(_, run)| run.id == entry.id));
         if runs.is_empty() && (exit.is_some() || !prints.is_empty()) {
@@ -56,7 +56,12 @@ fn last_line(run: &ProgramRun) -> String {
 
 /// Whether the output contains the text after the previous match; `from` is the start of the search and is moved
 /// forward.
-fn printed(id: &str, output: &str, from: &mut usize, text: &str) -> (String, Result<String, String>) {
+pub(super) fn printed(
+    id: &str,
+    output: &str,
+    from: &mut usize,
+    text: &str,
+) -> (String, Result<String, String>) {
     let verdict = match output[*from..].find(text) {
         Some(at) => {
             *from += at + text.len();

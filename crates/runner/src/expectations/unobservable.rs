@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use rcsim_check::WriteLedger;
 use rcsim_observe::{EventKind, Explanation, Fact, Observable, Place};
 use rcsim_protocol::Gather;
 use rcsim_scenario::{Awaited, Count, EventFilter, Expectation, State, Target, When};
@@ -22,19 +23,23 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         }
         Expectation::Owner { .. } => fact(Fact::NodeTable, None),
         Expectation::Role { node, .. } => fact(Fact::NodeTable, Some(node)),
-        Expectation::LostAcknowledgedWrites { count, because } => {
-            end.obstacle(rcsim_check::WriteLedger::NEEDS, None).or_else(|| {
-                let why = end.ledger.why_application_losses_are_unknown()?;
-                (!is_settled_by(super::lost(*because, end.ledger), *count)).then(|| why.to_owned())
-            })
+        Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => {
+            end.obstacle(WriteLedger::NEEDS, None)
         }
-        Expectation::StaleReads { .. } => end.obstacle(rcsim_check::WriteLedger::NEEDS, None),
         Expectation::Finding(id) if super::shown(id, end.findings).is_err() => obstacle_to_finding(id, end),
         Expectation::Finding(_)
         | Expectation::Answered { .. }
         | Expectation::Availability { .. }
         | Expectation::Linearizable(_) => None,
     }
+}
+
+/// Why the ledger's last count cannot decide an expectation about the lost writes of applications.
+pub(super) fn obstacle_to_losses(spec: &Expectation, ledger: &WriteLedger) -> Option<&'static str> {
+    let Expectation::LostAcknowledgedWrites { count, because } = spec else { return None };
+    ledger
+        .why_application_losses_are_unknown()
+        .filter(|_| !is_settled_by(super::lost(*because, ledger), *count))
 }
 
 /// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason. The

@@ -32,6 +32,7 @@ impl JudgedRun {
                 ledger,
                 consistency: consistency.as_ref(),
                 faults: &[],
+                applications: &[],
                 blind_spots: self.judge.blind_spots(),
                 unjudged_invariants: &[],
             });

@@ -111,6 +111,7 @@ impl Collected {
                 ledger: judge.ledger(),
                 consistency: consistency.as_ref(),
                 faults: &faults,
+                applications: &applications,
                 blind_spots: judge.blind_spots(),
                 unjudged_invariants: &judge.unjudged_invariants(&view),
             });
@@ -118,7 +119,7 @@ impl Collected {
             ExpectationResults { results, missed, unjudged, is_inconclusive } = judged;
             // A run that was shortened on purpose may end before its cluster exists.
             let is_void = options.until_ns.is_none() && is_void(&results, &ending, world.programs());
-            if is_void || is_inconclusive {
+            if is_void || is_inconclusive || applications::have_missed_faults(world, &applications) {
                 verdict = verdict.max(Verdict::Vacuous);
             }
             verdict = missed.iter().map(|missed| missed.verdict).fold(verdict, Verdict::max);

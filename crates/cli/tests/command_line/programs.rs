@@ -1,0 +1,123 @@
+//! `-- PROGRAM`, `--allow-exec` and `--env`. The programs need `python3`.
+
+use std::path::PathBuf;
+
+use crate::binary::{CommandOutput, bash, empty_folder, object};
+
+const COUNTER: &str = "./python -S counter.py";
+
+/// A folder with `counter.py`, and with `my.json`, which has this timeline.
+fn workplace(name: &str, timeline: &str) -> PathBuf {
+    let folder = empty_folder(name);
+    let cluster = r#"{ "settings": { "cluster-node-timeout": "1s" } }"#;
+    let scenario =
+        format!(r#"{{ "name": "x", "cluster": {cluster}, "timeline": [{timeline}], "until": "5s" }}"#);
+    std::fs::write(folder.join("my.json"), scenario).unwrap();
+    std::fs::write(folder.join("counter.py"), include_str!("../../../../tests/data/counter.py")).unwrap();
+    // `python3` may be the script of a version manager.
+    bash(&folder, r#"ln -s "$(python3 -c 'import sys; print(sys.executable)')" python"#, 0);
+    folder
+}
+
+#[track_caller]
+fn assert_says(ended: &CommandOutput, parts: &[&str]) {
+    let text = format!("{}{}", ended.stdout, ended.stderr);
+    parts.iter().for_each(|part| assert!(text.contains(part), "no {part:?} in\n{text}"));
+}
+
+#[test]
+fn a_file_runs_no_program_without_the_flag() {
+    let folder = workplace("exec-refused", r#"{ "at": "0s", "exec": ["true"], "as": "other" }"#);
+    for command in ["run", "explore", "shrink", "explain", "compare --vary until=1s,2s", "serve", "lab"] {
+        assert_says(&bash(&folder, &format!("rcsim {command} my.json"), 2), &["--allow-exec"]);
+    }
+    assert_says(&bash(&folder, "rcsim run my.json -- true", 2), &["--allow-exec"]);
+    bash(&folder, "rcsim check my.json; rcsim plan my.json; rcsim run my.json --allow-exec", 0);
+    let folder = workplace("exec-variables", r#"{ "at": "0s", "exec": ["true"], "env": { "MODE": "x" } }"#);
+    assert_says(&bash(&folder, "rcsim run my.json -- true", 2), &["--allow-exec"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failure_is_repeated_explained_and_shrunk_and_a_retry_repairs_it() {
+    let timeline = r#"{ "at": "500ms", "pause": "n5", "for": "100ms" }, { "at": "1s", "crash": "n1" }"#;
+    let folder = workplace("exec-fails", timeline);
+    let failed = bash(&folder, &format!("rcsim run my.json -- {COUNTER} gives-up --seed 9"), 1);
+    assert_says(&failed, &["a program failed", "ConnectionRefusedError", "both runs have the fingerprint"]);
+    assert_eq!(bash(&folder, failed.last_line(), 1).stderr, failed.stderr);
+    let explained = bash(&folder, &format!("rcsim explain my.json -- {COUNTER} gives-up"), 0);
+    assert_says(&explained, &["app got \"connection refused\" on n1", "killed"]);
+    let shrunk = bash(&folder, &format!("rcsim shrink my.json -o small.json -- {COUNTER} gives-up"), 0);
+    assert_says(&shrunk, &["size after:  2 timeline entries, 0 clients, 6 nodes"]);
+    bash(&folder, shrunk.last_line(), 1);
+    assert_says(
+        &bash(&folder, &format!("rcsim run small.json -- {COUNTER} retries"), 0),
+        &["prints \"counted 20\""],
+    );
+    let compare =
+        format!("rcsim compare my.json --seeds 1 --vary timeline.app.exec.3=gives-up,retries -- {COUNTER} x");
+    assert_says(&bash(&folder, &compare, 0), &["gives-up misses \"app exits with 0\" in 1 of 1"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_program_that_never_ends_hangs_and_one_that_is_cut_short_is_not_judged() {
+    let timeline = r#"{ "at": "900ms", "pause": "n1", "for": "2s" }, { "at": "2s", "power-off": "n1" }"#;
+    let folder = workplace("exec-hangs", timeline);
+    let run =
+        |options: &str, code| bash(&folder, &format!("rcsim run my.json {options} -- {COUNTER} waits"), code);
+    assert_says(&run("", 1), &["a program hangs", "it waits for the reply to INCR from n1"]);
+    assert_says(&run("--until 4s", 6), &["while it waited for the reply to INCR"]);
+    assert_says(&run("--set timeline.app.background=true", 0), &["app, for the reply to INCR from n1"]);
+    bash(&folder, "rcsim run my.json --set 'timeline=[]' -- sleep 20", 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_program_that_meets_no_fault_or_stays_dead_has_not_passed() {
+    let folder = workplace("exec-untested", r#"{ "at": "1s", "crash": "n5" }"#);
+    let run = |options: &str, code| {
+        bash(&folder, &format!("rcsim run my.json {options} -- {COUNTER} gives-up"), code)
+    };
+    assert_says(&run("", 5), &["inconclusive: app met no fault"]);
+    assert_says(&run("--set timeline.0.crash=app", 5), &["a fault killed it, and no program ran to its end"]);
+    run("--set timeline.0.crash=app --set timeline.0.for=1s", 0);
+    let swept = bash(&folder, "rcsim explore --seeds 2 -- sleep 1", 5);
+    assert_eq!(swept.row("untested"), "the application met no fault in 2 runs (first seed: 1)");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_sweep_needs_no_scenario_and_stores_no_value_of_a_variable() {
+    let folder = workplace("exec-sweep", "");
+    let run = |command: &str, code| bash(&folder, &format!("export TOKEN=hush-hush; {command}"), code);
+    let swept = run(&format!("rcsim explore --seeds 4 --out found --env TOKEN -- {COUNTER} gives-up"), 1);
+    assert_says(&run(swept.last_line(), 1), &["a program failed"]);
+    assert_eq!(run("grep -rq TOKEN found; grep -rl hush-hush found || true", 0).stdout, "");
+    assert_says(&run("rcsim explore --resume found", 2), &["--allow-exec"]);
+    run("rcsim explore --resume found --allow-exec", 1);
+    run(&format!("rcsim explore --seeds 4 -- {COUNTER} retries"), 0);
+    assert_says(&run("rcsim explore -- printenv TOKEN", 1), &["fails even without faults", "all 1 done"]);
+    run("rcsim run my.json --env TOKEN -- printenv TOKEN", 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failure_that_does_not_repeat_is_reported_as_such() {
+    // The capture is complete before the second run.
+    let program = r#"./python -S -c 'import os, sys; sys.exit(str(sum(map(os.path.getsize, os.listdir()))))'"#;
+    let ended =
+        bash(&workplace("exec-differs", ""), &format!("rcsim run my.json --trace x.pcap -- {program}"), 4);
+    assert_says(&ended, &["does not repeat if a file that it reads changes"]);
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn a_program_runs_on_server_binaries_where_its_losses_are_not_judged() {
+    let folder = workplace("exec-binaries", r#"{ "at": "1s", "crash": "n1" }"#);
+    let command =
+        format!(r#"rcsim run my.json --format json --server "${{RCSIM_BINARIES%%:*}}" -- {COUNTER}"#);
+    bash(&folder, &format!("{command} gives-up"), 1);
+    let run = object(&bash(&folder, &format!("{command} retries"), 0));
+    assert!(run["applications"][0]["met_fault"] == true && run["answer"]["lost_writes"].is_null(), "{run}");
+}

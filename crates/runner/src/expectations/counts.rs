@@ -1,0 +1,58 @@
+//! Counts operations, losses and findings, and compares the numbers with the expected ones.
+
+use rcsim_check::{WriteLedger, stale_reads};
+use rcsim_observe::{Finding, LossCause, Operation};
+use rcsim_scenario::{ClientSpec, Count, Ratio};
+
+use super::sentence;
+
+/// The index of a named client.
+pub(super) fn number_of(client: Option<&str>, clients: &[ClientSpec]) -> Option<u32> {
+    let index = client.and_then(|name| clients.iter().position(|client| client.name == name));
+    index.map(|index| index as u32)
+}
+
+/// The number of stale reads.
+pub(super) fn stale(
+    client: Option<&str>,
+    clients: &[ClientSpec],
+    operations: &[Operation],
+    ledger: &WriteLedger,
+) -> u64 {
+    let index = number_of(client, clients);
+    let reads = stale_reads(operations, &ledger.losses(), ledger.evictions());
+    reads.iter().filter(|read| index.is_none_or(|index| read.client == index)).count() as u64
+}
+
+/// The number of lost writes, in total or for one cause.
+pub(super) fn lost(because: Option<LossCause>, ledger: &WriteLedger) -> u64 {
+    let losses = ledger.losses();
+    losses.iter().filter(|loss| because.is_none_or(|cause| loss.cause == cause)).count() as u64
+}
+
+pub(super) fn share((good, all): (u64, u64), at_least: Ratio) -> Result<String, String> {
+    let enough = u128::from(good) * u128::from(at_least.denominator)
+        >= u128::from(all) * u128::from(at_least.numerator);
+    let seen = format!("{good} of {all}");
+    if enough && all > 0 { Ok(seen) } else { Err(seen) }
+}
+
+pub(super) fn counted(count: Count, number: u64) -> Result<String, String> {
+    if count.allows(number) { Ok(number.to_string()) } else { Err(number.to_string()) }
+}
+
+pub(super) fn seen_often(count: Count, seen: u64) -> Result<String, String> {
+    let text = match seen {
+        0 => "never seen".to_owned(),
+        _ => format!("seen {}", sentence::often(seen)),
+    };
+    if count.allows(seen) { Ok(text) } else { Err(text) }
+}
+
+pub(super) fn shown(id: &str, findings: &[Finding]) -> Result<String, String> {
+    let named = |finding: &&Finding| finding.id == id || finding.known_as == Some(id);
+    match findings.iter().filter(named).count() {
+        0 => Err("it did not occur".to_owned()),
+        times => Ok(format!("occurred {}", sentence::often(times as u64))),
+    }
+}
