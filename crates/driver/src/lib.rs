@@ -48,10 +48,9 @@ pub fn open(path: &Path) -> Result<Arc<dyn Binary>, BinaryError> {
     )))
 }
 
-/// Starts users' programs, each with these further environment variables. It reads each of the machine's files once, so
-/// all of its runs see the same contents.
-pub fn launcher(variables: Vec<(String, String)>) -> Arc<dyn Launcher> {
-    Arc::new(platform::Programs::new(variables))
+/// Starts users' programs. It reads each of the machine's files once, so all of its runs see the same contents.
+pub fn launcher() -> Arc<dyn Launcher> {
+    Arc::<platform::Programs>::default()
 }
 
 /// Checks that the program of a command line can be simulated, without running it.

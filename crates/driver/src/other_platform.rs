@@ -4,14 +4,8 @@ use rcsim_binary::{BinaryError, BinaryProcess, Invocation, Launcher};
 
 const CAUSE: &str = "programs run in virtual time only with a build of rcsim for Linux on x86-64 with glibc";
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Programs;
-
-impl Programs {
-    pub(crate) fn new(_: Vec<(String, String)>) -> Self {
-        Self
-    }
-}
 
 impl Launcher for Programs {
     fn start(&self, _: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {

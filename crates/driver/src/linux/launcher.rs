@@ -31,7 +31,7 @@ const SEARCH_PATHS: [&str; 9] = [
     "VIRTUAL_ENV",
 ];
 
-const DEFAULT_VARIABLES: [(&str, &str); 6] = [
+const DEFAULT_VARIABLES: [(&str, &str); 7] = [
     // Go would interrupt threads between system calls, and ask name servers itself.
     ("GODEBUG", "asyncpreemptoff=1,netdns=cgo"),
     ("LANG", "C.UTF-8"),
@@ -41,6 +41,8 @@ const DEFAULT_VARIABLES: [(&str, &str); 6] = [
     ("PYTHONUNBUFFERED", "1"),
     ("TMPDIR", TEMPORARY_DIRECTORY),
     ("USER", USER_NAME),
+    // Unlike a fork, `posix_spawn` does not show which program it would start.
+    ("_PYTHON_SUBPROCESS_USE_POSIX_SPAWN", "0"),
 ];
 
 /// Interpreters whose scripts exist to start other programs.
@@ -49,8 +51,8 @@ const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 const MOST_INTERPRETERS: usize = 4;
 const LONGEST_FIRST_LINE: u64 = 256;
 
+#[derive(Default)]
 pub(crate) struct Programs {
-    variables: Vec<(String, String)>,
     files: Arc<MachineFiles>,
 }
 
@@ -72,40 +74,30 @@ struct Command {
     arguments: Vec<String>,
 }
 
-impl Programs {
-    pub(crate) fn new(variables: Vec<(String, String)>) -> Self {
-        Self { variables, files: Arc::default() }
+fn environment(
+    program: &Path,
+    given: Vec<(String, Option<String>)>,
+) -> Result<BTreeMap<String, OsString>, BinaryError> {
+    let mut all = BTreeMap::new();
+    all.extend(DEFAULT_VARIABLES.map(|(name, value)| (name.to_owned(), value.into())));
+    all.extend(SEARCH_PATHS.iter().filter_map(|&name| Some((name.to_owned(), env::var_os(name)?))));
+    // The real PATH differs between terminals, and would move the program's heap.
+    let folder = program.parent().unwrap_or(program).display();
+    all.insert("PATH".to_owned(), format!("{folder}:/usr/local/bin:/usr/bin:/bin").into());
+    for (name, value) in given {
+        let value = value.map(OsString::from).or_else(|| env::var_os(&name)).ok_or_else(|| {
+            BinaryError::Unsupported(format!(
+                "the program inherits the variable {name}, which is not set; export it"
+            ))
+        })?;
+        all.insert(name, value);
     }
-
-    fn environment(
-        &self,
-        program: &Path,
-        given: Vec<(String, Option<String>)>,
-    ) -> Result<BTreeMap<String, OsString>, BinaryError> {
-        let mut all = BTreeMap::new();
-        all.extend(DEFAULT_VARIABLES.map(|(name, value)| (name.to_owned(), value.into())));
-        all.extend(SEARCH_PATHS.iter().filter_map(|&name| Some((name.to_owned(), env::var_os(name)?))));
-        // The real PATH differs between terminals, and would move the program's heap.
-        let folder = program.parent().unwrap_or(program).display();
-        all.insert("PATH".to_owned(), format!("{folder}:/usr/local/bin:/usr/bin:/bin").into());
-        for (name, value) in
-            given.into_iter().filter(|(name, _)| self.variables.iter().all(|it| it.0 != *name))
-        {
-            let value = value.map(OsString::from).or_else(|| env::var_os(&name)).ok_or_else(|| {
-                BinaryError::Unsupported(format!(
-                    "the program inherits the variable {name}, which is not set; export it"
-                ))
-            })?;
-            all.insert(name, value);
-        }
-        all.extend(self.variables.iter().map(|(name, value)| (name.clone(), value.into())));
-        // Either would run code outside the simulation.
-        match ["LD_PRELOAD", "LD_AUDIT"].into_iter().find(|name| all.contains_key(*name)) {
-            Some(name) => Err(needs_serve(&format!(
-                "the program cannot have {name}, because rcsim must load its own library first"
-            ))),
-            None => Ok(all),
-        }
+    // Either would run code outside the simulation.
+    match ["LD_PRELOAD", "LD_AUDIT"].into_iter().find(|name| all.contains_key(*name)) {
+        Some(name) => Err(needs_serve(&format!(
+            "the program cannot have {name}, because rcsim must load its own library first"
+        ))),
+        None => Ok(all),
     }
 }
 
@@ -116,7 +108,7 @@ impl Launcher for Programs {
         let surroundings = Surroundings {
             executable: without_links(&path)?,
             directory: without_links(Path::new("."))?,
-            variables: self.environment(&path, variables)?,
+            variables: environment(&path, variables)?,
             files: Arc::clone(&self.files),
         };
         let launch = Launch {
@@ -137,7 +129,7 @@ impl Launcher for Programs {
     }
 }
 
-/// Leaves out the variables, which may be secrets.
+/// Leaves out the contents of files.
 impl fmt::Debug for Programs {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("Programs").finish_non_exhaustive()

@@ -255,7 +255,7 @@ impl Application {
         }
     }
 
-    fn delay(&self) -> Option<Span> {
+    pub(super) fn delay(&self) -> Option<Span> {
         self.delays.iter().map(|(_, delay)| *delay).max()
     }
 }

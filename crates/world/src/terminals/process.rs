@@ -68,8 +68,6 @@ pub(super) struct Process {
     /// The times of the timers in the event queue.
     timers: BTreeSet<Nanos>,
     is_paused: bool,
-    /// What a `slow` fault adds to each timer.
-    delay: Span,
 }
 
 #[derive(Debug)]
@@ -108,7 +106,6 @@ impl Process {
             printer,
             timers: BTreeSet::new(),
             is_paused: false,
-            delay: Span::ZERO,
         })
     }
 
@@ -183,9 +180,10 @@ impl Process {
             self.printer.check_amount()?;
             events = application.take_events();
             if events.is_empty() && !has_input {
-                until_ns
-                    .into_iter()
-                    .for_each(|ns| self.set_timer(Nanos(ns - UPTIME_NS).max(now) + self.delay, cx));
+                if let Some(ns) = until_ns {
+                    let delay = application.delay().unwrap_or(Span::ZERO);
+                    self.set_timer(Nanos(ns - UPTIME_NS).max(now) + delay, cx);
+                }
                 return Ok(None);
             }
         }
@@ -198,7 +196,6 @@ impl Process {
                 self.is_paused = false;
                 self.program.0.push(Input::Continue);
             }
-            HostEvent::Slowed(delay) => self.delay = delay,
             _ => self.sockets.input_for(event).into_iter().for_each(|input| self.program.0.push(input)),
         }
     }

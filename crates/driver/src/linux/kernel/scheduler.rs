@@ -1,6 +1,6 @@
 //! The threads of a server and its children, and the choice of the one that runs next.
 //!
-//! A thread runs until it blocks. Then the oldest thread that can continue runs.
+//! A thread runs until it blocks or is charged for being busy. Then the oldest thread that can continue runs.
 
 use std::mem::{replace, take};
 use std::net::IpAddr;
@@ -17,6 +17,12 @@ use super::signals::ThreadSignals;
 /// After this many calls at one instant, a thread is charged [`BUSY_NS`], so that no loop of calls stops virtual time.
 const CALLS_PER_INSTANT: u32 = 20_000;
 const BUSY_NS: u64 = 10_000_000;
+/// In a user's program, one in this many calls ends the time slice of its thread, which may be polling until another one
+/// has run. With a fixed count, a loop could always be stopped while it holds the same lock.
+const CALLS_PER_SLICE: u32 = 64;
+/// The price of a slice. It rises by the step with each further one that the thread uses up without waiting.
+const SLICE_NS: u64 = 64_000;
+const SLICE_STEP_NS: u64 = 1000;
 
 /// The name of jemalloc's thread. Its timers depend on the state of the heap, which queries change, so they never wake
 /// the process; they fire when it runs anyway.
@@ -43,6 +49,8 @@ pub(super) struct Thread {
     /// The bytes that its blocked write has passed on so far.
     pub(super) written: usize,
     state: State,
+    /// The slices that it has used up since it last waited.
+    slices: u64,
     /// The encoded call in which the thread is blocked.
     call: Vec<u8>,
     /// The time at which that call times out.
@@ -90,7 +98,8 @@ pub(super) struct Threads {
     last_request: u32,
     futex_waits: u64,
     calls_at_this_instant: u32,
-    timer_slack: Option<ChaCha8Rng>,
+    /// `None` for a server.
+    random: Option<ChaCha8Rng>,
 }
 
 impl Thread {
@@ -104,6 +113,7 @@ impl Thread {
             exit_futex: 0,
             written: 0,
             state,
+            slices: 0,
             call: Vec::new(),
             deadline: None,
             answer: None,
@@ -150,13 +160,13 @@ impl Threads {
             last_request: 0,
             futex_waits: 0,
             calls_at_this_instant: 0,
-            timer_slack: None,
+            random: None,
         }
     }
 
-    /// Lets the seed decide the order of threads whose timers are due together.
-    pub(super) fn add_timer_slack(&mut self, seed: u64) {
-        self.timer_slack.insert(ChaCha8Rng::seed_from_u64(seed)).set_stream(1);
+    /// Lets the seed decide when time slices end, and how late timers fire.
+    pub(super) fn schedule_at_random(&mut self, seed: u64) {
+        self.random.insert(ChaCha8Rng::seed_from_u64(seed)).set_stream(1);
     }
 
     pub(super) fn current(&self) -> &Thread {
@@ -213,6 +223,17 @@ impl Threads {
         self.calls_at_this_instant = 0;
     }
 
+    /// The time in ns for which the current thread loses the processor before its call, if it does.
+    fn pick_delay(&mut self) -> Option<u64> {
+        let Some(random) = &mut self.random else {
+            return (self.calls_at_this_instant > CALLS_PER_INSTANT).then_some(BUSY_NS);
+        };
+        random.next_u32().is_multiple_of(CALLS_PER_SLICE).then(|| {
+            self.current_mut().slices += 1;
+            (SLICE_NS + self.current().slices * SLICE_STEP_NS).min(BUSY_NS)
+        })
+    }
+
     pub(super) fn new_request(&mut self) -> RequestId {
         self.last_request = self.last_request.wrapping_add(1);
         RequestId(self.last_request)
@@ -236,7 +257,7 @@ impl Threads {
     pub(super) fn deadline(&mut self, now: u64, timeout_ns: Option<u64>) -> Option<u64> {
         let thread = &mut self.all[self.current];
         if let (None, Some(timeout)) = (thread.deadline, timeout_ns) {
-            let random = self.timer_slack.as_mut().filter(|_| timeout >= TIMER_SLACK_NS);
+            let random = self.random.as_mut().filter(|_| timeout >= TIMER_SLACK_NS);
             let slack = random.map_or(0, |random| TIMER_SLACK_NS + random.next_u64() % TIMER_SLACK_NS);
             thread.deadline = Some(now.saturating_add(timeout).saturating_add(slack));
         }
@@ -282,16 +303,15 @@ impl Kernel {
             return self.execute_predicted(call);
         }
         self.deliver_on_loopback();
-        let is_busy =
-            self.threads.calls_at_this_instant > CALLS_PER_INSTANT && call.number != request::COMPUTE;
+        let delay_ns = self.threads.pick_delay().filter(|_| call.number != request::COMPUTE);
         // The copy of a futex word is true only now, so a later start of the wait could miss its wake-up. If the call does
         // not block, it has no effect and can be repeated.
         let is_futex_wait = call.number == libc::SYS_futex && !call.inputs[0].is_empty();
-        if !is_busy || is_futex_wait {
+        if delay_ns.is_none() || is_futex_wait {
             self.attempt(call)?;
         }
-        if is_busy && self.threads.current().blocker().is_none() {
-            self.threads.current_mut().state = State::Delayed(self.now() + BUSY_NS);
+        if let Some(ns) = delay_ns.filter(|_| self.threads.current().blocker().is_none()) {
+            self.threads.current_mut().state = State::Delayed(self.now() + ns);
         }
         if let Some(thread) = self.threads.all.get_mut(self.threads.current)
             && !matches!(thread.state, State::Ready(_))
@@ -321,7 +341,11 @@ impl Kernel {
             Ok(result) => self.threads.current_mut().finish_call(result),
             Err(Stop::Errno(errno)) => self.threads.current_mut().finish_call((-errno).into()),
             Err(Stop::Blocked(blocker, until)) => {
-                self.threads.current_mut().state = State::Blocked(blocker, until)
+                let thread = self.threads.current_mut();
+                thread.state = State::Blocked(blocker, until);
+                if blocker != Blocker::Work {
+                    thread.slices = 0;
+                }
             }
             Err(Stop::Ended) => self.stores.clear(),
             Err(Stop::Refused(error)) => return Err(error),

@@ -39,7 +39,7 @@ impl Kernel {
         self.user_program =
             Some(UserProgram { disk: system_files::create_disk(surroundings, launch, self.server_id()) });
         self.process_mut().directory.clone_from(&surroundings.directory);
-        self.threads.add_timer_slack(launch.seed);
+        self.threads.schedule_at_random(launch.seed);
         let errors = self.handle(STDERR_FILENO).expect("a new process has a standard error");
         self.open_files[errors].object = Object::ErrorLog;
     }
@@ -140,6 +140,7 @@ impl Kernel {
                 Ok(0)
             }
             SYS_getpgrp => Ok(self.process().group.into()),
+            SYS_getsid => Ok(self.server_id().into()),
             SYS_getpgid => self.process_with_id(first).map(|process| process.group.into()),
             SYS_setpgid => self.set_group(first, call.int(1)).map(|_| 0),
             SYS_setsid => self.set_group(0, 0),

@@ -203,6 +203,31 @@ fn the_watchdog_ends_a_deadlock_but_no_long_wait() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_futex_wait_of_a_busy_thread_gets_its_wake_up() {
+    let definitions = r#"
+        volatile int go, word;
+        void futex(volatile int *at, int wakes) { syscall(202, at, wakes, wakes, 0); }
+        void *work(void *calls) {
+            usleep(1000);
+            go = 1, futex(&go, 1);
+            for (long call = 0; call < (long)calls; call++) getppid();
+            while (!word) futex(&word, 0);
+        }"#;
+    // With one of these numbers, the wait is the first call that is charged for being busy.
+    let body = r#"
+        for (long calls = 19998; calls <= 20000; calls++) {
+            pthread_t thread;
+            go = word = 0;
+            pthread_create(&thread, 0, work, (void *)calls);
+            while (!go) futex(&go, 0);
+            word = 1, futex(&word, 1);
+            pthread_join(thread, 0);
+        }"#;
+    assert_eq!(finish(start(definitions, body)), succeeded(""));
+}
+
+#[test]
 fn loops_that_never_block_see_time_pass() {
     let body = r#"
         struct epoll_event event;
