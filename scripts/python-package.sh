@@ -43,6 +43,7 @@ mypy ../../scripts/redis-suite
 mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/reader_cost.py
 mypy ../../scripts/planted-bugs.py
+mypy ../../scripts/measure-programs.py
 mypy ../../crates/client-suite/tests/reference
 mypy ../../crates/client-suite/adapters
 

@@ -1,6 +1,6 @@
 //! Runs with real server binaries in virtual time.
 //!
-//! Except for `kernel`, these tests are ignored, because they need servers. `RCSIM_BINARIES` has their paths, separated by colons:
+//! Except for `kernel` and `user_programs`, these tests are ignored, because they need servers. `RCSIM_BINARIES` has their paths, separated by colons:
 //!
 //! ```text
 //! RCSIM_BINARIES=/usr/bin/redis-server scripts/test.sh --tier 'needs server binaries'
@@ -14,6 +14,8 @@ mod judge;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod kernel;
 mod setup;
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+mod user_programs;
 
 use std::path::PathBuf;
 

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# Runs Python and Node.js programs inside the simulation, including the guide's queue before and after its repair.
+# With `--measure`, it then compares them with real servers; further words go to measure-programs.py.
+#
+# RCSIM names the binary (default: that of `cargo build --release`).
+set -euo pipefail
+cd "$(dirname "$0")/.."
+
+root=$PWD
+export RCSIM=${RCSIM:-$root/target/release/rcsim}
+place=$(mktemp -d)
+trap 'rm -rf "$place"' EXIT
+cp tests/programs/* "$place"
+cd "$place"
+
+python3 -m venv python
+install=(python/bin/pip install --quiet --disable-pip-version-check)
+"${install[@]}" redis==8.2.1 'pytest==9.*'
+npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0
+patch --quiet --output confirmed-jobs.mjs jobs.mjs confirm.patch
+
+# expect STATUS TEXT SCENARIO PROGRAM...
+expect() {
+  local status=0
+  "$RCSIM" run "$3" --seed 1 -- "${@:4}" >report 2>&1 || status=$?
+  if [[ $status != "$1" ]] || ! grep --quiet --fixed-strings "$2" report; then
+    cat report
+    echo "${*:4}: exit code $status; expected $1 and \"$2\"" >&2
+    exit 1
+  fi
+}
+
+expect 0 "{'ok': " failover.json python/bin/python load.py threads 15
+expect 0 "7 passed" quiet.json python/bin/pytest --quiet test_standard_library.py
+expect 1 " of them never done" pause.json node jobs.mjs
+expect 0 "40 jobs acknowledged, 0 of" pause.json node confirmed-jobs.mjs
+
+if [[ ${1:-} == --measure ]]; then
+  "${install[@]}" valkey-glide==2.6.2
+  for release in 6.0.0 6.1.0; do
+    "${install[@]}" --no-deps --target "redis-$release" "redis==$release"
+  done
+  python3 "$root/scripts/measure-programs.py" "${@:2}"
+fi
