@@ -49,7 +49,7 @@ impl OpenBinaries {
         let mut servers = Servers::default();
         // `source` and `programs` let such a scenario through only if the user allows it.
         if scenario.runs_programs() {
-            servers = servers.with_programs(rcsim_driver::launcher(Vec::new()));
+            servers = servers.with_programs(rcsim_driver::launcher());
         }
         for (choice, binary) in &self.0 {
             let binary = Arc::clone(binary);

@@ -61,11 +61,6 @@ pub fn check_program(words: &[String]) -> Result<(), BinaryError> {
     platform::check(words)
 }
 
-/// Whether this machine forbids switching off address space randomisation, so that some programs do not repeat.
-pub fn randomises_addresses() -> bool {
-    platform::randomises_addresses()
-}
-
 /// The error for something that a user's program can do only in real time.
 fn needs_serve(cause: &str) -> BinaryError {
     BinaryError::Unsupported(format!("{cause}; `rcsim serve` works with any program, in real time"))

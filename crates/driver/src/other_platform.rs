@@ -16,7 +16,3 @@ impl Launcher for Programs {
 pub(crate) fn check(_: &[String]) -> Result<(), BinaryError> {
     Err(crate::needs_serve(CAUSE))
 }
-
-pub(crate) fn randomises_addresses() -> bool {
-    true
-}

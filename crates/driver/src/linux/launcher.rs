@@ -15,7 +15,6 @@ use super::executable::Executable;
 use super::kernel::{TEMPORARY_DIRECTORY, USER_NAME};
 use super::machine_files::MachineFiles;
 use super::server::Server;
-pub(crate) use super::system::randomises_addresses;
 use crate::needs_serve;
 
 /// The variables that a program inherits, because its runtime finds code with them.

@@ -28,7 +28,6 @@ use affinity::Placement;
 use family::{ChildState, Family, ProcessId};
 use real::Linux;
 use shared_memory::SharedMemory;
-pub(crate) use spawn::randomises_addresses;
 
 /// The real time between two checks of a process that holds the baton.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);

@@ -79,11 +79,6 @@ impl Servers {
         Servers { launcher: Some(launcher), ..self }
     }
 
-    /// Whether `exec` entries may start programs.
-    pub fn runs_programs(&self) -> bool {
-        self.launcher.is_some()
-    }
-
     /// Adds the whole log and the files of each binary's node to the report.
     #[must_use]
     pub fn keeping_files(self) -> Servers {

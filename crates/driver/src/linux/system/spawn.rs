@@ -69,14 +69,6 @@ pub(super) fn spawn(
     receiver.recv().expect("the parent thread answers each job")
 }
 
-pub(crate) fn randomises_addresses() -> bool {
-    // SAFETY: the calls concern only this thread's future children, and the second undoes the first.
-    unsafe {
-        let previous = libc::personality(libc::ADDR_NO_RANDOMIZE as _);
-        previous < 0 || libc::personality(previous as _) < 0
-    }
-}
-
 fn start_parent_thread() -> io::Result<Sender<Job>> {
     let mut library = create_file(c"rcsim-preload")?;
     library.write_all(rcsim_preload::LIBRARY)?;
