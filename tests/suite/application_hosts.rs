@@ -195,6 +195,15 @@ fn a_fault_is_met_only_if_it_hinders_a_request() {
 }
 
 #[test]
+fn a_request_to_an_isolated_master_meets_the_fault_although_it_is_served() {
+    let mut bench = Bench::new("");
+    bench.cluster.partition(&["n1", "app"]).unwrap();
+    assert!(!bench.has_met_fault());
+    assert_eq!(bench.ask("GET b\r\n"), "$-1\r\n");
+    assert!(bench.has_met_fault());
+}
+
+#[test]
 fn a_host_needs_a_name_that_faults_can_use() {
     let mut cluster = Bench::new("").cluster;
     assert!(["n1", "all", "two words", ""].iter().all(|name| cluster.add_host(name).is_err()));

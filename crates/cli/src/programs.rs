@@ -1,7 +1,9 @@
 //! The user's own programs: adds `-- PROGRAM` to a scenario, and decides whether a file may run its own.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
+use rcsim_observe::{Event, Summary};
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario, Span, Variable};
 use serde_json::{Value, json};
@@ -38,7 +40,7 @@ pub(crate) fn find_source(
     let mut common = common.clone();
     common.set.retain(|(path, _)| path.split('.').next() != Some("nemesis"));
     let (calm, _) = scenario(&as_source(&json), &common, program, terminal)?;
-    let (options, interrupted) = (Options { keep: Keep::Nothing, ..Options::seeded(1) }, interrupt::flag());
+    let (options, interrupted) = (Options { keep: Keep::Story, ..Options::seeded(1) }, interrupt::flag());
     let go_on = || !interrupted.load(Ordering::Relaxed);
     let (run, _) = rcsim_runner::run_with_servers(
         &calm,
@@ -51,13 +53,28 @@ pub(crate) fn find_source(
         terminal.warning("the program fails even without faults, so it gets none");
     } else {
         let ended = run.programs.iter().find(|it| it.terminal == HOST).and_then(|it| it.ended);
-        add_faults(&mut json, ended.map_or(calm.until, |end| Span::from_nanos(end.at_ns)));
+        add_faults(
+            &mut json,
+            ended.map_or(calm.until, |end| Span::from_nanos(end.at_ns)),
+            &used_masters(&run),
+        );
     }
     Ok(as_source(&json))
 }
 
+/// The masters that got writes in a run without faults, or else all masters.
+fn used_masters(run: &Summary) -> Vec<String> {
+    let writes = run.records.iter().filter(|record| matches!(record.event, Event::KeysChanged { .. }));
+    let written = BTreeSet::from_iter(writes.filter_map(|record| Some(record.place?.index())));
+    let masters = run.nodes.iter().enumerate().filter(|(_, node)| node.master.is_none());
+    masters
+        .filter(|(index, _)| written.is_empty() || written.contains(index))
+        .map(|(_, node)| node.name.clone())
+        .collect()
+}
+
 /// Adds a nemesis whose faults begin while a program of this duration runs, one at a time.
-fn add_faults(scenario: &mut Value, duration: Span) {
+fn add_faults(scenario: &mut Value, duration: Span, masters: &[String]) {
     // Rounded, so that a small change of the program keeps the faults of each seed.
     let from_us = (1_u64 << (duration.as_nanos() / 2_000).max(1).ilog2()).min(LATEST_FIRST_FAULT_MS * 1_000);
     let further_faults = duration.as_millis() / GAP_MS;
@@ -71,8 +88,8 @@ fn add_faults(scenario: &mut Value, duration: Span) {
         "faults": { "crash": 1, "power-off": 1, "stop": 1, "pause": 1, "partition": 1 },
         "gap": ([GAP_MS; 2].map(time)),
         "length": FAULT_MS.map(time),
-        // Few faults must not be wasted on replicas.
-        "nodes": if further_faults < 3 { json!(["n1", "n2", "n3"]) } else { json!("all") },
+        // Few faults must not be wasted on nodes that the program does not use.
+        "nodes": if further_faults < 3 { json!(masters) } else { json!("all") },
     });
 }
 

@@ -4,7 +4,9 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::summary::{Millis, ProgramRun};
-use rcsim_observe::{ActionKind, Application, AwaitedAnswer, Finding, Loss, PendingRequest, Summary};
+use rcsim_observe::{
+    ActionKind, Application, AwaitedAnswer, Event, Finding, Loss, PendingRequest, Record, Summary,
+};
 use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use serde_json::{Value, json};
 
@@ -21,8 +23,19 @@ const LINES_AT_EACH_END: usize = 6;
 const WAITS_SHOWN: usize = 3;
 
 /// The next step if two runs of a program with one seed differ.
-pub const WHY_RUNS_DIFFER: &str = "a program does not repeat if a file that it reads changes, if it takes time or randomness \
-    directly from the processor, or if the machine does not let rcsim switch off address randomisation";
+pub const WHY_RUNS_DIFFER: &str = "a program does not repeat if it takes random numbers from the processor (RDRAND), or if \
+    a container does not let rcsim switch off address space randomisation";
+
+/// Whether a story with applications leaves a record out: each of their writes has one, and an exit follows the output.
+pub(crate) fn replaces(record: &Record, run: &Summary) -> bool {
+    match record.event {
+        Event::KeysChanged { slot, .. } => slot.is_some(),
+        Event::ProgramEnded { fault, .. } => {
+            run.faults[fault as usize].action_kind() == Some(ActionKind::Exec)
+        }
+        _ => false,
+    }
+}
 
 /// The lines for the story.
 pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
@@ -54,6 +67,9 @@ pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
                     "-v shows them".to_owned(),
                 );
             }
+        }
+        for end in programs(run, application).filter_map(|program| program.ended) {
+            add(end.at_ns, Symbol::Rest, "ends", format!("with exit status {}", end.status), String::new());
         }
         for (count, loss) in loss_groups(run, application) {
             let by = run.names.place(loss.acknowledged_by.unwrap_or(loss.owner));
@@ -137,14 +153,17 @@ pub(crate) fn json(run: &Summary) -> Value {
     run.judgement().applications().iter().map(object).collect()
 }
 
-/// The notes of an application and the lines of its programs, each after the time of its start in ns.
-fn output(run: &Summary, application: &Application) -> Vec<(u64, String)> {
-    let is_own = |program: &&ProgramRun| {
+fn programs<'a>(run: &'a Summary, application: &'a Application) -> impl Iterator<Item = &'a ProgramRun> {
+    run.programs.iter().filter(move |program| {
         program.terminal == application.name
             && run.faults.iter().any(|it| it.id == program.id && it.action_kind() == Some(ActionKind::Exec))
-    };
+    })
+}
+
+/// The notes of an application and the lines of its programs, each after the time of its start in ns.
+fn output(run: &Summary, application: &Application) -> Vec<(u64, String)> {
     let mut lines = application.notes.clone();
-    for program in run.programs.iter().filter(is_own) {
+    for program in programs(run, application) {
         let mut is_line_open = false;
         for said in &program.output {
             for piece in said.text.split_inclusive('\n') {

@@ -187,10 +187,9 @@ pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
 }
 
 fn told_from(records: &[Record], summary: &Summary, level: Interest) -> Vec<StoryLine> {
-    // Every write of an application has such an event.
-    let is_told = |record: &&Record| !matches!(record.event, Event::KeysChanged { slot: Some(_), .. });
-    let has_too_many = level < Interest::Trace && !summary.judgement().applications().is_empty();
-    let fewer = has_too_many.then(|| Vec::from_iter(records.iter().filter(is_told).cloned()));
+    let is_told = |record: &&Record| !crate::applications::replaces(record, summary);
+    let has_applications = level < Interest::Trace && !summary.judgement().applications().is_empty();
+    let fewer = has_applications.then(|| Vec::from_iter(records.iter().filter(is_told).cloned()));
     let mut lines = narrate(fewer.as_deref().unwrap_or(records), &summary.names, &summary.faults, level);
     lines.extend(client_failures::story(summary));
     lines.extend(crate::applications::story(summary, level));

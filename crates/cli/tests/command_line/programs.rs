@@ -1,4 +1,4 @@
-//! `-- PROGRAM`, `--allow-exec` and `--env`. The programs need `python3`.
+//! `-- PROGRAM`, `--allow-exec` and `--env`. The programs need `python3` and `cc`.
 
 use std::path::PathBuf;
 
@@ -88,6 +88,22 @@ fn a_program_that_meets_no_fault_or_stays_dead_has_not_passed() {
 
 #[test]
 #[ignore = "slow"]
+fn expectations_count_the_lost_writes_of_a_program_but_not_its_reads() {
+    let folder =
+        workplace("exec-expects", r#"{ "at": "500ms", "partition": [["n1", "app"], ["*"]], "for": "3s" }"#);
+    let expecting_no = |key: &str, code| {
+        bash(
+            &folder,
+            &format!(r#"rcsim run my.json --set 'expect=[{{"{key}":0}}]' -- {COUNTER} retries"#),
+            code,
+        )
+    };
+    assert_says(&expecting_no("lost-acknowledged-writes", 1), &["the write of app to the key b (INCR)"]);
+    assert_says(&expecting_no("stale-reads", 5), &["it needs a simulated client"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_sweep_needs_no_scenario_and_stores_no_value_of_a_variable() {
     let folder = workplace("exec-sweep", "");
     let run = |command: &str, code| bash(&folder, &format!("export TOKEN=hush-hush; {command}"), code);
@@ -104,11 +120,12 @@ fn a_sweep_needs_no_scenario_and_stores_no_value_of_a_variable() {
 #[test]
 #[ignore = "slow"]
 fn a_failure_that_does_not_repeat_is_reported_as_such() {
-    // The capture is complete before the second run.
-    let program = r#"./python -S -c 'import os, sys; sys.exit(str(sum(map(os.path.getsize, os.listdir()))))'"#;
-    let ended =
-        bash(&workplace("exec-differs", ""), &format!("rcsim run my.json --trace x.pcap -- {program}"), 4);
-    assert_says(&ended, &["does not repeat if a file that it reads changes"]);
+    let folder = workplace("exec-differs", "");
+    let source = r#"int main() { unsigned long n; asm volatile("rdrand %0" : "=r"(n)); __builtin_printf("%lu", n); return 1; }"#;
+    bash(&folder, &format!("echo '{source}' | cc -x c -o dice -"), 0);
+    assert_says(&bash(&folder, "rcsim run my.json -- ./dice", 4), &["RDRAND"]);
+    assert_says(&bash(&folder, "rcsim shrink my.json -- ./dice", 2), &["cannot be shrunk"]);
+    bash(&folder, "rcsim explore my.json --seeds 1 -- ./dice", 4);
 }
 
 #[test]

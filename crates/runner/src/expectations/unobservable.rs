@@ -13,6 +13,17 @@ use super::RunEnd;
 pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEnd<'_>) -> Option<String> {
     let fact = |fact, node| end.obstacle(&[Observable::Fact(fact)], node);
     match spec {
+        Expectation::Answered { .. }
+        | Expectation::Availability { .. }
+        | Expectation::StaleReads { .. }
+        | Expectation::Linearizable(_)
+            if end.clients.is_empty() && !end.applications.is_empty() =>
+        {
+            Some(
+                "it needs a simulated client: rcsim does not know the operations of an application"
+                    .to_owned(),
+            )
+        }
         Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {
             let (wanted, count) = spec.events()?;
             let is_settled = wanted.reason.is_none() && is_settled_by(seen, count);

@@ -26,7 +26,7 @@ use rcsim_scenario::Span;
 use super::script::resolve_localhost;
 use crate::event::{ApplicationTimer, TerminalIx, WorldEvent};
 use crate::host::Hosts;
-use crate::io::{HostEvent, Io, SocketUse, StreamError, StreamId, ephemeral_port};
+use crate::io::{HostEvent, Io, SocketUse, StreamError, StreamId, ephemeral_port, host_of};
 use crate::payload::Payload;
 use crate::quantities::longest_latency_ns;
 use crate::timeline::ClusterContext;
@@ -119,7 +119,7 @@ impl Application {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         cx.schedule.fingerprint().mix_bytes(bytes);
         stream.write(bytes, cx);
-        if stream.waits_in_vain(self.host, cx.hosts, cx.io) {
+        if stream.waits_in_vain(self.host, cx.hosts, cx.io) || self.is_isolated(cx.io) {
             self.tally.note_trouble(cx.schedule.now().0);
         }
     }
@@ -253,6 +253,12 @@ impl Application {
         if self.streams.values().any(|stream| stream.waits_in_vain(self.host, cx.hosts, cx.io)) {
             self.tally.note_trouble(cx.schedule.now().0);
         }
+    }
+
+    /// Whether it is cut off from most nodes. A master on its side still answers, although it is being replaced.
+    fn is_isolated(&self, io: &Io) -> bool {
+        let cut_off = io.directory.places().filter(|node| io.network.is_cut(self.host, host_of(*node)));
+        cut_off.count() as u32 > io.directory.node_count() / 2
     }
 
     pub(super) fn delay(&self) -> Option<Span> {
