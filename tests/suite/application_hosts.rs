@@ -204,6 +204,13 @@ fn a_request_to_an_isolated_master_meets_the_fault_although_it_is_served() {
 }
 
 #[test]
+fn an_order_cannot_start_a_program() {
+    let order = serde_json::json!({ "exec": ["true"] });
+    let error = scenario("").addition_at(SECOND, order, &rcsim_runner::vocabulary()).unwrap_err();
+    assert!(error.contains("--allow-exec"), "{error}");
+}
+
+#[test]
 fn a_host_needs_a_name_that_faults_can_use() {
     let mut cluster = Bench::new("").cluster;
     assert!(["n1", "all", "two words", ""].iter().all(|name| cluster.add_host(name).is_err()));

@@ -197,6 +197,7 @@ impl Generator {
             ("scenario", "timeline") => (0..random.between(0, 6)).map(|_| self.entry()).collect(),
             ("scenario", "expect") => (0..8).map(|_| self.definition("expectation")).collect(),
             ("scenario", "include-bugs") => json!([]),
+            ("scenario", "hosts") => json!(["worker"]),
             ("scenario", "known-weaknesses") => json!([random.pick(rcsim_check::weakness_names())]),
             ("cluster", "settings") => settings::draw(random, 5),
             ("client", "keys") => json!(random.pick(&[1, 3, 20, 200])),

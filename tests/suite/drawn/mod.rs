@@ -25,6 +25,8 @@ const COVERING_SEEDS: u64 = 20_000;
 fn every_key_and_word_of_the_schema_is_drawn() {
     let mut missing = coverage::of_schema();
     assert!(missing.contains("client.workload=locks") && missing.contains("timeline-entry(restart).disk"));
+    // A drawn scenario runs no program of the machine.
+    missing.retain(|key| !key.starts_with("timeline-entry(exec)"));
     assert!(missing.remove("nemesis.faults=everything"), "it is tested in everything.rs");
     // A drawn origin would excuse failures.
     missing.retain(|key| !key.contains(".origin") && key != "drill.drill");

@@ -36,6 +36,7 @@ pub(super) fn frequency(owner: &str, key: &str) -> u32 {
 /// The relative frequency of an action.
 pub(super) fn action_weight(action: &str) -> usize {
     match action {
+        "exec" => 0,
         "command" => 8,
         "cli" | "restart" | "crash" => 4,
         "backup" | "resume" | "heal" | "check" => 1,

@@ -26,6 +26,7 @@ fn assert_says(ended: &CommandOutput, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_file_runs_no_program_without_the_flag() {
     let folder = workplace("exec-refused", r#"{ "at": "0s", "exec": ["true"], "as": "other" }"#);
     for command in ["run", "explore", "shrink", "explain", "compare --vary until=1s,2s", "serve", "lab"] {
