@@ -49,6 +49,7 @@ mod exit;
 mod explain;
 mod explore;
 mod faults;
+mod file_limit;
 mod first_run;
 mod gate;
 mod generated;

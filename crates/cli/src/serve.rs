@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
 
 use rcsim::Simulation;
-use rcsim_gateway::{Gateway, Pace};
+use rcsim_gateway::{Gateway, Pace, Warning};
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{Event, Record, Verdict};
 use rcsim_report::attributions::attributions_json;
@@ -28,7 +28,7 @@ use crate::arguments::{ServeArguments, ServeFormat, StartDate};
 use crate::exit::{CommandError, Exit};
 use crate::source::{self, ScenarioSource};
 use crate::terminal::{Ansi, Terminal};
-use crate::{header, input_line, interrupt};
+use crate::{file_limit, header, input_line, interrupt};
 use output::Output;
 use ports_file::PortsFile;
 use watchdog::Watchdog;
@@ -78,6 +78,7 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
         None => {}
     }
     let message = |error: rcsim_gateway::GatewayError| CommandError::Message(error.to_string());
+    file_limit::raise();
     let first = SocketAddr::new(arguments.bind, arguments.port);
     let opened = match arguments.announce.clone() {
         Some(announcement) => Gateway::open_announcing(&scenario, seed, first, announcement, pace),
@@ -129,6 +130,9 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
             "real clients have lost acknowledged writes; the first is {} {key}: {}",
             first.command, first.why
         ));
+    }
+    if gateway.warnings().contains(&Warning::NoFaultMet) {
+        output.note(Warning::NoFaultMet.to_string());
     }
     let verdict = gravest.max(judge(gateway.into_simulation(), &mut output));
     output.finish();

@@ -13,7 +13,7 @@ use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Distribution, Scenario, Span};
 use serde_json::Value;
 
-use crate::{Gateway, GatewayError, LostWrite, NodeActivity, OrderError, Pace};
+use crate::{Gateway, GatewayError, LostWrite, NodeActivity, OrderError, Pace, Warning};
 
 /// The one-way latency between the nodes of the default cluster. Its clients are on this machine, and find a write on a
 /// replica as soon as if the servers were there, too.
@@ -161,6 +161,14 @@ impl BackgroundGateway {
     /// The gateway does not answer.
     pub fn activity(&self) -> Result<Vec<NodeActivity>, OrderError> {
         self.ask_for_list("activity", "", &NodeActivity::from_json)
+    }
+
+    /// The reasons not to trust the test: see [`Gateway::warnings`].
+    ///
+    /// # Errors
+    /// The gateway does not answer.
+    pub fn warnings(&self) -> Result<Vec<Warning>, OrderError> {
+        self.ask_for_list("warnings", "", &Warning::from_json)
     }
 
     /// Gives an order whose reply has a list at this JSON pointer, and reads the elements.

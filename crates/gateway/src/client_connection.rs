@@ -54,6 +54,8 @@ pub(crate) struct ClientConnection {
     read_while_blocked: u64,
     /// It has sent SYNC or PSYNC, and waits for a snapshot and the replication stream from then on.
     is_syncing: bool,
+    /// It has sent a command of the SUBSCRIBE family.
+    has_subscribed: bool,
     /// It has sent QUIT, so it gets all replies before it is closed.
     has_quit: bool,
     /// The number of the simulated connection, and whether it is established. Clients of the order port have none.
@@ -146,6 +148,7 @@ impl ClientConnection {
             status: ConnectionStatus::default(),
             read_while_blocked: 0,
             is_syncing: false,
+            has_subscribed: false,
             has_quit: false,
             connection,
             is_open: connection.is_none(),
@@ -247,6 +250,11 @@ impl ClientConnection {
     /// Whether the client waits for its node, and not for an order.
     pub(crate) fn is_waiting_for_node(&self) -> bool {
         self.connection.is_some() && !self.awaits_order && (!self.is_open || self.unanswered > 0)
+    }
+
+    /// Whether the client waits for its node, or for messages.
+    pub(crate) fn listens_to_node(&self) -> bool {
+        self.is_waiting_for_node() || self.has_subscribed
     }
 
     /// Whether neither side has closed the connection.
@@ -371,6 +379,7 @@ impl ClientConnection {
     /// The number of replies to a command: usually one, but one for each channel of a subscribe command, and none
     /// while CLIENT REPLY is off.
     fn replies_to(&mut self, command: &Command) -> usize {
+        self.has_subscribed |= is_subscription(command.name());
         self.has_quit |= command.is(0, "QUIT");
         if self.connection.is_some() && (command.is(0, "SYNC") || command.is(0, "PSYNC")) {
             self.is_syncing = true;

@@ -72,6 +72,11 @@ impl GatewayClients {
         self.tokens.get(&connection).copied()
     }
 
+    /// The client that uses a simulated connection.
+    pub(crate) fn of_connection(&self, connection: u32) -> Option<&ClientConnection> {
+        self.all.get(&self.token_of(connection)?)
+    }
+
     /// The clients of nodes, each after its simulated connection.
     pub(crate) fn of_nodes(&self) -> impl Iterator<Item = (u32, &ClientConnection)> {
         self.all.values().filter_map(|client| Some((client.connection?, client)))

@@ -113,6 +113,7 @@ impl Gateway {
 
     /// Closes a connection that has had all the commands that `drop-connections` allows.
     pub(crate) fn drop_connection(&mut self, connection: u32) {
+        self.exposure.note_disturbance(self.simulation.now().as_nanos());
         self.take_connection(connection, "drop-connections");
     }
 

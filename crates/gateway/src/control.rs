@@ -16,7 +16,8 @@ use crate::gateway::CLIENTS_NAME;
 use crate::injected_replies::ReplyOrder;
 use crate::lost_writes::LostWrite;
 use crate::order::{Change, Defaults, Goal, Order, OrderedEntry, Selector, refusal};
-use crate::{Gateway, NodeActivity};
+use crate::order_queue::OWN_TOKEN;
+use crate::{Gateway, NodeActivity, Warning};
 
 /// With time on demand, each `RCSIM` order that changes the cluster advances time by this much, so that connections
 /// to a dead node are closed before the next command.
@@ -99,7 +100,9 @@ impl Gateway {
     /// The story of the cluster and of its real clients since the last reset, in sentences.
     pub fn story(&mut self) -> Vec<String> {
         let of_clients = self.lost_write_lines().into_iter().chain(self.client_log.lines()).collect();
-        self.story.lines(&self.simulation, of_clients)
+        let mut lines = self.story.lines(&self.simulation, of_clients);
+        lines.extend(self.lasting_warnings().map(|warning| format!("warning: {warning}")));
+        lines
     }
 
     /// Executes the order of a client. `None` if its reply has to wait for virtual time.
@@ -115,13 +118,21 @@ impl Gateway {
             Order::Until { goal, limit } => {
                 return wait(self, Some(goal), limit.map_or(UNTIL_LIMIT, |it| it.span()), Answer::Done);
             }
-            Order::Change(change) => match self.start_change(*change) {
-                Ok(Started { goal: Some((goal, limit)), answer }) => {
-                    return wait(self, Some(goal), limit, answer);
+            Order::Change(change) => {
+                // The gateway's owner cannot use its clients while it waits.
+                let is_paced = change.moves_slots() && token != OWN_TOKEN;
+                match self.start_change(*change) {
+                    Ok(Started { goal: Some((goal, limit)), answer }) => {
+                        self.timed_orders.add(token, Some(goal), limit, answer, self.simulation.now());
+                        if is_paced {
+                            self.timed_orders.pace_last();
+                        }
+                        return None;
+                    }
+                    Ok(Started { goal: None, answer }) => return Some(answer),
+                    Err(why) => refusal(why),
                 }
-                Ok(Started { goal: None, answer }) => return Some(answer),
-                Err(why) => refusal(why),
-            },
+            }
             Order::Time => Reply::Integer(self.simulation.now().as_millis() as i64),
             Order::Nodes { nodes: None } => Reply::bulk(self.description()),
             Order::Nodes { nodes: Some(nodes) } => {
@@ -135,6 +146,7 @@ impl Gateway {
             Order::LostWrites => self
                 .lost_writes()
                 .map_or_else(Reply::err, |lost| json(lost.iter().map(LostWrite::to_json).collect())),
+            Order::Warnings => json(self.warnings().into_iter().map(Warning::to_json).collect()),
             Order::Reset => self.obstacle_to_reset().map_or_else(|| done(self.try_reset()), Reply::err),
             Order::Announce { address } => done(self.announce(address)),
         }))
@@ -144,14 +156,17 @@ impl Gateway {
         // A heal that has already acted must not end the fault of this order.
         self.follow_awaited_heals();
         let accepting_before = self.ports.accepting_instead();
-        let awaits_command = matches!(
-            change,
-            Change::InjectReply { .. }
-                | Change::Injection(_)
-                | Change::LoseReply { .. }
-                | Change::OnCommand(_)
-        );
+        let (awaits_command, changes_replies) = (change.awaits_command(), change.changes_replies());
+        let is_fault = change.is_fault_outside_timeline();
+        let now_ns = self.simulation.now().as_nanos();
+        self.watch_clients(true);
         let mut started = self.apply(change)?;
+        if is_fault {
+            self.exposure.note_fault_order(now_ns);
+        }
+        if changes_replies {
+            self.exposure.await_command();
+        }
         if awaits_command {
             return Ok(started);
         }

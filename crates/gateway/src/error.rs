@@ -9,7 +9,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 pub enum GatewayError {
     /// A port is taken, or this user may not open it.
-    #[error("{node} cannot listen on port {port}: {why}; choose another first port or address")]
+    #[error("{node} cannot listen on port {port}: {why}; {}", port_remedy(.why))]
     Port {
         /// The node that needs the port.
         node: String,
@@ -53,6 +53,16 @@ pub enum GatewayError {
     /// The operating system cannot poll the sockets.
     #[error("cannot poll the sockets: {0}")]
     Poll(#[source] io::Error),
+}
+
+fn port_remedy(why: &io::Error) -> &'static str {
+    match why.kind() {
+        io::ErrorKind::AddrInUse => {
+            "stop the program that has it, choose another first port, or take any free ports with port 0 (`--port 0`)"
+        }
+        _ if crate::descriptors::is_shortage(why) => "raise `ulimit -n`",
+        _ => "choose another first port or address",
+    }
 }
 
 /// Why an order has no result.

@@ -6,16 +6,17 @@ use std::time::Duration;
 use mio::{Events, Poll, Token};
 use rcsim::{ConnectOutcome, ExternalClient, Received, Simulation};
 use rcsim_observe::{Process, Record, WorldView};
-use rcsim_protocol::Command;
+use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{Scenario, Span};
 
-use crate::GatewayError;
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
 use crate::command_faults::{CommandFaults, Triggered};
 use crate::connection_faults::ConnectionFaults;
 use crate::control::Answer;
+use crate::descriptors::Descriptors;
+use crate::exposure::Exposure;
 use crate::injected_replies::Injections;
 use crate::listening::Seed;
 use crate::mapped_addresses::MappedAddresses;
@@ -28,7 +29,9 @@ use crate::pace::Pace;
 use crate::ports::{FIRST_CLIENT_TOKEN, Ports};
 use crate::real_servers::{RealServerSockets, address_of_replica};
 use crate::story::Story;
+use crate::time_gap::TimeGap;
 use crate::timed_orders::TimedOrders;
+use crate::{GatewayError, Warning};
 
 /// The name by which partitions and cuts refer to all real clients together.
 pub(crate) const CLIENTS_NAME: &str = "guests";
@@ -63,6 +66,11 @@ pub struct Gateway {
     pub(crate) clients: GatewayClients,
     pub(crate) order_queue: OrderQueue,
     pub(crate) timed_orders: TimedOrders,
+    pub(crate) exposure: Exposure,
+    pub(crate) time_gap: TimeGap,
+    pub(crate) descriptors: Descriptors,
+    /// Those that [`Gateway::take_troubles`] has returned since the last reset.
+    pub(crate) taken_warnings: Vec<Warning>,
     /// Warnings for the user.
     pub(crate) troubles: Vec<String>,
     /// The sockets of real servers, if these may take part.
@@ -105,6 +113,10 @@ impl Gateway {
             clients: GatewayClients::new(FIRST_CLIENT_TOKEN),
             order_queue: OrderQueue::default(),
             timed_orders: TimedOrders::default(),
+            exposure: Exposure::default(),
+            time_gap: TimeGap::default(),
+            descriptors: Descriptors::default(),
+            taken_warnings: Vec::new(),
             troubles: Vec::new(),
             real_servers: None,
             buffer: Vec::new(),
@@ -113,12 +125,18 @@ impl Gateway {
         gateway
     }
 
-    /// The warnings for the user since the last call: about real servers, a simulation that cannot keep up, and settings
-    /// without effect.
+    /// The warnings for the user since the last call: about real servers, a simulation that cannot keep up, settings
+    /// without effect, and each [`Warning`] that need not wait for the end of a test.
     pub fn take_troubles(&mut self) -> Vec<String> {
         let mut troubles = self.story.take_notes(&self.simulation);
         troubles.append(&mut self.troubles);
         troubles.extend(self.pace.take_lag_warning());
+        for warning in self.lasting_warnings() {
+            if !self.taken_warnings.contains(&warning) {
+                self.taken_warnings.push(warning);
+                troubles.push(warning.to_string());
+            }
+        }
         if let Some(servers) = &mut self.real_servers {
             servers.note_lag(self.pace.skipped());
             servers.collect_warnings(&mut self.simulation);
@@ -185,7 +203,9 @@ impl Gateway {
             self.read_client(token);
             self.handle_requests(token)?;
         }
+        self.watch_clients(false);
         self.advance_simulation();
+        self.watch_clients(false);
         self.correct_clocks();
         self.follow_awaited_heals();
         for token in self.clients.active() {
@@ -212,7 +232,7 @@ impl Gateway {
     /// Waits for sockets, or only polls them if there is other work.
     fn poll_sockets(&mut self, longest: Duration) -> Result<(), GatewayError> {
         let (now_ns, is_client_waiting) = (self.simulation.now().as_nanos(), self.clients.any_is_waiting());
-        let is_busy = (!self.timed_orders.is_empty() && self.real_servers.is_none())
+        let is_busy = self.is_fast_forwarding()
             || self.clients.any_is_active()
             || !self.order_queue.is_empty()
             || self.pace.is_fast_forward(now_ns, is_client_waiting);
@@ -306,6 +326,7 @@ impl Gateway {
             return Ok(());
         };
         self.client_log.note_commands(connection, &commands);
+        self.watch_commands(&commands);
         let lapsed = self.injections.replace(connection, self.client_log.place_of(connection), &mut commands);
         let expected =
             self.clients.change(token, |client| client.expect_fewer_replies(lapsed)).unwrap_or_default();
@@ -358,6 +379,7 @@ impl Gateway {
 
     /// Closes a real client's connection to a node at both ends, once the replies so far are sent.
     pub(crate) fn disconnect(&mut self, connection: u32) {
+        self.note_lost_connection(connection);
         self.clients.disconnect_from_node(connection);
         self.close_simulated_connection(connection);
     }
@@ -373,6 +395,16 @@ impl Gateway {
     }
 
     // ---- the simulation -----------------------------------------------------------------------------------------
+
+    /// Whether an order lets time pass as fast as possible. For real servers it cannot.
+    fn is_fast_forwarding(&self) -> bool {
+        !self.timed_orders.is_empty() && self.real_servers.is_none() && !self.is_pacing_order()
+    }
+
+    /// Whether slots move at the usual speed, so that clients meet the move as on real servers.
+    fn is_pacing_order(&self) -> bool {
+        self.timed_orders.are_paced() && !self.pace.is_on_demand() && self.time_gap.are_clients_busy()
+    }
 
     /// Lets the virtual time pass that has passed outside, so that what has just arrived is not handled in the past.
     fn catch_up(&mut self) {
@@ -395,12 +427,11 @@ impl Gateway {
     fn run_until_due(&mut self, lead_ns: u64) {
         let now_ns = self.simulation.now().as_nanos();
         let due_ns = match self.timed_orders.end_ns() {
-            // Time cannot pass faster for real servers.
-            Some(end_ns) if self.real_servers.is_none() => end_ns,
+            Some(end_ns) if self.is_fast_forwarding() => end_ns,
             _ if !self.order_queue.is_empty() => return self.run_until_input_has_arrived(),
             _ => self.pace.due_ns(now_ns, self.clients.any_is_waiting()),
         };
-        let mut steps = 0_u32;
+        let (mut steps, is_paced) = (0_u32, self.is_pacing_order());
         while let Some(next_ns) = self.simulation.next_at().map(Span::as_nanos) {
             let lead_ns = if self.clients.any_is_waiting() { lead_ns } else { 0 };
             if next_ns > due_ns.saturating_add(lead_ns) {
@@ -409,7 +440,11 @@ impl Gateway {
             let had_replies = self.step();
             let is_satisfied = had_replies && self.pace.is_on_demand() && !self.clients.any_is_waiting();
             steps += 1;
-            let is_over = steps.is_multiple_of(STEPS_PER_CLOCK) && self.pace.is_time_slice_over();
+            let is_over = steps.is_multiple_of(STEPS_PER_CLOCK) && self.pace.is_time_slice_over(is_paced);
+            if is_over && self.timed_orders.are_paced() && !is_paced && self.real_servers.is_none() {
+                // If the clients wake up, the move continues at their pace from here.
+                self.pace.jump_to(self.simulation.now().as_nanos());
+            }
             if self.answer_timed_orders() || is_satisfied || is_over {
                 return;
             }
@@ -459,6 +494,13 @@ impl Gateway {
         }
         let now_ns = self.simulation.now().as_nanos();
         self.pace.note_reply(now_ns);
+        for it in &received {
+            match it {
+                Received::Reply(_, Reply::Error(text)) => self.exposure.note_error(text, now_ns),
+                Received::Refused(_) | Received::Closed(_) => self.note_lost_connection(it.connection()),
+                _ => {}
+            }
+        }
         if let Some(addresses) = &mut self.mapped_addresses {
             received.iter_mut().for_each(|it| addresses.rewrite(it));
         }
@@ -496,6 +538,7 @@ impl Gateway {
             self.client_log.note_lost_reply(connection);
             self.disconnect(connection);
         } else if let Some(injected) = self.injections.take_reply_instead_of(&received) {
+            self.exposure.note_disturbance(now_ns);
             self.client_log.note(&Received::Reply(connection, injected.reply), now_ns);
             self.clients.change(token, |client| client.answer_with_bytes(injected.bytes));
         } else {

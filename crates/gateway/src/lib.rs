@@ -22,10 +22,12 @@
 //! | `command_faults`, `injected_replies`, `command_filter` | faults that a client's command triggers |
 //! | `connection_faults`, `pieces` | connections that are killed or dropped, and replies in pieces |
 //! | `client_log`, `activity`, `lost_writes` | the clients' side of the story |
+//! | [`Warning`], `exposure`, `time_gap` | whether the clients met a fault, and whether virtual time ran away from them |
 //! | `origin` | starts the cluster, also after a reset |
 //! | `addresses`, `announcement`, `mapped_addresses` | the addresses to which nodes send clients |
 //! | `memory` | keeps the data within the memory of this machine |
 //! | `listening`, `ports`, `port` | the listening ports, and the nodes that they lead to |
+//! | `descriptors` | refuses connections when no file descriptor is left |
 //! | `clients`, `client_connection`, `output_buffer` | the connections of real clients |
 //! | [`pace`] | maps real time to virtual time |
 //! | `real_servers` | the sockets of real servers that are members of the cluster |
@@ -50,7 +52,9 @@ mod command_faults;
 mod command_filter;
 mod connection_faults;
 mod control;
+mod descriptors;
 mod error;
+mod exposure;
 mod gateway;
 mod injected_replies;
 mod listening;
@@ -73,7 +77,9 @@ mod real_servers;
 mod script_stacks;
 mod situation;
 mod story;
+mod time_gap;
 mod timed_orders;
+mod warning;
 
 pub use activity::NodeActivity;
 pub use announcement::Announcement;
@@ -83,6 +89,7 @@ pub use gateway::Gateway;
 pub use lost_writes::LostWrite;
 pub use pace::Pace;
 pub use situation::{Needs, Seeds, Service, Situation, Step, Symptom};
+pub use warning::Warning;
 
 // The tests of the public interface share the binary of the unit tests.
 #[cfg(test)]

@@ -98,7 +98,7 @@ impl Gateway {
 
     /// Accepts all waiting connections.
     pub(crate) fn accept_clients(&mut self) -> Result<(), GatewayError> {
-        for (socket, destination) in self.ports.accept_all() {
+        for (socket, destination) in self.ports.accept_all(&mut self.descriptors, self.poll.registry()) {
             let node = match destination {
                 Destination::Node(node) => node,
                 Destination::Seed => self.seed_node(),

@@ -90,6 +90,7 @@ orders! {
         "STORY" Story "what has happened since the start or the last reset";
         "EVENTS" Events "the events since the start or the last reset, as JSON";
         "LOST-WRITES" LostWrites "the acknowledged writes that were lost, as JSON";
+        "WARNINGS" Warnings "the reasons not to trust a test, such as faults that no client has met, as JSON";
         "SITUATIONS" Situations "the situations of the client suite, as JSON";
         "SITUATION" Situation { name: String = Word("name"), key: Option<String> = Optional(Word("key")) }
             "the orders that play a situation on the shard of a key, as JSON";
@@ -140,6 +141,35 @@ impl Order {
 }
 
 impl Change {
+    /// Whether clients are meant to notice it, although the ledger of faults will not show that.
+    pub(crate) fn is_fault_outside_timeline(&self) -> bool {
+        self.awaits_command()
+            || self.changes_replies()
+            || self.moves_slots()
+            || matches!(
+                self,
+                Change::Failover { .. } | Change::KillConnections { .. } | Change::DropConnections { .. }
+            )
+    }
+
+    pub(crate) fn awaits_command(&self) -> bool {
+        matches!(
+            self,
+            Change::InjectReply { .. }
+                | Change::Injection(_)
+                | Change::LoseReply { .. }
+                | Change::OnCommand(_)
+        )
+    }
+
+    pub(crate) fn changes_replies(&self) -> bool {
+        matches!(self, Change::TruncateReplies { .. } | Change::SplitReplies { .. } | Change::AnnounceIpv6)
+    }
+
+    pub(crate) fn moves_slots(&self) -> bool {
+        matches!(self, Change::Reshard { .. } | Change::MoveSlot { .. } | Change::RemoveShard { .. })
+    }
+
     /// The syntax of its row, if it has one.
     pub(crate) fn usage(&self) -> Option<String> {
         Change::ROWS.iter().find(|row| (row.is_of)(self)).map(|row| (row.usage)())

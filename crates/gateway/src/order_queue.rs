@@ -143,7 +143,7 @@ impl Gateway {
         for steps in 1_u32.. {
             let end = if self.is_reply_due() { deadline } else { deadline.min(self.order_queue.earliest) };
             let now = self.simulation.now();
-            if now >= end || (steps.is_multiple_of(STEPS_PER_CLOCK) && self.pace.is_time_slice_over()) {
+            if now >= end || (steps.is_multiple_of(STEPS_PER_CLOCK) && self.pace.is_time_slice_over(false)) {
                 return;
             }
             match self.simulation.next_at().is_some_and(|next| next <= end) {

@@ -169,6 +169,7 @@ impl Gateway {
         (self.story, self.client_log, self.command_faults, self.injections, self.removals) =
             Default::default();
         self.connection_faults = Default::default();
+        (self.exposure, self.time_gap, self.descriptors, self.taken_warnings) = Default::default();
         self.mapped_addresses = None;
         self.order_queue.restart_time();
         (self.pace, self.external_client, self.scenario) = (pace, external_client, scenario);

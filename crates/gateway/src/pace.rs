@@ -19,6 +19,8 @@ const LEAD: Duration = Duration::from_millis(2);
 const MAX_WAIT: Duration = Duration::from_millis(100);
 /// Time slice of the simulation between two polls of the sockets.
 const TIME_SLICE: Duration = Duration::from_millis(50);
+/// The same during a slot move among busy clients, which must get their turns even if the simulation is behind.
+const SHORT_TIME_SLICE: Duration = Duration::from_millis(1);
 /// With time on demand, a waiting client may skip this much virtual time without any reply. After that, time passes
 /// at real speed.
 const FAST_FORWARD_LIMIT_NS: u64 = 10_000_000_000;
@@ -34,6 +36,11 @@ impl RealDeadline {
 
     pub(crate) fn has_passed(self) -> bool {
         Instant::now() >= self.0
+    }
+
+    /// The time since it has passed.
+    pub(crate) fn overdue(self) -> Duration {
+        self.0.elapsed()
     }
 }
 
@@ -97,11 +104,15 @@ impl Pace {
     }
 
     /// The same, with keys that always expire by the clock of this machine. TIME, stream IDs and the timeouts of blocking
-    /// reads follow that clock too, while failure detection and elections follow virtual time. With a speed of 20 a
-    /// client meets a short outage, and its locks and deadlines keep their meaning.
+    /// reads follow that clock too, while failure detection and elections follow virtual time. So locks and
+    /// deadlines keep their meaning at any speed, and across orders that fast-forward.
     #[must_use]
     pub fn with_machine_date(self) -> Pace {
         Pace { has_real_date: true, has_machine_date: true, ..self }
+    }
+
+    pub(crate) fn has_machine_date(&self) -> bool {
+        self.has_machine_date
     }
 
     /// The Unix time in ms by which keys expire now; `None` if they follow virtual time.
@@ -254,8 +265,8 @@ impl Pace {
     }
 
     /// Whether the time slice is used up.
-    pub(crate) fn is_time_slice_over(&self) -> bool {
-        self.turn.elapsed() > TIME_SLICE
+    pub(crate) fn is_time_slice_over(&self, is_short: bool) -> bool {
+        self.turn.elapsed() > if is_short { SHORT_TIME_SLICE } else { TIME_SLICE }
     }
 
     /// Whether time on demand runs as fast as possible, because a client waits.

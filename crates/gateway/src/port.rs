@@ -47,20 +47,13 @@ impl Port {
         self.is_readable = true;
     }
 
-    /// Accepts the next waiting connection.
-    pub(crate) fn accept(&mut self) -> Option<TcpStream> {
-        if !self.is_readable || self.outcome == ConnectOutcome::Refused {
-            return None;
-        }
-        match self.listener.as_ref()?.accept() {
-            Ok((socket, _)) => Some(socket),
-            // After any other error, such as too many open files, the connections stay in the backlog until the next
-            // turn.
-            Err(error) => {
-                self.is_readable = error.kind() != io::ErrorKind::WouldBlock;
-                None
-            }
-        }
+    /// Accepts the next waiting connection; `WouldBlock` if there is none. After any other error, the connections stay in
+    /// the backlog.
+    pub(crate) fn accept(&mut self) -> io::Result<TcpStream> {
+        let is_open = self.is_readable && self.outcome != ConnectOutcome::Refused;
+        let accepted = self.listener.as_ref().filter(|_| is_open).ok_or(io::ErrorKind::WouldBlock)?.accept();
+        self.is_readable = !accepted.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock);
+        accepted.map(|(socket, _)| socket)
     }
 
     /// Sets what happens to connection requests. If another program took a closed port, the next call tries again.

@@ -14,6 +14,7 @@ use rcsim_observe::Place;
 use rcsim_protocol::settings::BUS_PORT_DISTANCE;
 
 use crate::announcement::{bus_port, is_one_host};
+use crate::descriptors::Descriptors;
 use crate::port::Port;
 use crate::{Announcement, GatewayError};
 
@@ -237,10 +238,18 @@ impl Ports {
     }
 
     /// Accepts all waiting connections.
-    pub(crate) fn accept_all(&mut self) -> Vec<(TcpStream, Destination)> {
+    pub(crate) fn accept_all(
+        &mut self,
+        descriptors: &mut Descriptors,
+        registry: &Registry,
+    ) -> Vec<(TcpStream, Destination)> {
         let mut accepted = Vec::new();
         for it in self.open.values_mut() {
-            accepted.extend(std::iter::from_fn(|| Some((it.port.accept()?, it.destination))));
+            while let Some(socket) =
+                descriptors.accept(&mut it.port, it.destination == Destination::Orders, registry)
+            {
+                accepted.push((socket, it.destination));
+            }
         }
         accepted
     }

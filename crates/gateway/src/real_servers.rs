@@ -131,7 +131,7 @@ impl RealServerSockets {
         registry: &Registry,
     ) -> Result<(), GatewayError> {
         for index in 0..self.listeners.len() {
-            while let Some(socket) = self.listeners[index].1.accept() {
+            while let Ok(socket) = self.listeners[index].1.accept() {
                 let node = self.listeners[index].0.clone();
                 self.add(socket, None, node, registry)?;
             }

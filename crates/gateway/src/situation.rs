@@ -7,10 +7,14 @@ mod catalogue;
 mod orders;
 mod script;
 
+use std::time::Duration;
+
+use rcsim_observe::EventKind;
 use rcsim_protocol::Reply;
 use rcsim_scenario::nearest;
 use serde_json::{Value, json};
 
+use crate::order::{Goal, Order};
 use crate::{BackgroundGateway, Gateway, OrderError};
 use script::Script;
 
@@ -32,6 +36,8 @@ pub struct Situation {
     pub starts_before_client: bool,
     /// What a client must do to meet it at all.
     pub needs: Needs,
+    /// Whether its fault must end before a replica takes over.
+    is_brief: bool,
     write: fn(&mut Script) -> Result<(), String>,
 }
 
@@ -140,6 +146,22 @@ impl Situation {
             format!("there is no situation \"{name}\"; {next_step}")
         })
     }
+
+    /// The real time for which an application has to live with each order of a step, before the next may fast-forward.
+    fn holds(&self, step: &Step, node_timeout: Duration) -> Vec<Duration> {
+        let failover = node_timeout * 3 / 2;
+        let at_end = match (step.service, step.symptom) {
+            (_, Symptom::LongOutage) => node_timeout * 2,
+            (Service::Partial | Service::None, _) if !self.is_brief => failover,
+            (Service::Partial | Service::None, _) | (_, Symptom::OpenSlot) => node_timeout / 2,
+            _ => Duration::ZERO,
+        };
+        let before = |next: &String| match Order::parse(next) {
+            Ok(Order::Until { goal, .. }) if goal == Goal::Event(EventKind::Promoted.name()) => failover,
+            _ => Duration::ZERO,
+        };
+        step.orders.iter().skip(1).map(before).chain([at_end]).collect()
+    }
 }
 
 impl Service {
@@ -171,12 +193,16 @@ impl Gateway {
 
     /// The reply to the order `situation NAME [KEY]`.
     pub(crate) fn steps_reply(&self, name: &str, key: Option<&str>) -> Reply {
-        let steps = Situation::named(name).and_then(|it| self.steps(it, key.unwrap_or(DEFAULT_KEY)));
-        let step_json =
-            |step: &Step| json!({ "says": step.says, "orders": step.orders, "service": step.service.word() });
-        steps.map_or_else(Reply::err, |steps| {
-            Reply::bulk(json!({ "steps": steps.iter().map(step_json).collect::<Value>() }).to_string())
-        })
+        let reply = Situation::named(name).and_then(|situation| {
+            let step_json = |step: Step| {
+                let holds = situation.holds(&step, self.node_timeout());
+let holds: Value = holds.iter().map(|it| it.as_millis() as u64).collect();
+                json!({ "says": step.says, "orders": step.orders, "service": step.service.word(), "holds_ms": holds })
+            };
+            let steps = self.steps(situation, key.unwrap_or(DEFAULT_KEY))?;
+            Ok(json!({ "steps": steps.into_iter().map(step_json).collect::<Value>() }))
+        });
+        reply.map_or_else(Reply::err, |reply| Reply::bulk(reply.to_string()))
     }
 }
 

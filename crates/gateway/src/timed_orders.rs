@@ -36,14 +36,26 @@ struct TimedOrder {
     end_ns: u64,
     /// The answer if all goes well and the goal has no output.
     answer: Answer,
+    /// Whether it does not fast-forward while clients are busy.
+    is_paced: bool,
 }
 
 impl TimedOrders {
     /// A client waits for a time, or for a goal within a time.
     pub(crate) fn add(&mut self, token: usize, goal: Option<Goal>, limit: Span, answer: Answer, now: Span) {
         let end_ns = now.saturating_add(limit).as_nanos();
-        self.waiting.push(TimedOrder { token, goal, limit, end_ns, answer });
+        self.waiting.push(TimedOrder { token, goal, limit, end_ns, answer, is_paced: false });
         self.next_state_check_ns = now.as_nanos();
+    }
+
+    /// The order that was added last leaves busy clients the time to meet its work.
+    pub(crate) fn pace_last(&mut self) {
+        self.waiting.last_mut().into_iter().for_each(|order| order.is_paced = true);
+    }
+
+    /// Whether there are orders, and all of them are paced.
+    pub(crate) fn are_paced(&self) -> bool {
+        !self.is_empty() && self.waiting.iter().all(|order| order.is_paced)
     }
 
     /// Whether no client waits.

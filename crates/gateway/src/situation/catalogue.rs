@@ -25,8 +25,8 @@ pub(super) static ALL: &[Situation] = &[
 
     situation("master-crashes", "a master is killed, is replaced, and returns as a replica", failovers::master_crashes),
     situation("master-stays-away", "a master is killed, is replaced, and is later forgotten", failovers::master_stays_away),
-    situation("master-restarts", "a master is back before a replica takes over", failovers::master_restarts),
-    situation("master-stalls", "a master answers late, but is not replaced", failovers::master_stalls),
+    situation("master-restarts", "a master is back before a replica takes over", failovers::master_restarts).brief(),
+    situation("master-stalls", "a master answers late, but is not replaced", failovers::master_stalls).brief(),
     situation("master-hangs", "a master accepts connections but never answers, and is replaced", failovers::master_hangs),
     situation("master-switched-off", "a master closes its connections, answers no connect, and is replaced", failovers::master_switched_off),
     situation("master-cut-off", "nobody can reach a master, and it is replaced", failovers::master_cut_off),
@@ -118,6 +118,7 @@ const fn situation(
         seeds: Seeds::Masters,
         starts_before_client: false,
         needs: Needs::Nothing,
+        is_brief: false,
         write,
     }
 }
@@ -129,6 +130,10 @@ impl Situation {
 
     const fn before_client(self) -> Situation {
         Situation { starts_before_client: true, ..self }
+    }
+
+    const fn brief(self) -> Situation {
+        Situation { is_brief: true, ..self }
     }
 
     const fn needing(self, needs: Needs) -> Situation {

@@ -12,6 +12,7 @@ mod membership;
 mod situations;
 mod snapshots;
 mod stage;
+mod warnings;
 
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpStream};
