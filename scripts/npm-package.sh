@@ -36,7 +36,8 @@ npm install --no-save "$packed"/rcsim-*.tgz
 
 npx tsc --allowJs --checkJs --strict --noEmit --skipLibCheck --types node --module nodenext --target es2022 adapters/*.mjs
 npx tsc -p tests --noEmit false --outDir compiled
-node --test tests/node/*.test.mjs compiled/npm-package*.test.mjs
+# The tests of the guides wait out their faults in real time, so they run beside the others.
+node --test --test-concurrency=4 tests/node/*.test.mjs compiled/npm-package*.test.mjs
 # Their default of 5 s for a test is too short on a busy machine. Jest applies its limit to hooks too.
 jest=(npx jest --testTimeout=120000)
 vitest=(npx vitest run --testTimeout=120000 --hookTimeout=120000)

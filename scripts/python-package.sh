@@ -73,4 +73,5 @@ tar -xzf "$root"/target/wheels/rcsim-*.tar.gz
 unset RCSIM_BINARY
 
 user/bin/pip install --quiet "$(echo "$root"/target/wheels/rcsim-*.whl)[pytest,hypothesis]" pytest-xdist "${libraries[@]}"
-user/bin/pytest tests "$@"
+# The tests of the guides wait out their faults in real time, so they run beside the others.
+user/bin/pytest tests --numprocesses=3 --dist=loadfile "$@"

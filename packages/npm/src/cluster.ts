@@ -17,35 +17,11 @@ import {
   readNodes,
   type Step,
 } from "./node.js";
+import { type ClusterOptions, serverArguments } from "./options.js";
+import { resolvesWithin } from "./real-time.js";
 import { Server } from "./server.js";
 import { type Lasting, nameOf, readTargets, type Span, spanText, type Target } from "./target.js";
-
-/** The cluster that is started: by default three masters with a replica each. */
-export interface ClusterOptions {
-  /** A scenario file, the name of a scenario of `rcsim list scenarios`, or a scenario as an object. */
-  scenario?: string | object;
-  /** The number of masters. */
-  masters?: number;
-  /** The number of replicas of each master. */
-  replicas?: number;
-  /** What is simulated, such as `"redis-7.0"` or `"valkey-8.1"`. */
-  version?: string;
-  /** What a redis.conf would have, such as `{ "cluster-node-timeout": "2s" }`. */
-  settings?: Record<string, string | number>;
-  /** Any other values of the scenario by their path, such as `{ "network.latency": "2ms" }`. */
-  set?: Record<string, unknown>;
-  /** Chooses what chance does in the cluster. */
-  seed?: number | bigint;
-  /** Virtual seconds for each real one. With 0 time passes only while a client waits, and in `advance` and `until`. */
-  speed?: number;
-  /** The port of the first node; the others follow. 0, the default, takes any free ports. */
-  port?: number;
-  /**
-   * The clock of the nodes. It starts at the `"real"` date, or with speed 0 at a `"fixed"` one, and then follows virtual
-   * time. With `"machine"`, keys always expire by the clock of this machine.
-   */
-  date?: "real" | "fixed" | "machine";
-}
+import { Worker } from "./worker.js";
 
 /** How nodes are restarted one after the other: the keys of `rollout` in a scenario. */
 export interface RolloutOptions {
@@ -94,6 +70,11 @@ export interface Rollout {
   wait(): Promise<void>;
 }
 
+/** An element of the reply to `RCSIM situation`. */
+type ScriptedStep = Step & { orders: string[]; holds_ms: number[] };
+
+/** The real time for which the end of a test waits for the warnings of a server that may be stuck. */
+const WARNINGS_LIMIT_MS = 2_000;
 /** The virtual time that a program or a rollout may take while a test waits for it. */
 const END_LIMIT = "10min";
 /** Orders after which the addresses of the nodes may change, at once or later. */
@@ -112,6 +93,7 @@ export class Cluster implements AsyncDisposable {
   /** The number of entries that this object has named. */
   #namedEntries = 0;
   #addressesMayChange: boolean;
+  readonly #reportedWarnings = new Set<string>();
 
   /** @internal */
   constructor(options: ClusterOptions = {}) {
@@ -128,8 +110,9 @@ export class Cluster implements AsyncDisposable {
     return this;
   }
 
-  /** Ends the cluster. */
+  /** Ends the cluster, and emits its `warnings`. */
   async close(): Promise<void> {
+    await this.#emitWarnings();
     await this.#running?.server.close();
   }
 
@@ -139,7 +122,9 @@ export class Cluster implements AsyncDisposable {
 
   /** Makes a new cluster, as at the start, on the same ports. Connections to nodes are closed. */
   async reset(): Promise<void> {
+    await this.#emitWarnings();
     await this.#order("reset");
+    this.#reportedWarnings.clear();
   }
 
   // ---- addresses ---------------------------------------------------------------------------------------------------
@@ -293,16 +278,48 @@ export class Cluster implements AsyncDisposable {
   /**
    * Plays a situation on the shard of a key, and yields after each step so that the test can use its client:
    * `for await (const step of cluster.situation("master-crashes", "order"))`. Afterwards the cluster is whole again.
+   * A fault lasts only as long as the loop's body; `play` holds it for an application that keeps working.
    *
    * @throws OrderError if there is no such situation, or this cluster lacks something for it, such as a replica.
    */
   async *situation(name: string, key = "b"): AsyncGenerator<Step, void> {
-    const { steps } = JSON.parse(await this.#order(`situation ${name} ${key}`)) as { steps: (Step & { orders: string[] })[] };
-    for (const { says, service, orders } of steps) {
+    for (const { says, service, orders } of await this.#steps(name, key)) {
       for (const order of orders) {
         await this.#order(order);
       }
       yield { says, service };
+    }
+  }
+
+  /**
+   * Plays a situation on the shard of `key`, and holds its faults in real time while an application works. `work` uses the
+   * application once, and is called again and again; its first error is thrown.
+   *
+   * @throws NotReachedError if all slots are served, but no new call returns `within` so many real milliseconds.
+   */
+  async play(name: string, work: () => unknown, { key = "b", within = 30_000 } = {}): Promise<void> {
+    const place = new CallPlace();
+    const demand = (hasReturned: boolean, event: string): void => {
+      if (!hasReturned) {
+        throw place.giveTo(new NotReachedError(`${name}: the application still hangs ${String(within)} ms after ${event}`));
+      }
+    };
+    const steps = await this.#steps(name, key);
+    const worker = new Worker(work);
+    try {
+      demand(await worker.completesNewCall(within), "its start");
+      for (const { says, service, orders, holds_ms } of steps) {
+        for (const [index, order] of orders.entries()) {
+          await this.#order(order);
+          await worker.hold(holds_ms[index] ?? 0);
+        }
+        if (service === "seamless" || service === "full") {
+          demand(await worker.completesNewCall(within), says);
+        }
+      }
+      demand(await worker.finishes(within), "the last step");
+    } finally {
+      worker.stop();
     }
   }
 
@@ -462,6 +479,13 @@ export class Cluster implements AsyncDisposable {
     return this.#order("story");
   }
 
+  /** Reasons not to trust the test since the last reset. If you do not ask, `reset` and `close` emit them. */
+  async warnings(): Promise<string[]> {
+    const texts = (JSON.parse(await this.#order("warnings")) as { text: string }[]).map(({ text }) => text);
+    texts.forEach((text) => this.#reportedWarnings.add(text));
+    return texts;
+  }
+
   // ---- orders ------------------------------------------------------------------------------------------------------
 
   get #started(): { server: Server; startupNodes: readonly Address[] } {
@@ -469,6 +493,21 @@ export class Cluster implements AsyncDisposable {
       throw new RcsimError("the cluster starts before the first test: use it in a test, or in a hook of your own");
     }
     return this.#running;
+  }
+
+  async #emitWarnings(): Promise<void> {
+    const reported = new Set(this.#reportedWarnings);
+    const emitted = this.warnings().then((texts) => {
+      for (const text of texts.filter((it) => !reported.has(it))) {
+        process.emitWarning(text, "InconclusiveWarning");
+      }
+    });
+    // A server that has ended has none.
+    await resolvesWithin(emitted, WARNINGS_LIMIT_MS).catch(() => false);
+  }
+
+  async #steps(name: string, key: string): Promise<ScriptedStep[]> {
+    return (JSON.parse(await this.#order(`situation ${name} ${key}`)) as { steps: ScriptedStep[] }).steps;
   }
 
   #nameEntry(word: string): string {
@@ -525,33 +564,6 @@ export class Cluster implements AsyncDisposable {
 /** Starts a simulated cluster. Clients can use it at once. */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
   return new Cluster(options).start();
-}
-
-function serverArguments(options: ClusterOptions): { arguments: string[]; scenario: string | undefined } {
-  const { scenario, masters, replicas, version, settings = {}, set = {}, seed, speed = 1, port = 0, date } = options;
-  const values = {
-    "cluster.masters": masters,
-    "cluster.replicas": replicas,
-    "cluster.version": version,
-    ...Object.fromEntries(Object.entries(settings).map(([name, value]) => [`cluster.settings.${name}`, value])),
-    ...set,
-  };
-  const words = [`--speed=${String(speed)}`, `--port=${String(port)}`];
-  for (const [path, value] of Object.entries(values)) {
-    if (value !== undefined) {
-      words.push(`--set=${path}=${typeof value === "string" ? value : JSON.stringify(value)}`);
-    }
-  }
-  if (seed !== undefined) {
-    words.push(`--seed=${String(seed)}`);
-  }
-  if (date !== undefined) {
-    words.push(`--date=${date}`);
-  }
-  if (typeof scenario === "string") {
-    words.push("--", scenario);
-  }
-  return { arguments: words, scenario: typeof scenario === "object" ? JSON.stringify(scenario) : undefined };
 }
 
 function addressesOf(description: Description): Address[] {

@@ -34,6 +34,7 @@ export interface Fault {
 export interface FaultOptions {
   /** By default the nodes of the default cluster. */
   nodes?: readonly string[];
+  /** By default all but `power-off`, which can corrupt nodes.conf so that the node never starts again. */
   kinds?: readonly Fault["kind"][];
   /** The longest fault, in virtual ms; by default 20 s. */
   longest?: number;
@@ -43,7 +44,8 @@ export interface FaultOptions {
 
 /** Lists of faults. They shrink to fewer and shorter faults, and to earlier kinds and nodes. */
 export function faults(options: FaultOptions = {}): Arbitrary<Fault[]> {
-  const { nodes = ["n1", "n2", "n3", "n4", "n5", "n6"], kinds = KINDS, longest = 20_000, maxLength = 4 } = options;
+  const { nodes = ["n1", "n2", "n3", "n4", "n5", "n6"], longest = 20_000, maxLength = 4 } = options;
+  const kinds = options.kinds ?? KINDS.filter((kind) => kind !== "power-off");
   const length = integer({ min: 1, max: Math.max(1, Math.floor(longest / 100)) }).map((tenths) => 100 * tenths);
   return array(record({ kind: constantFrom(...kinds), node: constantFrom(...nodes), length }), { maxLength });
 }

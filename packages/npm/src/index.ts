@@ -14,7 +14,6 @@
 export { findBinary } from "./binary.js";
 export {
   type Cluster,
-  type ClusterOptions,
   type InjectOptions,
   type NewAddress,
   type Rollout,
@@ -32,4 +31,5 @@ export {
   type Step,
   keySlot,
 } from "./node.js";
+export type { ClusterOptions } from "./options.js";
 export type { Lasting, Span, Target } from "./target.js";

@@ -2,7 +2,8 @@
 
 import { afterAll, afterEach, beforeAll, beforeEach } from "@jest/globals";
 
-import type { Cluster, ClusterOptions } from "./cluster.js";
+import type { Cluster } from "./cluster.js";
+import type { ClusterOptions } from "./options.js";
 import { addStory, clusterWith } from "./suite.js";
 
 /** What jest keeps about the running test, as far as it is needed here. */

@@ -2,7 +2,8 @@
 
 import { type TestContext, after, afterEach, before, beforeEach } from "node:test";
 
-import type { Cluster, ClusterOptions } from "./cluster.js";
+import type { Cluster } from "./cluster.js";
+import type { ClusterOptions } from "./options.js";
 import { clusterWith } from "./suite.js";
 
 /**

@@ -13,6 +13,7 @@ import { findBinary } from "./binary.js";
 import { Connection } from "./connection.js";
 import { ServerError } from "./errors.js";
 import type { Description } from "./node.js";
+import { resolvesWithin, sleep } from "./real-time.js";
 
 // Fake timers of a test replace these later.
 const { setTimeout, clearTimeout } = timers;
@@ -114,7 +115,7 @@ export class Server {
               `${this.#lastOutput()}; see with \`rcsim run\` whether the scenario makes a cluster`,
           );
         }
-        await new Promise((resolve) => setTimeout(resolve, POLL_MS));
+        await sleep(POLL_MS);
       }
     } finally {
       clearTimeout(limit);
@@ -135,9 +136,7 @@ export class Server {
     if (this.#isClosed) {
       return new ServerError("the cluster is closed; start another one");
     }
-    let limit: NodeJS.Timeout | undefined;
-    await Promise.race([this.#end, new Promise((resolve) => (limit = setTimeout(resolve, END_LIMIT_MS)))]);
-    clearTimeout(limit);
+    await resolvesWithin(this.#end, END_LIMIT_MS);
     const { exitCode, signalCode, pid } = this.#process;
     if (pid === undefined) {
       return new ServerError(

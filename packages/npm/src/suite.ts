@@ -1,6 +1,7 @@
 /** One cluster for all tests of a file or a `describe`, for runners with hooks. */
 
-import { Cluster, type ClusterOptions } from "./cluster.js";
+import { Cluster } from "./cluster.js";
+import type { ClusterOptions } from "./options.js";
 
 /** The hooks of a runner, and a test as it tells it. */
 export interface Hooks<Context> {

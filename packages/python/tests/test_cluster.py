@@ -18,6 +18,9 @@ from valkey.cluster import ValkeyCluster
 
 import rcsim
 
+# Most of these tests look at the cluster, and have no application that could meet their faults.
+pytestmark = pytest.mark.filterwarnings("ignore::rcsim.InconclusiveWarning")
+
 
 @pytest.fixture
 def client(redis_cluster: rcsim.Cluster) -> Iterator[RedisCluster]:

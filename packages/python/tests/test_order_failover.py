@@ -15,7 +15,7 @@ def connect(cluster: rcsim.Cluster) -> RedisCluster:
 
 def save_order(client: RedisCluster, status: str) -> None:
     """The code under test. Replace it with a call into your application."""
-    deadline = time.monotonic() + 10
+    deadline = time.monotonic() + 30
     while True:
         try:
             client.set("order", status)
@@ -26,7 +26,7 @@ def save_order(client: RedisCluster, status: str) -> None:
         time.sleep(0.05)
 
 
-@pytest.mark.redis_cluster(speed=20, date="machine")
+@pytest.mark.redis_cluster(date="machine")
 def test_an_order_is_saved_during_a_failover(redis_cluster: rcsim.Cluster) -> None:
     client = connect(redis_cluster)
     save_order(client, "new")
@@ -38,3 +38,4 @@ def test_an_order_is_saved_during_a_failover(redis_cluster: rcsim.Cluster) -> No
     assert redis_cluster.events("promoted")
     assert client.get("order") == b"paid"
     assert redis_cluster.lost_writes() == []
+    assert redis_cluster.warnings() == []  # the application met the fault, at its real length

@@ -2,7 +2,7 @@
 
 import time
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from redis.cluster import ClusterNode, RedisCluster
 from redis.exceptions import RedisClusterException, RedisError
 
@@ -23,15 +23,13 @@ def save_order(client: RedisCluster, status: str) -> None:
         time.sleep(0.01)
 
 
-@settings(deadline=None, max_examples=5, derandomize=True)
-@given(drawn=situations(exclude=["shard-added", "address-repointed", "ipv6"], max_size=2))
-def test_orders_are_saved_again(redis_cluster_session: rcsim.Cluster, drawn: list[str]) -> None:
+@settings(deadline=None, max_examples=2, derandomize=True)
+@given(drawn=situations(exclude=["shard-added", "address-repointed", "ipv6"], max_size=1))
+@example(drawn=["master-crashes"])
+def test_orders_are_saved(redis_cluster_session: rcsim.Cluster, drawn: list[str]) -> None:
     cluster = redis_cluster_session
     cluster.reset()
     nodes = [ClusterNode(**node) for node in cluster.startup_nodes]
-    with RedisCluster(startup_nodes=nodes, socket_timeout=0.2, socket_connect_timeout=0.2) as client:
-        save_order(client, "new")
+    with RedisCluster(startup_nodes=nodes, socket_timeout=1, socket_connect_timeout=1) as client:
         for name in drawn:
-            for step in cluster.situation(name, key="order"):
-                if step.service in ("seamless", "full"):  # all slots are served
-                    save_order(client, step.says)
+            cluster.play(name, lambda: save_order(client, "paid"), key="order")

@@ -1,6 +1,7 @@
 // The tests that authors of applications write: lost writes, lost replies, operations, and drawn faults.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { after, before, beforeEach, test } from "node:test";
 
 import fc from "fast-check";
@@ -70,4 +71,21 @@ test("drawn faults shrink to the one that causes a failover", async (t) => {
   const [[{ kind, node, length }, ...more]] = counterexample;
   assert.deepEqual([kind, node, more], ["pause", "n1", []]);
   assert.ok(length > 5000 && length < 10_000, String(length));
+});
+
+test("work that stalls behind a hung master fails before that returns", async (t) => {
+  const quick = await startCluster({ settings: { "cluster-node-timeout": "400ms" } });
+  t.after(() => quick.close());
+  const work = async () => (await quick.node("n1")).alive || new Promise(() => undefined);
+  const played = quick.play("master-hangs", work, { within: 2000 });
+  await assert.rejects(played, { name: "NotReachedError", message: /after a replica replaces n1/ });
+});
+
+test("a fault that the application has not met is a warning at the next reset", async (t) => {
+  await connect(t).set("b", "x");
+  await cluster.loseReply("INCR");
+  const warned = once(process, "warning");
+  await cluster.reset();
+  const [{ name, message }] = await warned;
+  assert.match(`${name}: ${message}`, /^InconclusiveWarning: the application met no fault/);
 });

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { setupCluster } from "rcsim/node-test";
 
-const cluster = setupCluster({ speed: 20, date: "machine" });
+const cluster = setupCluster({ date: "machine" });
 
 /**
  * The code under test. Replace it with a call into your application.
@@ -14,7 +14,7 @@ const cluster = setupCluster({ speed: 20, date: "machine" });
  * @param {string} status
  */
 async function saveOrder(client, status) {
-  const deadline = Date.now() + 10_000;
+  const deadline = Date.now() + 30_000;
   for (;;) {
     try {
       return await client.set("order", status);
@@ -37,4 +37,5 @@ test("an order is saved during a failover", async (t) => {
   assert.equal((await cluster.events("promoted")).length, 1);
   assert.equal(await client.get("order"), "paid");
   assert.deepEqual(await cluster.lostWrites(), []);
+  assert.deepEqual(await cluster.warnings(), []); // the application met the fault, at its real length
 });

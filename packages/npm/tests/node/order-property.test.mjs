@@ -7,7 +7,7 @@ import { Redis } from "ioredis";
 import { situations } from "rcsim/fast-check";
 import { setupCluster } from "rcsim/node-test";
 
-const cluster = setupCluster({ speed: 0 });
+const cluster = setupCluster({ date: "machine" });
 
 /**
  * The code under test. Replace it with a call into your application.
@@ -26,22 +26,16 @@ async function saveOrder(client, status) {
   }
 }
 
-test("orders are saved again", async () => {
-  const property = fc.asyncProperty(situations({ exclude: ["ipv6"], maxLength: 2 }), async (drawn) => {
+test("orders are saved", async () => {
+  const property = fc.asyncProperty(situations({ exclude: ["ipv6"], maxLength: 1 }), async (drawn) => {
     await cluster.reset();
-    const redisOptions = { connectTimeout: 200, socketTimeout: 200 };
+    const redisOptions = { connectTimeout: 1000, socketTimeout: 1000 };
     const client = new Redis.Cluster(cluster.startupNodes, { redisOptions }).on("error", () => undefined);
     try {
-      await saveOrder(client, "new");
-      for (const name of drawn) {
-        for await (const step of cluster.situation(name, "order")) {
-          // All slots are served.
-          if (step.service === "seamless" || step.service === "full") await saveOrder(client, step.says);
-        }
-      }
+      for (const name of drawn) await cluster.play(name, () => saveOrder(client, "paid"), { key: "order" });
     } finally {
       client.disconnect();
     }
   });
-  await fc.assert(property, { numRuns: 5, seed: 1 });
+  await fc.assert(property, { numRuns: 3, seed: 1, endOnFailure: true, examples: [[["master-crashes"]]] });
 });

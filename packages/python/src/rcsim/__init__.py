@@ -10,7 +10,7 @@ With pytest there is the fixture `redis_cluster`; elsewhere:
 
 from .binary import find_binary
 from .cluster import Cluster, Rollout, Span, Target
-from .errors import Error, NoEffectWarning, NotReachedError, OrderError, ServerError
+from .errors import Error, InconclusiveWarning, NoEffectWarning, NotReachedError, OrderError, ServerError
 from .node import Activity, Address, Event, Key, LostWrite, Node, Step, key_slot
 
 __all__ = [
@@ -19,6 +19,7 @@ __all__ = [
     "Cluster",
     "Error",
     "Event",
+    "InconclusiveWarning",
     "Key",
     "LostWrite",
     "NoEffectWarning",

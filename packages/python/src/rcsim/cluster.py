@@ -9,15 +9,16 @@ import os
 import re
 import sys
 import warnings
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from datetime import timedelta
 from types import TracebackType
 from typing import Any, Literal, Union
 
 from .connection import RefusedError
-from .errors import Error, NoEffectWarning, NotReachedError, OrderError
+from .errors import Error, InconclusiveWarning, NoEffectWarning, NotReachedError, OrderError
 from .node import Activity, Address, Event, Key, LostWrite, Node, Step, key_slot
 from .server import Server
+from .worker import Worker
 
 # pytest shows the line of the test that has failed, not those below it here.
 __tracebackhide__ = True
@@ -102,6 +103,7 @@ class Cluster:
             arguments += ["--", os.fspath(scenario)]
         text = json.dumps(scenario) if isinstance(scenario, Mapping) else None
         self._server = Server(arguments, text, port)
+        self._reported_warnings: list[str] = []
         self._numbers = itertools.count(1)
         self._addresses_may_change = scenario is not None or bool(set)
         #: The address of every node, as of the last call of a method:
@@ -129,12 +131,17 @@ class Cluster:
         return f"<rcsim.Cluster {self.url}>"
 
     def close(self) -> None:
-        """Ends the cluster."""
-        self._server.close()
+        """Ends the cluster, and issues its `warnings`."""
+        try:
+            self._issue_warnings()
+        finally:
+            self._server.close()
 
     def reset(self) -> None:
         """Makes a new cluster, as at the start, on the same ports. Connections to nodes are closed."""
+        self._issue_warnings()
         self.order("reset")
+        self._reported_warnings = []
 
     # ---- addresses ------------------------------------------------------------------------------------------------
 
@@ -312,6 +319,7 @@ class Cluster:
         """Plays a situation on the shard of a key, and yields after each step so that the test can use its client.
 
         Nothing happens unless the result is iterated. After the last step the cluster is whole again.
+        A fault lasts only as long as the loop's body; `play` holds it for an application that keeps working.
 
         Raises:
             OrderError: there is no such situation, or this cluster lacks something for it, such as a replica.
@@ -320,6 +328,37 @@ class Cluster:
             for order in step["orders"]:
                 self.order(order)
             yield Step(says=step["says"], service=step["service"])
+
+    def play(self, name: str, work: Callable[[], object], *, key: str = "b", within: float = 30) -> None:
+        """Plays a situation on the shard of a key, and holds its faults in real time while an application works.
+
+        Args:
+            name: one of `situations()`.
+            work: uses the application once. Another thread calls it again and again; its first exception is raised.
+            key: selects the shard.
+            within: the real seconds in which a new call must return, whenever all slots are served.
+
+        Raises:
+            NotReachedError: the application hangs.
+        """
+
+        def require(has_returned: bool, event: str) -> None:
+            if not has_returned:
+                raise NotReachedError(f"{name}: the application still hangs {within} s after {event}")
+
+        steps = json.loads(self.order(f"situation {name} {key}"))["steps"]
+        worker = Worker(work)
+        try:
+            require(worker.completes_new_call(within), "its start")
+            for step in steps:
+                for order, hold_ms in zip(step["orders"], step["holds_ms"]):
+                    self.order(order)
+                    worker.hold(hold_ms / 1000)
+                if step["service"] in ("seamless", "full"):
+                    require(worker.completes_new_call(within), step["says"])
+            require(worker.finishes(within), "the last step")
+        finally:
+            worker.stop()
 
     def situations(self) -> dict[str, str]:
         """The names of all situations, each with its description."""
@@ -474,6 +513,18 @@ class Cluster:
     def story(self) -> str:
         """What has happened to the cluster and its clients since the start or the last reset, in sentences."""
         return self.order("story")
+
+    def warnings(self) -> list[str]:
+        """Reasons not to trust the test since the last reset. If you do not ask, each is an `InconclusiveWarning`."""
+        texts = [it["text"] for it in json.loads(self.order("warnings"))]
+        self._reported_warnings += texts
+        return texts
+
+    def _issue_warnings(self) -> None:
+        for warning in json.loads(self._server.ask_if_able("warnings") or "[]"):
+            if warning["text"] not in self._reported_warnings:
+                self._reported_warnings.append(warning["text"])
+                warnings.warn(warning["text"], InconclusiveWarning, stacklevel=3)
 
     def _act(self, entry: str | dict[str, Any], length: Span | None = None) -> None:
         if length is not None and not isinstance(entry, str):

@@ -14,8 +14,9 @@ class RefusedError(Exception):
 class Connection:
     """One connection to the port for orders; threads may share it."""
 
-    def __init__(self, host: str, port: int) -> None:
+    def __init__(self, host: str, port: int, timeout: float | None = None) -> None:
         self._address = (host, port)
+        self._timeout = timeout
         self._socket: socket.socket | None = None
         self._lock = threading.Lock()
 
@@ -28,7 +29,7 @@ class Connection:
         parts = [b"*%d\r\n" % len(encoded), *(b"$%d\r\n%s\r\n" % (len(word), word) for word in encoded)]
         with self._lock:
             if self._socket is None:
-                self._socket = socket.create_connection(self._address)
+                self._socket = socket.create_connection(self._address, self._timeout)
                 self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._replies: BinaryIO = self._socket.makefile("rb")
             try:

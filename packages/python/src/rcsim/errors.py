@@ -21,3 +21,7 @@ class ServerError(Error):
 
 class NoEffectWarning(UserWarning):
     """A fault has changed nothing, for example because the node was down already."""
+
+
+class InconclusiveWarning(UserWarning):
+    """A test may have shown less than it seems to: its application met no fault, or virtual time ran away from it."""

@@ -57,6 +57,8 @@ def redis_cluster(request: pytest.FixtureRequest) -> Iterator[Cluster]:
         cluster.reset()
         request.node.stash[_USED] = cluster
         yield cluster
+        # The next reset would blame another test.
+        cluster._issue_warnings()
         return
     with Cluster(**_marked(marker, _options(request.config))) as cluster:
         request.node.stash[_USED] = cluster

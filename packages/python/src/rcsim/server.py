@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import os
 import shutil
@@ -14,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from .binary import find_binary
-from .connection import Connection
+from .connection import Connection, RefusedError
 from .errors import ServerError
 
 # pytest shows the line of the test.
@@ -58,7 +59,8 @@ class Server:
         except BaseException:
             self._end()
             raise
-        self.connection = Connection(self.description["nodes"][0]["host"], self.description["order_port"])
+        self._address = (self.description["nodes"][0]["host"], self.description["order_port"])
+        self.connection = Connection(*self._address)
 
     def _wait_for(self, ports_file: Path) -> dict[str, Any]:
         """The file is there, and complete, as soon as the cluster can be used."""
@@ -74,6 +76,14 @@ class Server:
             time.sleep(0.002)
         description: dict[str, Any] = json.loads(ports_file.read_text(encoding="utf-8"))
         return description
+
+    def ask_if_able(self, order: str) -> str | None:
+        """Gives an order without waiting for those of other threads. None if the server has ended or is stuck."""
+        connection = Connection(*self._address, END_LIMIT_S)
+        with contextlib.closing(connection), contextlib.suppress(OSError, EOFError, RefusedError):
+            if self._process.poll() is None:
+                return connection.ask("RCSIM", order)
+        return None
 
     def failure(self, what: str) -> ServerError:
         """The error for a server that does not answer: with its exit status and its last output."""

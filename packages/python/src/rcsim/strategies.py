@@ -24,6 +24,8 @@ Kind = Literal["pause", "stop", "crash", "power-off", "partition"]
 
 #: All kinds of faults. A failing example shrinks towards the first.
 KINDS: tuple[Kind, ...] = ("pause", "stop", "crash", "power-off", "partition")
+#: Those that are drawn by default. A power loss can corrupt nodes.conf, and then the node never starts again.
+RECOVERABLE_KINDS: tuple[Kind, ...] = ("pause", "stop", "crash", "partition")
 #: The nodes of the default cluster.
 NODES = ("n1", "n2", "n3", "n4", "n5", "n6")
 
@@ -50,7 +52,11 @@ class Fault:
 
 
 def faults(
-    *, nodes: Sequence[str] = NODES, kinds: Sequence[Kind] = KINDS, longest_ms: int = 20_000, max_size: int = 4
+    *,
+    nodes: Sequence[str] = NODES,
+    kinds: Sequence[Kind] = RECOVERABLE_KINDS,
+    longest_ms: int = 20_000,
+    max_size: int = 4,
 ) -> strategies.SearchStrategy[list[Fault]]:
     """Lists of faults. They shrink to fewer and shorter faults, and to earlier kinds and nodes."""
     lengths = strategies.integers(1, max(1, longest_ms // 100)).map(lambda tenths: 100 * tenths)
