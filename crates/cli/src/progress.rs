@@ -2,12 +2,14 @@
 //! from time to time.
 
 use std::io::IsTerminal;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rcsim_explore::{Progress, Swept};
 use rcsim_protocol::phrases::{counted, counted_with_commas};
 
+use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
 
 const TIMES_A_SECOND: u8 = 10;
@@ -77,6 +79,7 @@ impl<'a> ProgressDisplay<'a> {
 pub(crate) struct Spinner<'a> {
     terminal: &'a Terminal,
     bar: Option<ProgressBar>,
+    since_line: Mutex<Stopwatch>,
 }
 
 impl<'a> Spinner<'a> {
@@ -91,7 +94,17 @@ impl<'a> Spinner<'a> {
             bar.enable_steady_tick(Duration::from_secs(1) / TIMES_A_SECOND.into());
             bar
         });
-        Spinner { terminal, bar }
+        Spinner { terminal, bar, since_line: Mutex::new(Stopwatch::start()) }
+    }
+
+    /// Shows how far the work is; without a display, as a new line from time to time.
+    pub(crate) fn update_or_log(&self, text: String) {
+        let mut since_line = self.since_line.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.bar.is_none() && since_line.millis() >= PLAIN_EVERY.as_millis() as f64 {
+            *since_line = Stopwatch::start();
+            self.terminal.note(&text);
+        }
+        self.update(text);
     }
 
     /// Shows how far the work is, if there is a display.

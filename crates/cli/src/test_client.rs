@@ -22,7 +22,7 @@ use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
 use crate::source::{self, ScenarioSource};
 use crate::terminal::{Ansi, Terminal};
-use crate::{checks, interrupt, servers, used_files};
+use crate::{checks, file_limit, interrupt, servers, used_files};
 
 /// The tests mostly wait, so their number does not depend on the cores. Server binaries compute for much of the time.
 const JOBS: u16 = 24;
@@ -158,9 +158,9 @@ fn run(
     // What is wrong with the cluster would be in the way of every test.
     let any_port = SocketAddr::from(([127, 0, 0, 1], 0));
     open(scenario, any_port, Pace::times(1)).map_err(|error| CommandError::from_lines(&error))?;
-    raise_file_limit();
+    file_limit::raise();
     let spinner = Spinner::new("the adapter starts", terminal);
-    let progress = |done: usize, all: usize| spinner.update(format!("{done} of {all} tests"));
+    let progress = |done: usize, all: usize| spinner.update_or_log(format!("{done} of {all} tests"));
     let selection = selection(arguments);
     let jobs =
         arguments.jobs.unwrap_or(if arguments.server.is_some() { JOBS_WITH_BINARIES } else { JOBS }).into();
@@ -189,23 +189,6 @@ fn expected_failures(path: &Path) -> Result<ExpectedFailures, CommandError> {
     let file = source::read(path)?;
     ExpectedFailures::parse(&file.text)
         .map_err(|(line, why)| CommandError::Message(format!("{}:{line}: {why}", file.name)))
-}
-
-/// Each test at work needs some dozens of sockets, and macOS allows a process 256 by default.
-fn raise_file_limit() {
-    #[cfg(unix)]
-    {
-        use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
-        const WANTED: u64 = 10_240;
-        let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-        if current.is_some_and(|current| current < WANTED) {
-            // If the system refuses, a test that lacks a socket is not judged, and says why.
-            let _ = setrlimit(
-                Resource::Nofile,
-                Rlimit { current: Some(maximum.unwrap_or(WANTED).min(WANTED)), maximum },
-            );
-        }
-    }
 }
 
 /// The command that repeats a test.

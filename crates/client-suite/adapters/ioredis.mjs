@@ -23,7 +23,7 @@ const call = (target, [name, ...args]) => target[name.toLowerCase()](...args);
 const execute = async (batch, commands) => {
   for (const args of commands) call(batch, args);
   /** @type {[Error | null, unknown][]} */ const replies = await batch.exec();
-  return replies.map(([error, reply]) => (error ? { error: String(error) } : reply));
+  return replies.map(([error, reply]) => (error ? { error: String(error), traceback: error.stack } : reply));
 };
 /** @type {(channel: string, message: string) => void} */
 const deliver = (channel, message) => write({ channel, message });
@@ -89,8 +89,9 @@ write({
   options: "shardedSubscribers for SSUBSCRIBE",
   resends: true, // see autoResendUnfulfilledCommands and retryDelayOnFailover in its README
   advice: {
-    recovers: "slotsRefreshInterval: 1000",
-    subscriptions: "slotsRefreshInterval: 1000 and shardedSubscriberHealthCheckInterval: 1000",
+    "recovers in master-hangs, master-cut-off": "slotsRefreshInterval: 1000",
+    "subscriptions in master-hangs, master-cut-off":
+      "slotsRefreshInterval: 1000 and shardedSubscriberHealthCheckInterval: 1000",
     "runs-once": "retryDelayOnFailover: 0",
   },
 });
@@ -99,6 +100,6 @@ for await (const line of createInterface({ input: process.stdin })) {
   Promise.resolve(request)
     .then(operations[op])
     .then((result) => write({ id, result: result ?? null }))
-    .catch((error) => write({ id, error: String(error) }));
+    .catch((error) => write({ id, error: String(error), traceback: error?.stack }));
 }
 process.exit();

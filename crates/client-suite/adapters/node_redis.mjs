@@ -112,6 +112,6 @@ for await (const line of createInterface({ input: process.stdin })) {
   Promise.resolve(request)
     .then(operations[op])
     .then((result) => write({ id, result: result ?? null }))
-    .catch((error) => write({ id, error: describe(error) }));
+    .catch((error) => write({ id, error: describe(error), traceback: error?.stack }));
 }
 process.exit();

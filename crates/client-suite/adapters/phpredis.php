@@ -82,7 +82,7 @@ while ($line = fgets(STDIN)) {
         $client = $request['op'] === 'connect' ? connect($request) : $client;
         $answer = ['result' => $request['op'] === 'connect' ? null : checked($client, $request)];
     } catch (Exception $error) {
-        $answer = ['error' => get_class($error) . ': ' . $error->getMessage()];
+        $answer = ['error' => get_class($error) . ': ' . $error->getMessage(), 'traceback' => $error->getTraceAsString()];
     }
     echo json_encode(['id' => $request['id']] + $answer), "\n";
 }

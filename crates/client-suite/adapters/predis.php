@@ -79,7 +79,7 @@ while ($line = fgets(STDIN)) {
         $client = $request['op'] === 'connect' ? connect($request) : $client;
         $answer = ['result' => perform($client, $request)];
     } catch (Exception $error) {
-        $answer = ['error' => get_class($error) . ': ' . $error->getMessage()];
+        $answer = ['error' => get_class($error) . ': ' . $error->getMessage(), 'traceback' => $error->getTraceAsString()];
     }
     echo json_encode(['id' => $request['id']] + $answer), "\n";
 }

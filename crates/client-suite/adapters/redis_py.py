@@ -10,6 +10,7 @@ import sys
 import threading
 import time
 from collections.abc import Callable
+from traceback import walk_tb
 from typing import Any
 
 import redis
@@ -24,8 +25,8 @@ WORKLOADS += (
 WORKLOADS += [] if redis.__version__.startswith("4.1.") else ["scans"]
 WORKLOADS += ["multi-key", "raw-commands", "bursts", "replica-pipelines", "password", "patterns", "unsubscribes"]
 ADVICE = {
-    "recovers": "dynamic_startup_nodes=False keeps the seeds",
-    "healthy-shards": "require_full_coverage=False",
+    "recovers in all-addresses-change": "dynamic_startup_nodes=False keeps the seeds",
+    "healthy-shards in slot-unassigned, shard-lost": "require_full_coverage=False",
     "runs-once": "retry=Retry(NoBackoff(), 0)",
 }
 output = threading.Lock()
@@ -117,10 +118,16 @@ def call(target: Any, args: list[str]) -> Any:
     return getattr(target, args[0].lower())(*args[1:])
 
 
+def describe(error: BaseException) -> dict[str, str]:
+    """An exception with its innermost calls."""
+    calls = [f"{it.f_code.co_filename}:{line} in {it.f_code.co_name}" for it, line in walk_tb(error.__traceback__)]
+    return {"error": f"{type(error).__name__}: {error}", "traceback": "\n".join(calls[-4:])}
+
+
 def write(line: dict[str, Any]) -> None:
     """Writes a line of the protocol. An exception in a list of replies becomes an object."""
     with output:
-        print(json.dumps(line, default=lambda error: {"error": f"{type(error).__name__}: {error}"}), flush=True)
+        print(json.dumps(line, default=describe), flush=True)
 
 
 def answer(request: dict[str, Any]) -> None:
@@ -133,7 +140,7 @@ def answer(request: dict[str, Any]) -> None:
             result = session.perform(request["op"], request)
         write({"id": request["id"], "result": result})
     except Exception as error:
-        write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
+        write({"id": request["id"], **describe(error)})
 
 
 session: Session

@@ -7,6 +7,7 @@ Run:     rcsim test-client -- python redis_py_asyncio.py
 import asyncio
 import json
 import sys
+from traceback import walk_tb
 from typing import Any
 
 import redis
@@ -19,8 +20,8 @@ WORKLOADS = ["commands", "replica-reads", "scripts", "blocking-reads", "scans"]
 WORKLOADS += ["multi-key", "raw-commands", "bursts", "cancellations", "password"]
 WORKLOADS += [workload for workload, method in NEEDS.items() if hasattr(library.RedisCluster, method)]
 ADVICE = {
-    "recovers": "dynamic_startup_nodes=False keeps the seeds",
-    "healthy-shards": "require_full_coverage=False",
+    "recovers in all-addresses-change": "dynamic_startup_nodes=False keeps the seeds",
+    "healthy-shards in slot-unassigned, shard-lost": "require_full_coverage=False",
     "runs-once": "retry=Retry(NoBackoff(), 0)",
 }
 
@@ -39,7 +40,7 @@ class Adapter:
         try:
             write({"id": request["id"], "result": await asyncio.wait_for(self._perform(request["op"], request), limit)})
         except Exception as error:
-            write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
+            write({"id": request["id"], **describe(error)})
 
     async def _perform(self, op: str, request: dict[str, Any]) -> Any:
         if op == "command":
@@ -105,9 +106,15 @@ def call(target: Any, args: list[str]) -> Any:
     return getattr(target, args[0].lower())(*args[1:])
 
 
+def describe(error: BaseException) -> dict[str, str]:
+    """An exception with its innermost calls."""
+    calls = [f"{it.f_code.co_filename}:{line} in {it.f_code.co_name}" for it, line in walk_tb(error.__traceback__)]
+    return {"error": f"{type(error).__name__}: {error}", "traceback": "\n".join(calls[-4:])}
+
+
 def write(line: dict[str, Any]) -> None:
     """Writes a line of the protocol. An exception in a list of replies becomes an object."""
-    print(json.dumps(line, default=lambda error: {"error": f"{type(error).__name__}: {error}"}), flush=True)
+    print(json.dumps(line, default=describe), flush=True)
 
 
 async def main() -> None:

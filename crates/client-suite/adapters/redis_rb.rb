@@ -54,5 +54,5 @@ $stdin.each_line do |line|
   request = JSON.parse(line, symbolize_names: true)
   write(id: request[:id], result: perform(request))
 rescue StandardError => e
-  write(id: request[:id], error: "#{e.class}: #{e.message}")
+  write(id: request[:id], error: "#{e.class}: #{e.message}", traceback: e.backtrace&.first(4)&.join("\n"))
 end

@@ -10,6 +10,7 @@ import importlib.metadata
 import json
 import os
 import sys
+from traceback import walk_tb
 from typing import Any
 
 glide: Any = importlib.import_module("glide")  # its names and signatures differ between releases
@@ -86,9 +87,15 @@ def deliver(message: Any, _context: None) -> None:
     write({"channel": message.channel, "message": message.message})
 
 
+def describe(error: BaseException) -> dict[str, str]:
+    """An exception with its innermost calls."""
+    calls = [f"{it.f_code.co_filename}:{line} in {it.f_code.co_name}" for it, line in walk_tb(error.__traceback__)]
+    return {"error": f"{type(error).__name__}: {error}", "traceback": "\n".join(calls[-4:])}
+
+
 def write(line: dict[str, Any]) -> None:
     """Writes a line of the protocol. Bytes become text, and an exception in a list of replies becomes an object."""
-    text = json.dumps(line, default=lambda part: part.decode() if isinstance(part, bytes) else {"error": repr(part)})
+    text = json.dumps(line, default=lambda part: part.decode() if isinstance(part, bytes) else describe(part))
     output.write(text + "\n")
 
 
@@ -98,7 +105,7 @@ async def answer(request: dict[str, Any]) -> None:
     try:
         write({"id": request["id"], "result": await asyncio.wait_for(perform(request["op"], request), limit)})
     except Exception as error:
-        write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
+        write({"id": request["id"], **describe(error)})
 
 
 async def main() -> None:

@@ -8,6 +8,7 @@ import json
 import sys
 import threading
 from collections.abc import Callable
+from traceback import walk_tb
 from typing import Any
 
 import valkey
@@ -18,8 +19,8 @@ WORKLOADS += ["pub-sub", "sharded-pub-sub", "sharded-unsubscribes"]
 WORKLOADS += ["transactions"] if hasattr(cluster.ValkeyCluster, "transaction") else []
 WORKLOADS += ["multi-key", "raw-commands", "bursts", "replica-pipelines", "password", "patterns", "unsubscribes"]
 ADVICE = {
-    "recovers": "dynamic_startup_nodes=False keeps the seeds",
-    "healthy-shards": "require_full_coverage=False",
+    "recovers in all-addresses-change": "dynamic_startup_nodes=False keeps the seeds",
+    "healthy-shards in slot-unassigned, shard-lost": "require_full_coverage=False",
     "runs-once": "cluster_error_retry_attempts=1",
 }
 output = threading.Lock()
@@ -92,10 +93,16 @@ def call(target: Any, args: list[str]) -> Any:
     return getattr(target, args[0].lower())(*args[1:])
 
 
+def describe(error: BaseException) -> dict[str, str]:
+    """An exception with its innermost calls."""
+    calls = [f"{it.f_code.co_filename}:{line} in {it.f_code.co_name}" for it, line in walk_tb(error.__traceback__)]
+    return {"error": f"{type(error).__name__}: {error}", "traceback": "\n".join(calls[-4:])}
+
+
 def write(line: dict[str, Any]) -> None:
     """Writes a line of the protocol. An exception in a list of replies becomes an object."""
     with output:
-        print(json.dumps(line, default=lambda error: {"error": f"{type(error).__name__}: {error}"}), flush=True)
+        print(json.dumps(line, default=describe), flush=True)
 
 
 def answer(request: dict[str, Any]) -> None:
@@ -108,7 +115,7 @@ def answer(request: dict[str, Any]) -> None:
             result = session.perform(request["op"], request)
         write({"id": request["id"], "result": result})
     except Exception as error:
-        write({"id": request["id"], "error": f"{type(error).__name__}: {error}"})
+        write({"id": request["id"], **describe(error)})
 
 
 session: Session

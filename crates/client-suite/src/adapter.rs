@@ -9,10 +9,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use rcsim_driver::ChildProcess;
+use rcsim_gateway::Situation;
 use serde_json::Value;
 use thiserror::Error;
 
-use crate::{Check, Workload};
+use crate::sign::Sign;
+use crate::tracebacks::Tracebacks;
+use crate::{Check, Finding, TestResult, Workload};
 
 /// Long enough for a JVM on a busy machine.
 const GREETING_LIMIT: Duration = Duration::from_secs(30);
@@ -53,7 +56,8 @@ pub struct Greeting {
     pub(crate) is_concurrent: bool,
     /// Whether the library is documented to send a command again when its reply is lost.
     pub(crate) resends: bool,
-    advice: BTreeMap<Check, String>,
+    /// By check and situation; without one, for the usual cause of the check.
+    advice: BTreeMap<(Check, Option<&'static str>), String>,
 }
 
 /// Why an adapter cannot be used any more.
@@ -87,6 +91,7 @@ pub(crate) struct Adapter {
     unanswered: BTreeMap<u64, bool>,
     /// The lines in both directions since they were last taken.
     conversation: Vec<String>,
+    tracebacks: Tracebacks,
     /// The name of its last test, and the messages that were published in it.
     pub(crate) last_test: String,
     pub(crate) last_messages: Vec<String>,
@@ -118,6 +123,7 @@ impl Adapter {
             last_number: 0,
             unanswered,
             conversation: Vec::new(),
+            tracebacks: Tracebacks::default(),
             last_test: String::new(),
             last_messages: Vec::new(),
         };
@@ -164,6 +170,10 @@ impl Adapter {
 
     pub(crate) fn take_conversation(&mut self) -> Vec<String> {
         std::mem::take(&mut self.conversation)
+    }
+
+    pub(crate) fn take_tracebacks(&mut self) -> Tracebacks {
+        std::mem::take(&mut self.tracebacks)
     }
 
     /// The end of what it has written to standard error since the last call.
@@ -214,6 +224,7 @@ impl Adapter {
         };
         let open = id.as_u64().and_then(|id| self.unanswered.remove_entry(&id));
         let (id, may_lack_result) = open.ok_or("no open request has this \"id\"")?;
+        self.tracebacks.add(id, &fields);
         let result = match fields.get("error").filter(|error| !error.is_null()) {
             Some(error) => Err(shortened(&text(error).unwrap_or_else(|| error.to_string()))),
             None => match fields.get_mut("result") {
@@ -245,6 +256,14 @@ impl Adapter {
 }
 
 impl AdapterError {
+    /// Adds what tells this exit from others: its status, and the last line that names an error.
+    pub(crate) fn explain(&self, finding: Finding) -> Finding {
+        let names_error = |line: &&String| CAUSES.iter().chain(&["Error:"]).any(|it| line.contains(it));
+        let cause = self.last_words.iter().rfind(names_error).map_or("", String::as_str);
+        let sign = Sign::of_error(&format!("{} {cause}", self.what));
+        Finding { sign, traceback: self.last_words.clone(), ..finding }
+    }
+
     /// Whether it has exited by a signal, or with a status other than 0.
     pub(crate) fn is_crash(&self) -> bool {
         self.has_exited && !self.status.is_some_and(|status| status.success())
@@ -254,7 +273,16 @@ impl AdapterError {
 impl Greeting {
     /// What usually helps a client of this library to meet a check.
     pub(crate) fn advice(&self, check: Check) -> &str {
-        self.advice.get(&check).map_or(check.usual_advice(), String::as_str)
+        self.advice.get(&(check, None)).map_or(check.usual_advice(), String::as_str)
+    }
+
+    /// The option that the adapter names for this check in this very situation. None helps against a mistake in the code.
+    pub(crate) fn remedy(&self, result: &TestResult, finding: &Finding) -> Option<&str> {
+        let [situation] = result.test.situations[..] else { return None };
+        let is_mistake =
+            result.findings.iter().any(|it| it.check == Check::CleanErrors && it.sign == finding.sign);
+        let remedy = self.advice.get(&(finding.check, Some(situation.name)))?;
+        (!is_mistake && finding.sign != Sign::Unusual).then_some(remedy.as_str())
     }
 
     pub(crate) fn parse(line: &str) -> Result<Greeting, String> {
@@ -276,9 +304,20 @@ impl Greeting {
             let mixed = subscribes.then_some(Workload::Mixed);
             workloads.extend([Workload::Varied, Workload::NewClients].into_iter().chain(mixed));
         }
-        let advice = fields["advice"].as_object().into_iter().flatten().map(|(check, advice)| {
-            Ok((Check::named(check)?, text(advice).ok_or(format!("the advice for {check} must be text"))?))
-        });
+        let mut advice = BTreeMap::new();
+        for (key, option) in fields["advice"].as_object().into_iter().flatten() {
+            let option = text(option).ok_or(format!("the advice for {key} must be text"))?;
+            let Some((check, situations)) = key.split_once(" in ") else {
+                advice.insert((Check::named(key)?, None), option);
+                continue;
+            };
+            for name in situations.split(',') {
+                advice.insert(
+                    (Check::named(check)?, Some(Situation::named(name.trim())?.name)),
+                    option.clone(),
+                );
+            }
+        }
         Ok(Greeting {
             client,
             version,
@@ -286,7 +325,7 @@ impl Greeting {
             workloads: workloads.into_iter().collect(),
             is_concurrent: flag("concurrent", true)?,
             resends: flag("resends", false)?,
-            advice: advice.collect::<Result<_, String>>()?,
+            advice,
         })
     }
 }
@@ -321,8 +360,13 @@ fn lines_of(stream: impl Read) -> impl Iterator<Item = String> {
 }
 
 fn pass_lines(stream: impl Read, sender: &SyncSender<(String, Instant)>) {
+    // A process that dies while it writes has not broken the protocol.
+    let is_cut_off =
+        |line: &str| !line.ends_with('\n') && (line.len() as u64) < MAX_LINE_BYTES && object(line).is_err();
     // An error means that the adapter is no longer needed.
-    let _ = lines_of(stream).try_for_each(|line| sender.send((line, Instant::now())));
+    let _ = lines_of(stream)
+        .filter(|line| !is_cut_off(line))
+        .try_for_each(|line| sender.send((line, Instant::now())));
 }
 
 fn keep_last_lines(stream: impl Read, kept: &Mutex<VecDeque<String>>) {

@@ -23,10 +23,8 @@ pub(crate) fn excused(finding: Finding, left_open: &[u64], known: u64) -> Findin
     if !finding.is_failure || known == 0 || excess > POOL_SLACK {
         return finding;
     }
-    Finding::remark(
-        finding.check,
-        format!("{}; this workload already fails for that in healthy", finding.text),
-    )
+    let text = format!("{}; this workload already fails for that in healthy", finding.text);
+    Finding { is_failure: false, text, ..finding }
 }
 
 #[cfg(test)]

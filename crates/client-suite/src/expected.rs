@@ -2,7 +2,7 @@
 
 use rcsim_gateway::Situation;
 
-use crate::{Check, Test, TestResult, Workload};
+use crate::{Check, Finding, Test, TestResult, Workload};
 
 /// The lines `SITUATION WORKLOAD CHECK` of a file. `*` stands for any, and so does a word that is left out at the end.
 #[derive(Clone, Debug, Default)]
@@ -31,11 +31,11 @@ impl ExpectedFailures {
         Ok(ExpectedFailures(entries))
     }
 
-    /// The text of a file that expects exactly the failures of these results.
+    /// The text of a file that expects the failures of these results, also those of only one trial.
     pub fn text_for(results: &[TestResult]) -> String {
         let mut text = "# Expected failures of `rcsim test-client`: situation, workload, check\n".to_owned();
         for result in results {
-            for failure in result.failures() {
+            for failure in result.findings.iter().filter(|it| it.is_failure || it.is_sporadic) {
                 // Several seeds can shrink to the same test.
                 let line = format!("{} {}", result.test.name(), failure.check.name());
                 if !text.lines().any(|known| known == line) {
@@ -56,12 +56,19 @@ impl ExpectedFailures {
         self.0.iter().any(|entry| entry.is_for(test) && entry.check.is_none_or(|it| it == check))
     }
 
-    /// Whether the test is listed, was judged, and has no failure that is not listed.
+    /// Whether all failures of a test are expected; if it has none, whether it was judged and is listed.
     pub(crate) fn covers(&self, result: &TestResult) -> bool {
-        let is_judged = result.obstacle.is_none() || result.failures().next().is_some();
-        is_judged
-            && self.lists(&result.test)
-            && result.failures().all(|it| self.expects(&result.test, it.check))
+        match result.failures().next() {
+            Some(_) => result.failures().all(|failure| self.covers_failure(&result.test, failure)),
+            None => result.obstacle.is_none() && self.lists(&result.test),
+        }
+    }
+
+    /// `varied` repeats the requests of other workloads, and with them their failures.
+    fn covers_failure(&self, test: &Test, failure: &Finding) -> bool {
+        let repeated = failure.request_kind().filter(|_| test.workload == Workload::Varied);
+        let mut workloads = [test.workload].into_iter().chain(repeated);
+        workloads.any(|workload| self.expects(&Test { workload, ..test.clone() }, failure.check))
     }
 }
 
@@ -92,7 +99,7 @@ impl Entry {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Finding;
+    use crate::sign::RequestRef;
 
     fn failed(situation: &str, checks: &[Check]) -> TestResult {
         let situations = vec![Situation::named(situation).expect("a situation")];
@@ -112,6 +119,29 @@ mod tests {
         assert!(!expected.covers(&failed("rollout", &[Check::Recovers, Check::RunsOnce])));
         assert!(!expected.covers(&failed("rollout", &[])), "it was not judged");
         assert!(!expected.covers(&failed("takeover", &[Check::Recovers])));
+    }
+
+    #[test]
+    fn the_line_for_a_workload_covers_only_its_own_kind_of_request_in_varied() {
+        let expected = ExpectedFailures::parse("rollout transactions recovers").expect("a file");
+        let covers = |situation, check, kind| {
+            let mut result = failed(situation, &[check]);
+            result.test.workload = Workload::Varied;
+            result.findings[0].request = Some(RequestRef { id: 1, kind: Some(kind) });
+            expected.covers(&result)
+        };
+        assert!(covers("rollout", Check::Recovers, Workload::Transactions));
+        assert!(!covers("rollout", Check::Recovers, Workload::Pipelines));
+        assert!(!covers("rollout", Check::RunsOnce, Workload::Transactions));
+        assert!(!covers("takeover", Check::Recovers, Workload::Transactions));
+    }
+
+    #[test]
+    fn a_failure_in_one_trial_of_three_is_written_but_no_other_remark() {
+        let mut result = failed("rollout", &[Check::Recovers, Check::NoLeak]);
+        result.findings.iter_mut().for_each(|it| it.is_failure = false);
+        result.findings[0].is_sporadic = true;
+        assert!(ExpectedFailures::text_for(&[result]).ends_with("check\nrollout scripts recovers\n"));
     }
 
     #[test]

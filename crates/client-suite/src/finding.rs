@@ -3,6 +3,7 @@
 use rcsim_gateway::Situation;
 
 use crate::Workload;
+use crate::sign::{RequestRef, Sign, Trouble};
 
 /// A workload in situations that follow each other.
 #[derive(Clone, Debug)]
@@ -35,13 +36,17 @@ const CHECKS: [(Check, &str, &str); 11] = [
     (Check::RightReplies, "right-replies", "close a connection after a timeout instead of using it again"),
     (Check::RunsOnce, "runs-once", "switch off retries for writes, or send only writes that may be repeated"),
     (Check::StaysAlive, "stays-alive", "handle the client's error events"),
-    (Check::Recovers, "recovers", "refresh the slot map periodically and after errors, with a short backoff"),
+    (
+        Check::Recovers,
+        "recovers",
+        "fetch the slot map after errors and timeouts, from another node or else from the seeds",
+    ),
     (
         Check::Subscriptions,
         "subscriptions",
-        "ping on subscribed connections, and subscribe again after a loss",
+        "ping on subscribed connections; after a loss, fetch the slot map and subscribe again",
     ),
-    (Check::Redirects, "redirects", "allow a few redirects and retries for each request"),
+    (Check::Redirects, "redirects", "follow a few MOVED and ASK replies for this kind of request"),
     (Check::CleanErrors, "clean-errors", "upgrade the library, or report the error to its authors"),
     (
         Check::HealthyShards,
@@ -64,6 +69,12 @@ pub struct Finding {
     pub text: String,
     /// Whether the advice for its check is about this kind of finding.
     pub(crate) has_advice: bool,
+    pub(crate) sign: Sign,
+    pub(crate) request: Option<RequestRef>,
+    /// Where the library has raised its error, or the last words of a process.
+    pub(crate) traceback: Vec<String>,
+    /// Whether it is a remark only because two further trials have passed.
+    pub(crate) is_sporadic: bool,
 }
 
 /// A line of a test's story.
@@ -162,7 +173,16 @@ impl Check {
 
 impl Finding {
     pub(crate) fn new(check: Check, is_failure: bool, text: String) -> Finding {
-        Finding { check, is_failure, text, has_advice: true }
+        Finding {
+            check,
+            is_failure,
+            text,
+            has_advice: true,
+            sign: Sign::Usual,
+            request: None,
+            traceback: Vec::new(),
+            is_sporadic: false,
+        }
     }
 
     pub(crate) fn failure(check: Check, text: String) -> Finding {
@@ -175,7 +195,24 @@ impl Finding {
 
     /// For a finding that has another cause than the usual one of its check.
     pub(crate) fn without_advice(self) -> Finding {
-        Finding { has_advice: false, ..self }
+        Finding { has_advice: false, sign: Sign::Unusual, ..self }
+    }
+
+    pub(crate) fn with_advice_if(self, has_advice: bool) -> Finding {
+        Finding { has_advice, ..self }
+    }
+
+    pub(crate) fn showing(self, sign: Sign) -> Finding {
+        Finding { sign, ..self }
+    }
+
+    pub(crate) fn request_kind(&self) -> Option<Workload> {
+        self.request?.kind
+    }
+
+    /// A trouble alone does not tell what would help.
+    pub(crate) fn caused_by(self, trouble: Trouble) -> Finding {
+        Finding { has_advice: false, sign: trouble.sign, request: trouble.request, ..self }
     }
 }
 

@@ -11,9 +11,10 @@
 //! | `trial` | one run of one test |
 //! | `adapter` | the adapter's process and its line protocol |
 //! | `workload`, `finding` | the names of workloads and checks, and what a test found |
+//! | `sign`, `tracebacks` | what a finding shows of its cause |
 //! | `baseline` | a leak that already shows without a fault |
 //! | `expected` | the file of expected failures |
-//! | [`report`] | the results as text, page, JSON and JUnit |
+//! | [`report`] | the results by cause, as text, page, JSON and JUnit |
 //! | [`shipped`] | the adapters that come with rcsim |
 //!
 //! The client lives in real time, so trials cannot be repeated exactly. Whatever depends on time is confirmed by a
@@ -29,7 +30,9 @@ mod finding;
 mod places;
 pub mod report;
 pub mod shipped;
+mod sign;
 mod suite;
+mod tracebacks;
 mod trial;
 mod workload;
 

@@ -1,5 +1,6 @@
-//! The results of a run as a table with its failures: for the terminal, as a page, as JSON, and as checks for JUnit.
+//! The results of a run by cause and by test: for the terminal, as a page, as JSON, and as checks for JUnit.
 
+mod causes;
 mod page;
 mod text;
 
@@ -76,6 +77,7 @@ impl Report<'_> {
             "servers": self.servers,
             "verdict": self.verdict().name(),
             "missing": self.results.missing,
+            "causes": self.causes().iter().map(|it| self.cause_json(it)).collect::<Value>(),
             "tests": self.results.tests.iter().map(test).collect::<Value>(),
         })
     }
@@ -84,7 +86,9 @@ impl Report<'_> {
     pub fn checks(&self) -> Vec<checks::Check> {
         let check = |result: &TestResult| {
             let (outcome, summary) = (result.outcome(), summary(result));
-            let details = [story(result, false), vec![(self.command)(&result.test)]].concat().join("\n");
+            let traceback = result.failures().next().map(|it| it.traceback.clone()).unwrap_or_default();
+            let details =
+                [story(result, false), traceback, vec![(self.command)(&result.test)]].concat().join("\n");
             let failure = result.failures().next().filter(|_| outcome == Outcome::Failed).map(|first| {
                 FailedCheck { kind: first.check.name().to_owned(), message: summary.clone(), details }
             });
@@ -105,9 +109,12 @@ impl Report<'_> {
 
     /// What usually helps. The advice for a check would mislead if the client stopped working before any fault.
     fn advice(&self, result: &TestResult, finding: &Finding) -> Option<&str> {
+        let greeting = &self.results.greeting;
         match finding.is_failure && result.is_before_fault && !result.has_reached_end() {
             true => Some(CHECK_THE_ADAPTER),
-            false => finding.has_advice.then(|| self.results.greeting.advice(finding.check)),
+            false => greeting
+                .remedy(result, finding)
+                .or(finding.has_advice.then(|| greeting.advice(finding.check))),
         }
     }
 
@@ -221,6 +228,7 @@ mod tests {
     use rcsim_report::Plain;
 
     use super::*;
+    use crate::sign::Trouble;
     use crate::{Check, Greeting};
 
     fn passed(situation: &str, workload: Workload) -> TestResult {
@@ -235,8 +243,10 @@ mod tests {
 
     /// The verdict, and the report as text, page and JSON.
     fn reported(tests: &[TestResult]) -> (Verdict, [String; 3]) {
-        let greeting =
-            Greeting::parse(r#"{"client": "c", "version": "1", "workloads": ["scripts", "scans"]}"#);
+        let greeting = Greeting::parse(
+            r#"{"client": "c", "version": "1", "workloads": ["scripts", "scans"],
+                "advice": {"recovers in seed-moves, dead-seed": "keep the seeds"}}"#,
+        );
         let results = Results { greeting: greeting.expect("a greeting"), tests: tests.to_vec(), missing: 0 };
         let report = Report { results: &results, servers: "the model", command: &|_| String::new() };
         (report.verdict(), [report.text(None, 200, &Plain), report.page(), report.json().to_string()])
@@ -254,6 +264,32 @@ mod tests {
         for count in [1, 3] {
             let (verdict, [text, ..]) = reported(&tests[..count]);
             assert!(verdict == Verdict::Passed && !text.contains(NOTHING_TESTED), "{text}");
+        }
+    }
+
+    fn failed_with(situation: &str, workload: Workload, error: &str) -> TestResult {
+        let trouble = Trouble::error("GET", error);
+        let findings = vec![Finding::failure(Check::Recovers, trouble.to_string()).caused_by(trouble)];
+        TestResult { findings, ..passed(situation, workload) }
+    }
+
+    #[test]
+    fn each_error_is_shown_once_and_none_hides_another_of_its_check() {
+        let (_, [text, ..]) = reported(&[
+            failed_with("takeover", Workload::Scripts, "AskError: 1 localhost:7000"),
+            failed_with("rollout", Workload::Scripts, "ClusterDownError: down"),
+            failed_with("ipv6", Workload::Scans, "AskError: 2 :7001"),
+        ]);
+        assert_eq!(["AskError", "ClusterDownError"].map(|it| text.matches(it).count()), [1, 1], "{text}");
+        assert!(text.contains("also in ipv6; also with scans"), "{text}");
+    }
+
+    #[test]
+    fn advice_for_some_situations_is_given_in_no_other() {
+        for (situation, fits) in [("dead-seed", true), ("takeover", false)] {
+            for report in reported(&[failed_with(situation, Workload::Scripts, "refused")]).1 {
+                assert_eq!(report.contains("keep the seeds"), fits, "{report}");
+            }
         }
     }
 

@@ -355,7 +355,7 @@ fn with_crash_of(mut again: TestResult, first: TestResult) -> TestResult {
 /// A test that failed once and then passed twice has remarks, and the story of its failure.
 fn with_remarks_of(good: TestResult, mut failed: TestResult) -> TestResult {
     for finding in failed.findings.iter_mut().filter(|finding| finding.is_failure) {
-        finding.is_failure = false;
+        (finding.is_failure, finding.is_sporadic) = (false, true);
         finding.text = format!("in one trial of three: {}", finding.text);
     }
     TestResult { is_expected: good.is_expected, ..failed }

@@ -31,6 +31,7 @@ use rcsim_scenario::Scenario;
 
 use crate::adapter::Adapter;
 use crate::places::Place;
+use crate::sign::{Sign, Trouble};
 use crate::{AdapterError, Check, Finding, Greeting, Test, TestResult, Workload};
 use channels::Change;
 use client::Client;
@@ -124,26 +125,32 @@ pub(crate) fn run(
         Err(Stop::Adapter(error)) if !error.has_exited => return Err(error),
         Err(Stop::Adapter(error)) if is_over => {
             if error.is_crash() {
-                log.find(
+                log.find(error.explain(
                     Finding::failure(Check::StaysAlive, format!("after close, {error}")).without_advice(),
-                );
+                ));
             }
         }
         // The client of an earlier test may be to blame. The repetition gets a new process.
         Err(Stop::Adapter(error)) if is_reused && !has_answered => {
             if error.is_crash() {
                 let text = format!("between the test `{last_test}` and this one's first answer, {error}");
-                log.find(Finding::remark(Check::StaysAlive, text).without_advice());
+                log.find(error.explain(Finding::remark(Check::StaysAlive, text).without_advice()));
             }
             obstacle = Some(error.to_string());
         }
         Err(Stop::Adapter(error)) => {
             // A signal is no error event that the application could have handled.
             let has_advice = error.status.is_some_and(|status| status.code().is_some());
-            log.find(Finding { has_advice, ..Finding::failure(Check::StaysAlive, error.to_string()) });
+            log.find(
+                error.explain(
+                    Finding::failure(Check::StaysAlive, error.to_string()).with_advice_if(has_advice),
+                ),
+            );
         }
     }
     let (story, mut findings) = log.finish();
+    process.take_tracebacks().attach_to(&mut findings);
+    join_redirects(&mut findings);
     let obstacle = ipv6::take_obstacle(&mut findings).or(obstacle);
     let result = TestResult {
         test: test.clone(),
@@ -236,10 +243,8 @@ impl Trial<'_> {
         match trouble {
             None => self.session.log.end_step(),
             Some(trouble) if steps.is_some() || self.test.is_baseline() || self.session.has_met_fault => {
-                self.session.log.find(Finding::failure(
-                    self.main_check(),
-                    format!("the client never gets to work: {trouble}"),
-                ));
+                let text = format!("the client never gets to work: {trouble}");
+                self.session.log.find(Finding::failure(self.main_check(), text).caused_by(trouble));
                 return Err(Stop::GivenUp);
             }
             Some(trouble) => return Err(Stop::Obstacle(format!("before any fault, {trouble}"))),
@@ -248,18 +253,20 @@ impl Trial<'_> {
         Ok(steps)
     }
 
-    fn trouble_at_start(&mut self) -> Result<Option<String>, Stop> {
+    fn trouble_at_start(&mut self) -> Result<Option<Trouble>, Stop> {
         if let Some(trouble) = self.client.start(&mut self.session, self.conditions.limit)? {
             return Ok(Some(trouble));
         }
         let Some(size) = self.session.traffic.long_name_size() else { return self.start_traffic() };
         self.session.log.tell(format!("  one of its channels has a name of {size}"));
         self.session.has_met_fault = true;
-        Ok(self.start_traffic()?.map(|trouble| format!("with a channel name of {size}, {trouble}")))
+        Ok(self
+            .start_traffic()?
+            .map(|trouble| Trouble::new(format!("with a channel name of {size}, {trouble}"), Sign::Unusual)))
     }
 
     /// Subscribes, and starts the lanes. Returns what went wrong, if anything.
-    fn start_traffic(&mut self) -> Result<Option<String>, Stop> {
+    fn start_traffic(&mut self) -> Result<Option<Trouble>, Stop> {
         for request in self.session.traffic.subscriptions() {
             if let Some(trouble) = self.session.call(request, self.conditions.limit)? {
                 return Ok(Some(trouble));
@@ -395,26 +402,27 @@ impl Trial<'_> {
             return Ok(());
         }
         let (start, is_optional) = (self.session.log.now(), recovery == Recovery::Optional);
+        let before = self.load();
         let patience = if is_optional { limit / 3 } else { limit };
         let trouble = match self.client.await_start(&mut self.session, patience)? {
             None => self.trouble_within(patience.saturating_sub(self.session.log.now() - start))?,
             trouble => trouble,
         };
         let (check, time) = (self.main_check(), self.session.log.now() - start);
+        let has_old_map = self.load().since(&before).suggests_old_map();
         let log = &mut self.session.log;
         if let Some(trouble) = trouble {
             self.session.cluster.check_slots().map_err(Stop::Obstacle)?;
             let text = format!("{} after {}, {trouble}", seconds(time), step.says);
-            log.find(Finding::new(check, !is_optional, text));
+            let has_advice = if subscribes { trouble.sign == Sign::NoMessages } else { has_old_map };
+            log.find(Finding::new(check, !is_optional, text).caused_by(trouble).with_advice_if(has_advice));
             self.is_deaf = subscribes;
             return if is_optional { Ok(()) } else { Err(Stop::GivenUp) };
         }
         log.tell(format!("  the client works after {}", seconds(time)));
         if time > limit / 3 {
-            log.find(Finding::remark(
-                check,
-                format!("after {}, the client needs {}", step.says, seconds(time)),
-            ));
+            let text = format!("after {}, the client needs {}", step.says, seconds(time));
+            log.find(Finding::remark(check, text).without_advice().showing(Sign::SlowRecovery));
         }
         Ok(())
     }
@@ -449,13 +457,15 @@ impl Trial<'_> {
         let is_failure = lasting.is_some();
         if let Some(trouble) = lasting.or(early_error).or(later_error) {
             let text = format!("after {}, another shard is healthy, but {trouble}", step.says);
-            self.session.log.find(Finding::new(Check::HealthyShards, is_failure, text));
+            // Only a shard that is lost for good leaves a gap in the map.
+            let finding = Finding::new(Check::HealthyShards, is_failure, text).caused_by(trouble);
+            self.session.log.find(finding.with_advice_if(step.symptom == Symptom::LongOutage));
         }
         Ok(())
     }
 
     /// Waits until all lanes work; otherwise returns the trouble of one that does not.
-    fn trouble_within(&mut self, limit: Duration) -> Result<Option<String>, Stop> {
+    fn trouble_within(&mut self, limit: Duration) -> Result<Option<Trouble>, Stop> {
         self.session.wait(limit, &|session| session.traffic.lanes.iter().all(Lane::works))?;
         let trouble =
             self.session.traffic.lanes.iter().find(|lane| !lane.works()).map(|lane| lane.trouble(limit));
@@ -478,6 +488,20 @@ impl Trial<'_> {
 
     fn load(&self) -> Load {
         Load::of(&self.session.cluster.activity())
+    }
+}
+
+/// A client in a loop of redirects ends with either MOVED or ASK, for one cause.
+fn join_redirects(findings: &mut [Finding]) {
+    let is_redirect = |it: &Finding| matches!(&it.sign, Sign::Error(error) if answer::names_redirect(error));
+    let Some(first) = findings.iter().find(|it| it.check == Check::Redirects && is_redirect(it)).cloned()
+    else {
+        return;
+    };
+    for finding in
+        findings.iter_mut().filter(|it| is_redirect(it) && it.request_kind() == first.request_kind())
+    {
+        finding.sign.clone_from(&first.sign);
     }
 }
 

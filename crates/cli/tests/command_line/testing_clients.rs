@@ -80,10 +80,12 @@ fn assert_defects_fail(rows: &[Vec<&str>]) {
             scope.spawn(move || {
                 let [defect, check, situation, workload] = row[..] else { panic!("four columns: {row:?}") };
                 let options = format!("--situation {situation} --workload {workload} --recover-within 5s");
-                let failure = format!("failed {check}, in 1 test");
+                let is_failure =
+                    |line: &str| line.starts_with("failed ") && line.contains(&format!(" {check},"));
                 // A busy machine can slow a storm down to nothing.
                 let mut outputs = std::iter::repeat_with(|| with_defect(&options, defect)).take(3);
-                let has_failed = outputs.any(|output| output.code == 1 && output.stdout.contains(&failure));
+                let has_failed =
+                    outputs.any(|output| output.code == 1 && output.stdout.lines().any(is_failure));
                 assert!(has_failed, "{defect}: {:?}", with_defect(&options, defect));
             });
         }
@@ -258,6 +260,24 @@ fn an_adapter_that_cannot_start_or_talks_nonsense_is_an_error() {
     {
         assert!(output.code == 2 && output.stderr.contains(words), "{output:?}");
     }
+}
+
+#[test]
+fn an_adapter_that_dies_in_the_middle_of_a_line_fails_with_its_signal() {
+    let output =
+        with_script("", &format!(r#"{GREETING}; read line; printf '{{"id": 1, "resu'; kill -TERM $$"#));
+    assert!(output.code == 1 && output.stdout.contains("failed stays-alive"), "{output:?}");
+    assert!(output.stdout.contains("SIGTERM"), "{output:?}");
+}
+
+#[test]
+fn an_error_that_fails_two_checks_is_one_cause_with_its_traceback() {
+    let answer = r#"{"id": 1, "error": "TypeError: no", "traceback": "pool.py:7 in get\nnode.py:9 in dial"}"#;
+    let output =
+        with_script("--quiet", &format!("{GREETING}; read line; printf '%s\\n' '{answer}'; sleep 600"));
+    assert!(output.stdout.contains("failed recovers, clean-errors, in 1 test"), "{output:?}");
+    assert!(output.stdout.contains("\n      pool.py:7 in get\n      node.py:9 in dial\n"), "{output:?}");
+    assert_eq!(output.stdout.matches("rcsim test-client").count(), 1, "{output:?}");
 }
 
 #[test]

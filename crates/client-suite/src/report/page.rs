@@ -1,7 +1,8 @@
-//! The report as a page without scripts: the verdict, the table, and the story of each test that did not simply pass.
+//! The report as a page without scripts: the verdict, the causes, the table, and the story of each test with a finding.
 
 use rcsim_report::markup::{document, text};
 
+use super::causes::Cause;
 use super::{Report, story, title};
 use crate::{Outcome, TestResult};
 
@@ -34,8 +35,9 @@ impl Report<'_> {
         told.retain(|(_, result)| result.outcome() != Outcome::Passed);
         told.sort_by_key(|(_, result)| result.outcome() != Outcome::Failed);
         let sections: String = told.into_iter().map(|(index, result)| self.section(index, result)).collect();
+        let causes: String = self.causes().iter().map(|cause| self.cause_section(cause)).collect();
         let content = format!(
-            "<h1>{client}</h1>\n<p class=\"verdict {}\">{}</p>\n<p>Options: {}. Servers: {}.</p>\n{}{sections}",
+            "<h1>{client}</h1>\n<p class=\"verdict {}\">{}</p>\n<p>Options: {}. Servers: {}.</p>\n{causes}{}{sections}",
             self.verdict().name(),
             conclusion.join("<br>"),
             text(options),
@@ -43,6 +45,20 @@ impl Report<'_> {
             self.html_table()
         );
         document(&format!("{}: rcsim test-client", self.client()), STYLE, &content)
+    }
+
+    fn cause_section(&self, cause: &Cause<'_>) -> String {
+        let traceback: String = cause.finding.traceback.iter().map(|line| text(line) + "\n").collect();
+        let traceback = if traceback.is_empty() { traceback } else { format!("<pre>{traceback}</pre>") };
+        let advice = self.advice(cause.example, cause.finding).map(|it| format!("what usually helps: {it}"));
+        let notes: String =
+            cause.reach().iter().chain(&advice).map(|it| format!("<p>{}</p>", text(it))).collect();
+        format!(
+            "<section><h2>{}</h2><p>{}</p>{traceback}{notes}<pre>{}</pre></section>\n",
+            cause.heading(),
+            text(&cause.example_line()),
+            text(&(self.command)(&cause.example.test)),
+        )
     }
 
     fn html_table(&self) -> String {
@@ -70,14 +86,7 @@ impl Report<'_> {
     fn section(&self, index: usize, result: &TestResult) -> String {
         let findings = result.findings.iter().map(|finding| {
             let word = if finding.is_failure { "Failed" } else { "Remark on" };
-            let advice =
-                self.advice(result, finding).map(|it| format!("<br>What usually helps: {}", text(it)));
-            format!(
-                "<p><b>{word} {}:</b> {}{}</p>",
-                finding.check.name(),
-                text(&finding.text),
-                advice.unwrap_or_default()
-            )
+            format!("<p><b>{word} {}:</b> {}</p>", finding.check.name(), text(&finding.text))
         });
         let obstacle = result.obstacle.iter().map(|why| format!("<p><b>Not judged:</b> {}</p>", text(why)));
         let descriptions: Vec<&str> = result.test.situations.iter().map(|it| it.description).collect();

@@ -1,17 +1,20 @@
-//! The report for a terminal: the table, the remarks, the failures, and last the verdict.
+//! The report for a terminal: the table, the causes of remarks and of failures, and last the verdict.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use rcsim_report::escape::in_line;
 use rcsim_report::table::{Align, table_within};
 use rcsim_report::{Interest, Paint, Style, wrap};
 
+use super::causes::Cause;
 use super::{Report, Verdict, some_of, story, title};
 use crate::default_tests::is_narrow;
-use crate::{Check, Finding, Outcome, TestResult, Workload};
+use crate::{Outcome, TestResult, Workload};
 
 /// With more failures than this, their stories are left to the commands that repeat them.
 const TOLD_FAILURES: usize = 3;
+/// The table of more situations than this is left to `-v` and to the page.
+const SHOWN_ROWS: usize = 12;
 const LEGEND: [(&str, &str); 4] = [
     ("note", "passed with a remark"),
     ("xfail", "failed as expected"),
@@ -30,13 +33,15 @@ impl Report<'_> {
     /// The report as text. Without a level it has only the failures and the verdict.
     pub fn text(&self, level: Option<Interest>, width: usize, paint: &dyn Paint) -> String {
         let mut page = Page { lines: Vec::new(), width, paint };
+        let (failures, remarks): (Vec<_>, Vec<_>) =
+            self.causes().into_iter().partition(|it| it.finding.is_failure);
         if let Some(level) = level {
-            self.add_table(&mut page);
+            self.add_table(&mut page, level);
             self.add_stories(&mut page, level);
-            self.add_remarks(&mut page);
+            remarks.iter().for_each(|cause| self.add_cause(&mut page, cause));
         }
         self.add_obstacles(&mut page);
-        self.add_failures(&mut page);
+        failures.iter().for_each(|cause| self.add_cause(&mut page, cause));
         page.gap();
         let conclusion = self.conclusion();
         let (verdict, rest) = conclusion.split_last().expect("there is a verdict");
@@ -45,10 +50,13 @@ impl Report<'_> {
         page.lines.iter().map(|line| format!("{line}\n")).collect()
     }
 
-    fn add_table(&self, page: &mut Page<'_>) {
+    fn add_table(&self, page: &mut Page<'_>, level: Interest) {
         let options =
             self.results.greeting.options.as_ref().map_or(String::new(), |it| format!(" with {it}"));
         page.add(0, &format!("{}{options}, on {}", self.client(), self.servers));
+        if level <= Interest::Story && self.rows(&self.columns()).len() > SHOWN_ROWS {
+            return;
+        }
         let (narrow, wide): (Vec<_>, Vec<_>) = self.columns().into_iter().partition(|it| is_narrow(*it));
         let tables = [wide, narrow].map(|columns| self.cells(&columns));
         for rows in tables.iter().filter(|rows| rows.len() > 1) {
@@ -92,16 +100,6 @@ impl Report<'_> {
         }
     }
 
-    fn add_remarks(&self, page: &mut Page<'_>) {
-        for (check, cases) in self.groups(&|_, finding| !finding.is_failure) {
-            page.heading(&format!("remark on {}, in {}", check.name(), tests(cases.len())));
-            page.add(2, &format!("{}: {}", title(cases[0].0), cases[0].1.text));
-            if let Some(advice) = self.advice(cases[0].0, cases[0].1) {
-                page.add(2, &format!("what usually helps: {advice}"));
-            }
-        }
-    }
-
     fn add_obstacles(&self, page: &mut Page<'_>) {
         let mut by_obstacle: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         for result in self.with(Outcome::NotJudged) {
@@ -116,44 +114,21 @@ impl Report<'_> {
         }
     }
 
-    /// The failures of a check in a workload mostly have one cause, so only the first is shown.
-    fn add_failures(&self, page: &mut Page<'_>) {
-        for (check, cases) in self.groups(&|result, finding| finding.is_failure && !result.is_expected) {
-            page.gap();
-            page.add_styled(Style::Bad, &format!("failed {}, in {}", check.name(), tests(cases.len())));
-            for workload in self.columns() {
-                let mut cases = cases.iter().filter(|(result, _)| result.test.workload == workload);
-                let Some((first, finding)) = cases.next() else { continue };
-                page.add(2, &format!("{}: {}", title(first), finding.text));
-                // Several seeds can shrink to the same situation.
-                let names = cases.map(|(result, _)| result.test.situation_name());
-                let others = distinct(names.filter(|name| *name != first.test.situation_name()));
-                if !others.is_empty() {
-                    page.add(4, &format!("also in {}", some_of(&others)));
-                }
-                // Not wrapped, so that it can be copied.
-                page.lines.push(format!("    {}", in_line(&(self.command)(&first.test))));
-            }
-            for advice in
-                distinct(cases.iter().filter_map(|(result, it)| self.advice(result, it).map(str::to_owned)))
-            {
-                page.add(2, &format!("what usually helps: {advice}"));
-            }
+    /// A remark gets only its example and the advice.
+    fn add_cause(&self, page: &mut Page<'_>, cause: &Cause<'_>) {
+        let is_failure = cause.finding.is_failure;
+        page.gap();
+        page.add_styled(if is_failure { Style::Bad } else { Style::Heading }, &cause.heading());
+        page.add(2, &cause.example_line());
+        if is_failure {
+            page.lines.extend(cause.finding.traceback.iter().map(|line| format!("      {}", in_line(line))));
+            cause.reach().into_iter().for_each(|reach| page.add(2, &reach));
+            // Not wrapped, so that it can be copied.
+            page.lines.push(format!("  {}", in_line(&(self.command)(&cause.example.test))));
         }
-    }
-
-    /// The chosen findings by their check.
-    fn groups(
-        &self,
-        is_chosen: &dyn Fn(&TestResult, &Finding) -> bool,
-    ) -> BTreeMap<Check, Vec<(&TestResult, &Finding)>> {
-        let mut groups: BTreeMap<Check, Vec<_>> = BTreeMap::new();
-        for result in &self.results.tests {
-            for finding in result.findings.iter().filter(|finding| is_chosen(result, finding)) {
-                groups.entry(finding.check).or_default().push((result, finding));
-            }
+        if let Some(advice) = self.advice(cause.example, cause.finding) {
+            page.add(2, &format!("what usually helps: {advice}"));
         }
-        groups
     }
 }
 
@@ -178,14 +153,4 @@ impl Page<'_> {
             self.lines.push(String::new());
         }
     }
-}
-
-fn tests(count: usize) -> String {
-    format!("{count} test{}", if count == 1 { "" } else { "s" })
-}
-
-/// Each text once, in the order of their first occurrence.
-fn distinct(texts: impl Iterator<Item = String>) -> Vec<String> {
-    let mut seen = BTreeSet::new();
-    texts.filter(|text| seen.insert(text.clone())).collect()
 }

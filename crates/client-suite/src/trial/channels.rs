@@ -8,6 +8,7 @@ use super::lane::{Lane, Role};
 use super::session::Stop;
 use super::{OUTAGE, Trial};
 use crate::adapter::shortened;
+use crate::sign::{Sign, Trouble};
 use crate::{Check, Finding};
 
 /// A request about the channel of the lane with this index.
@@ -57,7 +58,10 @@ impl Trial<'_> {
             // A node that redirects an SUNSUBSCRIBE has already ended the subscription.
             Some(Err(error)) if self.is_pristine && role == Role::Channel => {
                 let text = format!("{verb} failed although its slot was served throughout: {error}");
-                self.session.log.find(Finding::new(Check::Redirects, names_redirect(&error), text));
+                let finding = Finding::new(Check::Redirects, names_redirect(&error), text);
+                self.session
+                    .log
+                    .find(finding.showing(Sign::of_error(&error)).with_advice_if(names_redirect(&error)));
             }
             Some(Err(error)) => self.session.log.error(verb, &error),
         }
@@ -108,13 +112,17 @@ impl Trial<'_> {
     /// Makes changes on a healthy cluster, after which all of the client's channels have to get their messages.
     fn require(&mut self, changes: &[Change], when: &str) -> Result<(), Stop> {
         let Some(trouble) = self.trouble_with(changes)? else { return Ok(()) };
-        self.session
-            .log
-            .find(Finding::failure(Check::Subscriptions, format!("{when}, {trouble}")).without_advice());
+        let finding = Finding::failure(Check::Subscriptions, format!("{when}, {trouble}"));
+        // To get no messages after a change is another flaw than to lose a channel in a fault.
+        self.session.log.find(if trouble.sign == Sign::NoMessages {
+            finding.without_advice()
+        } else {
+            finding.caused_by(trouble)
+        });
         Err(Stop::GivenUp)
     }
 
-    fn trouble_with(&mut self, changes: &[Change]) -> Result<Option<String>, Stop> {
+    fn trouble_with(&mut self, changes: &[Change]) -> Result<Option<Trouble>, Stop> {
         let limit = self.conditions.limit;
         self.rest()?;
         for change in changes {

@@ -10,6 +10,7 @@ use super::data::PASSWORD;
 use super::leak::Leftovers;
 use super::log::seconds;
 use super::session::{Session, Stop};
+use crate::sign::Trouble;
 use crate::{Check, Finding, Workload};
 
 /// During a fault, requests and `connect` are waited for this long. They may take until it ends.
@@ -72,7 +73,7 @@ impl Client {
         &mut self,
         session: &mut Session<'_>,
         limit: Duration,
-    ) -> Result<Option<String>, Stop> {
+    ) -> Result<Option<Trouble>, Stop> {
         self.state = State::Working;
         session.call(self.connect.clone(), limit)
     }
@@ -94,7 +95,7 @@ impl Client {
         &mut self,
         session: &mut Session<'_>,
         limit: Duration,
-    ) -> Result<Option<String>, Stop> {
+    ) -> Result<Option<Trouble>, Stop> {
         let (end, mut error) = (session.log.now() + limit, None);
         while !self.exists() {
             let began_in_fault = self.state == State::Starting;
@@ -111,9 +112,10 @@ impl Client {
             session.pass(RETRY_PAUSE)?;
         }
         if let Some(error) = error {
-            session
-                .log
-                .find(Finding::remark(Check::Recovers, format!("although the cluster works, {error}")));
+            session.log.find(
+                Finding::remark(Check::Recovers, format!("although the cluster works, {error}"))
+                    .caused_by(error),
+            );
         }
         self.state = State::Working;
         Ok(None)
@@ -146,7 +148,7 @@ impl Client {
         let trouble = session.call(json!({ "op": "close" }), limit)?;
         trouble
             .into_iter()
-            .for_each(|it| session.log.find(Finding::remark(Check::NoLeak, it).without_advice()));
+            .for_each(|it| session.log.find(Finding::remark(Check::NoLeak, it.to_string()).caused_by(it)));
         Ok(())
     }
 
@@ -155,7 +157,11 @@ impl Client {
     }
 
     /// Sends `connect` unless one is still open, and waits for it. Returns what went wrong, if anything.
-    fn try_to_connect(&mut self, session: &mut Session<'_>, limit: Duration) -> Result<Option<String>, Stop> {
+    fn try_to_connect(
+        &mut self,
+        session: &mut Session<'_>,
+        limit: Duration,
+    ) -> Result<Option<Trouble>, Stop> {
         if self.state == State::Closed {
             self.update_leftovers(session);
             self.before_attempt = session.cluster.activity();
@@ -167,9 +173,9 @@ impl Client {
             Some(Err(error)) => {
                 session.log.error("connect", &error);
                 self.leftovers.add_attempt(&self.before_attempt, &session.cluster.activity());
-                (State::Closed, Some(format!("connect fails: {error}")))
+                (State::Closed, Some(Trouble::error("connect", &error)))
             }
-            None => (State::Starting, Some(format!("connect has had no answer for {}", seconds(limit)))),
+            None => (State::Starting, Some(Trouble::no_answer("connect", &seconds(limit)))),
         };
         session.is_busy = trouble.is_none();
         Ok(trouble)

@@ -14,6 +14,7 @@ use super::session::{Session, Stop};
 use super::{STORM_TIME, Trial, load};
 use crate::adapter::shortened;
 use crate::baseline::excused;
+use crate::sign::Sign;
 use crate::{Check, Finding, Workload};
 
 /// The time for a client to close the connections that it no longer needs.
@@ -69,7 +70,9 @@ impl Trial<'_> {
             let before = self.load();
             self.session.traffic.start_count();
             if let Some(trouble) = self.trouble_within(self.conditions.limit)? {
-                self.session.log.find(Finding::failure(self.main_check(), format!("in the end, {trouble}")));
+                self.session.log.find(
+                    Finding::failure(self.main_check(), format!("in the end, {trouble}")).caused_by(trouble),
+                );
                 return Err(Stop::GivenUp);
             }
             let load = self.load().since(&before);
@@ -84,6 +87,7 @@ impl Trial<'_> {
                     Check::Subscriptions,
                     format!("on a healthy cluster, {channel} keeps losing messages"),
                 )
+                .without_advice()
             } else if let Some(finding) = self.doubled_scan() {
                 finding
             } else if load.overhead() >= CALM_OVERHEAD {
@@ -147,7 +151,9 @@ impl Trial<'_> {
     pub(super) fn give_up_waiting(&mut self) -> Stop {
         let limit = seconds(self.conditions.limit);
         let text = format!("on a healthy cluster, a request has had no answer for {limit}");
-        self.session.log.find(Finding::failure(Check::Recovers, text));
+        self.session
+            .log
+            .find(Finding::failure(Check::Recovers, text).without_advice().showing(Sign::NoAnswer));
         Stop::GivenUp
     }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use rcsim_gateway::NodeActivity;
 
+use crate::sign::Sign;
 use crate::{Check, Finding, Workload};
 
 /// A pool may grow by a connection for each of four requests in flight. Twice that, on one node, is a leak.
@@ -67,7 +68,9 @@ impl Leftovers {
         let open: u64 = nodes.iter().map(|node| node.open_connections).sum();
         let left: u64 = nodes.iter().map(|node| self.at(node)).sum();
         let text = format!("{time} after close, connections are still open: {open}{}", excuse(left));
-        (open > 0).then_some(Finding::new(Check::NoLeak, open > left, text))
+        (open > 0).then_some(
+            Finding::new(Check::NoLeak, open > left, text).without_advice().showing(Sign::OpenAfterClose),
+        )
     }
 
     fn at(&self, node: &NodeActivity) -> u64 {

@@ -84,6 +84,11 @@ impl Load {
         parts.map(|(count, what)| format!("{count} {what}")).collect::<Vec<_>>().join(", ")
     }
 
+    /// Whether a client that does not work may just lack the new slot map. No map helps with ASK.
+    pub(super) fn suggests_old_map(&self) -> bool {
+        self.topology_requests == 0 && self.errors("ASK") == 0
+    }
+
     /// Whether this may be the beginning of a storm.
     pub(super) fn is_rising(&self, requests: u64) -> bool {
         self.overhead() > RISING_OVERHEAD * requests.max(4)

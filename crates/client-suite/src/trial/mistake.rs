@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use crate::adapter::{shortened, text};
+use crate::sign::Sign;
 use crate::{Check, Finding};
 
 /// The exceptions with which Python, JavaScript, Ruby, Java and .NET report a mistake in the code.
@@ -33,7 +34,7 @@ pub(super) fn in_answer(title: &str, result: &Result<Value, String>) -> Option<F
         Err(error) => names_mistake(error).then(|| error.clone())?,
     };
     let text = format!("{title} fails with an exception that means a mistake in the code: {error}");
-    Some(Finding::failure(Check::CleanErrors, text))
+    Some(Finding::failure(Check::CleanErrors, text).showing(Sign::of_error(&error)))
 }
 
 /// The same for a request that belongs to no lane. Such a `command` or `call` tries an unusual key, integer or

@@ -1,5 +1,7 @@
 //! Whether a lane works, or keeps failing.
 
+use crate::sign::Trouble;
+
 /// A lane works after this many successes in a row. Once it has relapsed it needs more, so that luck is not enough for a
 /// client that tries a dead node every other time.
 pub(super) const STREAK: u32 = 4;
@@ -9,7 +11,7 @@ const STREAK_AFTER_RELAPSE: u32 = 12;
 #[derive(Debug, Default)]
 pub(super) struct Progress {
     pub(super) successes: u32,
-    pub(super) last_error: Option<String>,
+    pub(super) last_error: Option<Trouble>,
     /// The messages that came more than once.
     pub(super) duplicates: u32,
     /// Whether a message came before an earlier one.
@@ -24,9 +26,9 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    /// Whether there have been enough successes in a row.
-    pub(super) fn has_streak(&self) -> bool {
-        self.streak >= if self.has_relapsed { STREAK_AFTER_RELAPSE } else { STREAK }
+    /// Whether there have been enough successes in a row, and at least `least`.
+    pub(super) fn has_streak(&self, least: u32) -> bool {
+        self.streak >= least.max(if self.has_relapsed { STREAK_AFTER_RELAPSE } else { STREAK })
     }
 
     /// Half of the time that the lane gets has passed.
@@ -48,7 +50,7 @@ impl Progress {
     }
 
     /// Counts a success, or this error.
-    pub(super) fn note(&mut self, error: Option<String>) {
+    pub(super) fn note(&mut self, error: Option<Trouble>) {
         if error.is_some() {
             (self.streak, self.last_error) = (0, error);
             self.has_relapsed |= self.successes > 0;
@@ -70,7 +72,7 @@ mod tests {
         for answer in answers.chars() {
             match answer {
                 '|' => progress.start_second_half(),
-                _ => progress.note((answer == '-').then(|| "timed out".to_owned())),
+                _ => progress.note((answer == '-').then(|| Trouble::error("GET", "timed out"))),
             }
         }
         progress.still_fails(is_concurrent)

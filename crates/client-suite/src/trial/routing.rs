@@ -81,7 +81,7 @@ impl Trial<'_> {
         self.session.is_busy = true;
         if let Some(trouble) = self.trouble_within(self.conditions.limit)? {
             let text = format!("after the unusual {unusual}, {trouble}");
-            self.session.log.find(Finding::failure(Check::Redirects, text).without_advice());
+            self.session.log.find(Finding::failure(Check::Redirects, text).caused_by(trouble));
         }
         self.rest()
     }
@@ -100,7 +100,7 @@ impl Trial<'_> {
                 if self.session.adapter.is_idle() {
                     // A library that gives up in a loop of redirects need not name them in its error.
                     return Ok(Reads::Failed(match self.load().since(&start).errors("MOVED") {
-                        0 | 1 => trouble,
+                        0 | 1 => trouble.text,
                         redirects => format!("{trouble} (after {redirects} MOVED)"),
                     }));
                 }

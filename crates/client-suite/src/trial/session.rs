@@ -11,6 +11,7 @@ use super::mistake;
 use super::traffic::Traffic;
 use crate::AdapterError;
 use crate::adapter::{Adapter, Output};
+use crate::sign::Trouble;
 
 /// The adapter's output is looked at this often.
 const TICK: Duration = Duration::from_millis(10);
@@ -82,12 +83,12 @@ impl<'a> Session<'a> {
     }
 
     /// Sends a request that belongs to no lane, and waits for it. Returns what went wrong, if anything.
-    pub(super) fn call(&mut self, request: Value, limit: Duration) -> Result<Option<String>, Stop> {
+    pub(super) fn call(&mut self, request: Value, limit: Duration) -> Result<Option<Trouble>, Stop> {
         self.begin_call(request);
         Ok(match self.end_call(limit)? {
             Some(Ok(_)) => None,
-            Some(Err(error)) => Some(format!("{} fails: {error}", self.operation)),
-            None => Some(format!("{} has had no answer for {}", self.operation, seconds(limit))),
+            Some(Err(error)) => Some(Trouble::error(&self.operation, &error)),
+            None => Some(Trouble::no_answer(&self.operation, &seconds(limit))),
         })
     }
 

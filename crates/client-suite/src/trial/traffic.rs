@@ -15,6 +15,7 @@ use super::mistake;
 use super::progress::Progress;
 use super::request::{BLOCK_SECONDS, Interference, Request, judge_new_value, new_key};
 use crate::adapter::{Adapter, shortened};
+use crate::sign::{Sign, Trouble};
 use crate::{Check, Finding, Greeting, Workload};
 
 /// A lane begins a request, or has a message published, at most this often.
@@ -102,9 +103,13 @@ impl Traffic {
         if workload == Workload::Varied {
             kinds.extend([Workload::Transactions, Workload::Scripts]);
         }
-        let has = |kind: &Workload| *kind == Workload::Commands || greeting.workloads.contains(kind);
+        kinds.retain(|kind| *kind == Workload::Commands || greeting.workloads.contains(kind));
+        if workload == Workload::Varied {
+            // One round may be that of the refused writes, and then luck would decide whether a kind meets a step.
+            lanes.iter_mut().for_each(|lane| lane.cycle = 2 * kinds.len() as u32);
+        }
         Traffic {
-            kinds: kinds.into_iter().filter(has).collect(),
+            kinds,
             is_sharded: workload.has_shard_channels(&greeting.workloads),
             is_cancelling: true,
             has_cancelled: false,
@@ -280,6 +285,7 @@ impl Traffic {
         let may_have_timed_out = at - pending.sent + TIMER_ERROR >= self.timeout();
         self.has_timed_out |= may_have_timed_out;
         let is_seamless = pending.is_seamless && (is_redirect || !may_have_timed_out);
+        let request = Some(pending.reference());
         let (title, lane) = (&pending.request.title, &mut self.lanes[index]);
         let error = match &answer {
             Answer::Error(error) => Some(error.clone()),
@@ -293,14 +299,18 @@ impl Traffic {
             log.error(title, error);
             if self.rules.was_idle && !may_have_timed_out {
                 let text = format!("{title} failed although only idle connections had been closed: {error}");
-                log.find(Finding::remark(Check::Reconnects, text));
+                log.find(Finding {
+                    request,
+                    sign: Sign::of_error(error),
+                    ..Finding::remark(Check::Reconnects, text)
+                });
             }
         }
         if error.is_some() || is_refused {
             self.failed.push((id, title.clone(), answer.clone()));
         }
         if pending.count == self.count && answer != Answer::Empty {
-            lane.progress.note(error.map(|error| format!("{title} fails: {error}")));
+            lane.progress.note(error.map(|error| Trouble { request, ..Trouble::error(title, &error) }));
             if let Answer::Doubled(tags) = &answer {
                 lane.progress.doubled.clone_from(tags);
             }
@@ -308,7 +318,7 @@ impl Traffic {
         self.finding(title, answer, is_seamless)
             .into_iter()
             .chain(unclean)
-            .for_each(|finding| log.find(finding));
+            .for_each(|finding| log.find(Finding { request, ..finding }));
         self.end_excuse_if_working();
     }
 
@@ -380,10 +390,10 @@ impl Traffic {
                 // The advice is about late replies.
                 let has_advice =
                     (self.has_timed_out || self.has_cancelled) && self.workload != Workload::Watches;
-                Some(Finding {
-                    has_advice,
-                    ..Finding::failure(Check::RightReplies, format!("{title} returned {what}"))
-                })
+                Some(
+                    Finding::failure(Check::RightReplies, format!("{title} returned {what}"))
+                        .with_advice_if(has_advice),
+                )
             }
             Answer::Repeated(times) => {
                 let (is_failure, why) = match (is_seamless, self.resends) {
@@ -401,7 +411,8 @@ impl Traffic {
                 let may_fail = matches!(self.workload, Workload::BlockingReads | Workload::Scans);
                 let text = format!("{title} failed although its slot was served throughout: {error}");
                 let is_failure = names_redirect(&error) || (self.rules.is_pristine && !may_fail);
-                is_failure.then(|| Finding::failure(Check::Redirects, text))
+                let finding = Finding::failure(Check::Redirects, text).showing(Sign::of_error(&error));
+                is_failure.then(|| finding.with_advice_if(names_redirect(&error)))
             }
             _ => None,
         }

@@ -149,3 +149,22 @@ fn only_a_watch_that_is_open_during_a_seamless_step_may_end_with_a_redirect() {
     assert!(!fails(Workload::Watches, true));
     assert!(fails(Workload::Watches, false) && fails(Workload::Transactions, true));
 }
+
+#[test]
+fn a_varied_lane_works_only_after_a_transaction_on_a_new_key() {
+    let line = r#"{"client": "c", "version": "1", "workloads": ["commands", "pipelines", "transactions", "scripts"]}"#;
+    for first_turn in 0..12 {
+        let mut traffic = Traffic::new(Workload::Varied, &Greeting::parse(line).expect("a greeting"));
+        let mut requests = Vec::new();
+        traffic.lanes[0].turn = first_turn;
+        while !traffic.lanes[0].works() {
+            requests.push(traffic.next_request(0, 7).fields);
+            traffic.lanes[0].turn += 1;
+            traffic.lanes[0].progress.note(None);
+        }
+        assert!(
+            requests.iter().any(|it| it["op"] == "transaction" && it["key"] == "{b}:new:7"),
+            "{first_turn}"
+        );
+    }
+}
