@@ -72,12 +72,20 @@ fn every_order_of_every_situation_can_be_read() {
 #[test]
 fn every_later_action_is_an_order_without_a_row() {
     let mut gateway = gateway();
-    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension()) {
+    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension() && *kind != ActionKind::Exec) {
         let mut example: Value = serde_json::from_str(kind.help().example).expect("it is JSON");
         example.as_object_mut().expect("an entry").remove("at");
         gateway.order(&example.to_string()).expect("the example is valid");
         let ledger = gateway.simulation().last_fault().expect("it has acted");
         assert_eq!((ledger.action_kind(), ledger.started_ns.len()), (Some(kind), 1));
+    }
+}
+
+#[test]
+fn no_order_runs_a_program_of_the_machine() {
+    for when in ["", r#", "when": { "event": "promoted" }"#, r#", "when": { "command": "GET" }"#] {
+        let error = gateway().order(&format!(r#"{{ "exec": ["true"]{when} }}"#)).expect_err(when);
+        assert!(error.to_string().contains("--allow-exec"), "{error}");
     }
 }
 
