@@ -61,8 +61,8 @@ def repeat() -> None:
 def race() -> None:
     """Before 6.1, redis-py changes its table of nodes while another thread iterates over it."""
     for release in ("redis-6.0.0", "redis-6.1.0"):
-        program, options = [*LOADS["redis-py, threads"], "15"], ["--set", f"timeline.app.env.PYTHONPATH={release}"]
-        runs = [simulate("failover.json", program, *options, seed=seed, may_fail=True) for seed in range(1, 7)]
+        program, options = [*LOADS["redis-py, threads"], "6"], ["--set", f"timeline.app.env.PYTHONPATH={release}"]
+        runs = [simulate("power-loss.json", program, *options, seed=seed, may_fail=True) for seed in range(1, 7)]
         print(f"{release}: a RuntimeError in {sum('RuntimeError' in run.output for run in runs)} of 6 seeds")
 
 

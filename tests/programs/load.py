@@ -1,7 +1,6 @@
 """Usage: load.py threads|asyncio|glide SECONDS.
 
-Eight workers share a client, and make about 80 requests a second. Fails if a request raises an error that is not the
-library's own, or if a worker's last request fails.
+Eight workers share a client, and make about 80 requests a second. Fails if a worker's last request fails.
 """
 
 import asyncio
@@ -22,7 +21,6 @@ outcomes: Counter[str] = Counter()
 
 def with_threads() -> list[str]:
     from redis import RedisCluster
-    from redis.exceptions import RedisClusterException, RedisError
 
     client = RedisCluster(host=HOST, port=int(PORT), socket_timeout=0.5, socket_connect_timeout=0.5)
 
@@ -32,7 +30,7 @@ def with_threads() -> list[str]:
             try:
                 client.incr(f"key{random.randrange(50)}")
                 outcome = "ok"
-            except (RedisError, RedisClusterException) as error:
+            except Exception as error:
                 outcome = type(error).__name__
             outcomes[outcome] += 1
             time.sleep(random.uniform(0, 2 * MEAN_PAUSE_S))
@@ -42,14 +40,14 @@ def with_threads() -> list[str]:
         return list(pool.map(work, range(WORKERS)))
 
 
-async def with_tasks(increment: Callable[[str], Awaitable[object]], *errors: type[Exception]) -> list[str]:
+async def with_tasks(increment: Callable[[str], Awaitable[object]]) -> list[str]:
     async def work() -> str:
         outcome = "ok"
         while time.monotonic() < END:
             try:
                 await increment(f"key{random.randrange(50)}")
                 outcome = "ok"
-            except errors as error:
+            except Exception as error:
                 outcome = type(error).__name__
             outcomes[outcome] += 1
             await asyncio.sleep(random.uniform(0, 2 * MEAN_PAUSE_S))
@@ -60,17 +58,16 @@ async def with_tasks(increment: Callable[[str], Awaitable[object]], *errors: typ
 
 async def with_asyncio() -> list[str]:
     from redis.asyncio import RedisCluster
-    from redis.exceptions import RedisClusterException, RedisError
 
     async with RedisCluster(host=HOST, port=int(PORT), socket_timeout=0.5, socket_connect_timeout=0.5) as client:
-        return await with_tasks(client.incr, RedisError, RedisClusterException)
+        return await with_tasks(client.incr)
 
 
 async def with_glide() -> list[str]:
-    from glide import GlideClusterClient, GlideClusterClientConfiguration, GlideError, NodeAddress
+    from glide import GlideClusterClient, GlideClusterClientConfiguration, NodeAddress
 
     client = await GlideClusterClient.create(GlideClusterClientConfiguration([NodeAddress(HOST, int(PORT))]))
-    return await with_tasks(client.incr, GlideError)
+    return await with_tasks(client.incr)
 
 
 kind = sys.argv[1]

@@ -14,6 +14,7 @@ const PRELUDE: &str = r#"
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
+#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -218,6 +219,7 @@ fn what_is_not_simulated_ends_the_run_with_its_cause() {
     let cases: [(&str, &str); _] = [
         (r#"system("true")"#, "starts a subprocess"),
         (r#"if (!vfork()) execlp("true", "true", NULL); pause()"#, "starts \"true\""),
+        (r#"if (posix_spawn(0, "/sbin/ldconfig", 0, 0, words, 0) == ENOENT) syscall(253)"#, "inotify_init"),
         (r#"gethostbyname("database.invalid")"#, "\"database.invalid\""),
         (&format!(r#"dial("localhost", "{port}", SOCK_STREAM)"#), &format!("127.0.0.1:{port}")),
         (&format!(r#"dial("localhost", "{port}", SOCK_DGRAM)"#), "UDP"),
@@ -225,7 +227,6 @@ fn what_is_not_simulated_ends_the_run_with_its_cause() {
             r#"connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&(struct sockaddr_un){ AF_UNIX, "test.sock" }, 99)"#,
             "test.sock",
         ),
-        ("syscall(253)", "inotify_init"),
     ];
     let branches = cases
         .iter()

@@ -30,7 +30,7 @@ const SEARCH_PATHS: [&str; 9] = [
     "VIRTUAL_ENV",
 ];
 
-const DEFAULT_VARIABLES: [(&str, &str); 7] = [
+const DEFAULT_VARIABLES: [(&str, &str); 6] = [
     // Go would interrupt threads between system calls, and ask name servers itself.
     ("GODEBUG", "asyncpreemptoff=1,netdns=cgo"),
     ("LANG", "C.UTF-8"),
@@ -40,8 +40,6 @@ const DEFAULT_VARIABLES: [(&str, &str); 7] = [
     ("PYTHONUNBUFFERED", "1"),
     ("TMPDIR", TEMPORARY_DIRECTORY),
     ("USER", USER_NAME),
-    // Unlike a fork, `posix_spawn` does not show which program it would start.
-    ("_PYTHON_SUBPROCESS_USE_POSIX_SPAWN", "0"),
 ];
 
 /// Interpreters whose scripts exist to start other programs.
