@@ -67,6 +67,8 @@ pub enum Scope {
     SingleNodes,
     /// It needs the state of every member.
     AllMembers,
+    /// It judges the replies of server binaries to the timeline. A run without those has no outcome for it.
+    BinaryReplies,
 }
 
 impl InvariantInfo {

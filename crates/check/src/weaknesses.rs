@@ -16,6 +16,7 @@ mod node_files;
 mod replication;
 mod roles;
 mod slots;
+mod stale_flags;
 mod tears;
 
 use std::sync::LazyLock;

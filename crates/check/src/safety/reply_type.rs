@@ -19,7 +19,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[],
     events: &[],
-    scope: Scope::SingleNodes,
+    scope: Scope::BinaryReplies,
     effect: "a blocking command returned the wrong type",
     evidence: Evidence::Last(&[&[EventKind::Promoted, EventKind::Reconfigured, EventKind::SlotsMoved]]),
     section: "Replies",

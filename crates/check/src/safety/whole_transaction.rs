@@ -17,7 +17,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     cost: Cost::PerEvent,
     needs: &[],
     events: &[],
-    scope: Scope::SingleNodes,
+    scope: Scope::BinaryReplies,
     effect: "EXEC ran other commands than the client sent",
     evidence: Evidence::Last(&[&[EventKind::Promoted, EventKind::Reconfigured, EventKind::SlotsMoved]]),
     section: "Replies",
@@ -29,7 +29,9 @@ const MANUAL: &str = "\
 other than `ERR`.
 
 This invariant and the next are judged at the end of a run, for the `command` and `session` entries that went to a
-[server binary](binaries.md). rcsim follows a connection until its first subscription, `MONITOR`, `CLIENT REPLY` or
+[server binary](binaries.md). Other runs list no outcome for them.
+
+rcsim follows a connection until its first subscription, `MONITOR`, `CLIENT REPLY` or
 replication command. An `UNBLOCKED` error, a push inside an array or `SCRIPT DEBUG` may shift the later replies of its
 connection, so a wrong one among them leaves the invariant not judged. A command is known by the name that the client
 sends, whatever `rename-command` has put behind it.";

@@ -5,6 +5,7 @@ use rcsim_observe::{Event, LossCause, Place, Record};
 use rcsim_protocol::Slot;
 
 use super::detector::{Detector, Mark, Scene, Violation, exemption, weakness};
+use super::stale_flags::is_by_flag;
 use crate::facts::slot_history::Move;
 use crate::facts::time_limits::WRITE_BACK_NS;
 use crate::ledger::LostWrite;
@@ -155,9 +156,7 @@ fn stolen_slot(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
 /// Whether a master gives its own slot to a claim that is not newer, because the slot is marked as abandoned (SO-3).
 fn is_theft(record: &Record, slot: Slot, scene: Scene<'_>) -> bool {
     matches!(&record.event, Event::SlotsMoved { slots, .. } if slots.contains(slot))
-        && Move::of(record, scene).is_some_and(|it| {
-            it.loser.is_some() && it.is_by_packet() && it.abandoned && it.to_epoch <= it.from_epoch
-        })
+        && Move::of(record, scene).is_some_and(|it| it.loser.is_some() && is_by_flag(&it, scene))
 }
 
 /// When a node last copied all data of a master before the loss was noticed, in ns; 0 if it never did.

@@ -31,11 +31,9 @@ impl Races {
         if let Event::LinkUp { peer } = event {
             self.new_links.push_back((scene.now_ns, [node.me(), *peer]));
         }
-        let Event::SlotsMoved { slots, from, to, abandoned, cause, .. } = event else { return };
+        let Event::SlotsMoved { slots, from, to, cause, .. } = event else { return };
         let claim = to.and_then(|to| scene.facts.claims.of(scene.world.place_of(to)?));
         let raced = match (cause, claim.filter(|claim| claim.node != node.me())) {
-            // A command keeps the mark that the former owner had stopped claiming them.
-            (BindCause::Command, _) if *abandoned => slots.0.clone(),
             (BindCause::Command, Some(claim)) if from.is_some() => {
                 let is_new = claim.since_ns > 0 && scene.now_ns <= claim.since_ns + timing.round_trip_ns;
                 if is_new { slots.0.clone() } else { slots.without(&claim.slots) }

@@ -107,12 +107,24 @@ impl<'a> Case<'a> {
     /// The master's address is unset since another node answered there, so no node pings it (NC-5).
     fn vanished(&self) -> Found {
         let Vacancy { master, place, .. } = *self.vacancy;
-        let marks =
-            |view: &dyn NodeView| view.peer(master).is_some_and(|seen| seen.flags.any(NodeFlags::FAIL));
+        let marks = |view: &dyn NodeView| {
+            view.peer(master)
+                .is_some_and(|seen| seen.flags.any(NodeFlags::FAIL) || self.must_have_marked(view))
+        };
         let start = self.since_failure().rfind(|it| {
             it.place == Some(place) && matches!(it.event, Event::Started { node, .. } if node != master)
         })?;
         (!marks(self.view) || !self.has_majority(&marks)).then(|| (Obstacle::Vanished, Mark::of(start)))
+    }
+
+    /// Whether this process has seen the master's new ID, in a release that then sets FAIL (DV-34).
+    fn must_have_marked(&self, view: &dyn NodeView) -> bool {
+        let home = self.scene.world.place_of(view.me());
+        let own = self.since_failure().filter(|it| it.place == home).map(|it| &it.event);
+        view.series().has(Change::ResetNodeHasFailed)
+            && own.take_while(|it| !matches!(it, Event::Started { .. })).any(
+                |it| matches!(*it, Event::IdMismatch { expected, .. } if expected == self.vacancy.master),
+            )
     }
 
     /// The elections since the last fault count. If there was none, because the data became too old, all since the failure do.

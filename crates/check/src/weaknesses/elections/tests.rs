@@ -201,6 +201,22 @@ fn a_move_explains_a_vote_only_for_its_own_slots() {
 }
 
 #[test]
+fn dv_69_a_flag_outlives_a_command_only_before_the_fix() {
+    for (version, expected) in [(Version::Redis70, "SL-01"), (Version::Redis74, "?")] {
+        let mut bench = CheckBench::of_version(3, 1, version);
+        let voter = &mut bench.world.places[1].node;
+        voter.flag(node(0), NodeFlags::FAIL);
+        voter.set_epoch(node(0), Epoch(6));
+        (voter.current_epoch, voter.data_received_ms) = (Epoch(7), Some(0));
+        bench.event(1, slots_moved(moved_slots(0..5462), (2, 1), (0, 1), BindCause::Command, true));
+        bench.advance(9 * SECOND);
+        bench.event(3, asks(7));
+        bench.event(1, grant(3, 0, 7));
+        assert_eq!(bench.outcome("S6"), expected);
+    }
+}
+
+#[test]
 fn a_split_is_explained_only_while_the_old_master_cannot_know() {
     use PromotionCause::{Election, Takeover};
     // The successor of node 0, the promotion of node 4, the epoch, and the nodes that are cut off.
@@ -481,6 +497,22 @@ fn a_new_id_explains_only_a_master_that_is_not_flagged() {
             bench.world.everywhere(|view| view.flag(node(0), flag));
         };
         assert_eq!(vacancy(CheckBench::new(3, 3), story), expected);
+    }
+}
+
+#[test]
+fn dv_34_a_new_id_explains_nothing_once_nodes_with_the_fix_have_seen_it() {
+    for (version, witnesses, expected) in
+        [(Version::Redis70, 5, "NC-02"), (Version::Valkey91, 0, "NC-02"), (Version::Valkey91, 5, "?")]
+    {
+        let story = |bench: &mut CheckBench| {
+            bench.rename(0, 20);
+            bench.world.places[0].node.release_slots();
+            bench.event(0, Event::Started { node: node(20), fresh: true });
+            (1..=witnesses)
+                .for_each(|it| bench.event(it, Event::IdMismatch { expected: node(0), got: node(20) }));
+        };
+        assert_eq!(vacancy(CheckBench::of_version(3, 3, version), story), expected);
     }
 }
 

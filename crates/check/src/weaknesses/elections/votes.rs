@@ -9,6 +9,7 @@ use crate::facts::counted_votes::{Uncounted, Vote, Win};
 use crate::facts::past_events::is_end;
 use crate::safety::legal_vote::NewerOwner;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
+use crate::weaknesses::stale_flags::flag_outlives_owner;
 use crate::weaknesses::tears::{self, Damage, Tear};
 
 /// A reason for one vote too many, or one master too few.
@@ -159,5 +160,8 @@ pub(super) fn unconfirmed_assignment(violation: &Violation, scene: Scene<'_>) ->
 pub(super) fn raced_move(violation: &Violation, scene: Scene<'_>) -> Option<Mark> {
     let NewerOwner { voter, raced, .. } = violation.detail()?;
     let (record, slots) = last_move(*voter, violation.slot?, scene)?;
-    Some(Mark::of(record).for_slots(slots.intersection(raced)))
+    let is_inherited =
+        matches!(record.event, Event::SlotsMoved { cause: BindCause::Command, abandoned: true, .. })
+            && flag_outlives_owner(*voter, record.at_ns, scene);
+    Some(Mark::of(record).for_slots(if is_inherited { slots } else { slots.intersection(raced) }))
 }

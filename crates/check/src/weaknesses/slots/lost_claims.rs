@@ -9,15 +9,11 @@ use super::case::{Case, Side, is_linked, shares_marks};
 use crate::facts::past_events::is_end;
 use crate::facts::slot_history::{Move, replacements};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
+use crate::weaknesses::stale_flags::is_by_flag;
 use crate::weaknesses::tears::{self, Tear};
 
-/// Whether a packet won only by the flag "owner stopped claiming" (SO-3).
-pub(super) fn is_by_flag(moved: &Move) -> bool {
-    moved.is_by_packet() && moved.abandoned && moved.to_epoch <= moved.from_epoch
-}
-
 pub(super) fn stolen(case: &Case<'_>) -> Option<Mark> {
-    let theft = case.history.moves.iter().filter(|it| is_by_flag(it)).find(|it| {
+    let theft = case.history.moves.iter().filter(|it| is_by_flag(it, case.scene)).find(|it| {
         it.from.is_some_and(|owner| case.history.was_claimed_by(owner, it.at_ns, case.scene))
             && (case.is_orphaned_since(it.at_ns) || keeps(case, it))
     })?;

@@ -10,12 +10,12 @@ use rcsim_observe::{Event, EventKind, Place, Record};
 use rcsim_protocol::{Change, NodeIx};
 
 use super::case::{is_linked, shares_marks};
-use super::lost_claims::is_by_flag;
 use crate::facts::past_events::is_end;
 use crate::facts::slot_history::{Move, is_claim};
 use crate::safety::key_placement::{Handover, StrayKeys};
 use crate::weaknesses::detector::{Mark, Scene, Violation};
 use crate::weaknesses::roles::replicating_master;
+use crate::weaknesses::stale_flags::is_by_flag;
 
 pub(super) const FROM_ANOTHER_SHARD: &str = "a replica moved to another shard, and was promoted with these keys before it \
     had synchronised there; the shard has not owned the slot since";
@@ -275,7 +275,7 @@ pub(super) fn released(it: &Inheritance<'_>) -> Option<Mark> {
 }
 
 pub(super) fn stolen(it: &Inheritance<'_>) -> Option<Mark> {
-    Some(Mark::of(&it.last_move().filter(|last| is_by_flag(last))?.record))
+    Some(Mark::of(&it.last_move().filter(|last| is_by_flag(last, it.scene))?.record))
 }
 
 pub(super) fn dropped(it: &Inheritance<'_>) -> Option<Mark> {

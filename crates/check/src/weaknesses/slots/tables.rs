@@ -3,10 +3,10 @@
 use rcsim_observe::{Event, Record};
 
 use super::case::Case;
-use super::lost_claims::is_by_flag;
 use crate::safety::coherence::OwnerIsNoMaster;
 use crate::safety::downgrade::LowEpoch;
 use crate::weaknesses::detector::{Mark, Scene, Violation};
+use crate::weaknesses::stale_flags::is_by_flag;
 use crate::weaknesses::tears::{self, Tear};
 
 pub(super) fn replica_in_file(violation: &Violation, scene: Scene<'_>) -> Option<Tear> {
@@ -35,6 +35,7 @@ pub(super) fn lowered_epoch(violation: &Violation, scene: Scene<'_>) -> Option<M
 
 /// Setting the flag has no event, but it takes a claim without the slot, and so an earlier change of its owner.
 pub(super) fn stale_flag(case: &Case<'_>) -> Option<Mark> {
-    let theft = case.history.moves_at(case.sides.first()?.place).next().filter(|it| is_by_flag(it))?;
+    let theft =
+        case.history.moves_at(case.sides.first()?.place).next().filter(|it| is_by_flag(it, case.scene))?;
     case.history.moves.iter().any(|it| it.at_ns < theft.at_ns).then(|| case.mark(&theft.record))
 }

@@ -144,6 +144,12 @@ impl Story {
 }
 
 #[test]
+fn dv_69_no_flag_explains_the_loss_of_an_own_slot_after_the_fix() {
+    let theft = |it: &mut Story| _ = it.believes(0, 1).moves(0, (0, 1), (1, 1), Claim);
+    assert_eq!([Version::Redis70, Version::Redis74].map(|it| tell(it, 0, "L11", &theft)), ["SL-01", "?"]);
+}
+
+#[test]
 fn so_3_a_stale_flag_steals_a_slot() {
     explains_circle(Version::Redis70, "SL-01", &|it| _ = it.moves(0, (0, 1), (1, 1), Claim));
     for (id, place) in [("S8", 2), ("S13", 0)] {
