@@ -167,6 +167,14 @@ fn nc_10_the_first_line_gets_the_slot_and_nc_11_a_master_may_come_later_or_never
     }
 }
 
+/// Seen on Redis 7.0.15.
+#[test]
+fn nc_11_a_replica_with_two_lines_stays_on_the_list_of_its_first_master() {
+    let line = |master: &str| format!("{B} 1.2.3.4:5@7 slave {master} 0 0 1 connected\n");
+    let mut node = boot(&file("0-5", &(line(A) + &line(&"c".repeat(40)))));
+    assert!(node.ask(&format!("CLUSTER REPLICAS {A}")).to_string().contains(B));
+}
+
 #[test]
 fn nc_2_nodes_in_handshake_are_not_written_and_hostnames_are() {
     let mut node = Bench::formed(0);
