@@ -1,17 +1,8 @@
 //! Hides passwords in the commands and scripts that a report quotes, because reports get shared.
 
+use rcsim_protocol::arguments::{PASSWORD_OPTIONS, PASSWORD_SETTINGS};
+
 const HIDDEN: &str = "…";
-/// Settings and long options whose value is a password.
-const SETTINGS: [&str; 8] = [
-    "requirepass",
-    "masterauth",
-    "primaryauth",
-    "tls-key-file-pass",
-    "tls-client-key-file-pass",
-    "pass",
-    "cluster-from-pass",
-    "cluster-to-pass",
-];
 /// Parts of the names of variables that hold passwords.
 const VARIABLES: [&str; 3] = ["pass", "auth", "secret"];
 const QUOTES: [char; 2] = ['"', '\''];
@@ -83,7 +74,8 @@ fn is_password_next(earlier: &[String]) -> bool {
     match earlier {
         [.., get, _] if get == "get" => false,
         [.., option] if option == "-a" => !has(&|word| word == "[" || word == "test"),
-        [.., last] if is_login(last) || SETTINGS.contains(&last.trim_start_matches('-')) => true,
+        [.., option] if PASSWORD_OPTIONS.contains(&option.as_str()) => true,
+        [.., last] if is_login(last) || PASSWORD_SETTINGS.contains(&last.trim_start_matches('-')) => true,
         // The AUTH of MIGRATE takes no user name.
         [.., login, _] if is_login(login) => login == "auth2" || !has(&|word| word == "migrate"),
         _ => false,

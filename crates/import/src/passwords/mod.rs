@@ -12,20 +12,11 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use rcsim_protocol::Gather;
-use rcsim_protocol::arguments::percent_decoded;
+use rcsim_protocol::arguments::{PASSWORD_SETTINGS, percent_decoded};
 use rcsim_scenario::Diagnostics;
 
 use self::scan::scan;
 
-/// The settings whose value is a password.
-const SETTINGS: [&str; 6] = [
-    "requirepass",
-    "masterauth",
-    "primaryauth",
-    "tls-key-file-pass",
-    "tls-client-key-file-pass",
-    "sentinel-pass",
-];
 /// Words that are popular as passwords, and that scripts, replies and messages also contain.
 const ORDINARY: [&str; 35] = [
     "valkey",
@@ -73,7 +64,7 @@ const LONGEST_RESPELT: usize = 128;
 
 /// Whether the value of this setting is a password.
 pub(crate) fn is_password_setting(name: &str) -> bool {
-    SETTINGS.iter().any(|setting| setting.eq_ignore_ascii_case(name))
+    PASSWORD_SETTINGS.iter().any(|setting| setting.eq_ignore_ascii_case(name))
 }
 
 /// Whether a text that equals this password is most likely the password.

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Waker};
 
-use rcsim_protocol::arguments::percent_decoded;
+use rcsim_protocol::arguments::{PASSWORD_OPTIONS, percent_decoded};
 use rcsim_protocol::version::ServerFamily;
 use rcsim_scenario::{AWAIT_PROGRAM, Script, ServerCall};
 use rcsim_shell::{Call, Interpreter, Machine, RunningCall};
@@ -57,7 +57,7 @@ impl Uses {
         });
         for (index, word) in words.iter().enumerate() {
             let before = index.checked_sub(1).map_or("", |index| words[index].as_str());
-            let is_option = ["-a", "--pass", "--cluster-from-pass", "--cluster-to-pass"].contains(&before);
+            let is_option = PASSWORD_OPTIONS.contains(&before);
             let is_setting = is_password_setting(before.trim_start_matches('-')) && !word.starts_with("--");
             let is_rule = word.starts_with(['>', '<']) || word.starts_with(['#', '!']) && word.len() == 65;
             let (rest, password) = match word.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@')) {
