@@ -4,7 +4,9 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
 
-use rcsim_scenario::{Diagnostic, Diagnostics, Scenario, Severity, Vocabulary, code, read_limited};
+use rcsim_scenario::{
+    Diagnostic, Diagnostics, Scenario, Severity, TextRange, Vocabulary, code, read_limited,
+};
 
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
 use crate::exit::CommandError;
@@ -228,6 +230,11 @@ pub(crate) fn diagnosed(
 ) -> (Option<Scenario>, Diagnostics) {
     let (scenario, mut diagnostics) =
         rcsim_scenario::check(&source.text, &source.name, vocabulary, overrides);
+    if let Some(Err(message)) = scenario.as_ref().map(rcsim_runner::Steering::check) {
+        let start = diagnostics.text_of(0).find("\"include-bugs\"").unwrap_or(0);
+        diagnostics.error(code::UNKNOWN_FINDING, TextRange { source: 0, start, end: start }, message);
+        return (None, diagnostics);
+    }
     if scenario.as_ref().is_some_and(|it| !it.timeline.is_empty() && it.has_only_drawn_entries()) {
         let is_drawn = |it: &&Diagnostic| {
             ![code::SLIP, code::STAND_IN].contains(&it.code) && diagnostics.position(it).0 == source.name
@@ -282,6 +289,14 @@ mod tests {
         assert!(not_found("kill-a-master.json").ends_with("did you mean lessons/kill-a-master?"));
         assert!(not_found("nothing-like-it").contains("rcsim list scenarios"));
         assert!(not_found(env!("CARGO_MANIFEST_DIR")).contains("is a folder"));
+    }
+
+    #[test]
+    fn a_misspelt_bug_to_include_is_an_error_of_the_file() {
+        let text = r#"{ "name": "x", "nemesis": { "faults": "everything" }, "include-bugs": ["tied-sor"] }"#;
+        let source = ScenarioSource { name: "x".to_owned(), text: text.to_owned(), imported: None };
+        let (scenario, errors) = diagnosed(&source, &rcsim_runner::vocabulary(), &[]);
+        assert!(scenario.is_none() && errors.to_string().contains("did you mean tied-sort?"), "{errors}");
     }
 
     #[test]

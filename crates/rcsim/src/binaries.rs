@@ -176,9 +176,14 @@ pub struct Run {
 /// [`Error::Unsupported`] if the scenario needs the model, or lacks a node or a version that `servers` names;
 /// [`Error::Failed`].
 pub fn run(scenario: &Scenario, options: &Options, servers: &Servers) -> Result<Run, Error> {
-    servers.selection.check(scenario).map_err(to_public_error)?;
+    check(scenario, servers)?;
     let results = rcsim_runner::run_with_servers(scenario, options, &servers.selection, &|| true, &mut ());
     results.map(|(summary, binaries)| Run { summary, binaries }).map_err(to_public_error)
+}
+
+fn check(scenario: &Scenario, servers: &Servers) -> Result<(), Error> {
+    let included_bugs = rcsim_runner::Steering::check(scenario).map_err(ServerError::Refused);
+    included_bugs.and_then(|()| servers.selection.check(scenario)).map_err(to_public_error)
 }
 
 impl Builder {
@@ -207,6 +212,7 @@ impl Simulation {
         if let Some(name) = servers.nodes.iter().find(|name| !known.contains(name)) {
             return Err(crate::Error::UnknownNode { name: name.clone(), known }.into());
         }
+        check(scenario, servers)?;
         let selection = servers.selection.clone().keeping_files().keeping_inputs();
         let run =
             JudgedRun::steered_with_servers(scenario, seed, None, &selection).map_err(to_public_error)?;

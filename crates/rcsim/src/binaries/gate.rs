@@ -12,7 +12,7 @@ use rcsim_report::{Interest, Plain, shell};
 use rcsim_runner::KnownWeaknesses;
 use rcsim_scenario::Scenario;
 
-use super::{Error, Servers, to_public_error};
+use super::{Error, Servers};
 
 /// Runs the same plans on a patched build and on its base, and fails only on what the patch adds (`docs/gate.md`).
 /// Unlike the rest of the library, it starts threads, and reads the real clock for its budget.
@@ -122,7 +122,7 @@ impl Gate {
     /// If rcsim itself panicked in a run of the patched build, and no regression was found.
     pub fn run(&self) -> Result<GateOutcome, Error> {
         for servers in [&self.patched, &self.base] {
-            servers.selection.check(&self.scenario).map_err(to_public_error)?;
+            super::check(&self.scenario, servers)?;
         }
         let definition = self.definition()?;
         let sweep = definition.sweep().expect("a sweep without shards has its seeds");
