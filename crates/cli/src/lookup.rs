@@ -148,6 +148,8 @@ fn describe(code: &str) -> Option<String> {
             .into_iter()
             .flatten(),
     );
+    let expected = rcsim_runner::EXPECTED_RESULTS.iter().find(|it| it.id.eq_ignore_ascii_case(code));
+    meanings.extend(expected.map(|it| format!("{}: a check of generated plans\n{}\n", it.id, it.sentence)));
     let scenario = source::built_in(code).map(|found| list::scenario(&found));
     meanings.extend(scenario.map(|entry| format!("{}: a built-in scenario\n{}", entry.id, entry.details())));
     let preface = match (meanings.len(), &rule, bug) {
@@ -270,6 +272,7 @@ mod tests {
         for (code, start) in [
             ("s10", "S10: an invariant"),
             ("L4", "L4: an invariant"),
+            ("drill", "drill: a check of generated plans"),
             ("x-20", "X-20: a known weakness"),
             ("w-x-20", "X-20: a known weakness"),
             ("W-EL-11", "EL-11: a known weakness"),

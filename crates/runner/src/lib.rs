@@ -57,8 +57,8 @@ pub use options::{Keep, KnownWeaknesses, Options};
 pub use program::{call_program, call_program_with_servers};
 pub use random_fault::{Choices, FaultGenerator, RandomFault};
 pub use rcsim_check::{
-    Bug, Demonstration, Detector, InvariantInfo, Observed, Presence, bug, bugs, describe, detectors,
-    invariants, is_unlocated,
+    Bug, Demonstration, Detector, EXPECTED_RESULTS, InvariantInfo, Observed, Presence, bug, bugs, describe,
+    detectors, invariants, is_unlocated,
 };
 pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
 pub use replay::RunReplay;

@@ -2,7 +2,7 @@
 
 use std::mem::take;
 
-use rcsim_check::{history, stale_reads};
+use rcsim_check::{Scope, history, invariants, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
@@ -142,10 +142,12 @@ impl Collected {
             applications: &tallies,
         };
         let impact = meter.measure(&measured, judge, world, now_ns);
+        let has_replies = !world.binaries().exchanges().is_empty();
+        let applicable = invariants().iter().filter(|it| has_replies || it.scope != Scope::BinaryReplies);
         let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
             .of_entries(entries)
             .of_applications(applications)
-            .of_invariants(rcsim_check::invariants().iter().map(|invariant| invariant.id).collect());
+            .of_invariants(applicable.map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
         let judgement = Circumstances { blocks: view.blocks(), values }.attach_to(facts.attach_to(judgement));
         let mut summary = Summary {
