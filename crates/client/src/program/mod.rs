@@ -4,8 +4,7 @@
 //! connections like any client, so faults can strike between any two of its steps. The function gets a [`Shell`]; the
 //! executor in this module polls it, and the world carries out its requests.
 //!
-//! **One request at a time** for each [`Shell`]. For concurrency, run several programs, or poll several futures with
-//! shells of [`Shell::beside`].
+//! A program may wait for several requests at once, and cancels one by dropping its future.
 //!
 //! **A program can be cloned**, although a future cannot. Its behaviour depends only on the answers that it got. A
 //! clone keeps these answers, and replays them to a new future when it continues. So a fork of the world includes its
@@ -27,17 +26,23 @@ use std::future::Future;
 use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 
 use litemap::LiteMap;
 use rcsim_observe::audit::AuditReport;
 use rcsim_protocol::{Command, Reply, Version};
 
-use self::mailbox::{Mailbox, Note, ProgramAnswer, ProgramRequest};
+use self::mailbox::{Mailbox, Note, ProgramAnswer, ProgramRequest, RequestId};
 pub use self::shell::{AskError, ConnectError, Connection, ConnectionClosed, OutputWriter, Shell};
 
 /// The timeout for opening a connection: six retransmissions of the SYN packet, the default of Linux.
 const CONNECT_LIMIT_NS: u64 = 127_000_000_000;
+
+/// How soon a program notices a wake-up from outside, such as a message from another program on a channel.
+const RECHECK_NS: u64 = 1_000_000;
+
+/// A program that wakes itself this often in one turn is in a busy loop, and has to let time pass.
+const YIELDS_PER_TURN: u32 = 1_000;
 
 /// The future of a running program. Its result is the exit status.
 pub type ProgramFuture = Pin<Box<dyn Future<Output = i32> + Send>>;
@@ -165,11 +170,16 @@ pub struct Program {
     /// The running future; `None` before the start, after the end, and in a clone that got no input yet.
     task: Option<ProgramFuture>,
     mailbox: Arc<Mailbox>,
-    /// All answers so far, in order, with their tasks. They determine the state of the future.
-    history: Vec<(u32, ProgramAnswer)>,
+    /// All answers so far, in order, and `None` for each poll after a wake-up. They determine the state of the future.
+    history: Vec<Option<(RequestId, ProgramAnswer)>>,
     begun: bool,
-    /// What each of its tasks waits for.
-    waiting: LiteMap<u32, PendingAnswer>,
+    is_over: bool,
+    captures_variables: bool,
+    closes_unwanted_connections: bool,
+    /// When it next looks for a wake-up from outside.
+    recheck_ns: Option<u64>,
+    /// What each of its requests waits for.
+    waiting: LiteMap<RequestId, PendingAnswer>,
     /// Connections that were closed by the other side and not dropped yet.
     broken: BTreeSet<u32>,
     /// Replies that arrived while it waited for something else. They are read first.
@@ -183,7 +193,7 @@ pub struct Program {
 enum PendingAnswer {
     Sleep { until_ns: u64 },
     Connect { conn: u32, until_ns: u64 },
-    Reply { conn: u32, until_ns: Option<u64> },
+    Reply { conn: u32, until_ns: Option<u64>, is_to_command: bool },
     Version,
     Host { task: u32 },
 }
@@ -236,11 +246,15 @@ impl Program {
     /// same as long as it gets the same answers.
     pub fn new(recipe: impl Fn(Shell) -> ProgramFuture + Send + Sync + 'static) -> Program {
         Program {
+            captures_variables: size_of_val(&recipe) > 0,
             recipe: Arc::new(recipe),
             task: None,
             mailbox: Arc::default(),
             history: Vec::new(),
             begun: false,
+            is_over: false,
+            closes_unwanted_connections: true,
+            recheck_ns: None,
             waiting: LiteMap::new(),
             broken: BTreeSet::new(),
             unread: LiteMap::new(),
@@ -252,6 +266,18 @@ impl Program {
     /// Starts numbering connections here, so that the program can follow another one on the same host.
     pub fn numbered_from(self, next_conn: u32) -> Program {
         Program { next_conn, ..self }
+    }
+
+    /// Leaves a connection open whose `connect` was cancelled. The fingerprints of scripts with `timeout` depend on that.
+    #[doc(hidden)]
+    pub fn keeping_unwanted_connections(self) -> Program {
+        Program { closes_unwanted_connections: false, ..self }
+    }
+
+    /// Whether its function has captured variables, which the replay in a clone might change again.
+    #[doc(hidden)]
+    pub fn captures_variables(&self) -> bool {
+        self.captures_variables
     }
 
     /// The number of its next connection.
@@ -267,7 +293,7 @@ impl Program {
 
     /// Whether it has ended.
     pub fn is_over(&self) -> bool {
-        self.begun && self.waiting.is_empty()
+        self.is_over
     }
 
     /// Handles one input. `now_ns` is the virtual time and never decreases; `draw(n)` returns a uniform random number
@@ -285,11 +311,21 @@ impl Program {
             self.task = Some((self.recipe)(Shell::new(Arc::clone(&self.mailbox))));
             return self.run_until_blocked(&mut turn);
         }
-        if let Some((task, answer)) = self.answer_in(input, &mut turn) {
-            self.waiting.remove(&task);
+        let mut next = self.answer_in(input, &mut turn);
+        while let Some((id, answer)) = next {
+            self.waiting.remove(&id);
             self.restore();
-            self.give(task, answer);
+            self.give(id, answer);
             self.run_until_blocked(&mut turn);
+            next = self.answer_of_broken_connection();
+        }
+        if self.recheck_ns.take_if(|at_ns| *at_ns <= now_ns).is_some() && !self.is_over {
+            self.restore();
+            if self.mailbox.is_woken() {
+                self.history.push(None);
+                return self.run_until_blocked(&mut turn);
+            }
+            self.block(&mut turn);
         }
     }
 
@@ -298,7 +334,7 @@ impl Program {
         &mut self,
         input: ProgramInput,
         turn: &mut ProgramContext<'_>,
-    ) -> Option<(u32, ProgramAnswer)> {
+    ) -> Option<(RequestId, ProgramAnswer)> {
         let input = match input {
             ProgramInput::Reply(it, reply) if !self.waits_for_reply_of(it) => {
                 self.unread.entry(it).or_default().push_back(reply);
@@ -311,16 +347,23 @@ impl Program {
             }
             other => other,
         };
-        let awaited =
-            self.waiting.iter().find_map(|(&task, pending)| Some((task, pending.answer_in(&input)?)));
-        awaited.or_else(|| self.answer_of_time(turn))
+        let awaited = self.waiting.iter().filter_map(|(&id, pending)| Some((id, pending.answer_in(&input)?)));
+        awaited.min_by_key(|(id, _)| id.number).or_else(|| self.answer_of_time(turn))
+    }
+
+    /// After a command was cancelled, several requests can wait on the connection that breaks.
+    fn answer_of_broken_connection(&self) -> Option<(RequestId, ProgramAnswer)> {
+        let is_broken = |it: &PendingAnswer| matches!(it, PendingAnswer::Reply { conn, .. } if self.broken.contains(conn));
+        let (&id, _) = self.waiting.iter().find(|(_, pending)| is_broken(pending))?;
+        Some((id, ProgramAnswer::Replied(Err(ConnectionClosed))))
     }
 
     /// The answer to the first request whose time is over.
-    fn answer_of_time(&mut self, turn: &mut ProgramContext<'_>) -> Option<(u32, ProgramAnswer)> {
-        let is_due =
-            |(_, pending): &(&u32, &PendingAnswer)| pending.until_ns().is_some_and(|at| at <= turn.now_ns);
-        let (&task, &pending) = self.waiting.iter().find(is_due)?;
+    fn answer_of_time(&mut self, turn: &mut ProgramContext<'_>) -> Option<(RequestId, ProgramAnswer)> {
+        let is_due = |(_, pending): &(&RequestId, &PendingAnswer)| {
+            pending.until_ns().is_some_and(|at| at <= turn.now_ns)
+        };
+        let (&id, &pending) = self.waiting.iter().find(is_due)?;
         let answer = match pending {
             PendingAnswer::Connect { conn, .. } => {
                 turn.effects.push(ProgramEffect::Close { conn });
@@ -335,7 +378,7 @@ impl Program {
                 ProgramAnswer::Done
             }
         };
-        Some((task, answer))
+        Some((id, answer))
     }
 
     fn waits_for_reply_of(&self, it: u32) -> bool {
@@ -351,24 +394,27 @@ impl Program {
         }
         self.task = Some((self.recipe)(Shell::new(Arc::clone(&self.mailbox))));
         let mut over = self.poll();
-        for (task, answer) in std::mem::take(&mut self.history) {
+        for step in std::mem::take(&mut self.history) {
             assert!(over.is_none(), "a program did not take the same steps again with the same answers");
             while self.mailbox.take_request().is_some() {}
-            self.give(task, answer);
+            match step {
+                Some((id, answer)) => self.give(id, answer),
+                None => self.history.push(None),
+            }
             over = self.poll();
         }
         while self.mailbox.take_request().is_some() {}
         self.mailbox.take_notes();
     }
 
-    fn give(&mut self, task: u32, answer: ProgramAnswer) {
-        self.history.push((task, answer.clone()));
-        self.mailbox.put_answer(task, answer);
+    fn give(&mut self, id: RequestId, answer: ProgramAnswer) {
+        self.history.push(Some((id, answer.clone())));
+        self.mailbox.put_answer(id, answer);
     }
 
     fn poll(&mut self) -> Option<i32> {
         let task = self.task.as_mut().expect("only a program that has begun is polled");
-        match task.as_mut().poll(&mut Context::from_waker(Waker::noop())) {
+        match task.as_mut().poll(&mut Context::from_waker(&self.mailbox.begin_poll())) {
             Poll::Ready(status) => Some(status),
             Poll::Pending => None,
         }
@@ -376,30 +422,55 @@ impl Program {
 
     /// Polls the future until it waits or ends.
     fn run_until_blocked(&mut self, turn: &mut ProgramContext<'_>) {
+        let mut yields = 0..YIELDS_PER_TURN;
         loop {
             let over = self.poll();
             if let Some(status) = over {
                 // Tasks that still run end with it.
-                self.task = None;
+                (self.task, self.is_over) = (None, true);
                 self.waiting.clear();
                 self.pass_notes(turn);
                 return turn.effects.push(ProgramEffect::Exited { status });
             }
             self.pass_notes(turn);
             loop {
-                let Some((task, request)) = self.mailbox.take_request() else {
-                    assert!(!self.waiting.is_empty(), "a program waits for nothing but its shell");
-                    return;
+                let Some((id, request)) = self.mailbox.take_request() else {
+                    if !self.mailbox.is_woken() || yields.next().is_none() {
+                        return self.block(turn);
+                    }
+                    self.history.push(None);
+                    break;
                 };
-                match self.begin(task, request, turn) {
+                match self.begin(id.task, request, turn) {
                     // Each answer is looked at before the next one, as in a clone.
                     Ok(answer) => {
-                        self.give(task, answer);
+                        self.give(id, answer);
                         break;
                     }
-                    Err(waiting) => _ = self.waiting.insert(task, waiting),
+                    Err(waiting) => _ = self.waiting.insert(id, waiting),
                 }
             }
+        }
+    }
+
+    /// Ends a turn: forgets the cancelled requests, and sets a timer if a waker may continue the program.
+    fn block(&mut self, turn: &mut ProgramContext<'_>) {
+        self.waiting.retain(|id, pending| {
+            // The reply to a cancelled command still comes, and must not pass for that of the next command.
+            let can_go = matches!(
+                pending,
+                PendingAnswer::Sleep { .. } | PendingAnswer::Reply { is_to_command: false, .. }
+            );
+            !(can_go && self.mailbox.is_cancelled(*id))
+        });
+        for (id, pending) in self.waiting.iter_mut() {
+            if let PendingAnswer::Reply { until_ns, .. } = pending {
+                until_ns.take_if(|_| self.mailbox.is_cancelled(*id));
+            }
+        }
+        if self.recheck_ns.is_none() && (self.mailbox.is_woken() || self.mailbox.is_waker_shared()) {
+            let at_ns = *self.recheck_ns.insert(turn.now_ns.saturating_add(RECHECK_NS));
+            turn.effects.push(ProgramEffect::Wake { at_ns });
         }
     }
 
@@ -412,7 +483,7 @@ impl Program {
     ) -> Result<ProgramAnswer, PendingAnswer> {
         match request {
             ProgramRequest::Now => Ok(ProgramAnswer::Number(turn.now_ns)),
-            ProgramRequest::Draw { below } => Ok(ProgramAnswer::Number(u64::from((turn.draw)(below)))),
+            ProgramRequest::Draw { below } => Ok(ProgramAnswer::Number(u64::from((turn.draw)(below.max(1))))),
             ProgramRequest::Sleep { span_ns } => {
                 let until_ns = turn.now_ns.saturating_add(span_ns);
                 turn.effects.push(ProgramEffect::Wake { at_ns: until_ns });
@@ -431,13 +502,16 @@ impl Program {
             ProgramRequest::Ask { conn, command, limit_ns } => {
                 let until_ns = limit_ns.map(|limit_ns| turn.now_ns.saturating_add(limit_ns));
                 turn.effects.push(ProgramEffect::Send { conn, command });
-                let answer = self.hear(conn, until_ns);
+                let answer =
+                    self.hear(conn).ok_or(PendingAnswer::Reply { conn, until_ns, is_to_command: true });
                 if answer.is_err() {
                     turn.effects.extend(until_ns.map(|at_ns| ProgramEffect::Wake { at_ns }));
                 }
                 answer
             }
-            ProgramRequest::NextReply { conn } => self.hear(conn, None),
+            ProgramRequest::NextReply { conn } => {
+                self.hear(conn).ok_or(PendingAnswer::Reply { conn, until_ns: None, is_to_command: false })
+            }
             ProgramRequest::Version { host, port } => {
                 turn.effects.push(ProgramEffect::LookUpVersion { host, port });
                 Err(PendingAnswer::Version)
@@ -450,12 +524,9 @@ impl Program {
     }
 
     /// The next reply on a connection, if it has arrived.
-    fn hear(&mut self, conn: u32, until_ns: Option<u64>) -> Result<ProgramAnswer, PendingAnswer> {
-        match self.unread.get_mut(&conn).and_then(VecDeque::pop_front) {
-            Some(reply) => Ok(ProgramAnswer::Replied(Ok(reply))),
-            None if self.broken.contains(&conn) => Ok(ProgramAnswer::Replied(Err(ConnectionClosed))),
-            None => Err(PendingAnswer::Reply { conn, until_ns }),
-        }
+    fn hear(&mut self, conn: u32) -> Option<ProgramAnswer> {
+        let reply = self.unread.get_mut(&conn).and_then(VecDeque::pop_front).map(Ok);
+        reply.or(self.broken.contains(&conn).then_some(Err(ConnectionClosed))).map(ProgramAnswer::Replied)
     }
 
     /// Handles the actions that needed no answer.
@@ -464,7 +535,12 @@ impl Program {
             match note {
                 Note::Said(outlet, text) => turn.effects.push(ProgramEffect::Said { outlet, text }),
                 Note::Audited(report) => self.audit_reports.push(report),
-                Note::Dropped { conn } => {
+                Note::Unread { conn, reply } => self.unread.entry(conn).or_default().push_front(reply),
+                Note::Unwanted { .. } if !self.closes_unwanted_connections => {}
+                Note::Dropped { conn } | Note::Unwanted { conn } => {
+                    self.waiting.retain(
+                        |_, it| !matches!(it, PendingAnswer::Reply { conn: other, .. } if *other == conn),
+                    );
                     self.unread.remove(&conn);
                     if !self.broken.remove(&conn) {
                         turn.effects.push(ProgramEffect::Close { conn });
@@ -482,12 +558,11 @@ impl Clone for Program {
             task: None,
             mailbox: Arc::default(),
             history: self.history.clone(),
-            begun: self.begun,
             waiting: self.waiting.clone(),
             broken: self.broken.clone(),
             unread: self.unread.clone(),
-            next_conn: self.next_conn,
             audit_reports: self.audit_reports.clone(),
+            ..*self
         }
     }
 }

@@ -74,7 +74,8 @@ impl Shell {
         Shell { mailbox, task: 0, writer: None }
     }
 
-    /// A shell for a task that runs at the same time. The program has to poll both futures.
+    /// A shell for a task that runs at the same time. Unlike with a clone, its timers fire after those of older shells
+    /// that are due at the same instant.
     pub fn beside(&self) -> Shell {
         Shell { task: self.mailbox.new_task(), ..self.clone() }
     }
@@ -89,7 +90,7 @@ impl Shell {
         self.now().await.as_millis()
     }
 
-    /// A uniform random number below `below`, from the stream of this program's host.
+    /// A uniform random number below `below`, from the stream of this program's host; 0 if `below` is 0.
     pub async fn draw(&self, below: u32) -> u32 {
         match self.mailbox.wait_for(self.task, ProgramRequest::Draw { below }).await {
             ProgramAnswer::Number(number) => u32::try_from(number).expect("it is below a u32"),
@@ -186,7 +187,8 @@ impl Connection {
     }
 
     /// Sends a command and waits for the next reply, which may be an error reply. It belongs to this command, unless
-    /// earlier commands such as SUBSCRIBE cause several replies; read those with [`Connection::next_reply`].
+    /// earlier commands such as SUBSCRIBE cause several replies; read those with [`Connection::next_reply`]. If the
+    /// future is dropped, the command may still be executed, and its reply is skipped.
     ///
     /// # Errors
     ///
@@ -230,7 +232,8 @@ impl Connection {
         self.ask_within(command, timeout.into().as_nanos()).await
     }
 
-    /// Waits for the next reply without sending a command, for example after SUBSCRIBE.
+    /// Waits for the next reply without sending a command, for example after SUBSCRIBE. If the future is dropped, no
+    /// reply is lost.
     ///
     /// # Errors
     ///

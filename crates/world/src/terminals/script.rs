@@ -70,6 +70,7 @@ pub(super) fn script_as_program(script: &Script, terminal: HostIx, cx: &ClusterC
             machine.finish_script(ending).await
         })
     })
+    .keeping_unwanted_connections()
 }
 
 /// Performs a script's request to find, start or signal a server on its machine, or to find another program. Returns
