@@ -94,10 +94,11 @@ const HOUSE: &[Arrows] = &[
         "rcsim",
         &[
             "protocol", "observe", "client", "scenario", "world", "check", "report", "runner", "driver",
-            "explore",
+            "explore", "shell",
         ],
         &["proptest", "serde_json", "thiserror"],
     ),
+    arrows("tokio", &["rcsim"], &["libc", "proptest", "rand_chacha", "redis", "tokio"]),
     arrows(
         "doctor",
         &["protocol", "observe", "scenario", "report", "rcsim"],
@@ -251,6 +252,12 @@ fn only_the_command_uses_the_importers() {
 }
 
 #[test]
+fn users_of_the_library_alone_compile_no_tokio() {
+    let users = HOUSE.iter().filter(|row| row.ours.contains(&"tokio") || row.others.contains(&"tokio"));
+    assert_eq!(Vec::from_iter(users.map(|row| row.name)), ["tokio"]);
+}
+
+#[test]
 fn arrows_point_down_only() {
     for (index, row) in HOUSE.iter().enumerate() {
         for used in row.ours {
@@ -273,9 +280,13 @@ fn folder_name_is_crate_name_and_every_crate_is_in_the_documentation() {
 }
 
 /// A forbidden lint cannot be allowed, so these crates repeat the lints and only deny unsafe code. `lab-wasm` needs it
-/// for the attribute that exports a function, the other two for system calls and shared memory.
-const WITH_UNSAFE_CODE: [&str; 3] =
-    ["crates/lab-wasm/Cargo.toml", "crates/driver/Cargo.toml", "crates/preload/Cargo.toml"];
+/// for the attribute that exports a function, the others for system calls and shared memory.
+const WITH_UNSAFE_CODE: [&str; 4] = [
+    "crates/tokio/Cargo.toml",
+    "crates/lab-wasm/Cargo.toml",
+    "crates/driver/Cargo.toml",
+    "crates/preload/Cargo.toml",
+];
 
 #[test]
 fn every_crate_takes_the_lints_of_the_workspace() {

@@ -106,6 +106,14 @@ impl Builder {
         Ok(Simulation::from_scenario(&scenario, seed))
     }
 
+    /// The cluster as a scenario with its seed, and without faults.
+    ///
+    /// # Errors
+    /// As [`Builder::build`].
+    pub fn into_scenario(self) -> Result<Scenario, Error> {
+        self.into_checked_scenario().map(|(scenario, seed)| Scenario { seed: Some(seed), ..scenario })
+    }
+
     /// Checks the cluster, and returns it as a scenario with its seed.
     pub(crate) fn into_checked_scenario(self) -> Result<(Scenario, u64), Error> {
         let cluster = &self.scenario.cluster;

@@ -1,22 +1,19 @@
-//! What a failed test shows: the report of the run, and a scenario file that repeats its faults.
-//!
-//! This is the only place in the library that writes a file. Proptest cannot know which failing case is the smallest
-//! until it has tried all, so each failing case overwrites the file of the one before.
+//! What a failed test shows: the report of the run, its saved faults, and a command that fails again.
 
 use std::cell::Cell;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::{Finding, FindingKind, Summary, Verdict};
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
-use rcsim_scenario::{Colour, Scenario, Span, When};
+use rcsim_scenario::{Scenario, Span, When};
 
-use crate::Simulation;
+use crate::{Simulation, rerun};
 
 /// How many simulations of one test print their report when the test panics. Forks and the shrinking of proptest may
-/// leave thousands.
+/// leave thousands. The smallest case prints its report in any event.
 const REPORTS_PER_TEST: u32 = 3;
 
 /// A scenario must not end before its last action.
@@ -35,6 +32,7 @@ pub struct Failure {
     pub file: Result<PathBuf, String>,
     /// What was expected; `None` if the verdict of the run says it.
     assertion: Option<String>,
+    command: String,
     pub(crate) servers: Box<UsedServers>,
 }
 
@@ -50,36 +48,70 @@ impl Failure {
     /// The failure of a run, whose scenario is written to a file named after the test.
     pub(crate) fn new(
         assertion: Option<String>,
-        summary: Summary,
+        mut summary: Summary,
         scenario: &Scenario,
         servers: UsedServers,
     ) -> Failure {
-        Failure { file: write(scenario), summary: Box::new(summary), assertion, servers: Box::new(servers) }
+        rerun::note_report();
+        let file = rerun::save_faults(scenario);
+        let command = match (&assertion, &file) {
+            // `rcsim run` would pass, because it has neither the test's code nor its assertion.
+            (Some(text), _) => {
+                add_assertion(&mut summary, text);
+                rerun::test_command().unwrap_or_else(|why| why)
+            }
+            (None, Ok(path)) => {
+                let (path, seed) = (path.display().to_string(), summary.seed.to_string());
+                let mut words = vec!["rcsim", "run", &path, "--seed", &seed];
+                words.extend(servers.options.iter().map(String::as_str));
+                shell::command(&words)
+            }
+            (None, Err(_)) => rerun::test_command().unwrap_or_else(|why| why),
+        };
+        Failure { file, summary: Box::new(summary), assertion, command, servers: Box::new(servers) }
     }
+
+    /// The shell command that repeats the failure. After an assertion of the test, it runs that test with the same case.
+    pub fn command(&self) -> &str {
+        &self.command
+    }
+}
+
+/// The finding has only the first line of the text.
+fn add_assertion(summary: &mut Summary, text: &str) {
+    summary.verdict = summary.verdict.max(Verdict::Violated);
+    summary.findings.push(Finding {
+        id: "assertion".to_owned(),
+        kind: FindingKind::Expectation,
+        at_ns: summary.sim_ns,
+        places: Vec::new(),
+        text: text.lines().next().unwrap_or_default().to_owned(),
+        known_as: None,
+        led_by: Vec::new(),
+    });
 }
 
 impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (reproduction, remark) = match &self.file {
-            Ok(path) => {
-                let (path, seed) = (path.display().to_string(), self.summary.seed.to_string());
-                // Proptest appends a full stop to the text. The last line protects the command from it.
-                let remark = match self.assertion {
-                    Some(_) => "\nthe line above repeats the faults, without the test's own connections",
-                    None => "\nthe line above repeats the run",
-                };
-                let mut words = vec!["rcsim", "run", &path, "--seed", &seed];
-                words.extend(self.servers.options.iter().map(String::as_str));
-                (shell::command(&words), remark)
-            }
-            Err(why) => (format!("the scenario could not be written: {why}"), ""),
-        };
-        let about = RunInfo { reproduction, binaries: self.servers.report.clone(), ..RunInfo::default() };
+        let (reproduction, binaries) = (self.command.clone(), self.servers.report.clone());
+        let about = RunInfo { reproduction, binaries, ..RunInfo::default() };
         if let Some(assertion) = &self.assertion {
             write!(formatter, "{assertion}\n\n")?;
         }
-        let level = self.assertion.as_ref().map(|_| Interest::Story);
-        write!(formatter, "{}{remark}", human(&self.summary, &about, level, &Plain).trim_end())
+        let has_story = self.assertion.is_some() || !self.summary.losses.is_empty();
+        let report = human(&self.summary, &about, has_story.then_some(Interest::Story), &Plain);
+        // The report's next steps are for the `rcsim` command, which cannot run the test's code.
+        for line in report.lines().filter(|line| self.assertion.is_none() || !line.starts_with("next: ")) {
+            writeln!(formatter, "{line}")?;
+        }
+        // Proptest appends a full stop to the text. The last line protects the command from it.
+        match (&self.file, &self.assertion) {
+            (Ok(path), Some(_)) => {
+                write!(formatter, "{} has the faults, without the test's own code", path.display())
+            }
+            (Ok(_), None) => formatter.write_str("the line above repeats the run"),
+            (Err(why), _) => write!(formatter, "the scenario could not be written: {why}"),
+        }
     }
 }
 
@@ -108,19 +140,8 @@ impl Simulation {
     ///
     /// A panic, such as that of `assert!`, needs no call: the simulation prints the same report.
     pub fn failure(&self, assertion: impl fmt::Display) -> Failure {
-        let (mut summary, text) = (self.summary(), assertion.to_string());
-        summary.verdict = summary.verdict.max(Verdict::Violated);
-        summary.findings.push(Finding {
-            id: "assertion".to_owned(),
-            kind: FindingKind::Expectation,
-            at_ns: summary.sim_ns,
-            places: Vec::new(),
-            text: text.clone(),
-            known_as: None,
-            led_by: Vec::new(),
-        });
         let servers = UsedServers { report: self.run.binary_report(), options: self.server_options.clone() };
-        Failure::new(Some(text), summary, &self.scenario(), servers)
+        Failure::new(Some(assertion.to_string()), self.summary(), &self.scenario(), servers)
     }
 
     /// The scenario with all actions of the test so far in its timeline.
@@ -128,6 +149,18 @@ impl Simulation {
         let mut scenario = self.run.world().scenario().clone();
         // The test has other expectations, and it has not come to the end.
         scenario.expect.clear();
+        // A file would take the title of a program for the arguments of redis-cli.
+        for program in &self.own_programs {
+            scenario.timeline.retain(|entry| entry.id != program.entry);
+            if !scenario
+                .timeline
+                .iter()
+                .filter_map(|it| it.action.program())
+                .any(|it| it.terminal == program.terminal)
+            {
+                scenario.add_host(&program.terminal);
+            }
+        }
         let last = scenario.timeline.iter().filter_map(|entry| match entry.when {
             When::At(at) => Some(at.saturating_add(AFTER_LAST_ACTION)),
             _ => None,
@@ -142,39 +175,14 @@ impl Simulation {
 pub(crate) fn report_panic(simulation: &Simulation) {
     let number = REPORTS.get();
     REPORTS.set(number.saturating_add(1));
+    let is_shown = number < REPORTS_PER_TEST || rerun::lacks_report();
     // A second panic would abort the process, and with it all other tests.
     let failure = catch_unwind(AssertUnwindSafe(|| {
         let failure =
             simulation.failure(format_args!("the cluster at the time of the panic, {}", simulation.now()));
-        (number < REPORTS_PER_TEST).then(|| failure.to_string())
+        is_shown.then(|| failure.to_string())
     }));
     if let Ok(Some(report)) = failure {
         eprintln!("\n{report}\n");
     }
-}
-
-fn write(scenario: &Scenario) -> Result<PathBuf, String> {
-    let text = scenario.to_json();
-    rcsim_scenario::parse(&text, "the scenario", &rcsim_runner::vocabulary())
-        .map_err(|wrong| wrong.render(Colour::Plain).trim_end().to_owned())?;
-    let folder = folder()?;
-    let path = folder.join(format!("{}.json", test_name()));
-    let written = std::fs::create_dir_all(&folder).and_then(|()| std::fs::write(&path, text));
-    written.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))
-}
-
-/// `target/rcsim`, found from the path of the test binary in `target/…/deps`.
-fn folder() -> Result<PathBuf, String> {
-    let binary = std::env::current_exe().map_err(|error| error.to_string())?;
-    let profile = binary.ancestors().find(|path| path.ends_with("deps") || path.ends_with("examples"));
-    let target = profile.and_then(Path::parent).and_then(Path::parent);
-    Ok(target.map_or_else(std::env::temp_dir, Path::to_path_buf).join("rcsim"))
-}
-
-/// The name of the running test, which is the name of its thread.
-fn test_name() -> String {
-    let thread = std::thread::current();
-    let name = thread.name().unwrap_or("case");
-    let last = name.rsplit("::").next().unwrap_or(name);
-    last.chars().map(|it| if it.is_ascii_alphanumeric() { it } else { '-' }).collect()
 }

@@ -58,6 +58,7 @@ mod application_hosts;
 pub mod binaries;
 mod boxed_run;
 mod builder;
+mod confirmed_writes;
 mod error;
 mod external_clients;
 mod failure;
@@ -66,13 +67,16 @@ mod outcome;
 mod programs;
 mod real_clients;
 mod real_servers;
+mod rerun;
 mod simulation;
 mod states;
 #[cfg(feature = "proptest")]
 pub mod strategies;
+pub mod types;
 
 pub use application_hosts::HostNameError;
 pub use builder::Builder;
+pub use confirmed_writes::{DurabilityError, keeps_confirmed_writes};
 pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
@@ -86,6 +90,7 @@ pub use rcsim_world::{ApplicationHost, HostEvent, StreamError, StreamId};
 pub use rcsim_world::{ConnectOutcome, keys_of, may_change_keys};
 pub use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};
 pub use simulation::Simulation;
+pub use types::{Impact, LossCause, RespVersion, RunEnd};
 
 /// The former name of [`ExternalClient`].
 #[deprecated(note = "use `ExternalClient`")]
@@ -146,8 +151,3 @@ pub fn parse(text: &str) -> Result<rcsim_scenario::Scenario, Error> {
 pub fn verdict_line(summary: &rcsim_observe::Summary) -> String {
     rcsim_report::VerdictText::of(summary).line()
 }
-
-/// The example of the README is compiled like any other.
-#[cfg(all(doctest, feature = "proptest"))]
-#[doc = include_str!("../../../README.md")]
-struct Readme;

@@ -12,6 +12,15 @@ use crate::{Error, Failure, Simulation};
 /// is used.
 const TERMINAL: &str = "test";
 
+/// A program that the test has written.
+#[derive(Clone)]
+pub(crate) struct OwnProgram {
+    /// The id of the timeline entry that stands for it.
+    pub(crate) entry: String,
+    pub(crate) terminal: String,
+    captures_variables: bool,
+}
+
 impl Simulation {
     /// Runs `redis-cli` with these arguments as a program inside the simulation, and lets time pass until it ends,
     /// but no longer than `limit`. Words are split as in a shell, `n1` is a host name, `{id-of:n1}` is a node id.
@@ -91,7 +100,8 @@ impl Simulation {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
-    /// The function is called again for each fork of the simulation, and must do the same with the same answers.
+    /// The function is called again for each [fork](Simulation::fork), and must do the same with the same answers. There
+    /// is no tokio runtime; code that needs one runs in the crate `rcsim-tokio`.
     ///
     /// # Errors
     /// [`Failure`] if it has not ended in time. It continues to run when time passes.
@@ -106,7 +116,7 @@ impl Simulation {
         F: Future<Output = T> + Send + 'static,
     {
         let (limit, value) = (limit.into(), Arc::new(Mutex::new(None)));
-        let result = Arc::clone(&value);
+        let (result, captures_variables) = (Arc::clone(&value), size_of_val(&program) > 0);
         let program = Program::new(move |shell| {
             let (future, result) = (program(shell), Arc::clone(&result));
             Box::pin(async move {
@@ -116,6 +126,8 @@ impl Simulation {
             })
         });
         self.run_program(title, program, limit);
+        // Nobody reads `value` after this call, so a fork may write to it.
+        self.own_programs.last_mut().expect("it was started").captures_variables = captures_variables;
         let value = value.lock().unwrap_or_else(PoisonError::into_inner).take();
         value.ok_or_else(|| self.failure(format_args!("{title} has not ended within {limit}")))
     }
@@ -125,12 +137,28 @@ impl Simulation {
     pub fn start_program(&mut self, terminal: &str, title: &str, program: Program) {
         let words: Vec<String> = title.split_whitespace().map(str::to_owned).collect();
         let title = CommandLine::from_words(&words);
-        self.run.act(|world, schedule| world.start_program(terminal, title, program, schedule));
+        let captures_variables = program.captures_variables();
+        let index = self.run.act(|world, schedule| world.start_program(terminal, title, program, schedule));
+        let entry = self.plan()[index as usize].id.clone();
+        self.own_programs.push(OwnProgram { entry, terminal: terminal.to_owned(), captures_variables });
     }
 
     /// The programs that have started, with their output so far.
     pub fn programs(&self) -> &[ProgramRun] {
         self.run.world().programs()
+    }
+
+    /// The titles of the test's running programs that have captured variables.
+    pub(crate) fn running_programs_with_variables(&self) -> Vec<String> {
+        let captures = |run: &&ProgramRun| {
+            self.own_programs.iter().any(|it| it.captures_variables && it.entry == run.id)
+        };
+        self.programs()
+            .iter()
+            .filter(|run| run.ended.is_none())
+            .filter(captures)
+            .map(|run| run.line.clone())
+            .collect()
     }
 
     /// A terminal at which no program runs.

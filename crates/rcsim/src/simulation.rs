@@ -10,13 +10,15 @@ use rcsim_runner::JudgedRun;
 use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
 
 use crate::boxed_run::BoxedRun;
-use crate::{Builder, Error, ForkError, failure};
+use crate::programs::OwnProgram;
+use crate::{Builder, Error, ForkError, failure, rerun};
 
 /// Reply timeout of [`Simulation::command`].
 const REPLY_LIMIT: Span = Span::from_secs(1);
 
 /// A simulated cluster that test code controls step by step. A clone is a fork: both continue independently from the
-/// same state. Real servers fall silent in a clone; [`Simulation::fork`] refuses to make such a copy. Server binaries
+/// same state. Real servers fall silent in a clone, and a running program of the test is replayed from its start,
+/// with all its side effects; [`Simulation::fork`] refuses to make such copies. Server binaries
 /// are copied by replaying their inputs, which takes as long as the run so far.
 ///
 /// The invariants are checked all the time; violations are in [`Simulation::findings`].
@@ -29,7 +31,8 @@ pub struct Simulation {
     pub(crate) names: Vec<String>,
     /// The number of connections that external clients have opened.
     pub(crate) connections: u32,
-    /// Whether a panic prints a report.
+    pub(crate) own_programs: Vec<OwnProgram>,
+    /// Whether a failed test prints a report.
     reports_panics: bool,
     /// Whether an invariant that was not judged makes the run inconclusive.
     requires_judged: bool,
@@ -66,6 +69,7 @@ impl Simulation {
             names,
             run: BoxedRun::new(run),
             connections: 0,
+            own_programs: Vec::new(),
             reports_panics: true,
             requires_judged: false,
             server_options,
@@ -75,11 +79,15 @@ impl Simulation {
     /// A copy that continues independently from the same state.
     ///
     /// # Errors
-    /// [`ForkError`]: real servers are members of the cluster.
+    /// [`ForkError`]: real servers are members of the cluster, or a running program of the test has captured variables.
+    /// The copy would replay that program, and change them a second time. If it changes none, use `clone`.
     pub fn fork(&self) -> Result<Simulation, ForkError> {
-        match self.real_servers() {
-            [] => Ok(self.clone()),
-            servers => Err(ForkError { real_servers: servers.iter().map(|it| it.name.clone()).collect() }),
+        let real_servers = Vec::from_iter(self.real_servers().iter().map(|it| it.name.clone()));
+        let programs = self.running_programs_with_variables();
+        if real_servers.is_empty() && programs.is_empty() {
+            Ok(self.clone())
+        } else {
+            Err(ForkError { real_servers, programs })
         }
     }
 
@@ -231,6 +239,8 @@ impl Simulation {
 
     /// Ends the simulation and judges it, like [`finish`](Simulation::finish), and returns the complete summary.
     pub fn into_summary(mut self) -> Summary {
+        self.keep_spare_report();
+        self.reports_panics = false;
         let completed = self.operations().len();
         let summary = self.run.finish();
         self.restrict(summary, completed)
@@ -249,6 +259,12 @@ impl Simulation {
     pub fn reporting_panics(mut self, reports_panics: bool) -> Simulation {
         self.reports_panics = reports_panics;
         self
+    }
+
+    fn keep_spare_report(&self) {
+        if self.reports_panics {
+            rerun::keep_spare_report(&|text| self.failure(text));
+        }
     }
 
     /// Keeps only the first `completed` operations of a summary, and withdraws its verdict if a binary has failed.
@@ -286,6 +302,8 @@ impl Drop for Simulation {
     fn drop(&mut self) {
         if self.reports_panics && std::thread::panicking() {
             failure::report_panic(self);
+        } else {
+            self.keep_spare_report();
         }
     }
 }

@@ -21,10 +21,12 @@
 //! one_node_at_a_time_may_suffer();
 //! ```
 //!
-//! A failing case shrinks to few actions on a small cluster (`docs/library.md`). Nodes and families stay indexes
-//! until the [`Case`] is built, so that they remain valid while other parts shrink.
+//! A failing case shrinks to few actions on a small cluster (`docs/library.md`). It is saved, and while the variable
+//! `RCSIM_CASE` has its path, every strategy for a [`Case`] gives only that one.
 
 mod case;
+mod case_tree;
+mod fault_list;
 mod random_action;
 mod timeline;
 mod topology;
@@ -32,9 +34,11 @@ mod workload;
 
 #[cfg(feature = "binaries")]
 pub use case::hold_with;
-pub use case::{Case, cases, everything, hold, nemesis, small};
-pub use random_action::Family;
-pub use timeline::{Timeline, swarms, timelines};
+pub use case::{Case, cases, everything, hold, nemesis, repeatable, small, with_faults};
+#[doc(hidden)]
+pub use case_tree::has_saved_case;
+pub use random_action::{Family, HostFault};
+pub use timeline::{Timeline, host_timelines, swarms, timelines};
 pub use topology::{Settings, Topology, settings, topologies};
 pub use workload::workloads;
 

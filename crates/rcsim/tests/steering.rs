@@ -360,7 +360,7 @@ fn an_assertion_that_fails_comes_with_a_report_and_a_scenario_that_repeats_the_f
         "the story is there: {text}"
     );
     let file = failure.file.expect("the target folder can be written");
-    assert!(text.contains(&format!("rcsim run {} --seed 3", file.display())), "{text}");
+    assert!(text.contains(" --exact an_assertion_that_fails_") && !text.contains("rcsim run "), "{text}");
     let scenario =
         rcsim::parse(&std::fs::read_to_string(file).expect("it was written")).expect("it is sound");
     let mut again = Simulation::from_scenario(&scenario, 3);

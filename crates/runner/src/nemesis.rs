@@ -54,6 +54,11 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         return draw_everything(scenario, &mut Streams::new(seed).stream("everything", &[]));
     }
     let mut planned = scenario.clone();
+    // A scenario that code has built has not been through the parser, which converts times such as `1s`.
+    let of_nodes = planned.cluster.nodes.iter_mut().flat_map(|node| &mut node.settings);
+    for (name, value) in planned.cluster.settings.iter_mut().chain(of_nodes) {
+        *value = rcsim_scenario::setting_value(name, value);
+    }
     let Some(nemesis) = planned.nemesis.take() else { return planned };
     let (streams, nodes) = (Streams::new(seed), planned.node_names());
     let zones = (nemesis.unit == FaultUnit::Zone).then(|| planned.cluster.nodes_by_zone());

@@ -6,16 +6,14 @@ use proptest::prelude::*;
 use rcsim_observe::{Summary, Verdict};
 use rcsim_protocol::Version;
 use rcsim_runner::Options;
-use rcsim_scenario::{ClientSpec, RunEnd, Scenario, Span};
+use rcsim_scenario::{ClientSpec, RunEnd, Scenario, Span, setting_value};
 
+use super::case_tree::CaseStrategy;
 use super::random_action::ShrinkingChoices;
 use super::{Family, Settings, Timeline, Topology, settings, swarms, timelines, topologies, workloads};
 use crate::Failure;
 use crate::failure::UsedServers;
-
-/// Time for the clients after the last fault. Recovery is judged later still: the run continues until the time limits
-/// of the invariants have passed.
-const QUIET_MS: u64 = 5_000;
+use crate::rerun::keep_spare_report;
 
 /// More random numbers than any scenario of [`everything`] needs.
 const CHOICES: usize = 512;
@@ -56,10 +54,11 @@ impl fmt::Debug for Case {
 pub fn hold(case: &Case) -> Result<Summary, Failure> {
     let scenario = case.scenario_to_hold();
     let summary = rcsim_runner::run(&scenario, &Options::seeded(case.seed));
-    match summary.verdict {
-        Verdict::Passed => Ok(summary),
-        _ => Err(Failure::new(None, summary, &scenario, UsedServers::default())),
+    if summary.verdict != Verdict::Passed {
+        return Err(Failure::new(None, summary, &scenario, UsedServers::default()));
     }
+    keep_spare_report(&|text| Failure::new(Some(text), summary.clone(), &scenario, UsedServers::default()));
+    Ok(summary)
 }
 
 /// Like [`hold`], but nodes run the binaries of `servers`. Feature `binaries`.
@@ -74,11 +73,15 @@ pub fn hold_with(
 ) -> Result<crate::binaries::Run, TestCaseError> {
     let scenario = case.scenario_to_hold();
     let run = crate::binaries::run(&scenario, &Options::seeded(case.seed), servers)?;
-    if run.summary.verdict == Verdict::Passed {
-        return Ok(run);
+    let failure = |assertion| {
+        let servers = UsedServers { report: run.binaries.clone(), options: servers.to_options() };
+        Failure::new(assertion, run.summary.clone(), &scenario, servers)
+    };
+    if run.summary.verdict != Verdict::Passed {
+        return Err(failure(None).into());
     }
-    let servers = UsedServers { report: run.binaries, options: servers.to_options() };
-    Err(Failure::new(None, run.summary, &scenario, servers).into())
+    keep_spare_report(&|text| failure(Some(text)));
+    Ok(run)
 }
 
 /// Combines strategies for clusters, settings, clients and faults.
@@ -90,18 +93,36 @@ pub fn cases(
 ) -> impl Strategy<Value = Case> {
     // Not shrunk, because a smaller seed is not simpler.
     let seed = any::<u64>().no_shrink();
-    (topology, settings, clients, timeline, seed).prop_map(|(topology, settings, clients, timeline, seed)| {
-        let (entries, over_ms) = timeline.entries(topology);
+    let parts = (topology, settings, clients, timeline.no_shrink(), seed);
+    CaseStrategy(parts.prop_map(|(topology, mut settings, clients, timeline, seed)| {
+        settings.iter_mut().for_each(|(name, value)| *value = setting_value(name, value));
         let mut scenario = Scenario::named("a generated case");
         scenario.cluster.masters = topology.masters;
         scenario.cluster.replicas = topology.replicas;
         scenario.cluster.settings = settings;
         scenario.clients = clients;
-        scenario.timeline = entries;
-        scenario.until = Span::from_millis(over_ms + QUIET_MS);
+        scenario.until = Span::ZERO;
         scenario.seed = Some(seed);
-        Case { scenario: until_judged(scenario), seed }
-    })
+        timeline.declare_hosts(&mut scenario);
+        (Case { scenario, seed }, Some(timeline))
+    }))
+}
+
+/// Adds further faults to each case, such as those of [`host_timelines`](super::host_timelines). A failing case may shrink
+/// to none of them.
+pub fn with_faults(
+    cases: impl Strategy<Value = Case>,
+    timeline: impl Strategy<Value = Timeline>,
+) -> impl Strategy<Value = Case> {
+    CaseStrategy((cases, timeline.no_shrink()).prop_map(|(mut case, timeline)| {
+        timeline.declare_hosts(&mut case.scenario);
+        (case, Some(timeline.optional()))
+    }))
+}
+
+/// Makes a strategy of your own save its smallest failing case, and obey the variable `RCSIM_CASE`, as all others here do.
+pub fn repeatable(cases: impl Strategy<Value = Case>) -> impl Strategy<Value = Case> {
+    CaseStrategy(cases.prop_map(|case| (case, None)))
 }
 
 /// Small, mild cases: three masters with a replica each, at most one client, at most two faults of one node each.
@@ -121,18 +142,18 @@ pub fn nemesis() -> impl Strategy<Value = Case> {
 /// faults and operator commands.
 pub fn everything(version: Version) -> impl Strategy<Value = Case> {
     let numbers = proptest::collection::vec(any::<u16>(), CHOICES);
-    (numbers, any::<u64>().no_shrink()).prop_map(move |(numbers, seed)| {
+    repeatable((numbers, any::<u64>().no_shrink()).prop_map(move |(numbers, seed)| {
         let mut template = Scenario { seed: Some(seed), ..Scenario::named("a generated case") };
         template.cluster.version = version;
         Case {
             scenario: rcsim_runner::draw_everything(&template, &mut ShrinkingChoices(numbers.iter())),
             seed,
         }
-    })
+    }))
 }
 
 /// The scenario, continued after its `until` until every invariant has been judged.
-fn until_judged(mut scenario: Scenario) -> Scenario {
+pub(super) fn until_judged(mut scenario: Scenario) -> Scenario {
     if scenario.end() == RunEnd::Until {
         scenario.set_end(RunEnd::Judged);
     }

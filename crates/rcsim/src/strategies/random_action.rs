@@ -3,9 +3,9 @@
 use proptest::prelude::*;
 use proptest::sample::Index;
 use rcsim_runner::{Choices, FaultGenerator};
-use rcsim_scenario::{Action, Argument, CommandLine, NemesisFault, Span, Target};
+use rcsim_scenario::{Action, Argument, CommandLine, NemesisFault, Scenario, Span, Target};
 
-use super::Topology;
+use super::fault_list::BEGIN_MS;
 
 /// A kind of action: a fault that ends by itself, or an operation of an administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,29 +54,87 @@ impl Family {
     ];
 }
 
+/// A kind of fault that hits a host of the application, and ends by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum HostFault {
+    /// `kill -9`, followed by a restart.
+    Crash,
+    /// SIGSTOP, then SIGCONT, as in a long garbage collection.
+    Pause,
+    /// All packets from and to the host are dropped.
+    Isolate,
+    /// The host handles its input and its timers late.
+    Slow,
+    /// A slow or lossy link between the host and a node.
+    Network,
+    /// All packets in one direction between the host and a node are dropped.
+    Cut,
+    /// The host and one node are cut off from all others, so that it may write to a master that is being replaced.
+    Partition,
+}
+
+impl HostFault {
+    /// All kinds, the simplest first. A later release may add some.
+    pub const ALL: &[HostFault] = &[
+        HostFault::Crash,
+        HostFault::Pause,
+        HostFault::Isolate,
+        HostFault::Slow,
+        HostFault::Network,
+        HostFault::Cut,
+        HostFault::Partition,
+    ];
+
+    pub(super) fn family(self) -> Family {
+        match self {
+            HostFault::Crash => Family::Crash,
+            HostFault::Pause => Family::Pause,
+            HostFault::Isolate => Family::Isolate,
+            HostFault::Slow => Family::Slow,
+            HostFault::Network => Family::Network,
+            HostFault::Cut => Family::Cut,
+            HostFault::Partition => Family::Partition,
+        }
+    }
+}
+
 /// The random numbers of one action. The kind decides which of them are used.
 #[derive(Clone, Debug)]
 pub(super) struct RandomAction {
-    pub(super) family: Index,
+    family: Index,
     /// Time since the previous action.
     pub(super) gap_ms: u64,
-    pub(super) length_ms: u64,
+    length_ms: u64,
     node: Index,
-    /// The nodes that a partition may cut off together with `node`, one bit each.
+    /// The nodes that a partition may cut off together with `node`, one bit each. For a host fault, it picks the host.
     companions: u64,
-    /// Fractions of 65536. Shrinking runs the case once for each bit, so they are no wider.
+    /// Fractions of 65536.
     parameters: [u16; PARAMETERS],
 }
 
 /// The most choices that one action needs, after its kind and its node.
 const PARAMETERS: usize = 5;
 
-/// Actions, with their time in ms after the start of the first one.
-pub(super) type TimedActions = Vec<(u64, Action)>;
+const SHORTEST_MS: u64 = 100;
+
+/// An action with its time and its targets.
+#[derive(Clone)]
+pub(super) struct Fault {
+    family: Family,
+    simplest_family: Family,
+    at_ms: u64,
+    length_ms: u64,
+    host: Option<String>,
+    /// The shard and the rank (0 for the master) of its node and the companions. Unlike names, they keep their meaning
+    /// while the cluster shrinks.
+    nodes: Vec<(usize, usize)>,
+    parameters: [u16; PARAMETERS],
+}
 
 /// Any action.
 pub(super) fn random_action() -> impl Strategy<Value = RandomAction> + Clone {
-    let (gap_ms, length_ms) = (0_u64..5_000, 100_u64..8_000);
+    let (gap_ms, length_ms) = (0_u64..5_000, SHORTEST_MS..8_000);
     let index = any::<Index>;
     (index(), gap_ms, length_ms, index(), any::<u64>(), proptest::array::uniform(any::<u16>())).prop_map(
         |(family, gap_ms, length_ms, node, companions, parameters)| RandomAction {
@@ -91,13 +149,105 @@ pub(super) fn random_action() -> impl Strategy<Value = RandomAction> + Clone {
 }
 
 impl RandomAction {
-    /// The timeline actions in this cluster, of one of these kinds. Empty if two nodes are needed and there is only
-    /// one.
-    pub(super) fn acts(&self, families: &[Family], topology: Topology) -> TimedActions {
-        let nodes: Vec<String> = (1..=topology.nodes()).map(|number| format!("n{number}")).collect();
+    /// The fault in this cluster, of one of these kinds. If there are `hosts`, it hits one of them.
+    pub(super) fn fault(
+        &self,
+        at_ms: u64,
+        families: &[Family],
+        hosts: &[String],
+        scenario: &Scenario,
+    ) -> Fault {
+        let family = *self.family.get(families);
+        let (shards, ranks) = shards_and_ranks(scenario);
+        let first = self.node.index(if family == Family::Move { shards } else { shards * ranks });
+        let mut nodes = vec![first];
+        if family == Family::Partition && hosts.is_empty() {
+            nodes.extend(
+                (0..shards * ranks).filter(|node| *node != first && self.companions >> (node % 64) & 1 == 1),
+            );
+        }
+        Fault {
+            family,
+            simplest_family: families[0],
+            at_ms,
+            length_ms: self.length_ms,
+            host: self.companions.checked_rem(hosts.len() as u64).map(|index| hosts[index as usize].clone()),
+            nodes: nodes.into_iter().map(|node| (node % shards, node / shards)).collect(),
+            parameters: self.parameters,
+        }
+    }
+}
+
+fn shards_and_ranks(scenario: &Scenario) -> (usize, usize) {
+    (usize::from(scenario.cluster.masters), 1 + usize::from(scenario.cluster.replicas))
+}
+
+impl Fault {
+    pub(super) fn start_ms(&self) -> u64 {
+        self.at_ms
+    }
+
+    pub(super) fn end_ms(&self) -> u64 {
+        self.at_ms + self.length_ms
+    }
+
+    pub(super) fn earlier_by(&self, span_ms: u64) -> Fault {
+        Fault { at_ms: self.at_ms - span_ms, ..self.clone() }
+    }
+
+    /// Variants that are milder, earlier, shorter or rounder, or else equal.
+    pub(super) fn simpler(&self) -> Vec<Fault> {
+        let mut all = vec![
+            Fault { family: self.simplest_family, nodes: self.nodes[..1].to_vec(), ..self.clone() },
+            Fault { parameters: [0; PARAMETERS], ..self.clone() },
+        ];
+        for index in (0..self.nodes.len()).filter(|_| self.nodes.len() > 1) {
+            all.push(Fault {
+                nodes: [&self.nodes[..index], &self.nodes[index + 1..]].concat(),
+                ..self.clone()
+            });
+        }
+        let below = |ms: u64, least: u64| {
+            [least, ms / 2_000 * 1_000, ms / 1_000 * 1_000, ms / 100 * 100].map(|it| it.max(least))
+        };
+        all.extend(below(self.at_ms, BEGIN_MS).map(|at_ms| Fault { at_ms, ..self.clone() }));
+        all.extend(below(self.length_ms, SHORTEST_MS).map(|length_ms| Fault { length_ms, ..self.clone() }));
+        all
+    }
+
+    /// The timeline actions in this cluster, with their times in ms. Empty if two nodes are needed and there is only one.
+    pub(super) fn actions(&self, scenario: &Scenario) -> Vec<(u64, Action)> {
+        let ((shards, ranks), nodes) = (shards_and_ranks(scenario), scenario.node_names());
+        let mut candidates = Vec::new();
+        for node in self.nodes.iter().map(|(shard, rank)| shard % shards + shards * (ranks - 1).min(*rank)) {
+            candidates.extend(Some(node).filter(|node| !candidates.contains(node)));
+        }
+        let actions = match &self.host {
+            Some(host) => self.host_actions(host, &nodes[candidates[0]]),
+            None => self.node_actions(&nodes, &candidates, shards),
+        };
+        [self.at_ms, self.end_ms()].into_iter().zip(actions).collect()
+    }
+
+    fn host_actions(&self, host: &str, node: &str) -> Vec<Action> {
+        let terminal = Target::Terminal(host.to_owned());
+        if self.family == Family::Partition {
+            let groups = vec![vec![terminal, Target::Node(node.to_owned())], vec![Target::Rest]];
+            return vec![Action::Partition { groups, length: Some(Span::from_millis(self.length_ms)) }];
+        }
+        let mut actions = self.node_actions(&[host.to_owned(), node.to_owned()], &[0], 1);
+        for target in actions.iter_mut().flat_map(Action::targets_mut) {
+            if matches!(target, Target::Node(name) if name == host) {
+                target.clone_from(&terminal);
+            }
+        }
+        actions
+    }
+
+    /// The action, and the restart that ends it if it needs one.
+    fn node_actions(&self, nodes: &[String], candidates: &[usize], shards: usize) -> Vec<Action> {
         let mut choices = ShrinkingChoices(self.parameters.iter());
-        let mut candidates = vec![self.node.index(nodes.len())];
-        let kind = match families[self.family.index(families.len())] {
+        let kind = match self.family {
             Family::Crash => NemesisFault::Crash,
             Family::PowerOff => NemesisFault::PowerOff,
             Family::Disk => NemesisFault::Disk,
@@ -106,28 +256,15 @@ impl RandomAction {
             Family::Clock => NemesisFault::Clock,
             Family::Network => NemesisFault::Network,
             Family::Cut => NemesisFault::Cut,
-            Family::Isolate => NemesisFault::Partition,
-            Family::Partition => {
-                let first = candidates[0];
-                let is_companion = |node: &usize| *node != first && self.companions >> (node % 64) & 1 == 1;
-                candidates.extend((0..nodes.len()).filter(is_companion));
-                NemesisFault::Partition
-            }
-            Family::Failover => return vec![(0, failover(&nodes[candidates[0]], &mut choices))],
+            Family::Isolate | Family::Partition => NemesisFault::Partition,
+            Family::Failover => return vec![failover(&nodes[candidates[0]], &mut choices)],
             Family::Move => {
-                let masters = &nodes[..usize::from(topology.masters)];
-                let action = reshard(masters, self.node.index(masters.len()), &mut choices);
-                return action.map_or_else(Vec::new, |action| vec![(0, action)]);
+                return Vec::from_iter(reshard(&nodes[..shards], candidates[0] % shards, &mut choices));
             }
         };
-        let generator =
-            FaultGenerator { nodes: &nodes, versions: &[], max_loop_delay_ms: 500, max_loss_percent: 50 };
-        let length = Span::from_millis(self.length_ms);
-        let Some(fault) = generator.generate(kind, &candidates, length, &mut choices) else {
-            return Vec::new();
-        };
-        let restart = fault.restart.map(|restart| (self.length_ms, restart));
-        std::iter::once((0, fault.action)).chain(restart).collect()
+        let generator = FaultGenerator { nodes, versions: &[], max_loop_delay_ms: 500, max_loss_percent: 50 };
+        let fault = generator.generate(kind, candidates, Span::from_millis(self.length_ms), &mut choices);
+        fault.into_iter().flat_map(|fault| std::iter::once(fault.action).chain(fault.restart)).collect()
     }
 }
 

@@ -14,14 +14,7 @@ pub struct Topology {
     pub replicas: u16,
 }
 
-impl Topology {
-    /// The number of all nodes.
-    pub(super) fn nodes(self) -> usize {
-        usize::from(self.masters) * (1 + usize::from(self.replicas))
-    }
-}
-
-/// Settings of all nodes: names and values as in `redis.conf`.
+/// Settings of all nodes: names and values as in `redis.conf`. Times may have a unit, such as `1s`.
 pub type Settings = Vec<(String, String)>;
 
 /// Clusters with masters and replicas in these ranges. Shrinks to the smallest.

@@ -1,0 +1,36 @@
+//! The property that no confirmed write is lost.
+
+use std::fmt;
+
+use rcsim_observe::Summary;
+use rcsim_protocol::phrases::counted;
+
+/// A confirmed write was lost, or the run cannot tell whether one was.
+#[derive(Clone, thiserror::Error)]
+#[error("{0}")]
+pub struct DurabilityError(String);
+
+/// The same text as [`Display`](fmt::Display), because a test that returns an error shows it with `Debug`.
+impl fmt::Debug for DurabilityError {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, formatter)
+    }
+}
+
+/// Checks that no write is lost for which WAIT returned at least `replicas`. With 0, every acknowledged write counts,
+/// with or without WAIT.
+///
+/// # Errors
+/// Such a write was lost, or the run's losses are unknown, as they are for hosts that write to server binaries.
+pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), DurabilityError> {
+    let mut lost = summary.losses.iter().filter(|loss| loss.replicas.unwrap_or(0) >= replicas);
+    let Some(first) = lost.next() else {
+        let unknown = summary.judgement().why_losses_are_unknown();
+        return unknown
+            .map_or(Ok(()), |why| Err(DurabilityError(format!("lost writes were not judged: {why}"))));
+    };
+    let wait = first.replicas.map(|count| format!(", for which WAIT returned {count}")).unwrap_or_default();
+    let (count, client) = (counted(1 + lost.count(), "write"), summary.names.client(first.client));
+    let key = first.key.escape_debug();
+    Err(DurabilityError(format!("confirmed writes were lost: {count}, first one by {client} to {key}{wait}")))
+}

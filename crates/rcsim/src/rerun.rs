@@ -1,0 +1,129 @@
+//! The files that a failed test leaves, and the command that runs it again.
+//!
+//! Proptest cannot know which failing case is the smallest until it has tried all, so each failing case overwrites the
+//! files of the one before. A strategy and the test's simulations know nothing of each other, so they meet in the
+//! thread's [`Attempt`].
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+
+use rcsim_report::shell;
+use rcsim_scenario::{Colour, Scenario};
+
+use crate::Failure;
+
+/// The variable with the path of a saved case, which the strategies then give instead of random ones.
+pub(crate) const CASE_VARIABLE: &str = "RCSIM_CASE";
+
+thread_local! {
+    static ATTEMPT: RefCell<Option<Attempt>> = const { RefCell::new(None) };
+}
+
+/// The generated case that the thread's test is running.
+#[cfg_attr(not(feature = "proptest"), allow(dead_code, reason = "only strategies begin and end attempts"))]
+struct Attempt {
+    /// The case with its seed, before any change by the test.
+    case: Scenario,
+    /// Whether shrinking has ended with this case.
+    is_smallest: bool,
+    /// Whether the test has a [`Failure`] to show.
+    is_reported: bool,
+    /// The report to show otherwise.
+    spare_report: Option<String>,
+}
+
+#[cfg(feature = "proptest")]
+pub(crate) fn begin_attempt(case: Scenario, is_smallest: bool) {
+    ATTEMPT.set(Some(Attempt { case, is_smallest, is_reported: false, spare_report: None }));
+}
+
+/// Prints what the test has not shown itself, as after `prop_assert!`.
+#[cfg(feature = "proptest")]
+pub(crate) fn end_attempt(has_failed: bool) {
+    let Some(attempt) = ATTEMPT.take().filter(|it| has_failed && !it.is_reported) else { return };
+    let command =
+        || format!("to repeat the test:\n{}", command(Some(&attempt.case)).unwrap_or_else(|why| why));
+    eprintln!("\n{}\n", attempt.spare_report.unwrap_or_else(command));
+}
+
+/// Whether the test runs its smallest failing case, and has no report for it yet.
+pub(crate) fn lacks_report() -> bool {
+    // A simulation in another thread-local variable may be dropped after this one.
+    let lacks =
+        ATTEMPT.try_with(|it| it.borrow().as_ref().is_some_and(|it| it.is_smallest && !it.is_reported));
+    lacks.unwrap_or(false)
+}
+
+pub(crate) fn note_report() {
+    ATTEMPT.with_borrow_mut(|attempt| attempt.iter_mut().for_each(|it| it.is_reported = true));
+}
+
+/// Keeps the report of a run that has ended, in case an assertion of the test fails afterwards. `failure` gets the heading.
+pub(crate) fn keep_spare_report(failure: &dyn Fn(String) -> Failure) {
+    if lacks_report() {
+        let report = failure("the test has failed in this run".to_owned()).to_string();
+        ATTEMPT.set(ATTEMPT.take().map(|it| Attempt {
+            is_reported: false,
+            spare_report: Some(report),
+            ..it
+        }));
+    }
+}
+
+/// The command that runs the thread's test again, with its present case.
+pub(crate) fn test_command() -> Result<String, String> {
+    ATTEMPT.with_borrow(|attempt| command(attempt.as_ref().map(|it| &it.case)))
+}
+
+/// Saves a scenario under the last part of the test's name.
+pub(crate) fn save_faults(scenario: &Scenario) -> Result<PathBuf, String> {
+    let thread = std::thread::current();
+    let name = thread.name().and_then(|name| name.rsplit("::").next()).unwrap_or("case");
+    save(scenario, &folder(&binary()?), name)
+}
+
+/// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
+fn command(case: Option<&Scenario>) -> Result<String, String> {
+    let (binary, test) = (binary()?, test_name());
+    let mut words = vec![binary.display().to_string()];
+    match &test {
+        Some(test) => words.extend(["--include-ignored", "--exact", test].map(str::to_owned)),
+        None => words.extend(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned())),
+    }
+    let mut variables = String::new();
+    if let Some(case) = case {
+        let folder = folder(&binary).join(binary.file_name().unwrap_or_default());
+        let path = save(case, &folder, test.as_deref().unwrap_or("case"))
+            .map_err(|why| format!("the case could not be written: {why}"))?;
+        variables = format!("{CASE_VARIABLE}={} ", shell::quoted(&path.display().to_string()));
+    } else if let Ok(seed) = std::env::var("PROPTEST_RNG_SEED") {
+        variables = format!("PROPTEST_RNG_SEED={} ", shell::quoted(&seed));
+    }
+    Ok(variables + &shell::command(&words))
+}
+
+fn save(scenario: &Scenario, folder: &Path, name: &str) -> Result<PathBuf, String> {
+    let text = scenario.to_json();
+    rcsim_scenario::parse(&text, "the scenario", &rcsim_runner::vocabulary())
+        .map_err(|wrong| wrong.render(Colour::Plain).trim_end().to_owned())?;
+    let path = folder.join(name.replace(|it: char| !it.is_ascii_alphanumeric(), "-") + ".json");
+    let written = std::fs::create_dir_all(folder).and_then(|()| std::fs::write(&path, text));
+    written.map(|()| path.clone()).map_err(|error| format!("{}: {error}", path.display()))
+}
+
+fn binary() -> Result<PathBuf, String> {
+    std::env::current_exe().map_err(|error| format!("the path of the test binary is unknown: {error}"))
+}
+
+/// `target/rcsim`, found from the path of the test binary in `target/…/deps`.
+fn folder(binary: &Path) -> PathBuf {
+    let profile = binary.ancestors().find(|path| path.ends_with("deps") || path.ends_with("examples"));
+    let target = profile.and_then(Path::parent).and_then(Path::parent);
+    target.map_or_else(std::env::temp_dir, Path::to_path_buf).join("rcsim")
+}
+
+/// The test harness names each thread after its test.
+fn test_name() -> Option<String> {
+    let is_path = |name: &&str| name.chars().all(|it| it.is_alphanumeric() || "_:".contains(it));
+    std::thread::current().name().filter(|name| *name != "main").filter(is_path).map(str::to_owned)
+}

@@ -1,0 +1,59 @@
+//! The remaining types that appear in the fields and signatures of this crate, so that your own functions can name them.
+//!
+//! **A later release may add fields and variants to these types.** End a `match` with a `_` arm and a pattern with `..`,
+//! and build a struct only by changing an existing or default value.
+
+pub use rcsim_client::program::{
+    HostRequest, Outlet, OutputWriter, ProcessState, ProgramEffect, ProgramFuture, ProgramInput,
+};
+pub use rcsim_observe::application::{Application, AwaitedAnswer, PendingRequest};
+pub use rcsim_observe::binaries::{Omission, OmissionKind};
+pub use rcsim_observe::event::Topic;
+pub use rcsim_observe::impact::{
+    DownCause, DownPhase, Downtime, Evictions, FailedOperation, FailingClient, FaultImpact, FaultOutcome,
+    Impact, Latency, OpenSlot, OperationFailure, Repair, RepairStep, RequestInterval, Requests,
+    ShardDowntime,
+};
+pub use rcsim_observe::reason::{
+    AddressSource, Arrival, BindCause, CannotFailover, CloseCause, DamageCause, DataSource, Departure,
+    EpochCause, ExitCause, FailCleared, Ignored, LinkDown, ManualFailoverKind, MigrateStage, NoMigration,
+    OpenCause, PromotionCause, ReconfigureCause, ReplicaDropped, ReplicationDown, SlotMark,
+    SlotMigrationFailure, SlotMigrationStage, StateCause, StateHold, VoteDenied,
+};
+pub use rcsim_observe::summary::{Availability, ClientTotals, ExpectationResult, Millis, ProgramEnd, Said};
+pub use rcsim_observe::{
+    ActionSubject, Aspect, BlindSpot, CandidacyView, ClientFailure, ClientFailureKind, Consistency, Content,
+    DataDigest, DataPoint, DiskTrouble, EventKind, Example, Fact, FieldWrite, FindingKind, KeyState,
+    KeyWrite, LossCause, Measure, MissingWrite, MovedSlots, Names, NoService, Object, Observable,
+    OperationKind, Outage, Part, PeerView, RecordedWrite, StoredData, StoredEntryId, StoredGroup,
+    StoredStream, StoredValue, StreamEntry, Unchecked, Unreachable, Witness,
+};
+pub use rcsim_protocol::bus::MessageKind;
+pub use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ProtocolError};
+pub use rcsim_protocol::rule::RuleInfo;
+pub use rcsim_protocol::settings::{
+    AppendFsync, Changeable, ConfigSaveBehavior, Directive, DirectiveEffect, DisklessLoad, EndpointType,
+    EventClasses, LogLevel, MaxmemoryPolicy, OutputLimit, OutputLimits, Percentile, PubsubDefault, Reason,
+    Release, Releases, RenamedCommands, SettingError, ShutdownOptions, StoredValues, Unit, UserLines,
+};
+pub use rcsim_protocol::{
+    AddressIx, Allowance, Change, Model, NodeFlags, NodeId, NodeIx, Offset, ReplicationId, RespVersion,
+    RuleSet, Series, ServerFamily, Settings, SlotSet,
+};
+pub use rcsim_runner::{Keep, KnownWeaknesses};
+pub use rcsim_scenario::{
+    ActionKind, Addition, Aim, Anchor, Answer, Argument, AuditDemand, AuditShutdown, Awaited, Bandwidth,
+    Budget, ClockSpec, Cluster, Code, Colour, ConfigFile, Diagnostic, Diagnostics, DiskSpec, Edge, Extension,
+    FaultRef, FaultUnit, FsyncFault, LessonStep, LivenessProbe, LogMoment, Member, MemberRole, MessageAim,
+    Moment, Nemesis, NemesisFault, NetworkSpec, NodeOverride, NodeRole, OpenQuote, Ppm, ProbeCheck,
+    ProcessSpec, ProgramSpec, PublishedPort, QuantityError, Question, ReplyPattern, RestartChange, RunEnd,
+    Script, ScriptError, Session, Severity, Shift, SlotRange, SlotRef, Variable, Vocabulary, Wire, Zones,
+};
+
+/// The syntax tree of a [`Script`].
+pub mod syntax {
+    pub use rcsim_shell::syntax::{
+        Assigned, Assignment, Chain, CommandKind, List, Parameter, ParameterOperation, Piece, Pipeline,
+        Redirection, RedirectionTarget, ShellCommand, Statement, Test, Word,
+    };
+}

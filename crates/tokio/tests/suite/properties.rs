@@ -1,0 +1,95 @@
+//! Failures of plain proptest properties, and the summaries and scenarios that users take apart.
+
+use proptest::prelude::*;
+use proptest::test_runner::{RngSeed, TestCaseResult, TestError, TestRunner};
+use rcsim::prelude::*;
+use rcsim::strategies::{self, Case, Family, hold};
+
+use crate::{failure_and_its_repetition, ms, role};
+
+fn smallest(cases: impl Strategy<Value = Case>, property: impl Fn(Case) -> TestCaseResult) -> (String, Case) {
+    let config = ProptestConfig {
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    };
+    match TestRunner::new(config).run(&cases, property) {
+        Err(TestError::Fail(why, case)) => (why.to_string(), case),
+        other => panic!("no case has failed: {other:?}"),
+    }
+}
+
+fn cases(clients: Vec<ClientSpec>, families: &[Family]) -> impl Strategy<Value = Case> + use<> {
+    let settings = vec![("cluster-node-timeout".to_owned(), "1s".to_owned())];
+    let faults = strategies::timelines(families, 1..=5);
+    strategies::cases(strategies::topologies(3..=4, 1..=1), Just(settings), Just(clients), faults)
+}
+
+#[test]
+#[ignore = "slow"]
+fn every_kind_of_assertion_gets_a_report_and_a_command_that_fails() {
+    let Some(role) = role() else {
+        for role in ["after hold", "prop_assert", "after finish", "panic", "failure"] {
+            assert!(failure_and_its_repetition(role).contains("is killed"));
+        }
+        return;
+    };
+    let (why, _) = smallest(cases(Vec::new(), &[Family::Crash]), |case| {
+        let mut cluster =
+            Simulation::from_scenario(&case.scenario, case.seed).reporting_panics(role != "after hold");
+        cluster.run_for(case.scenario.until);
+        match role.as_str() {
+            "after hold" => prop_assert!(hold(&case)?.faults.is_empty()),
+            "prop_assert" => prop_assert!(cluster.faults().is_empty()),
+            "after finish" => prop_assert!(cluster.finish().faults.is_empty()),
+            "panic" => assert!(cluster.faults().is_empty()),
+            _ => return Err(cluster.failure("on purpose").into()),
+        }
+        Ok(())
+    });
+    panic!("{why}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lost_confirmed_write_shrinks_to_one_fault_and_keeps_its_wait() {
+    let client = ClientSpec {
+        wait: Some(Wait { replicas: 1, timeout: ms(100).into() }),
+        rate: Rate { count: 10, per: Span::from_secs(1) },
+        workload: Workload::Lists,
+        ..ClientSpec::named("app")
+    };
+    let cases = cases(vec![client.clone()], &[Family::Pause, Family::Crash]);
+    let (why, case) = smallest(cases, |case| Ok(rcsim::keeps_confirmed_writes(&hold(&case)?, 1)?));
+    assert!(why.contains("WAIT returned 1"), "{why}");
+    let Scenario { timeline, clients, cluster, .. } = &case.scenario;
+    assert_eq!((timeline.len(), cluster.masters, clients), (2, 3, &vec![client]), "{case:?}");
+}
+
+#[test]
+fn a_summary_has_only_events_as_records_and_keeps_its_judgement_without_them() -> Result<(), rcsim::Error> {
+    let mut cluster = Simulation::builder().build()?;
+    cluster.crash("n1")?;
+    cluster.run_for(ms(100));
+    let mut summary = cluster.summary();
+    assert_eq!(summary.records, cluster.records());
+    for Record { event, .. } in summary.records.drain(..) {
+        assert!(summary.coverage.contains_key(Event::CATALOGUE[event.kind() as usize].0));
+    }
+    rcsim::require_judged(&mut summary);
+    assert_eq!(summary.verdict, Verdict::Vacuous);
+    Ok(())
+}
+
+#[test]
+fn a_copied_timeline_kills_only_the_child_and_a_setting_may_have_a_unit() -> Result<(), rcsim::Error> {
+    let original =
+        rcsim::parse(r#"{ "name": "x", "timeline": [{ "at": "1s", "crash": "n1", "child": true }] }"#)?;
+    let mut copy = Scenario { timeline: original.timeline.clone(), ..Scenario::named("x") };
+    assert_eq!(rcsim::parse(&copy.to_json())?, original);
+    copy.cluster.settings.push(("cluster-node-timeout".to_owned(), "1s".to_owned()));
+    let mut cluster = Simulation::from_scenario(&copy, 1);
+    cluster.run_for(ms(2_000));
+    assert_eq!(cluster.look().process(Place(0)), Process::Running);
+    Ok(())
+}
