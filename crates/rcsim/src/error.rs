@@ -53,30 +53,11 @@ impl fmt::Debug for Error {
 
 /// A simulation cannot be forked.
 #[derive(Clone, Error)]
+#[error("a cluster with real servers cannot be forked, because their processes cannot be copied: {}", .real_servers.join(", "))]
 #[non_exhaustive]
 pub struct ForkError {
     /// The names of the real servers.
     pub real_servers: Vec<String>,
-    /// The titles of the test's programs whose side effects a fork might repeat.
-    pub programs: Vec<String>,
-}
-
-impl fmt::Display for ForkError {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.real_servers.as_slice() {
-            [] => write!(
-                formatter,
-                "a fork would replay these programs, and repeat their changes to captured variables: {}; \
-                 fork before they start, or use `clone` if they change none",
-                self.programs.join(", ")
-            ),
-            servers => write!(
-                formatter,
-                "a cluster with real servers cannot be forked, because their processes cannot be copied: {}",
-                servers.join(", ")
-            ),
-        }
-    }
 }
 
 impl fmt::Debug for ForkError {

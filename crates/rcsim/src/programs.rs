@@ -1,5 +1,6 @@
 //! Programs inside the simulation: `redis-cli`, and programs of the test.
 
+use std::io::Write;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rcsim_client::{Program, Shell};
@@ -148,17 +149,20 @@ impl Simulation {
         self.run.world().programs()
     }
 
-    /// The titles of the test's running programs that have captured variables.
-    pub(crate) fn running_programs_with_variables(&self) -> Vec<String> {
+    /// It is no error, because a captured variable may be a constant.
+    pub(crate) fn warn_of_replayed_programs(&self) {
         let captures = |run: &&ProgramRun| {
             self.own_programs.iter().any(|it| it.captures_variables && it.entry == run.id)
         };
-        self.programs()
-            .iter()
-            .filter(|run| run.ended.is_none())
-            .filter(captures)
-            .map(|run| run.line.clone())
-            .collect()
+        for run in self.programs().iter().filter(|run| run.ended.is_none()).filter(captures) {
+            // The test harness would hide the text of `eprintln!` if the test passes.
+            _ = writeln!(
+                std::io::stderr(),
+                "warning: this fork replays the program {:?}, and repeats its changes to captured variables; \
+                 fork before it starts, or use `clone` if it changes none",
+                run.line
+            );
+        }
     }
 
     /// A terminal at which no program runs.

@@ -18,7 +18,7 @@ const REPLY_LIMIT: Span = Span::from_secs(1);
 
 /// A simulated cluster that test code controls step by step. A clone is a fork: both continue independently from the
 /// same state. Real servers fall silent in a clone, and a running program of the test is replayed from its start,
-/// with all its side effects; [`Simulation::fork`] refuses to make such copies. Server binaries
+/// with all its side effects; [`Simulation::fork`] guards against both. Server binaries
 /// are copied by replaying their inputs, which takes as long as the run so far.
 ///
 /// The invariants are checked all the time; violations are in [`Simulation::findings`].
@@ -78,17 +78,17 @@ impl Simulation {
 
     /// A copy that continues independently from the same state.
     ///
+    /// The copy replays each running program of the test from its start. If one has captured variables, which it may change
+    /// a second time, a warning goes to standard error. If it changes none, use `clone`.
+    ///
     /// # Errors
-    /// [`ForkError`]: real servers are members of the cluster, or a running program of the test has captured variables.
-    /// The copy would replay that program, and change them a second time. If it changes none, use `clone`.
+    /// [`ForkError`]: real servers are members of the cluster.
     pub fn fork(&self) -> Result<Simulation, ForkError> {
-        let real_servers = Vec::from_iter(self.real_servers().iter().map(|it| it.name.clone()));
-        let programs = self.running_programs_with_variables();
-        if real_servers.is_empty() && programs.is_empty() {
-            Ok(self.clone())
-        } else {
-            Err(ForkError { real_servers, programs })
+        if let servers @ [_, ..] = self.real_servers() {
+            return Err(ForkError { real_servers: servers.iter().map(|it| it.name.clone()).collect() });
         }
+        self.warn_of_replayed_programs();
+        Ok(self.clone())
     }
 
     /// The virtual time since the start.

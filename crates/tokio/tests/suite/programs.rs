@@ -9,7 +9,7 @@ use rcsim::prelude::*;
 use tokio::sync::{Notify, oneshot};
 use tokio::{join, select};
 
-use crate::ms;
+use crate::{ms, role, run_self};
 
 fn cluster() -> Simulation {
     Simulation::builder().build().expect("the defaults are valid")
@@ -95,13 +95,17 @@ fn a_message_on_a_channel_arrives_at_once() {
 }
 
 #[test]
-fn a_program_with_shared_state_is_woken_from_outside_and_is_not_forked() {
+fn a_program_with_shared_state_is_woken_from_outside_and_its_fork_warns() {
+    if role().is_none() {
+        let (passed, output) = run_self("fork");
+        return assert!(passed && output.matches("replays the program \"waiter\"").count() == 1, "{output}");
+    }
     let (mut cluster, signal) = (cluster(), Arc::new(Notify::new()));
     let shared = Arc::clone(&signal);
     let failure = cluster.run_async("waiter", ms(50), move |_| Arc::clone(&shared).notified_owned());
     let saved = std::fs::read_to_string(failure.expect_err("it waits").file.expect("it is saved"));
     assert!(saved.is_ok_and(|text| !text.contains("waiter")), "it is no command of redis-cli");
-    assert_eq!(cluster.fork().expect_err("it would be replayed").programs, ["waiter"]);
+    assert!(cluster.fork().is_ok());
     signal.notify_one();
     cluster.run_for(ms(1));
     assert!(cluster.programs()[0].ended.is_some() && cluster.fork().is_ok());
