@@ -2,7 +2,7 @@
 
 use crate::fsync::Fsync;
 use crate::history::Operation;
-use crate::packet::Packet;
+use crate::packet::{MessageStep, Packet};
 use crate::record::Record;
 use crate::wire::WireEvent;
 use crate::world_view::WorldView;
@@ -44,12 +44,14 @@ pub struct DetailKinds {
     pub wire: bool,
     /// [`Details::fsyncs`].
     pub fsyncs: bool,
+    /// [`Details::messages`].
+    pub messages: bool,
 }
 
 impl DetailKinds {
     /// Whether any details are recorded.
     pub const fn any(self) -> bool {
-        self.packets || self.wire || self.fsyncs
+        self.packets || self.wire || self.fsyncs || self.messages
     }
 
     /// All that one of both needs.
@@ -59,6 +61,7 @@ impl DetailKinds {
             packets: self.packets || other.packets,
             wire: self.wire || other.wire,
             fsyncs: self.fsyncs || other.fsyncs,
+            messages: self.messages || other.messages,
         }
     }
 }
@@ -72,11 +75,13 @@ pub struct Details {
     pub wire: Vec<WireEvent>,
     /// The fsyncs that ended, in that order.
     pub fsyncs: Vec<Fsync>,
+    /// The receipts of the bus messages that caused events; if packets are recorded too, all steps of all messages.
+    pub messages: Vec<MessageStep>,
 }
 
 impl Details {
     /// Whether there are none.
     pub fn is_empty(&self) -> bool {
-        self.packets.is_empty() && self.wire.is_empty() && self.fsyncs.is_empty()
+        self.packets.is_empty() && self.wire.is_empty() && self.fsyncs.is_empty() && self.messages.is_empty()
     }
 }

@@ -1,7 +1,11 @@
 //! A message of the cluster bus on its way from one node to another.
 
-use rcsim_protocol::bus::MessageKind;
+use std::sync::Arc;
 
+use rcsim_protocol::bus::{Message, MessageKind};
+use rcsim_protocol::{Epoch, NodeFlags, NodeIx};
+
+use crate::event::Event;
 use crate::record::Place;
 
 /// A message of the cluster bus, as the network took it.
@@ -17,4 +21,35 @@ pub struct Packet {
     pub to: Place,
     /// The kind of the message.
     pub kind: MessageKind,
+}
+
+/// What a simulated node does with a bus message. Both steps of a message share one allocation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum MessageStep {
+    /// The sender writes it to its link.
+    Sent {
+        /// Its contents.
+        message: Arc<Message>,
+        /// Its gossip entries.
+        gossip: Vec<(NodeIx, NodeFlags)>,
+        /// Its way.
+        packet: Packet,
+    },
+    /// The receiver handles it.
+    Read(MessageReceipt),
+}
+
+/// What a bus message changed at its receiver.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MessageReceipt {
+    /// When it was read, in virtual ns.
+    pub at_ns: u64,
+    /// The receiver.
+    pub place: Place,
+    /// Its contents.
+    pub message: Arc<Message>,
+    /// The events that it caused. Their records come later if the node waits for its disk.
+    pub events: Vec<Event>,
+    /// The receiver's current epoch before and after it.
+    pub epochs: [Epoch; 2],
 }

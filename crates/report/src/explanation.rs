@@ -288,6 +288,9 @@ impl<'a> Explanation<'a> {
             let record = record_to_json(self.causality.record(self.run, step), &self.run);
             let fields = record.as_object().expect("a record is an object").clone();
             object.as_object_mut().expect("it was made as one").extend(fields);
+            if let Some(teller) = self.run.states.teller(self.causality.record(self.run, step)) {
+                object["told_by"] = self.run.names.node(teller).into();
+            }
             object
         };
         let refused =

@@ -41,6 +41,7 @@
 //! | [`export`] | histories for other tools: EDN, JSON lines |
 //! | [`fields`] | the fields of every event as JSON |
 //! | [`table`] | tables with aligned columns |
+//! | `tellers` | who told a node a piece of news |
 //! | [`fitted`](mod@fitted) | text in the width of a terminal |
 //! | [`screen`] | breaks the lines that are still too wide, and keeps commands copyable |
 //! | [`escape`] | escapes control characters in text from users |
@@ -94,6 +95,7 @@ mod similar_findings;
 mod slot_batches;
 pub mod stop;
 pub mod table;
+mod tellers;
 pub mod time;
 pub mod unjudged;
 pub mod verdict;

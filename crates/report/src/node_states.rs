@@ -1,5 +1,5 @@
 //! Records facts that events do not contain and that explanations need: roles, settings, addresses, replication
-//! offsets, and the voters that a replica could reach.
+//! offsets, the voters that a replica could reach, and who told whom.
 //!
 //! It follows a run as an observer. Without it an explanation leaves out the sentences that need these facts.
 
@@ -9,10 +9,12 @@ use std::ops::{Deref, Range};
 use litemap::LiteMap;
 use rcsim_observe::event::Topic;
 use rcsim_observe::{
-    Event, EventKind, Names, NodeView, Observable, Observer, Place, Process, Record, Summary, WorldView,
+    DetailKinds, Details, Event, EventKind, Names, NodeView, Observable, Observer, Place, Process, Record,
+    Summary, WorldView,
 };
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Offset, Settings, Version};
 
+use crate::tellers::Tellers;
 use crate::time::{second_digits, stamp};
 
 /// The interval at which all nodes are read, in ns, because a master's refusal to sync has no event.
@@ -36,6 +38,7 @@ pub struct NodeStates {
     promotions: Vec<PromotionOffsets>,
     /// The events that a server binary does not show, with the cause.
     hidden_events: LiteMap<(EventKind, Place), &'static str>,
+    tellers: Tellers,
 }
 
 /// Leaves out the states, because they contain passwords.
@@ -116,8 +119,14 @@ impl NodeStates {
             electorates: Vec::new(),
             promotions: Vec::new(),
             hidden_events: LiteMap::new(),
+            tellers: Tellers::NONE,
         };
         &NONE
+    }
+
+    /// The node whose bus message brought the news in this record. Server binaries do not show it.
+    pub fn teller(&self, record: &Record) -> Option<NodeIx> {
+        self.tellers.of(record)
     }
 
     /// The state of a node after all events up to a time.
@@ -215,6 +224,14 @@ impl NodeStates {
 }
 
 impl Observer for NodeStates {
+    fn details(&self) -> DetailKinds {
+        DetailKinds { messages: true, ..DetailKinds::default() }
+    }
+
+    fn observe_details(&mut self, details: &Details, _: &dyn WorldView) {
+        self.tellers.note_messages(&details.messages);
+    }
+
     fn sample_every_ns(&self) -> u64 {
         SAMPLE_NS
     }
@@ -232,6 +249,7 @@ impl Observer for NodeStates {
             // CONFIG SET has no event of its own.
             return self.read_all(world);
         };
+        self.tellers.note_record(record);
         self.read(place, world);
         if matches!(record.event.kind().topic(), Topic::Memory | Topic::Persistence)
             || record.event.kind() == EventKind::Started

@@ -150,7 +150,7 @@ impl<W: Write> PerfettoTrace<W> {
 
 impl<W: Write> Observer for PerfettoTrace<W> {
     fn details(&self) -> DetailKinds {
-        DetailKinds { packets: true, fsyncs: true, wire: false }
+        DetailKinds { packets: true, fsyncs: true, ..DetailKinds::default() }
     }
 
     fn sample_every_ns(&self) -> u64 {

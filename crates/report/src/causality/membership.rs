@@ -40,13 +40,12 @@ fn removes_here(node: NodeIx, past: &Past<'_>) -> Option<usize> {
 impl Past<'_> {
     /// The event by which the node at this place learned of another one.
     pub(super) fn introduced(&self, node: NodeIx) -> Option<usize> {
-        self.last_here(|event| match event {
-            Event::NodeAdded { node: other, .. } | Event::HandshakeCompleted { node: other, .. } => {
-                *other == node
-            }
-            _ => false,
-        })
+        self.last_here(|event| introduces(event, node))
     }
+}
+
+fn introduces(event: &Event, node: NodeIx) -> bool {
+    matches!(event, Event::NodeAdded { node: other, .. } | Event::HandshakeCompleted { node: other, .. } if *other == node)
 }
 
 fn added(node: NodeIx, how: Arrival, past: &Past<'_>) -> Vec<usize> {
@@ -60,7 +59,14 @@ fn added(node: NodeIx, how: Arrival, past: &Past<'_>) -> Vec<usize> {
                 Event::HandshakeCompleted { node: other, .. } => *other == node,
                 _ => false,
             };
-            return past.last_elsewhere(introduced).into_iter().chain(removes_here(node, past)).collect();
+            let source = match past.teller() {
+                Some(teller) => past.last_of(teller, |event| introduces(event, node)),
+                None => past.last_elsewhere(introduced),
+            };
+            // A teller that has always known the node has itself just been introduced, or else the node was removed.
+            let is_explained = source.or(removes_here(node, past)).is_some();
+            let source = if is_explained { source } else { past.teller().and_then(|it| past.introduced(it)) };
+            return source.into_iter().chain(removes_here(node, past)).collect();
         }
     };
     cause.into_iter().collect()
@@ -86,7 +92,9 @@ fn address(node: NodeIx, source: AddressSource, past: &Past<'_>) -> Option<usize
         AddressSource::Gossip => {
             let changes =
                 |event: &Event| matches!(event, Event::AddressChanged { node: other, .. } if *other == node);
-            past.last_elsewhere(changes).or(started)
+            past.teller()
+                .map_or_else(|| past.last_elsewhere(changes), |it| past.last_of(it, changes))
+                .or(started)
         }
     }
 }

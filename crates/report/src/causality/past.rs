@@ -22,6 +22,11 @@ impl<'a> Past<'a> {
         &self.run.summary.records[self.effect]
     }
 
+    /// The node that told the news in the effect, if that is known.
+    pub(super) fn teller(&self) -> Option<NodeIx> {
+        self.run.states.teller(self.effect())
+    }
+
     /// The index of the effect in the run.
     pub(super) fn number(&self) -> usize {
         self.effect

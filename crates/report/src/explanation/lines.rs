@@ -1,6 +1,7 @@
 //! An explanation as data, for callers that format it themselves.
 
-use rcsim_observe::Record;
+use rcsim_observe::reason::{AddressSource, Arrival};
+use rcsim_observe::{Event, Record};
 
 use super::Explanation;
 use crate::narration::{StoryLine, narrate};
@@ -21,7 +22,20 @@ impl Explanation<'_> {
     pub fn step_lines(&self) -> Vec<(StoryLine, Vec<usize>)> {
         let records: Vec<Record> =
             (0..self.causality.len()).map(|step| self.causality.record(self.run, step).clone()).collect();
-        let lines = narrate(&records, &self.run.names, &self.run.faults, Interest::Trace);
+        let mut lines = narrate(&records, &self.run.names, &self.run.faults, Interest::Trace);
+        for (line, record) in lines.iter_mut().zip(&records) {
+            let Some(teller) = self.run.states.teller(record) else { continue };
+            // The sentences of other news name their teller.
+            let is_second_hand = match record.event {
+                Event::NodeAdded { how: Arrival::Gossip, .. }
+                | Event::AddressChanged { source: AddressSource::Gossip, .. } => true,
+                Event::SlotsMoved { to: Some(owner), .. } => owner != teller,
+                _ => false,
+            };
+            if is_second_hand {
+                line.sentence.why = format!("{}, told by {}", line.sentence.why, self.run.names.node(teller));
+            }
+        }
         lines.into_iter().enumerate().map(|(step, line)| (line, self.causality.causes(step))).collect()
     }
 

@@ -80,17 +80,13 @@ impl Explanation<'_> {
     /// starting point.
     fn steps(&self, limits: TextLimits, paint: &dyn Paint) -> Vec<String> {
         let count = self.causality.len();
-        let told: Vec<Record> =
-            (0..count).map(|step| self.causality.record(self.run, step).clone()).collect();
-        let mut lines = narrate(&told, &self.run.names, &self.run.faults, Interest::Trace);
-        for (step, line) in lines.iter_mut().enumerate() {
-            add_causes(line, &self.causality.causes(step));
-        }
+        let mut lines = self.step_lines();
+        lines.iter_mut().for_each(|(line, causes)| add_causes(line, causes));
         let begins = |step: &usize| self.causality.causes(*step).is_empty();
         let mut shown: BTreeSet<usize> = (0..count).filter(begins).take(limits.steps / 2).gather();
         let last = (0..count).rev().filter(|step| !begins(step));
         shown.extend(last.take(limits.steps.saturating_sub(shown.len())));
-        let kept: Vec<StoryLine> = shown.iter().map(|step| lines[*step].clone()).collect();
+        let kept: Vec<StoryLine> = shown.iter().map(|step| lines[*step].0.clone()).collect();
         let width = count.to_string().len();
         let mut text = wrap_all([legend("steps", &kept, paint)], limits.width);
         let mut next = 0;

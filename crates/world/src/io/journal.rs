@@ -1,13 +1,13 @@
 //! The output of a run: events, client operations, replies and warnings.
 //!
 //! Each list keeps its items only until the caller of the world takes them; the world has no history. Recording the
-//! optional details (packets and fsyncs) never changes a run.
+//! optional details (packets, messages and fsyncs) never changes a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Event, Fsync, Operation, Packet, Place, Receipt, Record, RecordedWrite};
+use rcsim_observe::{Event, Fsync, MessageStep, Operation, Packet, Place, Receipt, Record, RecordedWrite};
 use rcsim_protocol::Reply;
 use rcsim_scenario::Edge;
 
@@ -58,6 +58,8 @@ pub(crate) struct Journal {
     pub(crate) real_server_warnings: Vec<String>,
     /// The cluster bus messages that were sent; `None` unless the caller asked for them.
     pub(crate) packets: Option<Vec<Packet>>,
+    /// What nodes did with bus messages; `None` unless the caller asked for it.
+    pub(crate) messages: Option<Vec<MessageStep>>,
     /// The fsyncs that have completed; `None` unless the caller asked for them.
     pub(crate) fsyncs: Option<Vec<Fsync>>,
     /// The number of events of each kind since the start of the run, by event name.

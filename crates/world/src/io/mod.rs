@@ -32,7 +32,7 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_devices::{ConnId, End, HostIx, MessageClass, Network, Path, Sent};
 use rcsim_engine::{Nanos, Span, Streams};
 use rcsim_node::Effects;
-use rcsim_observe::{Packet, Place};
+use rcsim_observe::{MessageStep, Packet, Place};
 use rcsim_protocol::Registry;
 use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::{Plan, Scenario};
@@ -255,16 +255,24 @@ impl Io {
         schedule: &mut Schedule,
     ) {
         let places = self.node_at_end(conn, from).zip(self.node_at_end(conn, from.other()));
-        let arrives_ns =
-            match self.network.send(conn, from, payload.len(), payload.class(), payload, schedule) {
-                Sent::InTransit(at) => Some(at.0),
-                Sent::Held | Sent::Dropped => None,
-                Sent::NotOpen => return,
-            };
+        let message = if let Payload::Bus(message) = &payload { Some(message.clone()) } else { None };
+        let sent = self.network.send(conn, from, payload.len(), payload.class(), payload, schedule);
+        let arrives_ns = match sent {
+            Sent::InTransit(at) => Some(at.0),
+            Sent::Held | Sent::Dropped => None,
+            Sent::NotOpen => return,
+        };
         let packet =
             places.map(|(from, to)| Packet { sent_ns: schedule.now().0, arrives_ns, from, to, kind });
         if let Some(packets) = &mut self.journal.packets {
             packets.extend(packet);
+            if let (Some(steps), Some(packet), Some(message)) = (&mut self.journal.messages, packet, message)
+            {
+                let entries = message.heartbeat().into_iter().flat_map(|heartbeat| heartbeat.gossip.iter());
+                let gossip =
+                    entries.map(|it| self.registry.card_of(it.card)).map(|it| (it.node, it.flags)).collect();
+                steps.push(MessageStep::Sent { message, gossip, packet });
+            }
         }
     }
 

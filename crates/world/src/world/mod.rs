@@ -117,6 +117,9 @@ impl World {
         if kinds.wire {
             self.io.network.start_capture();
         }
+        if kinds.messages {
+            self.io.journal.messages.get_or_insert_default();
+        }
         if kinds.fsyncs {
             self.io.journal.fsyncs.get_or_insert_default();
         }
@@ -131,6 +134,7 @@ impl World {
                 .map(|it| self.capture_encoder.encode_tcp_event(it, &self.io, compresses))
                 .collect(),
             packets: self.take_packets(),
+            messages: self.io.journal.messages.as_mut().map(take).unwrap_or_default(),
             fsyncs: self.io.journal.fsyncs.as_mut().map(take).unwrap_or_default(),
         }
     }

@@ -3,10 +3,14 @@
 //! Rules: BT-3.
 
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use rcsim_devices::{ConnId, End, HostIx, What};
 use rcsim_node::replication::Feed;
-use rcsim_node::{BusInput, ClientInput, Input, MasterInput};
+use rcsim_node::{BusInput, ClientInput, Effect, Input, MasterInput};
+use rcsim_observe::{MessageStep, NodeView, MessageReceipt};
+use rcsim_protocol::Epoch;
+use rcsim_protocol::bus::Message;
 
 use super::{InboxItem, ModelProcess};
 use crate::host::{HostContext, Socket};
@@ -184,11 +188,34 @@ impl ModelProcess {
         if !cx.machine.has_process() {
             return;
         }
+        let watched = match &input {
+            Input::Bus(_, BusInput::Received(message)) if cx.io.journal.messages.is_some() => {
+                Some((message.clone(), self.node.observed().current_epoch()))
+            }
+            _ => None,
+        };
         let ends_turn = self.event_loop.is_between_iterations();
         Self::call_node(&mut self.node, cx, |node, out| match ends_turn {
             true => node.handle(input, out),
             false => node.take_in(input, out),
         });
+        if let Some((message, old_epoch)) = watched {
+            self.record_receipt(message, old_epoch, cx);
+        }
         self.apply_pending_effects(cx);
+    }
+
+    /// Records what a bus message has changed, while its effects are still pending.
+    #[cold]
+    fn record_receipt(&self, message: Arc<Message>, old_epoch: Epoch, cx: &mut HostContext<'_>) {
+        let events = Vec::from_iter(cx.io.effects.as_slice().iter().filter_map(|effect| match effect {
+            Effect::Event(event) => Some(event.clone()),
+            _ => None,
+        }));
+        if !events.is_empty() || cx.io.journal.packets.is_some() {
+            let epochs = [old_epoch, self.node.observed().current_epoch()];
+            let receipt = MessageReceipt { at_ns: cx.now().0, place: cx.place(), message, events, epochs };
+            cx.io.journal.messages.get_or_insert_default().push(MessageStep::Read(receipt));
+        }
     }
 }

@@ -109,7 +109,9 @@ impl ServerProcess for ModelProcess {
     fn receive_message(&mut self, socket: Socket, payload: Payload, cx: &mut HostContext<'_>) {
         // The three most frequent kinds of message go straight to the node if the process is idle.
         match (SocketUse::from_label(socket.label), payload) {
-            (Some(SocketUse::Link(link)), Payload::Bus(message)) if self.is_idle(cx) => {
+            (Some(SocketUse::Link(link)), Payload::Bus(message))
+                if self.is_idle(cx) && cx.io.journal.messages.is_none() =>
+            {
                 self.run_loop_iteration_for_input(cx, |node, out| node.handle_message(link, message, out));
             }
             (Some(SocketUse::Client(client)), Payload::Command(command)) if self.is_idle(cx) => {
