@@ -75,7 +75,7 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     needs: WriteLedger::NEEDS,
     events: &[],
     scope: Scope::AllMembers,
-    effect: "writes were lost that Redis should have kept",
+    effect: "acknowledged writes were lost",
     evidence: Evidence::Last(&[&[
         EventKind::Promoted,
         EventKind::Reconfigured,
