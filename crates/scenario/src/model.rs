@@ -14,6 +14,7 @@ mod device;
 mod encoded;
 mod end;
 mod event;
+mod exercise;
 mod expectation;
 mod extension;
 mod hosts;
@@ -50,6 +51,7 @@ pub use encoded::{END_OF, followed_id};
 pub(crate) use encoded::{TARGETS_OF, model_without_version, split_edge};
 pub use end::RunEnd;
 pub use event::EventFilter;
+pub use exercise::{Exercise, LearnerAction};
 pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, State};
 pub use extension::Extension;
 pub use lesson::{Answer, LessonStep, Moment, Question};
@@ -134,6 +136,8 @@ object! {
         Vec<String> = optional(included_bugs::KEY, r#"["silent-bitfield"]"#),
         /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
         Vec<String> = optional(hosts::KEY, r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
+        /// Makes the scenario an exercise for the lab and `rcsim grade`. It does not affect the run.
+        Exercise = optional(exercise::KEY, r#"{ "settings": ["cluster-node-timeout"] }"#),
     }
 }
 
@@ -188,6 +192,7 @@ impl Scenario {
         keys.extend(self.write_hosts());
         keys.extend(self.write_end());
         keys.extend(self.write_included_bugs());
+        keys.extend(self.write_exercise());
         Json::Object(keys).print()
     }
 

@@ -30,6 +30,8 @@ fn every_key_and_word_of_the_schema_is_drawn() {
     assert!(missing.remove("nemesis.faults=everything"), "it is tested in everything.rs");
     // A drawn origin would excuse failures.
     missing.retain(|key| !key.contains(".origin") && key != "drill.drill");
+    // An exercise does not affect the run.
+    missing.retain(|key| !key.contains("exercise"));
     for seed in 1..=COVERING_SEEDS {
         let mut drawn = coverage::Keys::new();
         coverage::note(&generator::draw(seed).json, &mut drawn);

@@ -60,6 +60,8 @@ object! {
         pub included_bugs: Vec<String>,
         /// The same for its key `hosts`.
         pub hosts: Vec<String>,
+        /// The same for its key `exercise`.
+        pub exercise: Option<super::Exercise>,
     }
 }
 

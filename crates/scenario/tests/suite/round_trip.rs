@@ -337,6 +337,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         models: std::collections::BTreeMap::new(),
         aims: std::collections::BTreeMap::new(),
         end: None,
+        exercise: None,
         included_bugs: Vec::from_iter((extra == 1).then(|| "tied-sort".to_owned())),
         formed: true,
         config_file: if extra == 0 { ConfigFile::Writable } else { ConfigFile::ReadOnly },
