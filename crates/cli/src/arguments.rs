@@ -27,8 +27,8 @@ pub(crate) use imports::{FuzzerArguments, ImportKind, LogsArguments, LogsFormat,
 pub(crate) use model_check::ModelCheckArguments;
 pub(crate) use programs::ProgramArguments;
 pub(crate) use questions::{
-    DiffArguments, ExplainArguments, LabArguments, LearnArguments, LessonFormat, ServeArguments, ServeFormat,
-    StartDate,
+    DiffArguments, ExplainArguments, GradeArguments, LabArguments, LearnArguments, LessonFormat,
+    ServeArguments, ServeFormat, StartDate,
 };
 pub(crate) use servers::{BuildArguments, ServerArguments, ServerChoice};
 pub(crate) use sweeps::{
@@ -142,6 +142,9 @@ pub(crate) enum CliCommand {
     /// Watch a live cluster in the browser, and inject faults with the mouse
     #[command(before_long_help = questions::LAB_EXAMPLES)]
     Lab(LabArguments),
+    /// Grade the answers to an exercise
+    #[command(before_long_help = questions::GRADE_EXAMPLES)]
+    Grade(GradeArguments),
     /// Serve a simulated cluster on local ports, so that real clients can connect
     #[command(before_long_help = questions::SERVE_EXAMPLES)]
     Serve(ServeArguments),

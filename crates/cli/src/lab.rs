@@ -27,12 +27,16 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
         return worker::work();
     }
     let source = match &arguments.scenario {
-        Some(name) => source::find(Some(name))?,
+        Some(name) => crate::grade::find(name)?,
         None => ScenarioSource { name: FIRST.0.to_owned(), text: FIRST.1.to_owned(), imported: None },
     };
-    let (scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
+    let (mut scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     // With options it is another scenario than the one of this name.
     let is_changed = !arguments.common.set.is_empty() || !arguments.common.without.is_empty();
+    if is_changed || seed != scenario.seed.unwrap_or(1) {
+        // Its texts describe another run.
+        scenario.lesson.clear();
+    }
     let name = if is_changed { String::new() } else { source.name };
     let setup = Setup { start: (name, scenario.to_json(), seed), share_url: arguments.share_url.clone() };
     // What the lab cannot show is said here, not only on the page.

@@ -4,7 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`gate`], [`call`], [`new`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`serve`], [`test_client`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`run`], [`explore`], [`gate`], [`call`], [`new`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`grade`], [`serve`], [`test_client`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
 //! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
@@ -53,6 +53,7 @@ mod file_limit;
 mod first_run;
 mod gate;
 mod generated;
+mod grade;
 mod header;
 mod import;
 mod input_line;
@@ -113,6 +114,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         Some(CliCommand::Doctor(files)) => doctor::doctor(files, terminal),
         Some(CliCommand::Learn(learn)) => learn::learn(learn, terminal),
         Some(CliCommand::Lab(arguments)) => lab::lab(arguments, terminal),
+        Some(CliCommand::Grade(arguments)) => grade::grade(arguments, terminal),
         Some(CliCommand::Serve(serve)) => serve::serve(serve, terminal),
         Some(CliCommand::TestClient(arguments)) => test_client::test_client(arguments, terminal),
         Some(CliCommand::Compare(arguments)) => compare::compare(arguments, terminal),

@@ -1,5 +1,6 @@
 // Clients and terminals on the ring, and the way of their requests.
 
+import { drawArrow } from "lab/arrows.js";
 import { add } from "lab/dom.js";
 import { towards } from "lab/layout.js";
 import { LINE, drawBox, drawLines, widthOf } from "lab/room.js";
@@ -81,10 +82,7 @@ export function drawRequest({ arrows, labels }, room, sender, request, ms) {
     if (hops.findLastIndex((hop) => hop.node === node) !== index) return "";
     const [mark, reply] = resultOf(request, index, ms);
     const [start, end] = [towards(sender, points[node], sender.radius), towards(points[node], sender, radius + 3)];
-    const back = towards(end, start, 9);
-    const [dx, dy] = [(end.y - back.y) / 2, (back.x - end.x) / 2];
-    add(arrows, "path", { class: `arrow ${mark}`, d: `M${start.x} ${start.y}L${back.x} ${back.y}` });
-    add(arrows, "path", { class: `arrow-head ${mark}`, d: `M${end.x} ${end.y}L${back.x + dx} ${back.y + dy}L${back.x - dx} ${back.y - dy}z` });
+    drawArrow(arrows, start, end, mark).dataset.to = String(node);
     const text = request.sender === "node" ? `moves ${request.words[1]}` : `${hops.length > 1 ? `${NUMBERS[index] ?? `(${index + 1})`} ` : ""}${commandName(request)}: ${reply}`;
     room.labelLine(labels, start, end, text, mark);
     return `M${start.x} ${start.y}L${end.x} ${end.y}${request.sender === "node" || mark === "waits" ? "" : `L${start.x} ${start.y}`}`;

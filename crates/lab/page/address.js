@@ -2,6 +2,7 @@
 
 import { ask } from "lab/engine.js";
 import { packed, unpacked } from "lab/link.js";
+import { planOf } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./course.js").Course} Course */
@@ -69,7 +70,7 @@ export class Address {
     const plan = await read(link);
     const { branches } = this.screen;
     if (link.lesson) {
-      await this.course.openLesson(link.from, link.lesson - 1);
+      await this.course.openLesson(planOf({ ...plan, seed: String(plan.scenario.seed ?? 1) }), link.lesson - 1);
       // What was done after that can be taken back, and leads back to the lesson.
       if (!branches.lesson?.isAbout(plan)) branches.change((it) => Object.assign(it, plan));
     } else {

@@ -71,6 +71,29 @@ export class Changes {
   }
 
   /**
+   * Drops or delays a message, and stays at the moment, where the next one may be waiting.
+   * @param {Entry} entry
+   */
+  hit(entry) {
+    notify(wordsOf(entry));
+    return this.change((plan) => plan.acts.push(entry), () => this.screen.show(false));
+  }
+
+  /**
+   * Changes a setting of all nodes.
+   * @param {string} name
+   * @param {string} value empty for that of the scenario
+   */
+  set(name, value) {
+    const change = (/** @type {Plan} */ plan) => {
+      plan.settings = { ...plan.settings, [name]: value };
+      if (!value) delete plan.settings[name];
+      if (name === "cluster-node-timeout") plan.timeout = null;
+    };
+    return this.change(change, () => this.screen.show(false));
+  }
+
+  /**
    * Starts again with another number of nodes. The reader's acts named nodes of the old cluster, so they go.
    * @param {import("./types.js").ClusterSize} size
    */

@@ -1,10 +1,11 @@
-// The way into a run: the lessons, the set pieces and any other embedded scenario.
+// The way into a run: the lessons, the exercises, the set pieces, and the reader's own files.
 
 import { add, addButton, byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { Lesson } from "lab/lesson.js";
 import { report } from "lab/notice.js";
 import { planOf } from "lab/plan.js";
+import { inputOf } from "lab/runs.js";
 
 /** @typedef {import("./types.js").Plan} Plan */
 /** @typedef {import("./screen.js").Screen} Screen */
@@ -20,9 +21,9 @@ export class Course {
 
   /**
    * Fills the menus.
-   * @param {{ pieces: { name: string, title: string, about: string }[], lessons: { name: string, title: string }[] }} offered
+   * @param {import("./types.js").Start} offered
    */
-  offer({ pieces, lessons }) {
+  offer({ pieces, lessons, exercises }) {
     for (const piece of pieces) {
       const button = addButton(byId("pieces-menu"), "", () => void this.openPiece(piece.name));
       add(button, "b", {}, piece.title);
@@ -30,9 +31,34 @@ export class Course {
     }
     this.lessons = lessons.map((lesson) => lesson.name);
     lessons.forEach((lesson, index) => {
-      addButton(byId("lessons-menu"), `${index + 1}  ${lesson.title}`, () => void this.openLesson(lesson.name));
+      addButton(byId("course"), `${index + 1}  ${lesson.title}`, () => void this.open({ name: lesson.name }));
     });
     byId("lessons").hidden = !lessons.length;
+    exercises.forEach(({ name, title }, index) => addButton(byId("exercises"), `${index + 1}  ${title}`, () => void this.open({ name })));
+    const file = /** @type {HTMLInputElement} */ (byId("file"));
+    byId("open-file").addEventListener("click", () => file.click());
+    file.addEventListener("change", async () => {
+      const text = await file.files?.[0]?.text();
+      file.value = "";
+      if (text !== undefined) await this.open({ text });
+    });
+  }
+
+  /** @param {{ name: string } | { text: string }} source an embedded scenario, or the text of a file */
+  async open(source) {
+    byId("lessons-menu").hidePopover();
+    try {
+      await this.begin(planOf(await ask({ ask: "open", ...source })));
+    } catch (error) {
+      report(error);
+    }
+  }
+
+  /** Starts the lesson of a scenario, or else shows its beginning. @param {Plan} plan */
+  begin(plan) {
+    if (plan.scenario.lesson) return this.openLesson(plan);
+    this.branches.open(plan);
+    return this.screen.show(false);
   }
 
   /** @param {string} name of an embedded scenario */
@@ -47,21 +73,19 @@ export class Course {
   }
 
   /**
-   * @param {string} name of the scenario of a lesson
+   * @param {Plan} plan of a scenario with a lesson
    * @param {number} [step] the one to go to at once; without it, time runs to the first one
    */
-  async openLesson(name, step) {
-    byId("lessons-menu").hidePopover();
+  async openLesson(plan, step) {
     document.body.classList.add("busy");
     try {
-      const { steps, ...opened } = await ask({ ask: "lesson", name });
-      const plan = planOf(opened);
+      const { steps } = await ask({ ask: "lesson", ...inputOf(plan) });
       this.branches.open(plan);
       await this.screen.show(false);
       const branch = this.branches.now;
       branch.lesson = new Lesson(byId("lesson-panel"), plan, steps, {
         goTo: (ms, plays) => (plays ? this.screen.time.approach(ms) : this.screen.time.seek(ms)),
-        open: (number) => void this.openLesson(this.lessons[number - 1]),
+        open: (number) => void this.open({ name: this.lessons[number - 1] }),
         end: () => {
           delete branch.lesson;
           this.draw();

@@ -18,7 +18,7 @@ export function listenForCuts(svg, hosts, split) {
   const pointOf = (/** @type {PointerEvent} */ event) => new DOMPoint(event.clientX, event.clientY).matrixTransform(svg.getScreenCTM()?.inverse());
   svg.addEventListener("pointerdown", (press) => {
     // A finger scrolls the page. The menu splits any groups without a pointer.
-    if (isRecorded() || press.button || press.pointerType === "touch" || /** @type {Element} */ (press.target).closest("[role=button]")) return;
+    if (isRecorded() || press.button || press.pointerType === "touch" || /** @type {Element} */ (press.target).closest("[role=button], .message")) return;
     const start = pointOf(press);
     const line = add(svg, "line", { class: "cutting", x1: start.x, y1: start.y, x2: start.x, y2: start.y });
     svg.setPointerCapture(press.pointerId);

@@ -18,7 +18,7 @@ export function listenForKeySearch(screen) {
  * @param {string} key
  */
 async function search(screen, key) {
-  screen.time.pause();
+  screen.time.halt();
   const { stage } = screen;
   const { states, ms, run } = stage;
   const place = states.findIndex((state) => state.process === "runs");

@@ -61,7 +61,7 @@ export class Lesson {
     return {
       epochs: /config epoch/i.test(text),
       suspicions: isWanted(/FAIL\b/),
-      pings: isWanted(/ping|gossip/) || this.isAhead,
+      votes: isWanted(/\bvot/),
       clients: isWanted(/client/),
       gauges: this.hasControls,
       since: isAtStop ? (this.steps[this.step - 1]?.t ?? 0) : null,
@@ -71,8 +71,9 @@ export class Lesson {
 
   /** The view of the nodes that this step shows, if it has no commands to show. */
   get view() {
-    const { shows, programs } = this.steps[this.step];
-    return this.hasControls || programs?.length ? undefined : VIEWS[shows?.side ?? ""];
+    const { says, shows, programs } = this.steps[this.step];
+    if (this.hasControls || programs?.length) return undefined;
+    return shows ? VIEWS[shows.side] : /\bnews\b/.test(says[0]) ? "News" : undefined;
   }
 
   /**
@@ -148,7 +149,7 @@ export class Lesson {
     panel.scrollTop = 0;
     this.drawHead();
     if (this.isAhead) add(panel, "p", { class: "ahead" }, `The next stop is at ${clock(t ?? 0)}.`);
-    else drawPoint(add(panel, "p", { class: "point" }), says[0]);
+    else drawPoint(add(panel, "p", { class: "point" }), says[0] ?? "");
     if (question && !this.isAhead) drawQuestion(panel, question, { chosen: this.answers[step], isOpen: false }, (index) => this.choose(index));
     const isOpen = question && this.answers[step] === null;
     const onward = this.isAhead ? "Go there now" : isOpen ? "Show the answer" : step + 1 === this.steps.length ? "End" : "Continue";

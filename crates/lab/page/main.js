@@ -9,15 +9,17 @@ import { drawDiagnosis, offerDoctor } from "lab/doctor.js";
 import { byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { useGlossary } from "lab/glossary.js";
+import { drawExercise } from "lab/goals.js";
 import { listenForKeySearch } from "lab/key-search.js";
 import { Lecture } from "lab/lecture.js";
+import { openMessage } from "lab/message-card.js";
 import { drawLegend } from "lab/messages.js";
 import { openNodeMenu } from "lab/node-menu.js";
 import { report } from "lab/notice.js";
 import { offerOperations } from "lab/operate-menu.js";
 import { planOf } from "lab/plan.js";
 import { Questions } from "lab/questions.js";
-import { showCommands } from "lab/recorded-page.js";
+import { isRecorded, showCommands } from "lab/recorded-page.js";
 import { Screen } from "lab/screen.js";
 import { drawCommand, offerToShare } from "lab/share.js";
 
@@ -37,6 +39,10 @@ const screen = new Screen(
       enter(stage);
       void changes.act(entry);
     },
+    message: (stage, packet) => {
+      enter(stage);
+      openMessage(stage, packet, (entry) => void changes.hit(entry)).catch(report);
+    },
     pile: (stage, pile) => {
       enter(stage);
       void questions.askLosses(stage, pile, (change) => void changes.tryOut(change));
@@ -49,6 +55,8 @@ const screen = new Screen(
       questions.close();
       changes.draw();
       course.draw();
+      byId("message-card").hidePopover();
+      if (!isRecorded()) drawExercise(changes);
       drawDiagnosis(screen);
       drawCommand(branches.now.plan);
     },
@@ -69,7 +77,7 @@ const address = new Address(screen, course, lecture);
  * @param {import("./stage.js").Stage} stage
  */
 function enter(stage) {
-  screen.time.pause();
+  screen.time.halt();
   branches.choose(branches.all.findIndex((branch) => branch.plan === stage.plan));
   changes.draw();
 }
@@ -95,6 +103,7 @@ async function start() {
     return false;
   });
   if (isLinked) return;
+  if (begun.scenario.exercise || (begun.scenario.lesson && !begun.from)) return course.begin(planOf(begun));
   branches.open(planOf(begun));
   branches.now.ms = 2000;
   await screen.show(true);

@@ -1,6 +1,7 @@
 // The shapes of the messages that travel between the nodes.
 
 import { add } from "lab/dom.js";
+import { distance, towards } from "lab/layout.js";
 
 /** @typedef {import("./types.js").Packet} Packet */
 /** @typedef {import("./layout.js").Point} Point */
@@ -18,11 +19,11 @@ const SHAPES = {
   other: "M-4 -4h8v8h-8z",
 };
 
-/** More PINGs and PONGs than this are not drawn at once: they would hide everything else. */
+/** While the run plays, more PINGs and PONGs than this are not drawn at once: they would hide everything else. */
 const MOST_PINGS = 40;
 
-/** The part of its way at which a message other than PING and PONG appears. */
-export const HEAD_START = 0.5;
+/** Messages keep this far to the right, so that those in opposite directions pass each other. */
+const LANE = 5;
 
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
 const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote" };
@@ -37,41 +38,60 @@ export function isPing(kind) {
   return kind === "ping" || kind === "pong";
 }
 
-/**
- * The messages other than PING and PONG that have not arrived at a time, as if sent just then: a still picture has each at its
- * head start, and none that is only drawn longer than it took.
- * @param {Packet[]} packets
- * @param {number} ms
- * @returns {Packet[]}
- */
-export function haltedAt(packets, ms) {
-  return packets.flatMap(([, arrives, from, to, kind]) => (!isPing(kind) && arrives !== null && arrives > ms ? [[ms, arrives, from, to, kind]] : []));
+/** @param {Packet} packet @param {string[]} names */
+export function messageInWords([, , from, to, kind], names) {
+  return `${messageName(kind)} from ${names[from]} to ${names[to]}`;
+}
+
+/** When a message is read, or else gets lost. @param {Packet} packet */
+export function endOf([sent, read, , , , due]) {
+  return read ?? due ?? sent;
 }
 
 /**
- * Draws the messages that are on their way at a time.
- * @param {Element} parent
- * @param {Packet[]} packets
- * @param {Point[]} points the place of each node
+ * Where a message is. It waits at its sender while its path is cut, and at its receiver until it is read.
+ * @param {Packet} packet
+ * @param {import("./layout.js").Layout} layout
  * @param {number} ms
- * @param {number} shown the shortest time for which a message can be seen, in virtual ms: most are faster than an eye
+ * @param {number} shown as for `drawMessages`
+ * @returns {Point}
  */
-export function drawMessages(parent, packets, points, ms, shown) {
-  parent.replaceChildren();
-  let pings = 0;
-  for (const [sent, arrives, from, to, kind] of packets) {
-    const takes = Math.max((arrives ?? sent) - sent, shown);
-    const part = (ms - sent) / takes;
-    if (part < 0 || part > 1 || !points[from] || !points[to]) continue;
-    if (isPing(kind) && ++pings > MOST_PINGS) continue;
-    const isLost = arrives === null;
-    // A lost message stops halfway. One that matters is seen at once, and not only when it comes out from under its sender.
-    const way = Math.min(isLost ? 0.5 : 1, isPing(kind) ? part : HEAD_START + (1 - HEAD_START) * part);
-    const [a, b] = [points[from], points[to]];
-    const [x, y] = [a.x + (b.x - a.x) * way, a.y + (b.y - a.y) * way];
-    if (!isPing(kind)) add(parent, "line", { class: `trail ${kind}`, x1: a.x, y1: a.y, x2: x, y2: y });
-    const shape = isLost ? "lost" : kind;
-    add(parent, "path", { class: `packet ${shape}`, d: SHAPES[shape] ?? SHAPES.other, transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})` });
+export function positionOf([sent, read, from, to, , due], { points, radius }, ms, shown) {
+  const [a, b] = [points[from], points[to]];
+  const length = distance(a, b) || 1;
+  const edge = Math.min(radius + 9, length / 2);
+  const part = Math.min(due !== null ? 1 : read === null ? 0.5 : 0, (ms - sent) / Math.max((due ?? sent) - sent, shown, 1e-3));
+  const { x, y } = towards(a, b, edge + part * (length - 2 * edge));
+  return { x: x - (LANE * (b.y - a.y)) / length, y: y + (LANE * (b.x - a.x)) / length };
+}
+
+/**
+ * @param {{ trails: Element, packets: Element }} layers
+ * @param {import("./layout.js").Layout} layout
+ * @param {{ packets: Packet[], ms: number, shown: number }} scene `shown` is the shortest time that a flight is drawn to take,
+ *   in virtual ms: most are faster than an eye. It is 0 while the run is paused.
+ * @param {(packet: Packet) => void} open
+ * @param {(place: number) => boolean} isVoter
+ */
+export function drawMessages(layers, layout, { packets, ms, shown }, open, isVoter) {
+  layers.trails.replaceChildren();
+  layers.packets.replaceChildren();
+  // The rare messages come last, so that they are on top.
+  const pings = packets.filter((it) => isPing(it[4])).slice(0, shown ? MOST_PINGS : Infinity);
+  for (const packet of [...pings, ...packets.filter((it) => !isPing(it[4]))]) {
+    const [, read, from, to, kind, due] = packet;
+    if (!layout.points[from] || !layout.points[to]) continue;
+    const [start, { x, y }] = [layout.points[from], positionOf(packet, layout, ms, shown)];
+    const isMinor = kind === "auth-req" && !isVoter(to);
+    if (!isPing(kind) && !isMinor) {
+      add(layers.trails, "line", { class: `trail ${kind}`, x1: start.x, y1: start.y, x2: x, y2: y });
+      if (!shown) add(layers.trails, "line", { class: `trail onward ${kind}`, x1: x, y1: y, x2: layout.points[to].x, y2: layout.points[to].y });
+    }
+    const shape = read === null && due === null ? "lost" : kind;
+    const group = add(layers.packets, "g", { class: `message${isMinor ? " minor" : ""}`, "data-way": `${from} ${to}`, "data-type": kind, transform: `translate(${x.toFixed(1)} ${y.toFixed(1)})` });
+    add(group, "circle", { r: 10 });
+    add(group, "path", { class: `packet ${shape}`, d: SHAPES[shape] ?? SHAPES.other });
+    group.addEventListener("click", () => open(packet));
   }
 }
 
@@ -87,7 +107,7 @@ export function drawLegend(parent) {
     add(add(item, "svg", { viewBox: "-10 -10 20 20" }), "path", { class: `packet ${kind}`, d: SHAPES[kind] });
     item.append(` ${word}`);
   }
-  const signs = [["suspicion", "◌ nodes that miss its reply"], ["due", "◜ time until it asks"], ["alarm", "! sees the cluster down"], ["data", "▬ how up to date"]];
+  const signs = [["suspicion", "◌ nodes that miss its reply"], ["ballot", "→ counted vote"], ["told", "◎ source"], ["told", "→ told"], ["due", "◜ time until it asks"], ["alarm", "! sees the cluster down"], ["data", "▬ how up to date"]];
   for (const [kind, words] of signs) add(parent, "span", { "data-kind": kind }, words);
   for (const words of ["● master", "○ replica"]) add(parent, "span", {}, words);
 }

@@ -16,7 +16,7 @@ import { isMember } from "lab/states.js";
  * @typedef {object} Figure
  * @property {string} name
  * @property {NodeState} state
- * @property {number} colour of its shard
+ * @property {string} colour the class of its shard, or of its part in some news
  * @property {Suspicion[]} suspicions
  * @property {number | null} left how many ms are left until it asks for votes
  * @property {boolean} gauges whether it shows how much data it has, and that it sees the cluster down
@@ -51,6 +51,17 @@ function arc(centre, radius, from, to) {
   return `M${point(from)}A${radius} ${radius} 0 ${end - from > 0.5 ? 1 : 0} 1 ${point(end)}`;
 }
 
+/** The size of a name before its figure is scaled. @param {string} name @param {number} scale */
+function fontSizeOf(name, scale) {
+  return UNIT.radius * Math.min(scale < 0.6 ? 0.9 : scale < 0.8 ? 0.78 : 0.68, 2.9 / Math.max(3, name.length));
+}
+
+/** Whether a node is large enough for its name. @param {string} name @param {number} radius */
+export function hasName(name, radius) {
+  const scale = radius / UNIT.radius;
+  return fontSizeOf(name, scale) * scale >= 7;
+}
+
 /**
  * @param {Element} group what belongs to this node; a click on it chooses the node
  * @param {Place} where
@@ -64,15 +75,15 @@ export function drawFigure(group, where, figure) {
   const { name, state, colour, suspicions, gauges } = figure;
   const runs = state.process === "runs";
   const role = !runs ? state.process : state.master ? "master" : "replica";
-  group.setAttribute("class", `node ${role} s${colour}`);
+  group.setAttribute("class", `node ${role} ${colour}`);
   group.setAttribute("transform", `translate(${where.at.x} ${where.at.y}) scale(${scale})`);
   group.replaceChildren();
   add(group, "circle", { class: "target", cx: at.x, cy: at.y, r: radius + 12 });
   const around = add(group, "g", { "aria-hidden": "true" });
   add(group, "circle", { class: "body", cx: at.x, cy: at.y, r: role === "master" ? radius : radius - 2 });
-  const size = Math.min(radius * (scale < 0.6 ? 0.9 : 0.68), (radius * 2.9) / Math.max(3, name.length));
+  const size = fontSizeOf(name, scale);
   const hasBar = gauges && runs && scale >= 0.6;
-  if (size * scale >= 7) add(group, "text", { class: "name", x: at.x, y: at.y + size * 0.36 - (hasBar ? 3 : 0), "font-size": size.toFixed(1) }, name);
+  if (hasName(name, where.radius)) add(group, "text", { class: "name", x: at.x, y: at.y + size * 0.36 - (hasBar ? 3 : 0), "font-size": size.toFixed(1) }, name);
   else add(group, "title", {}, name);
   if (hasBar) drawData(group, state);
   if (!runs || (gauges && !state.ok)) drawBadge(group, place, state.process);

@@ -15,7 +15,7 @@ export function offerOperations(changes) {
   menu.addEventListener("beforetoggle", (event) => {
     if (/** @type {ToggleEvent} */ (event).newState !== "open") return;
     const { stage, time } = changes.screen;
-    time.pause();
+    time.halt();
     menu.replaceChildren();
     /** @type {Act} */
     const act = (entry) => {

@@ -15,6 +15,19 @@ function address(node) {
   return `${node}:{port-of:${node}}`;
 }
 
+/**
+ * Drops or delays one bus message.
+ * @param {import("./types.js").Packet} packet
+ * @param {string[]} names
+ * @param {import("./types.js").OpenedMessage["aim"]} aim
+ * @param {number | null} latency its new time in flight, in ms; `null` drops it
+ * @returns {Entry}
+ */
+export function hitMessage([, , from, to, kind], names, { at, skip }, latency) {
+  const fate = latency === null ? { drop: kind } : { messages: kind, latency: `${latency}ms` };
+  return { at: `${at}ms`, network: { between: [names[from], names[to]], "one-way": true, ...fate, count: 1, skip } };
+}
+
 /** @param {string} replica @param {string} option "", FORCE or TAKEOVER */
 export function failover(replica, option) {
   return typed(`-h ${replica} -p {port-of:${replica}} CLUSTER FAILOVER ${option}`.trim());

@@ -2,10 +2,13 @@
 // so they are drawn together, the most important first.
 
 import { drawActor, drawRequest, placeActors, resultOf } from "lab/actors.js";
+import { drawBallots } from "lab/ballots.js";
 import { drawKeys, drawPile, keysInWords, narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
-import { distance, towards } from "lab/layout.js";
-import { HEAD_START } from "lab/messages.js";
+import { towards } from "lab/layout.js";
+import { isPing, positionOf } from "lab/messages.js";
+import { drawHops, hopsAt } from "lab/news.js";
+import { hasName } from "lab/node-figure.js";
 import { labelsOf, wrapped } from "lab/notes.js";
 import { isRecorded } from "lab/recorded-page.js";
 import { drawWalls, drawZone, labelSides, zonesOf } from "lab/regions.js";
@@ -23,7 +26,10 @@ import { calm } from "lab/transport.js";
  * @property {import("./sides.js").Side[]} sides
  * @property {{ name: string, kind: string }[]} hosts the clients and the terminal that are shown
  * @property {ClientRequest[]} requests
- * @property {import("./types.js").Packet[]} halted the messages that stand still, which no label may cover
+ * @property {import("./types.js").Packet[]} packets
+ * @property {number} shown the shortest time for which a message can be seen; 0 while the run is paused
+ * @property {import("./types.js").Rumour | undefined} rumour the news that is drawn instead of all else
+ * @property {import("./ballots.js").Ballot[]} ballots
  * @property {import("./losses.js").Pile[]} piles
  * @property {{ slot: number | null, holders: import("./types.js").Holder[] }} keys
  * @property {(number | null)[]} epochs by place: the config epochs that are shown
@@ -74,9 +80,12 @@ export class Overlay {
    * @param {Choices} choices
    */
   draw(layout, scene, nodes, choices) {
-    const { ms, sides, hosts, requests, halted, piles, keys, epochs, details: { event } } = scene;
+    const { ms, sides, hosts, requests, ballots, piles, keys, epochs, details: { event } } = scene;
+    if (scene.rumour) return this.drawNews(layout, scene.rumour, ms);
+    // No label may cover a message that stands still.
+    const halted = scene.packets.filter(([, , from, to, kind]) => !scene.shown && !isPing(kind) && layout.points[from] && layout.points[to]).map((it) => positionOf(it, layout, ms, 0));
     const results = requests.map((request) => resultOf(request, request.hops.length - 1, ms));
-    const key = JSON.stringify([layout.size, sides, hosts, requests, results, halted, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
+    const key = JSON.stringify([layout.size, sides, hosts, requests, results, halted, ballots, piles.map((pile) => pile.lines), keys, epochs, event, nodes]);
     if (key === this.drawn) return;
     this.drawn = key;
     const { below, labels } = this;
@@ -85,11 +94,9 @@ export class Overlay {
     this.shownButtons.clear();
     const room = new Room(layout);
     room.taken.push(STATUS);
+    this.drawNames(room);
     this.actors = placeActors(room, hosts, sides);
-    for (const [, , from, to] of halted) {
-      const [start, end] = [layout.points[from], layout.points[to]];
-      if (start && end) room.taken.push({ ...towards(start, end, HEAD_START * distance(start, end)), width: 14, height: 14 });
-    }
+    room.taken.push(...halted.map((point) => ({ ...point, width: 14, height: 14 })));
     const isOff = (/** @type {number[]} */ places) => places.every((place) => nodes.isOff[place]);
     for (const [, places] of this.zones) drawZone(below, layout, places, isOff(places));
     drawWalls(below, layout, sides, this.actors);
@@ -104,6 +111,7 @@ export class Overlay {
     labelSides(labels, room, sides);
     for (const [zone, places] of this.zones) this.drawSwitch(room, zone, places, isOff(places), choices);
     this.drawRequests(room, requests, ms);
+    drawBallots({ arrows: below, labels }, room, ballots, this.names);
     for (const { places, lines, bare, mark } of labelsOf(nodes.notes, this.names, sides)) {
       if (!bare || !room.labelNodes(labels, places, [bare], mark, BESIDE)) room.labelNodes(labels, places, lines, mark);
     }
@@ -112,6 +120,39 @@ export class Overlay {
       button.remove();
       this.buttons.delete(name);
     }
+  }
+
+  /**
+   * @param {Layout} layout
+   * @param {import("./types.js").Rumour} rumour
+   * @param {number} ms
+   */
+  drawNews(layout, rumour, ms) {
+    const hops = hopsAt(rumour, ms);
+    const key = JSON.stringify([layout.points, hops]);
+    if (key === this.drawn) return;
+    this.drawn = key;
+    for (const layer of [this.below, this.labels, this.buttonLayer]) layer.replaceChildren();
+    this.buttons.clear();
+    this.actors = [];
+    drawHops(this.below, layout, hops);
+  }
+
+  /** Writes the names that do not fit into their nodes like spokes, inside the ring. @param {Room} room */
+  drawNames(room) {
+    const { order, points, radius, halo } = room.layout;
+    const size = Math.min(10, halo * 1.8);
+    order.forEach((place, index) => {
+      const name = this.names[place];
+      if (hasName(name, radius)) return;
+      const [at, before, after] = [0, order.length - 1, 1].map((step) => points[order[(index + step) % order.length]]);
+      const inward = { x: at.x - (after.y - before.y), y: at.y + (after.x - before.x) };
+      const length = name.length * size * 0.65;
+      const { x, y } = towards(at, inward, halo + 4 + length / 2);
+      const degrees = (Math.atan((inward.y - at.y) / (inward.x - at.x)) * 180) / Math.PI || 0;
+      add(this.labels, "text", { class: "spoke", "font-size": size, dy: size / 3, transform: `translate(${x} ${y}) rotate(${degrees})`, "aria-hidden": "true" }, name);
+      room.taken.push({ x, y, width: length, height: length });
+    });
   }
 
   /**

@@ -1,6 +1,7 @@
 // What decides a run: a scenario with a seed, and the changes of the reader.
 
 import { clock, lasting } from "lab/dom.js";
+import { messageName } from "lab/messages.js";
 import { lengthOf, lineInWords, sparesOf } from "lab/operations.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
@@ -84,9 +85,11 @@ export function scenarioOf(plan) {
   scenario.timeline = [...(scenario.timeline ?? []), ...plan.acts];
   const { masters, replicas, zones } = sizeOf(plan);
   const last = Math.max(0, ...plan.acts.map((act) => spanOf(act.at) + lengthOf(act, masters * (replicas + 1))));
-  scenario.until = `${Math.ceil(Math.max(spanOf(scenario.until ?? "60s"), plan.acts.length ? last + AFTER : 0))}ms`;
-  // What the scenario expects was said of another run.
-  delete scenario.expect;
+  // The goals of an exercise count up to its own end.
+  if (!scenario.exercise) scenario.until = `${Math.ceil(Math.max(spanOf(scenario.until ?? "60s"), plan.acts.length ? last + AFTER : 0))}ms`;
+  // A goal for a node that a smaller cluster lacks would make the scenario invalid.
+  const fits = (/** @type {Json} */ goal) => [...JSON.stringify(goal).matchAll(/\bn(\d+)"/g)].every(([, number]) => Number(number) <= masters * (replicas + 1));
+  if (plan.size) scenario.expect = scenario.expect?.filter(fits);
   delete scenario.lesson;
   if (plan.size) scenario.cluster = { ...scenario.cluster, masters, replicas, zones: zones || undefined };
   if (sparesOf(plan.acts) > (scenario.cluster?.extra ?? 0)) scenario.cluster = { ...scenario.cluster, extra: sparesOf(plan.acts) };
@@ -135,6 +138,7 @@ function deedInWords(word, value, act) {
     case "heal":
       return "heal the network";
     case "network":
+      if (value.count) return `${value.drop ? "drop" : "delay"} ${messageName(value.drop ?? value.messages)} ${value.between.join(" → ")}`;
       return `${value.loss ? "lossy" : "slow"} link ${value.between.map(all).join(" – ")}`;
     case "clock":
       return `clock of ${value.node} ${value.jump}`;
@@ -185,7 +189,7 @@ export function titleOf(plan) {
  * @param {Plan} plan
  */
 export function timeoutOf(plan) {
-  return plan.timeout ?? spanOf(plan.scenario.cluster?.settings?.["cluster-node-timeout"] ?? 15_000);
+  return plan.timeout ?? spanOf(plan.settings?.["cluster-node-timeout"] ?? plan.scenario.cluster?.settings?.["cluster-node-timeout"] ?? 15_000);
 }
 
 /**

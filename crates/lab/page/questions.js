@@ -24,7 +24,7 @@ export class Questions {
    * @param {Question} question
    */
   async ask(stage, question) {
-    this.screen.time.pause();
+    this.screen.time.halt();
     try {
       this.show(await ask({ ask: "why", ...inputOf(stage.plan), until: stage.ms, ...question }));
     } catch (error) {

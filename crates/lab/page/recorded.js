@@ -41,7 +41,8 @@ export async function ask(request) {
 function packetsOf(packets, from) {
   return packets.map(([after, takes, sender, receiver, kind]) => {
     const sent = from + after / 1000;
-    return [sent, takes < 0 ? null : sent + takes / 1000, sender, receiver, kind];
+    const due = takes < 0 ? null : sent + takes / 1000;
+    return [sent, due, sender, receiver, kind, due];
   });
 }
 

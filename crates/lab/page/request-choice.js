@@ -62,6 +62,21 @@ export class RequestChoice {
 }
 
 /**
+ * Whether a request was served by a node that has stopped serving since. Its arrow would suggest that all is well.
+ * @param {ClientRequest} request
+ * @param {import("./states.js").StateHistory} history
+ * @param {number} ms
+ */
+export function isOutdated(request, history, ms) {
+  const last = request.hops.length - 1;
+  const serves = (/** @type {number} */ at) => {
+    const { process, ok } = history.at(at)[request.hops[last].node];
+    return process === "runs" && ok;
+  };
+  return resultOf(request, last, ms)[0] === "answered" && (serves(request.from) || serves(request.to ?? ms)) && !serves(ms);
+}
+
+/**
  * A request in one line: the command, and the reply of each node.
  * @param {ClientRequest} request
  * @param {string[]} names

@@ -5,6 +5,8 @@ import { narrow } from "lab/data-boxes.js";
 import { add } from "lab/dom.js";
 import { layOut } from "lab/layout.js";
 import { drawMessages } from "lab/messages.js";
+import { layOutTree } from "lab/news-tree.js";
+import { hopsAt, newsStatus } from "lab/news.js";
 import { drawFigure } from "lab/node-figure.js";
 import { Overlay } from "lab/overlay.js";
 import { shardColour } from "lab/shards.js";
@@ -16,6 +18,7 @@ import { shardColour } from "lab/shards.js";
 /**
  * @typedef {import("./overlay.js").Choices & {
  *   node: (place: number, element: Element) => void,
+ *   message: (packet: Packet) => void,
  *   split: (side: string[], isOneWay: boolean) => void,
  * }} Choices
  */
@@ -26,6 +29,8 @@ const NATURAL = { width: 820, height: 440 };
 const LOWEST = 290;
 /** While all nodes have waited for less than this part of the node timeout, no suspicion is drawn. */
 const CALM = 0.04;
+/** With more nodes than this, news is shown as a tree instead of on the ring. */
+const FEW_NODES = 12;
 
 export class Ring {
   /**
@@ -44,13 +49,14 @@ export class Ring {
     this.statusDrawn = "";
     /** What was drawn last. @type {Parameters<Ring["draw"]> | null} */
     this.last = null;
-    /** The messages that were drawn last. @type {Parameters<Ring["drawPackets"]> | null} */
-    this.lastPackets = null;
+    /** The news whose tree gives the nodes their positions. @type {import("./types.js").Rumour | undefined} */
+    this.tree = undefined;
+    this.packetsDrawn = "";
     parent.replaceChildren();
     this.svg = add(parent, "svg", { class: "ring", role: "group", "aria-label": "The nodes" });
     const below = add(this.svg, "g", { "aria-hidden": "true" });
     this.links = add(this.svg, "g", { class: "links" });
-    this.packets = add(this.svg, "g", { class: "packets", "aria-hidden": "true" });
+    this.trails = add(this.svg, "g", { "aria-hidden": "true" });
     this.status = add(this.svg, "g", { class: "status" });
     this.nodes = names.map((name, place) => {
       const node = add(this.svg, "g", { class: "node", tabindex: place === 0 ? 0 : -1, role: "button", "aria-haspopup": "dialog", "data-node": name });
@@ -58,6 +64,7 @@ export class Ring {
       node.addEventListener("keydown", (event) => this.key(event, place));
       return node;
     });
+    this.packets = add(this.svg, "g", { class: "packets", "aria-hidden": "true" });
     this.overlay = new Overlay(below, add(this.svg, "g"), run);
     /** @type {import("./node-figure.js").Note[]} */
     this.notes = [];
@@ -88,11 +95,17 @@ export class Ring {
     const scale = Math.min(Math.max(0.5, height / LOWEST), Math.max(1, zoom * Math.min(width / NATURAL.width, height / NATURAL.height)));
     const size = { width: Math.round(width / scale), height: Math.round(Math.max(LOWEST, height / scale)) };
     this.svg.setAttribute("viewBox", `0 0 ${size.width} ${size.height}`);
-    this.layout = layOut(size, this.shards, this.zones, narrow.matches);
-    this.linksDrawn = this.statusDrawn = "";
-    this.drawn = [];
+    this.arrange(size);
     if (this.last) this.draw(...this.last);
-    if (this.lastPackets) this.drawPackets(...this.lastPackets);
+  }
+
+  /** @param {import("./layout.js").Size} size */
+  arrange(size) {
+    const ring = layOut(size, this.shards, this.zones, narrow.matches);
+    this.layout = this.tree ? layOutTree(ring, this.tree) : ring;
+    this.svg.classList.toggle("tree", Boolean(this.tree));
+    this.linksDrawn = this.statusDrawn = this.packetsDrawn = "";
+    this.drawn = [];
   }
 
   /**
@@ -125,34 +138,43 @@ export class Ring {
    */
   draw(states, scene, timeout) {
     this.last = [states, scene, timeout];
-    const { ms } = scene;
+    const { ms, rumour } = scene;
+    const tree = this.names.length > FEW_NODES ? rumour : undefined;
+    if (tree !== this.tree) {
+      this.tree = tree;
+      this.arrange(this.layout.size);
+    }
     const { points, radius } = this.layout;
-    this.drawLinks(states, scene.sides);
-    const { gauges } = scene.details;
+    this.drawLinks(rumour ? [] : states, scene.sides);
+    const gauges = scene.details.gauges && !rumour;
+    const informed = new Set(rumour && hopsAt(rumour, ms).map(([, hearer]) => hearer));
     this.nodes.forEach((node, place) => {
-      const state = states[place];
-      const suspicions = scene.details.suspicions ? this.suspicionsOf(states, place, ms, timeout) : [];
+      const state = rumour ? { ...states[place], stands: null } : states[place];
+      const colour = !rumour ? `s${shardColour(this.shards, place)}` : informed.has(place) ? "informed" : place === rumour.subject ? "subject" : "uninformed";
+      const suspicions = scene.details.suspicions && !rumour ? this.suspicionsOf(states, place, ms, timeout) : [];
       const stands = state.process === "runs" ? state.stands : null;
       const left = stands && !stands.asked ? Math.max(0, stands.due - ms) : null;
-      const key = JSON.stringify([gauges, suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
+      const key = JSON.stringify([colour, gauges, suspicions, state.process, state.master, state.ok, state.slots > 0, state.lag, state.has, state.slots || state.thinks, stands, left === null ? null : Math.round(left / 10)]);
       if (this.drawn[place] === key) return;
       this.drawn[place] = key;
-      const figure = { name: this.names[place], state, colour: shardColour(this.shards, place), suspicions, left, gauges };
+      const figure = { name: this.names[place], state, colour, suspicions, left, gauges };
       this.notes[place] = drawFigure(node, { at: points[place], radius }, figure);
     });
     const choices = { pile: this.choices.pile, zone: this.choices.zone };
     this.overlay.draw(this.layout, scene, { notes: this.notes, isOff: states.map((state) => state.process === "off") }, choices);
-    this.drawStatus(scene.health);
+    this.drawStatus(rumour ? newsStatus(rumour, this.names, ms) : scene.health);
+    this.drawPackets(states, scene);
   }
 
   /**
-   * A line from each replica to its master, unless the master's writes cannot get there.
+   * A line from each replica to its master, unless the master is dead or its writes cannot get there.
    * @param {NodeState[]} states
    * @param {import("./sides.js").Side[]} sides
    */
   drawLinks(states, sides) {
     const isCut = (/** @type {number} */ place) => sides.some(({ places, unheard }) => places.includes(place) && unheard.includes(states[place].of ?? -1));
-    const links = states.map((state, place) => (state.process === "runs" && !state.master && !isCut(place) ? state.of : null));
+    const isAlive = (/** @type {number | null} */ place) => ["runs", "paused"].includes(states[place ?? -1]?.process);
+    const links = states.map((state, place) => (state.process === "runs" && !state.master && !isCut(place) && isAlive(state.of) ? state.of : null));
     const key = JSON.stringify(links);
     if (key === this.linksDrawn) return;
     this.linksDrawn = key;
@@ -163,7 +185,7 @@ export class Ring {
       const [from, to] = [points[place], points[master]];
       const half = { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
       const bend = `${half.x + (centre.x - half.x) * 0.22} ${half.y + (centre.y - half.y) * 0.22}`;
-      add(this.links, "path", { class: `link s${shardColour(this.shards, place)}`, d: `M${from.x} ${from.y}Q${bend} ${to.x} ${to.y}` });
+      add(this.links, "path", { class: `link s${shardColour(this.shards, place)}`, "data-way": `${place} ${master}`, d: `M${from.x} ${from.y}Q${bend} ${to.x} ${to.y}` });
     });
   }
 
@@ -188,7 +210,7 @@ export class Ring {
     return suspicions.some(([, , part]) => part >= CALM) ? suspicions : [];
   }
 
-  /** @param {import("./health.js").Health} health */
+  /** @param {{ mark: string, title: string, detail: string }} status */
   drawStatus({ mark, title, detail }) {
     if (title + detail === this.statusDrawn) return;
     this.statusDrawn = title + detail;
@@ -199,12 +221,15 @@ export class Ring {
   }
 
   /**
-   * @param {Packet[]} packets
-   * @param {number} ms
-   * @param {number} shown the shortest time for which a message can be seen, in virtual ms
+   * @param {NodeState[]} states
+   * @param {import("./overlay.js").Scene} scene
    */
-  drawPackets(packets, ms, shown) {
-    this.lastPackets = [packets, ms, shown];
-    drawMessages(this.packets, packets, this.layout.points, ms, shown);
+  drawPackets(states, scene) {
+    // A message that is drawn anew between the press and the release gets no click.
+    const key = String([scene.ms, scene.shown, scene.packets]);
+    if (key === this.packetsDrawn) return;
+    this.packetsDrawn = key;
+    this.packets.classList.toggle("still", !scene.shown);
+    drawMessages(this, this.layout, scene, (packet) => this.choices.message(packet), (place) => states[place].slots > 0);
   }
 }

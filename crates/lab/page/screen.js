@@ -3,7 +3,7 @@
 import { Contrast, SIDES } from "lab/contrast.js";
 import { byId, clock, counted } from "lab/dom.js";
 import { drawElection, electionAt } from "lab/election.js";
-import { messageName } from "lab/messages.js";
+import { messageInWords } from "lab/messages.js";
 import { notify } from "lab/notice.js";
 import { aboutOf } from "lab/plan.js";
 import { Player, timeOf } from "lab/play.js";
@@ -31,12 +31,12 @@ import { Views } from "lab/views.js";
 export class Screen {
   /**
    * @param {Branches} branches
-   * @param {Omit<import("./stage.js").Choices, "moment">} choices
+   * @param {Omit<import("./stage.js").Choices, "moment" | "loaded">} choices
    * @param {Listeners} listeners
    */
   constructor(branches, choices, listeners) {
     this.branches = branches;
-    this.choices = { ...choices, moment: (/** @type {number} */ ms) => this.time.seek(ms) };
+    this.choices = { ...choices, moment: (/** @type {number} */ ms) => this.time.seek(ms), loaded: () => this.views.draw(this.stage) };
     this.listeners = listeners;
     /** The runs on the screen, in the order of their branches. @type {Stage[]} */
     this.stages = [];
@@ -48,7 +48,13 @@ export class Screen {
       ended: () => this.time.player.lines.length && notify("Nothing more happens in this run."),
       stop: listeners.stop,
     });
-    this.views = new Views((ms) => this.time.seek(ms), () => this.draw(), listeners.ask);
+    this.views = new Views({
+      seek: (ms) => this.time.seek(ms),
+      changed: () => this.draw(),
+      ask: listeners.ask,
+      open: (packet) => choices.message(this.stage, packet),
+      stepMessage: (way) => void this.stepMessage(way),
+    });
     this.verdict = new Verdict((ms) => this.time.seek(ms));
     /** The number of the last request for runs: answers to older ones are not shown. */
     this.asked = 0;
@@ -133,7 +139,7 @@ export class Screen {
     time.max = String(this.time.player.end);
     this.electionDrawn = "";
     byId("meaning").textContent = "";
-    this.views.begin(run);
+    this.views.begin(this.stage);
     byId("about").hidden = !about;
     byId("about-text").textContent = about;
     document.title = `${run.name} – rcsim lab`;
@@ -147,15 +153,16 @@ export class Screen {
     const lesson = this.branches.lesson;
     if (lesson && time.ms >= lesson.stop) lesson.arrive();
     stage.details = lesson?.details ?? USUAL;
-    // A message can be seen for at least half a second of the reader's time.
-    stages.forEach((it) => it.draw(time.ms, Math.max(0.5, time.speed * 0.5), time.isPlaying));
+    this.views.lend(lesson?.view, lesson?.steps[lesson.step].t ?? time.ms);
+    stage.rumour = this.contrast ? undefined : this.views.shownNews;
+    // A moving message can be seen for at least half a second of the reader's time.
+    stages.forEach((it) => it.draw(time.ms, time.isPlaying ? Math.max(0.5, time.speed * 0.5) : 0, time.isPlaying));
     byId("clock").textContent = clock(time.ms);
     // Below the end of the run, the stage would be taken for its result.
     if (isRecorded()) byId("ring-title").textContent = `Replay: the cluster at ${clock(time.ms)}`;
     /** @type {HTMLInputElement} */ (byId("time")).value = String(Math.round(time.ms));
     byId("speed").textContent = time.isPlaying ? speedInWords(time.speed / 1000) : "";
-    this.views.lend(lesson?.view);
-    this.views.draw(stage.states, stage.ms, stage.history.shards);
+    this.views.draw(stage);
     const line = time.player.lines[time.player.line];
     drawSentence(stages[line?.side ?? -1] ?? stage, line, this.contrast);
     if (!this.contrast) this.drawElection(stage);
@@ -164,18 +171,17 @@ export class Screen {
   }
 
   /**
-   * Goes to the moment at which the next message arrives, or the last one did.
+   * Goes to the moment at which the next message is halfway, or the last one was.
    * @param {1 | -1} way
    */
   async stepMessage(way) {
     const { stage, time } = this;
-    time.pause();
-    const packet = await stage.traffic.arrival(time.ms, way);
+    time.halt();
+    const next = await stage.traffic.halfway(time.ms, way);
     if (stage !== this.stage) return;
-    if (!packet) return notify("There are no more messages.");
-    const [, arrives, from, to, kind] = packet;
-    time.seek(arrives ?? time.ms);
-    notify(`${clock(time.ms)}: ${stage.run.nodes[to]} gets ${messageName(kind)} from ${stage.run.nodes[from]}`);
+    if (!next) return notify("There are no more messages.");
+    time.seek(next.at);
+    notify(`${clock(time.ms)}: ${messageInWords(next.packet, stage.run.nodes)}`);
   }
 
   resize() {
@@ -197,7 +203,7 @@ export class Screen {
     const panel = byId("election-panel");
     panel.hidden = !election;
     if (!election) return;
-    const key = `${run.elections.indexOf(election)} ${ms >= election.to ? "over" : Math.round(ms / 8)} ${player.line}`;
+    const key = `${run.elections.indexOf(election)} ${this.time.isPlaying ? Math.round(Math.min(ms, election.to + 8) / 8) : `at ${ms}`} ${player.line}`;
     if (key !== this.electionDrawn) drawElection(panel, run, election, ms);
     this.electionDrawn = key;
   }

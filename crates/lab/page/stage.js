@@ -1,14 +1,15 @@
 // One run on the screen: its ring, its table of beliefs and its lanes, all at the same moment. Two can stand side by side.
 
+import { ballotsAt } from "lab/ballots.js";
 import { keysInWords, listKeys } from "lab/data-boxes.js";
 import { byId } from "lab/dom.js";
+import { electionAt } from "lab/election.js";
 import { healthOf } from "lab/health.js";
 import { Lanes } from "lab/lanes.js";
 import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
-import { haltedAt, isPing } from "lab/messages.js";
 import { split } from "lab/operations.js";
-import { MOST_CLIENTS, RequestChoice, drawRequestLines } from "lab/request-choice.js";
+import { MOST_CLIENTS, RequestChoice, drawRequestLines, isOutdated } from "lab/request-choice.js";
 import { Ring } from "lab/ring.js";
 import { inputOf } from "lab/runs.js";
 import { sidesAt } from "lab/sides.js";
@@ -27,6 +28,8 @@ import { Traffic } from "lab/traffic.js";
  * @property {(stage: Stage, place: number) => void} role
  * @property {(stage: Stage, pile: import("./losses.js").Pile) => void} pile
  * @property {(stage: Stage, entry: import("./types.js").Entry) => void} act
+ * @property {(stage: Stage, packet: import("./types.js").Packet) => void} message
+ * @property {() => void} loaded the messages of a second have come
  * @property {(ms: number) => void} moment
  */
 
@@ -35,7 +38,7 @@ import { Traffic } from "lab/traffic.js";
  * @typedef {object} Details
  * @property {boolean} epochs
  * @property {boolean} suspicions
- * @property {boolean} pings
+ * @property {boolean} votes
  * @property {boolean} clients
  * @property {boolean} gauges how much data each node has, and whether it sees the cluster down
  * @property {number | null} since at a stop of a lesson: the stop before it. What was over by then is not shown again.
@@ -43,7 +46,7 @@ import { Traffic } from "lab/traffic.js";
  */
 
 /** @type {Details} */
-export const USUAL = { epochs: false, suspicions: true, pings: true, clients: true, gauges: true, since: null, event: null };
+export const USUAL = { epochs: false, suspicions: true, votes: true, clients: true, gauges: true, since: null, event: null };
 
 export class Stage {
   /**
@@ -64,7 +67,13 @@ export class Stage {
     this.plays = false;
     this.details = USUAL;
     this.side = side;
-    this.traffic = new Traffic(inputOf(plan), run, () => this.isReplaced || this.drawRing());
+    this.traffic = new Traffic(inputOf(plan), run, () => {
+      if (this.isReplaced) return;
+      this.drawRing();
+      choices.loaded();
+    });
+    /** The news that the stage follows. @type {import("./types.js").Rumour | undefined} */
+    this.rumour = undefined;
     this.requests = new RequestChoice();
     /** The key that the reader looked for. It is shown until time moves. @type {import("./types.js").KeySearch | null} */
     this.search = null;
@@ -77,6 +86,7 @@ export class Stage {
     /** @type {import("./ring.js").Choices} */
     const onRing = {
       node: (place, element) => choices.node(this, place, element),
+      message: (packet) => choices.message(this, packet),
       pile: (pile) => choices.pile(this, pile),
       split: (hosts, isOneWay) => choices.act(this, split(hosts, isOneWay ? "out" : "both")),
       zone: (zone, isOff) => choices.act(this, { [isOff ? "restart" : "power-off"]: `zone:${zone}` }),
@@ -117,20 +127,17 @@ export class Stage {
   }
 
   drawRing() {
-    const { run, ms, traffic } = this;
-    const { pings, since } = this.details;
-    const around = traffic.around(ms, this.shown).filter((packet) => pings || !isPing(packet[4]));
-    const halted = since === null ? [] : haltedAt(around, ms);
-    const packets = since === null ? around : [...around.filter((packet) => isPing(packet[4])), ...halted];
-    this.ring.drawPackets(packets, ms, this.shown);
+    const { run, ms, traffic, shown, rumour } = this;
+    const { since } = this.details;
+    const packets = traffic.around(ms, shown);
     const period = (this.period = traffic.periodAt(ms) ?? (this.plays ? this.period : undefined));
     byId(`${this.side}ring`).ariaBusy = traffic.isLoading(ms) ? "true" : null;
     const search = this.search?.ms === ms ? this.search : null;
-    const clients = run.clients.slice(0, this.details.clients ? MOST_CLIENTS : 0).map((client) => client.name);
+    const clients = run.clients.slice(0, this.details.clients && !rumour ? MOST_CLIENTS : 0).map((client) => client.name);
     const earlier = traffic.periodAt(ms - 1000)?.requests.filter((it) => it.to !== null) ?? [];
     const known = [...earlier, ...(period?.requests ?? [])];
     const chosen = since === null ? this.requests.choose(known, clients, ms, this.plays) : this.requests.atStop(known, clients, since, ms);
-    const requests = search?.request ? [search.request] : chosen;
+    const requests = search?.request ? [search.request] : chosen.filter((it) => !isOutdated(it, this.history, ms));
     const slots = period?.slots.findLast(([t]) => t <= ms + 1e-6)?.[1];
     const { states } = this;
     const { slot = null, holders: sampled = [] } = search ?? slots ?? {};
@@ -139,7 +146,8 @@ export class Stage {
     const epochs = states.map(({ process, slots, epoch }) => (this.details.epochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
-    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, halted, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
+    const ballots = this.details.votes ? ballotsAt(electionAt(run, ms), ms) : [];
+    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, packets, shown, rumour, ballots, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
     this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);

@@ -2,6 +2,7 @@
 // so that no run carries them.
 
 import { ask } from "lab/engine.js";
+import { endOf } from "lab/messages.js";
 
 /** @typedef {import("./types.js").Packet} Packet */
 /** @typedef {import("./types.js").Run} Run */
@@ -9,7 +10,7 @@ import { ask } from "lab/engine.js";
 /** Messages are asked for in pieces of this length, in virtual ms. */
 const PIECE = 1000;
 /** In a larger cluster the messages would cover each other. */
-const MOST_NODES = 40;
+export const MOST_NODES = 40;
 
 export class Traffic {
   /**
@@ -28,7 +29,7 @@ export class Traffic {
   }
 
   /**
-   * The messages that were sent before a time, by at most `before` ms. Missing ones are asked for.
+   * The messages that are in flight at a time, or were sent at most `before` ms earlier. Missing ones are asked for.
    * @param {number} ms
    * @param {number} before
    * @returns {Packet[]}
@@ -36,13 +37,7 @@ export class Traffic {
   around(ms, before) {
     if (this.run.nodes.length > MOST_NODES) return [];
     const last = Math.floor(Math.max(0, Math.min(ms, this.run.end - 1e-3)) / PIECE);
-    const first = Math.max(0, Math.floor((ms - before) / PIECE));
-    /** @type {Packet[]} */
-    const found = [];
-    for (let piece = Math.max(first, last - 2); piece <= last; piece++) {
-      const packets = this.pieces.get(piece)?.packets;
-      if (packets) found.push(...packets.filter(([sent]) => sent <= ms && sent > ms - Math.max(before, 400)));
-    }
+    const found = this.messagesOf([last - 2, last - 1, last]).filter((it) => it[0] <= ms + 1e-6 && Math.max(endOf(it), it[0] + before) > ms + 1e-6);
     const missing = [last, last + 1].find((piece) => !this.pieces.has(piece) && piece * PIECE < this.run.end);
     if (missing !== undefined) void this.fetch(missing);
     return found;
@@ -61,22 +56,29 @@ export class Traffic {
     return this.run.nodes.length <= MOST_NODES && !this.periodAt(ms);
   }
 
+  /** The messages of those seconds that are loaded, each once. @param {number[]} pieces */
+  messagesOf(pieces) {
+    const all = pieces.flatMap((piece) => this.pieces.get(piece)?.packets ?? []);
+    return [...new Map(all.map((it, index) => [it[6] ?? index, it])).values()];
+  }
+
   /**
-   * The message that arrives next, or that arrived last.
+   * The next or the last message that is halfway through its flight, with that moment.
    * @param {number} ms
    * @param {1 | -1} way
-   * @returns {Promise<Packet | null>}
+   * @returns {Promise<{ at: number, packet: Packet } | null>}
    */
-  async arrival(ms, way) {
-    for (let piece = Math.floor(ms / PIECE); piece >= 0 && piece * PIECE <= this.run.end; piece += way) {
-      // What arrives in this second may have been sent in the one before.
+  async halfway(ms, way) {
+    if (this.run.nodes.length > MOST_NODES) return null;
+    for (let piece = Math.floor(ms / PIECE); piece >= 0 && piece * PIECE < this.run.end; piece += way) {
+      // A recording has a message only in the second in which it was sent.
       const sent = [piece - 1, piece].filter((it) => it >= 0);
       for (const it of sent) {
         while (!this.pieces.has(it)) await (this.pending ?? this.fetch(it));
       }
-      const isNext = (/** @type {number | null} */ at) => at !== null && Math.floor(at / PIECE) === piece && (at - ms) * way > 1e-6;
-      const arrivals = sent.flatMap((it) => this.pieces.get(it)?.packets ?? []).filter(([, at]) => isNext(at)).sort((a, b) => ((a[1] ?? 0) - (b[1] ?? 0)) * way);
-      if (arrivals.length) return arrivals[0];
+      const flights = this.messagesOf(sent).flatMap((packet) => (packet[5] === null ? [] : [{ at: (packet[0] + packet[5]) / 2, packet }]));
+      const [next] = flights.filter(({ at }) => Math.floor(at / PIECE) === piece && (at - ms) * way > 1e-6).sort((a, b) => (a.at - b.at) * way);
+      if (next) return next;
     }
     return null;
   }

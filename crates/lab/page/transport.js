@@ -56,8 +56,15 @@ export class Transport {
   }
 
   toggle() {
-    if (this.isPlaying) this.pause();
+    if (this.isPlaying) this.halt();
     else this.play();
+  }
+
+  /** Pauses where it is. The still picture differs from the last moving one, which prolongs the flights of messages. */
+  halt() {
+    const wasPlaying = this.isPlaying;
+    this.pause();
+    if (wasPlaying) this.listeners.moved();
   }
 
   /** @param {number} now */

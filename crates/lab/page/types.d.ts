@@ -39,6 +39,42 @@ export interface Run {
   /** The server binaries that ran. */
   servers?: string[];
   frames: Frame[];
+  news: Rumour[];
+  goals: Goal[];
+  /** From this time on the messages are missing, because there are too many. */
+  messagesEnd: number | null;
+}
+
+/** A piece of news (crates/lab/src/news.rs). */
+export interface Rumour {
+  topic: "node" | "pfail" | "fail" | "owner";
+  subject: number;
+  /** When which node first had it, and its teller; `null` if it found out by itself. */
+  hops: [number, number, number | null][];
+}
+
+export interface Goal {
+  text: string;
+  met: boolean;
+  seen: string;
+}
+
+/** The result of an answer to an exercise (crates/lab/src/exercise.rs). */
+export interface Grade {
+  solved: boolean;
+  refused: string | null;
+  seeds: { seed: string; goals: Goal[] }[];
+}
+
+/** The contents of a bus message (crates/lab/src/message_log.rs). */
+export interface OpenedMessage {
+  fields: [string, string][];
+  /** Nodes, each with the sender's opinion of it. */
+  gossip: [string, string][];
+  /** What the receiver does; `null` if it never reads the message. */
+  changes: string[] | null;
+  /** The start of a fault that hits it, and the number of like messages that pass first. */
+  aim: { at: number; skip: number };
 }
 
 /** What the run cost (crates/report/src/answer/json.rs). A figure that was not measured is `null`. */
@@ -181,7 +217,8 @@ export interface Candidate {
   offset: number;
   asked: number | null;
   granted: [number, number][];
-  denied: [number, number][];
+  /** When which master refused, and why. */
+  denied: [number, number, string][];
   /** When it had the vote of which master. */
   counted: [number, number][];
 }
@@ -223,8 +260,8 @@ export interface NodeState {
   stands: { due: number; rank: number; asked: boolean; votes: number; epoch: number } | null;
 }
 
-/** Sent, arrives (`null`: never), from, to, kind. */
-export type Packet = [number, number | null, number, number, string];
+/** A bus message. It is never `due` at its receiver if it is dropped or its path is cut, and has no `number` in a recording. */
+export type Packet = [sent: number, read: number | null, from: number, to: number, kind: string, due: number | null, number?: number];
 
 /** A step of a lesson (crates/lab/src/lesson.rs). */
 export interface LessonStep {
@@ -271,6 +308,7 @@ export interface Start {
   seed: string;
   pieces: { name: string; title: string; about: string }[];
   lessons: { name: string; title: string }[];
+  exercises: { name: string; title: string }[];
   /** Each explanation with the words that it is for. */
   glossary: [string[], string][];
   /** The versions that a node can be: their names in scenarios, and what they stand for. */

@@ -2,6 +2,7 @@
 
 import { add, byId, counted } from "lab/dom.js";
 import { drawPlots } from "lab/plots.js";
+import { isRecorded } from "lab/recorded-page.js";
 import { withLabTimes } from "lab/story.js";
 
 /** @typedef {import("./types.js").Run} Run */
@@ -23,7 +24,9 @@ export class Verdict {
   /** @param {Run} run */
   draw(run) {
     this.run = run;
-    const { verdict, reason, answer, fingerprint } = run;
+    const { answer, fingerprint } = run;
+    const missed = run.verdict === "passed" && !isRecorded() && run.goals.find((goal) => !goal.met);
+    const { verdict, reason } = missed ? { verdict: "not passed", reason: `a goal was not met: ${missed.text}` } : run;
     const isDoubtful = verdict === "vacuous" || verdict === "unknown" || (verdict === "passed" && !answer.rows.every((row) => row.fine));
     const [sign, mark] = isDoubtful ? ["–", "warn"] : verdict === "passed" ? ["✓", "good"] : ["✗", "bad"];
     byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), reason].join("; ")}`;

@@ -1,38 +1,63 @@
-// What else is known of the nodes, in the place of the table of beliefs: slots, roles, terminals, and what went wrong.
+// What else is known of the nodes, in the place of the table of beliefs: slots, roles, news, messages, terminals, goals, and what went wrong.
 
 import { add, addButton, byId, clock } from "lab/dom.js";
 import { explanationsFor } from "lab/glossary.js";
+import { drawGoals } from "lab/goals.js";
+import { isPing, messageInWords } from "lab/messages.js";
+import { drawNewsChoice, drawSpread, hopsAt, latestNews } from "lab/news.js";
+import { isRecorded } from "lab/recorded-page.js";
 import { drawOwners, slotTables } from "lab/slot-bar.js";
 import { subjects } from "lab/story.js";
+import { MOST_NODES } from "lab/traffic.js";
 
 /** @typedef {import("./types.js").Run} Run */
 /** @typedef {import("./types.js").NodeState} NodeState */
 /** @typedef {{ run: Run, states: NodeState[], ms: number, shards: number[], seek: (ms: number) => void, ask: Ask }} Moment */
 /** @typedef {(question: import("./types.js").Question) => void} Ask */
+/** @typedef {import("./stage.js").Stage} Stage */
+/** @typedef {{ id: string, title: string, has: (run: Run) => boolean, draw?: (parent: HTMLElement, moment: Moment) => void }} View */
 
-/** @type {{ id: string, title: string, has: (run: Run) => boolean, draw: (parent: HTMLElement, moment: Moment) => void }[]} */
+/**
+ * @typedef {object} Actions
+ * @property {(ms: number) => void} seek
+ * @property {() => void} changed another view was chosen
+ * @property {Ask} ask
+ * @property {(packet: import("./types.js").Packet) => void} open
+ * @property {(way: 1 | -1) => void} stepMessage
+ */
+
+/** @type {View} */
+const NEWS = { id: "News", title: "Who told whom", has: (run) => run.news.length > 0 };
+/** @type {View} */
+const MESSAGES = { id: "Messages", title: "The bus messages in flight", has: (run) => run.nodes.length <= MOST_NODES && !isRecorded() };
+/** @type {View} */
+const GOALS = { id: "Goals", title: "The scenario's expectations, for the whole run", has: (run) => run.goals.length > 0, draw: (parent, { run }) => drawGoals(parent, run.goals) };
+
+/** @type {View[]} */
 const VIEWS = [
-  { id: "Beliefs", title: "", has: () => true, draw: () => {} },
+  { id: "Beliefs", title: "", has: () => true },
   { id: "Slots", title: "Slot owners, according to each node", has: () => true, draw: drawSlots },
   { id: "Nodes", title: "Role and epochs of each node, in its own view", has: () => true, draw: drawNodes },
+  NEWS,
+  MESSAGES,
+  GOALS,
   { id: "Terminal", title: "The latest command and its output", has: (run) => run.programs.length > 0, draw: drawTerminal },
   { id: "Findings", title: "Violated invariants and lost writes", has: (run) => run.findings.length + run.losses.length + run.unjudged.length + run.exemptions.length > 0 || run.servers !== undefined, draw: drawFindings },
 ];
 
 export class Views {
-  /**
-   * @param {(ms: number) => void} seek
-   * @param {() => void} changed another view was chosen
-   * @param {Ask} ask
-   */
-  constructor(seek, changed, ask) {
-    this.ask = ask;
-    this.seek = seek;
-    this.changed = changed;
+  /** @param {Actions} actions */
+  constructor(actions) {
+    this.actions = actions;
+    this.ms = 0;
+    /** @type {import("./types.js").Rumour | undefined} */
+    this.rumour = undefined;
+    /** The part of the view that changes with time. The controls above it stay, and keep the focus. @type {HTMLElement | null} */
+    this.body = null;
     this.chosen = VIEWS[0];
     /** Whether the reader has chosen a view. Until then the beliefs are shown only while they differ. */
     this.isPinned = false;
-    /** The reader's view, while a lesson shows another one. @type {typeof VIEWS[0] | null} */
+    /** The reader's view, while a lesson shows another one. @type {View | null} */
     this.own = null;
     /** @type {Run | null} */
     this.run = null;
@@ -40,16 +65,25 @@ export class Views {
     this.drawn = [];
   }
 
-  /** @param {Run} run */
-  begin(run) {
+  /** The news that the stage is to follow. */
+  get shownNews() {
+    return this.chosen === NEWS ? this.rumour : undefined;
+  }
+
+  /** @param {Stage} stage */
+  begin({ run, plan }) {
+    const { topic, subject } = this.rumour ?? {};
     this.run = run;
+    this.rumour = run.news.find((it) => it.topic === topic && it.subject === subject) ?? run.news[0];
+    if (!this.isPinned && [VIEWS[0], GOALS, MESSAGES].includes(this.chosen)) this.chosen = firstView(run, plan);
     if (!this.chosen.has(run)) this.chosen = VIEWS[0];
     byId("views").replaceChildren();
     for (const view of VIEWS.filter((view) => view.has(run))) {
       const choose = () => {
         this.isPinned = true;
+        this.rumour = latestNews(run, this.ms);
         this.choose(view);
-        this.changed();
+        this.actions.changed();
       };
       addButton(byId("views"), view.id, choose, { "aria-pressed": "false" });
     }
@@ -60,24 +94,27 @@ export class Views {
   showTerminal() {
     const view = VIEWS.find((it) => it.draw === drawTerminal);
     if (view && this.run && view.has(this.run)) this.choose(view);
-    this.changed();
+    this.actions.changed();
   }
 
   /**
    * Shows the view of a lesson, and the reader's own one again after it.
    * @param {string | undefined} id
+   * @param {number} stop the time of the lesson's step
    */
-  lend(id) {
+  lend(id, stop) {
     const lent = VIEWS.find((view) => view.id === id);
+    if (lent === NEWS && this.run) this.rumour = latestNews(this.run, stop);
     const view = lent ?? this.own;
     this.own = lent ? (this.own ?? this.chosen) : null;
     if (view && view !== this.chosen) this.choose(view);
   }
 
-  /** @param {typeof VIEWS[0]} view */
+  /** @param {View} view */
   choose(view) {
     this.chosen = view;
     this.drawn = [];
+    this.body = null;
     const isOther = view !== VIEWS[0];
     for (const button of byId("views").children) button.setAttribute("aria-pressed", String(button.textContent === view.id));
     byId("beliefs-title").hidden = byId("beliefs").hidden = isOther;
@@ -85,24 +122,73 @@ export class Views {
     byId("view").setAttribute("aria-label", view.title);
   }
 
-  /**
-   * @param {NodeState[]} states
-   * @param {number} ms
-   * @param {number[]} shards
-   */
-  draw(states, ms, shards) {
-    const { run, seek, ask, chosen } = this;
+  /** @param {Stage} stage */
+  draw(stage) {
+    const { run, states, ms } = stage;
+    const { chosen, rumour, actions: { seek, ask, open } } = this;
+    this.ms = ms;
     const hasDoubts = states.some((state) => state.process !== "runs" || /[PFm]/.test(state.thinks) || Object.keys(state.waits ?? {}).length);
     byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !this.own && !hasDoubts);
-    if (!run || chosen === VIEWS[0]) return;
-    const from = [...states, run.programs.findLast((program) => program.t <= ms)];
-    if (from.length === this.drawn.length && from.every((it, index) => it === this.drawn[index])) return;
+    if (chosen === VIEWS[0]) return;
+    const body = (this.body ??= this.drawHead(run));
+    if (chosen === NEWS) {
+      if (rumour && this.isNew([rumour, hopsAt(rumour, ms).length])) drawSpread(body, rumour, run.nodes, ms, seek);
+    } else if (chosen === MESSAGES) {
+      if (this.isNew(stage.plays ? [stage] : [ms, stage.traffic.isLoading(ms)])) listMessages(body, stage, open);
+    } else if (this.isNew([...states, run.programs.findLast((program) => program.t <= ms)])) {
+      body.replaceChildren();
+      chosen.draw?.(body, { run, states, ms, shards: stage.history.shards, seek, ask });
+    }
+  }
+
+  /** Whether the view was last drawn from other values than these, which are remembered. @param {unknown[]} from */
+  isNew(from) {
+    const last = this.drawn;
     this.drawn = from;
+    return from.length !== last.length || from.some((it, index) => it !== last[index]);
+  }
+
+  /** Draws the title and the controls of the view, and returns the place for the rest. @param {Run} run */
+  drawHead(run) {
     const parent = byId("view");
     parent.replaceChildren();
-    add(parent, "h2", {}, chosen.title);
-    chosen.draw(parent, { run, states, ms, shards, seek, ask });
+    const title = add(parent, "h2", {}, this.chosen.title);
+    if (this.chosen === MESSAGES) {
+      addButton(title, "‹", () => this.actions.stepMessage(-1), { "aria-label": "Previous message" });
+      addButton(title, "Next message ›", () => this.actions.stepMessage(1));
+    }
+    if (this.chosen !== NEWS || !this.rumour) return add(parent, "div");
+    return drawNewsChoice(parent, run, this.rumour, (rumour) => {
+      this.rumour = rumour;
+      this.actions.seek(rumour.hops[rumour.hops.length - 1][0]);
+    });
   }
+}
+
+/**
+ * The view until the reader chooses one. An exercise has its goals in its own panel.
+ * @param {Run} run
+ * @param {import("./types.js").Plan} plan
+ */
+function firstView(run, { from, scenario: { exercise } }) {
+  if (exercise) return ["drop", "delay"].some((it) => exercise.actions?.includes(it)) ? MESSAGES : VIEWS[0];
+  return !from && run.goals.some((goal) => !goal.met) ? GOALS : VIEWS[0];
+}
+
+/**
+ * A button for each message on the stage, for the keyboard and for those that cover each other.
+ * @param {HTMLElement} parent
+ * @param {Stage} stage
+ * @param {Actions["open"]} open
+ */
+function listMessages(parent, { run, traffic, ms, plays }, open) {
+  parent.replaceChildren();
+  if (plays) return void add(parent, "p", {}, "Pause the run to open one.");
+  if (traffic.isLoading(ms)) return;
+  if (run.messagesEnd !== null && ms >= run.messagesEnd) return void add(parent, "p", {}, `This run has too many: those after ${clock(run.messagesEnd)} are not kept.`);
+  const packets = traffic.around(ms, 0).sort((a, b) => Number(isPing(a[4])) - Number(isPing(b[4])) || a[2] - b[2] || a[3] - b[3]);
+  const list = add(parent, "div", { class: "deeds flights" }, packets.length ? "" : "None at this moment.");
+  for (const packet of packets) addButton(list, messageInWords(packet, run.nodes), () => open(packet));
 }
 
 /**

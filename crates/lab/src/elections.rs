@@ -6,6 +6,7 @@ use rcsim_observe::reason::VoteDenied;
 use rcsim_observe::{Event, Names, Observer, Place, Record, WorldView};
 use rcsim_protocol::{Change, NodeIx};
 use rcsim_report::candidacy::Candidacy;
+use rcsim_report::reason_text::vote_denied;
 use rcsim_runner::{Options, run_observed};
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
@@ -83,7 +84,7 @@ struct CandidateHistory {
     /// The majority of the masters that it knew when it scheduled its election.
     needed: u32,
     granted: Vec<(u64, Place)>,
-    denied: Vec<(u64, Place)>,
+    denied: Vec<(u64, Place, VoteDenied)>,
     /// The votes that reached it.
     counted: Vec<(u64, Place)>,
 }
@@ -119,9 +120,9 @@ impl Elections {
             }
             // Replicas are asked too, and have no vote.
             Event::VoteDenied { why: VoteDenied::NoVoter, .. } => {}
-            Event::VoteDenied { candidate, .. } => {
+            Event::VoteDenied { candidate, why } => {
                 let candidate = world.place_of(candidate).and_then(|it| self.candidate(it));
-                candidate.into_iter().for_each(|it| it.denied.push((record.at_ns, place)));
+                candidate.into_iter().for_each(|it| it.denied.push((record.at_ns, place, why)));
             }
             Event::VoteReceived { from, .. } => {
                 let votes = self.candidate(place).map(|it| &mut it.counted);
@@ -149,6 +150,7 @@ impl Elections {
         let is_open = |election: &Election| {
             let has_heard = |winner: Place| winner == replica || election.claims.contains_key(&replica);
             !election.won.is_some_and(|(winner, ..)| has_heard(winner))
+                && election.candidates.get(&replica).is_none_or(|it| it.candidacy.asked_ns.is_none())
                 && now_ns < election.since_ns + SAME_ELECTION_NS
         };
         let last = self.all.iter().rposition(|election| election.master == master);
@@ -186,6 +188,9 @@ impl Election {
         let ballots = |ballots: &[(u64, Place)]| -> Value {
             ballots.iter().map(|(at_ns, place)| json!([millis(*at_ns as i64), place.0])).collect()
         };
+        let refusal = |(at_ns, place, why): &(u64, Place, VoteDenied)| {
+            json!([millis(*at_ns as i64), place.0, vote_denied(*why)])
+        };
         let candidate = |(place, it): (&Place, &CandidateHistory)| {
             json!({
                 "place": place.0,
@@ -195,7 +200,7 @@ impl Election {
                 "offset": it.candidacy.offset.0,
                 "asked": it.candidacy.asked_ns.map(|at_ns| millis(at_ns as i64)),
                 "granted": ballots(&it.granted),
-                "denied": ballots(&it.denied),
+                "denied": it.denied.iter().map(refusal).collect::<Value>(),
                 "counted": ballots(&it.counted),
             })
         };
@@ -210,13 +215,22 @@ impl Election {
         })
     }
 
-    /// When it was won, or half a second after the last one asked.
+    /// When it was won, or else half a second after the last one asked, but not before the last answer.
     fn end_ns(&self) -> i64 {
         let last = self
             .candidates
             .values()
             .map(|it| it.candidacy.asked_ns.map_or(it.candidacy.due_ns, |at_ns| at_ns as i64));
-        self.won.map_or(last.max().unwrap_or_default() + 500 * MS, |(_, at_ns, ..)| at_ns as i64)
+        let answers = self.candidates.values().flat_map(|it| {
+            it.granted
+                .iter()
+                .chain(&it.counted)
+                .map(|vote| vote.0)
+                .chain(it.denied.iter().map(|refusal| refusal.0))
+        });
+        let lost_ns =
+            answers.map(|at_ns| at_ns as i64).fold(last.max().unwrap_or_default() + 500 * MS, i64::max);
+        self.won.map_or(lost_ns, |(_, at_ns, ..)| at_ns as i64)
     }
 
     /// Explains in sentences why this replica won, or why no replica did.
@@ -233,7 +247,7 @@ impl Election {
         let rivals = self.candidates.values().map(|it| &it.candidacy).filter(|it| it.place != winner);
         match rivals.min_by_key(|rival| rival.due_ns) {
             Some(rival) => format!(
-                "{} The first candidate to ask for votes usually wins, because a master votes only once in each election round (epoch). {majority}",
+                "{} The first candidate to ask for votes usually wins, because a master that has voted refuses the others. {majority}",
                 won.candidacy.why_ahead_of(rival, &master, names)
             ),
             None => format!(
@@ -257,6 +271,15 @@ impl Election {
         } else if asked.iter().filter(|it| !it.granted.is_empty()).count() > 1 {
             sentences.push("So the votes were split.".to_owned());
         }
+        sentences.extend(asked.iter().filter_map(|it| {
+            let (_, voter, why) = it.denied.last()?;
+            Some(format!(
+                "{} refused {}: {}.",
+                names.place(*voter),
+                names.place(it.candidacy.place),
+                vote_denied(*why)
+            ))
+        }));
         sentences.join(" ")
     }
 }

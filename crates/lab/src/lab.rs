@@ -1,7 +1,7 @@
 //! The lab answers the requests of the page, one by one.
 //!
 //! Owns the last two runs, which the page can show side by side, so that a question about them needs no new run. Each has
-//! a replay, which stands at the last moment whose messages were asked for: the next moment is usually a later one. None
+//! a replay, which stands at the last moment whose requests were asked for: the next moment is usually a later one. None
 //! of this changes an answer: the same request always has the same answer.
 
 use rcsim_protocol::version::Version;
@@ -10,6 +10,7 @@ use rcsim_scenario::{CommandLine, Scenario};
 use serde_json::{Value, json};
 
 use crate::diagnosis::diagnosis;
+use crate::exercise::{BUILT_IN, Grader};
 use crate::request::{Request, RunInput, scenario};
 use crate::run_json::FinishedRun;
 use crate::traffic::{TrafficReplay, way_of_key};
@@ -79,7 +80,7 @@ impl std::fmt::Debug for Lab {
 impl Lab {
     /// A lab with these scenarios.
     pub fn new(mut library: Library) -> Lab {
-        library.embedded.extend(OWN);
+        library.embedded.extend(OWN.iter().chain(BUILT_IN));
         Lab { library, finished: Vec::new(), replays: Vec::new(), share_url: None }
     }
 
@@ -103,11 +104,11 @@ impl Lab {
     pub fn start(&self) -> Result<Value, String> {
         let (name, text, seed) = &self.library.start;
         let lessons = self.library.embedded.iter().filter(|(name, _)| lesson::number_of(name).is_some());
-        let lessons = lessons.map(|(name, text)| Ok(json!({ "name": name, "title": scenario(text)?.name })));
-        let lessons = lessons.collect::<Result<Vec<Value>, String>>()?;
+        let titled = |(name, text): &(&str, &str)| Ok(json!({ "name": name, "title": scenario(text)?.name }));
         let has = |name: &str| self.library.embedded.iter().any(|(known, _)| *known == name);
         let mut start = opened(if has(name) { name } else { "" }, text, Some(*seed))?;
-        start["lessons"] = json!(lessons);
+        start["lessons"] = lessons.map(titled).collect::<Result<Value, String>>()?;
+        start["exercises"] = BUILT_IN.iter().map(titled).collect::<Result<Value, String>>()?;
         start["glossary"] = lesson::glossary::to_json();
         let pieces = PIECES.iter().filter(|(name, ..)| has(name));
         start["pieces"] = pieces
@@ -127,17 +128,31 @@ impl Lab {
                 opened(name, text, None)
             }
             Request::Run(of) => Ok(self.run(of, go_on)?.to_json()),
-            Request::Lesson(name) => {
-                let (name, text) = self.embedded(&name)?;
-                let scenario = scenario(text)?;
-                let mut lesson = opened(name, text, None)?;
-                lesson["steps"] = lesson::steps(&scenario, scenario.seed.unwrap_or(1));
-                Ok(lesson)
+            Request::OpenText(text) => opened("", &text, None),
+            Request::Grade { exercise, answer } => {
+                let grade = Grader::of(&exercise)?.grade(&answer, go_on);
+                go_on()
+                    .then(|| grade.to_json())
+                    .ok_or_else(|| "grading takes too long for the lab: use `rcsim grade`".to_owned())
             }
-            // A replay cannot be broken off, so it stays within a run that has ended in time.
+            Request::Message(of, number) => {
+                let run = self.run(of, go_on)?;
+                run.messages.open(number, &run.of.scenario, &run.summary)
+            }
+            // Lessons and replays cannot be broken off, so they stay within a run that has ended in time.
+            Request::Lesson(of) => {
+                let RunInput { scenario, seed } = &self.run(of, go_on)?.of;
+                Ok(json!({ "steps": lesson::steps(scenario, *seed) }))
+            }
             Request::Packets(of, from_ns, until_ns) => {
-                let end_ns = self.run(of.clone(), go_on)?.summary.sim_ns;
-                Ok(self.packets(of, from_ns.min(end_ns), until_ns))
+                let run = self.run(of.clone(), go_on)?;
+                let end_ns = of.scenario.until.as_nanos();
+                let from_ns = from_ns.min(end_ns).min(run.summary.sim_ns);
+                let until_ns = until_ns.clamp(from_ns, end_ns).min(from_ns + LONGEST_NS);
+                let packets = run.messages.period(from_ns, until_ns);
+                let mut period = self.replay(&of, from_ns).period(from_ns, until_ns);
+                period["packets"] = packets;
+                Ok(period)
             }
             Request::Key(of, key, (node, port), at_ns) => {
                 let run = &self.run(of.clone(), go_on)?.summary;
@@ -196,13 +211,6 @@ impl Lab {
         self.replays.push(fitting.unwrap_or_else(|| (of.clone(), TrafficReplay::new(of))));
         &mut self.replays.last_mut().expect("it has just been added").1
     }
-
-    fn packets(&mut self, of: RunInput, from_ns: u64, until_ns: u64) -> Value {
-        let end_ns = of.scenario.until.as_nanos();
-        let from_ns = from_ns.min(end_ns);
-        let until_ns = until_ns.clamp(from_ns, end_ns).min(from_ns + LONGEST_NS);
-        self.replay(&of, from_ns).period(from_ns, until_ns)
-    }
 }
 
 /// Drops the first entries of a list until at most `count` are left.
@@ -213,6 +221,9 @@ fn keep<T>(list: &mut Vec<T>, count: usize) {
 /// A scenario as the page takes it over: what its seed draws is drawn now, so that a later end of the run changes nothing.
 fn opened(name: &str, text: &str, seed: Option<u64>) -> Result<Value, String> {
     let scenario = scenario(text)?;
+    if scenario.exercise().is_some() {
+        Grader::of(&scenario)?;
+    }
     let seed = seed.or(scenario.seed).unwrap_or(1);
     Ok(plan(name, &scenario, seed))
 }

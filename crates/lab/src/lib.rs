@@ -9,7 +9,10 @@
 //! | `json` | builds and prints large JSON values without copies |
 //! | `lag`, `partitions` | the lag of each replica, and the sides of each partition |
 //! | `client_counts`, `lost_writes` | the successes, errors and losses of clients over time |
-//! | `traffic` | the period that the page shows: bus messages, `client_requests`, and `slot_keys` |
+//! | `traffic` | the period that the page shows: `client_requests` and `slot_keys` |
+//! | `message_log` | the bus messages, with their contents and their fate |
+//! | `news` | who told whom |
+//! | `goals`, [`exercise`] | the goals of a run, and the grade of an answer |
 //! | `diagnosis` | a pasted `CLUSTER NODES`, with doctor's answer |
 //! | `elections` | the candidates that wanted to replace a master, their votes, and why the winner won |
 //! | `questions` | why, and why not |
@@ -28,13 +31,17 @@ mod client_counts;
 mod client_requests;
 mod diagnosis;
 mod elections;
+pub mod exercise;
 mod frames;
+mod goals;
 mod json;
 pub mod lab;
 mod lag;
 pub mod lesson;
 pub mod library;
 mod lost_writes;
+mod message_log;
+mod news;
 mod packet_log;
 pub mod page;
 mod partitions;

@@ -13,9 +13,12 @@ use crate::answers::answers;
 use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::StateFrames;
+use crate::goals::GoalWatch;
 use crate::json::{object_of, to_bytes};
 use crate::lab::plan;
 use crate::lesson::glossary;
+use crate::message_log::MessageLog;
+use crate::news::News;
 use crate::packet_log::PacketLog;
 use crate::page::{self, Packing};
 use crate::partitions::Partitions;
@@ -39,7 +42,11 @@ pub struct Recording {
     pub(crate) partitions: Partitions,
     pub(crate) clients: ClientCounts,
     pub(crate) states: NodeStates,
-    /// `None` if the page shows no messages, or gets them from a replay.
+    pub(crate) news: News,
+    pub(crate) goals: GoalWatch,
+    /// Only for the lab, and a small cluster.
+    pub(crate) messages: Option<MessageLog>,
+    /// Only for a page of its own, and a small cluster.
     packets: Option<PacketLog>,
     sample_every_ns: u64,
 }
@@ -56,10 +63,14 @@ pub struct Commands {
 
 impl Observer for Recording {
     fn details(&self) -> DetailKinds {
-        DetailKinds { packets: self.packets.is_some(), ..DetailKinds::default() }
+        DetailKinds { packets: self.packets.is_some() || self.messages.is_some(), ..self.states.details() }
     }
 
-    fn observe_details(&mut self, details: &Details, _: &dyn WorldView) {
+    fn observe_details(&mut self, details: &Details, world: &dyn WorldView) {
+        self.states.observe_details(details, world);
+        if let Some(messages) = &mut self.messages {
+            messages.add(&details.messages);
+        }
         if let Some(packets) = &mut self.packets {
             packets.add(&details.packets);
         }
@@ -76,6 +87,7 @@ impl Observer for Recording {
 
     fn operations(&mut self, operations: &[Operation]) {
         self.clients.count(operations);
+        self.goals.operations(operations);
     }
 
     fn record(&mut self, record: &Record, world: &dyn WorldView) {
@@ -83,6 +95,7 @@ impl Observer for Recording {
         self.elections.look(record, world);
         self.partitions.look(record, world);
         self.states.record(record, world);
+        self.news.look(record, self.states.teller(record), world);
         if let Some(packets) = &mut self.packets {
             packets.note_event(record.at_ns);
         }
@@ -93,17 +106,20 @@ impl Recording {
     /// An empty recording for a run of this scenario.
     pub fn of(scenario: &Scenario) -> Recording {
         let packets = (scenario.node_names().len() <= NODES_WITH_PACKETS).then(PacketLog::default);
-        Recording { packets, ..Recording::without_packets(scenario) }
+        Recording { packets, messages: None, ..Recording::for_lab(scenario) }
     }
 
-    /// An empty recording for the lab, which gets the messages of the shown period from a replay.
-    pub(crate) fn without_packets(scenario: &Scenario) -> Recording {
+    /// An empty recording for the lab.
+    pub(crate) fn for_lab(scenario: &Scenario) -> Recording {
         Recording {
             frames: StateFrames::default(),
             elections: Elections::default(),
             partitions: Partitions::default(),
             clients: ClientCounts::of(scenario),
             states: NodeStates::default(),
+            news: News::default(),
+            goals: GoalWatch::default(),
+            messages: (scenario.node_names().len() <= NODES_WITH_PACKETS).then(MessageLog::default),
             packets: None,
             sample_every_ns: LOOK_EVERY_NS * (scenario.node_names().len() as u64 / SMALL).pow(2).max(1),
         }
@@ -111,24 +127,14 @@ impl Recording {
 
     /// The page of a run that kept all its records.
     pub fn page(
-        self,
+        mut self,
         run: Summary,
         scenario: Scenario,
         report: &BinaryReport,
         commands: &Commands,
     ) -> String {
-        let Recording { frames, elections, partitions, clients, states, packets, .. } = self;
-        let of = RunInput { scenario, seed: run.seed };
-        let run = FinishedRun {
-            of,
-            summary: run,
-            binaries: report.clone(),
-            frames,
-            elections,
-            partitions,
-            clients,
-            states,
-        };
+        let (packets, of) = (self.packets.take(), RunInput { scenario, seed: run.seed });
+        let run = FinishedRun::of(of, run, report.clone(), self);
         let told = run.until(run.summary.sim_ns);
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));

@@ -18,10 +18,16 @@ pub(crate) enum Request {
     Start,
     /// An embedded scenario.
     Open(String),
+    /// The text of a scenario file.
+    OpenText(String),
     /// A run.
     Run(RunInput),
-    /// An embedded scenario with the steps of its lesson.
-    Lesson(String),
+    /// The steps of a scenario's lesson.
+    Lesson(RunInput),
+    /// The bus message with this number.
+    Message(RunInput, usize),
+    /// The grade of an answer to an exercise.
+    Grade { exercise: Box<Scenario>, answer: Box<Scenario> },
     /// The traffic of a period, in virtual ns.
     Packets(RunInput, u64, u64),
     /// The way to a key at a time in virtual ns, from the node with this name and port.
@@ -66,9 +72,18 @@ impl Request {
         };
         Ok(match word("ask")?.as_str() {
             "start" => Request::Start,
+            "open" if value["text"].is_string() => Request::OpenText(word("text")?),
             "open" => Request::Open(word("name")?),
             "run" => Request::Run(run_of(&value)?),
-            "lesson" => Request::Lesson(word("name")?),
+            "lesson" => Request::Lesson(run_of(&value)?),
+            "message" => {
+                let number = value["number"].as_u64().ok_or("the request needs a \"number\"")?;
+                Request::Message(run_of(&value)?, number as usize)
+            }
+            "grade" => Request::Grade {
+                exercise: scenario(&value["exercise"].to_string())?.into(),
+                answer: run_of(&value)?.scenario.into(),
+            },
             "packets" => Request::Packets(run_of(&value)?, time("from")?, time("to")?),
             "key" => {
                 let port = value["port"].as_u64().and_then(|port| u16::try_from(port).ok());

@@ -9,7 +9,10 @@ use serde_json::{Value, json};
 use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::{StateFrames, millis};
+use crate::goals::Goal;
 use crate::lost_writes::loss_groups;
+use crate::message_log::MessageLog;
+use crate::news::News;
 use crate::partitions::Partitions;
 use crate::recording::Recording;
 use crate::request::RunInput;
@@ -24,24 +27,41 @@ pub(crate) struct FinishedRun {
     pub(crate) partitions: Partitions,
     pub(crate) clients: ClientCounts,
     pub(crate) states: NodeStates,
+    pub(crate) messages: MessageLog,
+    news: News,
+    goals: Vec<Goal>,
 }
 
 impl FinishedRun {
     /// Runs a scenario, as long as `go_on` says so.
     pub(crate) fn new(of: RunInput, go_on: &dyn Fn() -> bool) -> FinishedRun {
-        let mut recording = Recording::without_packets(&of.scenario);
+        let mut recording = Recording::for_lab(&of.scenario);
         let options = Options { keep: Keep::All, ..Options::seeded(of.seed) };
         let summary = run_observed(&of.scenario, &options, go_on, &mut recording);
-        let Recording { frames, elections, partitions, clients, states, .. } = recording;
+        FinishedRun::of(of, summary, BinaryReport::default(), recording)
+    }
+
+    pub(crate) fn of(
+        of: RunInput,
+        summary: Summary,
+        binaries: BinaryReport,
+        recording: Recording,
+    ) -> FinishedRun {
+        let Recording { frames, elections, partitions, clients, states, news, goals, messages, .. } =
+            recording;
+        let (goals, messages) = (goals.goals(&of.scenario, &summary), messages.unwrap_or_default());
         FinishedRun {
             of,
             summary,
-            binaries: BinaryReport::default(),
+            binaries,
             frames,
             elections,
             partitions,
             clients,
             states,
+            messages,
+            news,
+            goals,
         }
     }
 
@@ -87,6 +107,10 @@ impl FinishedRun {
             "elections": self.elections.to_json(&run.names, end_ns),
             "lost": run.clients.lost_acknowledged,
         });
+        // Server binaries do not show who told them.
+        told["news"] = if self.binaries.is_empty() { self.news.to_json(end_ns) } else { json!([]) };
+        told["goals"] = self.goals.iter().map(Goal::to_json).collect();
+        told["messagesEnd"] = self.messages.full_since_ns().map(|at_ns| millis(at_ns as i64)).into();
         // The frames are the largest part, and `json!` would copy them.
         told["frames"] = self.frames.to_json(end_ns);
         if let (Value::Object(told), Value::Object(results)) =

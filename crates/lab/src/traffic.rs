@@ -1,10 +1,10 @@
-//! The traffic of one period of a run: bus messages, requests of clients, and the keys of the slot that matters then.
+//! The traffic of one period of a run: requests of clients, and the keys of the slot that matters then.
 //!
 //! It comes from an equal run, for the period that the page shows, so that no judged run pays for it.
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{DetailKinds, Packet, WorldView};
+use rcsim_observe::{DetailKinds, WorldView};
 use rcsim_protocol::{Slot, key_slot};
 use rcsim_runner::RunReplay;
 use rcsim_scenario::{Action, CommandLine, Entry, Span, When};
@@ -19,8 +19,6 @@ use crate::slot_keys::{holders, open_slots};
 const STEP_NS: u64 = 10_000_000;
 /// The sampling interval for requests, in ns: an answer has one request of each sender and interval.
 const SAMPLE_NS: u64 = 50_000_000;
-/// The most bus messages in one answer.
-const MOST_PACKETS: usize = 20_000;
 /// The most open slots that are listed.
 const MOST_OPEN: usize = 64;
 /// The time that the request for a key is followed.
@@ -47,7 +45,7 @@ impl TrafficReplay {
         let mut run = RunReplay::new(&of.scenario, of.seed);
         let is_program = |entry: &Entry| matches!(entry.action, Action::Cli { .. } | Action::Script { .. });
         let wire = !of.scenario.clients.is_empty() || of.scenario.timeline.iter().any(is_program);
-        run.record_details(DetailKinds { packets: true, wire, fsyncs: false });
+        run.record_details(DetailKinds { wire, ..DetailKinds::default() });
         let reader =
             RequestReader::new(of.scenario.clients.iter().map(|client| client.name.clone()).collect());
         TrafficReplay {
@@ -74,11 +72,9 @@ impl TrafficReplay {
             .chain(self.last_of_clients.values())
             .cloned()
             .collect();
-        let (mut packets, mut slots) = (Vec::new(), vec![(from_ns, self.slots())]);
+        let mut slots = vec![(from_ns, self.slots())];
         while self.now_ns() < until_ns {
-            let (sent, ended) = self.step(until_ns);
-            packets.extend(sent);
-            ended.into_iter().for_each(|request| join(&mut requests, request));
+            self.step(until_ns).into_iter().for_each(|request| join(&mut requests, request));
             let now = self.slots();
             if slots.last().is_none_or(|(_, last)| *last != now) {
                 slots.push((self.now_ns(), now));
@@ -89,7 +85,6 @@ impl TrafficReplay {
         json!({
             "from": millis(from_ns as i64),
             "to": millis(until_ns as i64),
-            "packets": packets.iter().take(MOST_PACKETS).map(packet_json).collect::<Value>(),
             "requests": requests.iter().map(ClientRequest::to_json).collect::<Value>(),
             "slots": slots.into_iter().map(|(at_ns, slots)| json!([millis(at_ns as i64), slots])).collect::<Value>(),
         })
@@ -101,8 +96,8 @@ impl TrafficReplay {
         }
     }
 
-    /// Runs to the next stop, and returns the bus messages that were sent and the requests that ended.
-    fn step(&mut self, limit_ns: u64) -> (Vec<Packet>, Vec<ClientRequest>) {
+    /// Runs to the next stop, and returns the requests that ended.
+    fn step(&mut self, limit_ns: u64) -> Vec<ClientRequest> {
         let details = self.run.advance(((self.now_ns() / STEP_NS + 1) * STEP_NS).min(limit_ns));
         let world = self.run.view();
         let ended = self.reader.read(details.wire, &world);
@@ -118,7 +113,7 @@ impl TrafficReplay {
                 }
             }
         }
-        (details.packets, ended)
+        ended
     }
 
     /// The open slots, and the keys of one slot: of an open one, or else of the one that a terminal used last.
@@ -156,7 +151,7 @@ pub(crate) fn way_of_key(of: &RunInput, key: &str, (node, port): (&str, u16), at
     let (mut requests, end_ns) = (Vec::new(), (at + KEY_PATIENCE).as_nanos());
     let is_search = |request: &ClientRequest| request.who == KEY_TERMINAL;
     while replay.now_ns() < end_ns && requests.last().is_none_or(ClientRequest::is_redirected) {
-        replay.step(end_ns).1.into_iter().filter(is_search).for_each(|request| join(&mut requests, request));
+        replay.step(end_ns).into_iter().filter(is_search).for_each(|request| join(&mut requests, request));
     }
     replay.reader.waiting().filter(is_search).for_each(|request| join(&mut requests, request));
     json!({ "slot": slot.number(), "holders": holders, "request": requests.first().map(ClientRequest::to_json) })
@@ -193,9 +188,4 @@ fn sampled(requests: Vec<ClientRequest>) -> Vec<ClientRequest> {
         }
     }
     kept.into_values().collect()
-}
-
-fn packet_json(packet: &Packet) -> Value {
-    let arrives = packet.arrives_ns.map(|at_ns| millis(at_ns as i64));
-    json!([millis(packet.sent_ns as i64), arrives, packet.from.0, packet.to.0, packet.kind.name()])
 }

@@ -83,7 +83,7 @@ pub use judgement::{Attribution, Explanation, InvariantOutcome, Judgement};
 pub use key_write::{KeyState, KeyWrite, MissingWrite, RecordedWrite};
 pub use loss::{Loss, LossCause};
 pub use observer::{DetailKinds, Details, Observer};
-pub use packet::{MessageStep, Packet, MessageReceipt};
+pub use packet::{MessageReceipt, MessageStep, Packet};
 pub use record::{Place, Record};
 pub use snapshot::{NodeState, WorldSnapshot};
 pub use summary::{Names, Summary, Verdict};

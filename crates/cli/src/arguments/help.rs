@@ -18,7 +18,7 @@ const PIPE_WIDTH: usize = 100;
 
 /// Each group with its commands, in the order of the help.
 const GROUPS: [(&str, &[&str]); 6] = [
-    ("Learn", &["learn", "lab"]),
+    ("Learn", &["learn", "lab", "grade"]),
     ("Simulate", &["new", "run", "explain", "serve", "test-client", "cli", "check"]),
     ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
     ("Real clusters", &["doctor", "import"]),

@@ -74,6 +74,23 @@ pub(crate) struct LabArguments {
     pub(crate) worker: bool,
 }
 
+pub(super) const GRADE_EXAMPLES: &str = "\
+Examples:
+  rcsim grade exercise.json ada.json bob.json          exits with 1 unless both are solutions
+  rcsim grade exercises/3-stop-a-failover ada.json     a built-in exercise";
+
+#[derive(Clone, Debug, Args)]
+pub(crate) struct GradeArguments {
+    /// Your copy of the exercise, or the name of a built-in one
+    pub(crate) exercise: String,
+    /// The scenarios that the learners have saved
+    #[arg(required = true)]
+    pub(crate) answers: Vec<PathBuf>,
+    /// The output format; JSON has one line for each answer
+    #[arg(long, value_enum, default_value = "human")]
+    pub(crate) format: TableFormat,
+}
+
 fn web_address(text: &str) -> Result<String, String> {
     let rest = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
     match rest.is_some_and(|rest| !rest.is_empty() && !rest.contains(char::is_whitespace)) {

@@ -1,10 +1,11 @@
 // A lab with a browser in front of it.
 
 import assert from "node:assert/strict";
-import { spawn } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
 import { createRequire } from "node:module";
-import { readFileSync } from "node:fs";
-import { resolve } from "node:path";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
 import { after, before } from "node:test";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { deflateRawSync } from "node:zlib";
@@ -142,6 +143,43 @@ export async function goOnTo(page, words) {
     await page.keyboard.press("ArrowRight");
   }
   assert.fail(`no event says ${words}`);
+}
+
+/**
+ * Asks the engine of a page, served or not.
+ * @param {Page} page
+ * @param {object} request
+ * @returns {Promise<any>}
+ */
+export function askEngine(page, request) {
+  return page.evaluate(async (request) => (await import("lab/engine.js")).ask(request), request);
+}
+
+/**
+ * Pauses at an exact moment, and waits for its messages.
+ * @param {Page} page
+ * @param {number} ms
+ */
+export function seek(page, ms) {
+  return page.evaluate(async (ms) => {
+    const time = Object.assign(/** @type {HTMLInputElement} */ (document.getElementById("time")), { step: "any", value: String(ms) });
+    time.dispatchEvent(new Event("input"));
+    while (document.querySelector("#ring[aria-busy]")) await new Promise((done) => setTimeout(done, 5));
+  }, ms);
+}
+
+/**
+ * Runs the command in a folder with these files, and returns what it printed and the file `trace.ndjson`, if it wrote one.
+ * @param {string[]} words
+ * @param {Record<string, string>} [files]
+ */
+export function rcsim(words, files = {}) {
+  const cwd = mkdtempSync(join(tmpdir(), "rcsim-lab-"));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(cwd, name), text);
+  const { status, stdout, stderr } = spawnSync(resolve(RCSIM), words, { cwd, encoding: "utf8" });
+  const lines = words.includes("trace.ndjson") ? readFileSync(join(cwd, "trace.ndjson"), "utf8").trim().split("\n") : [];
+  rmSync(cwd, { recursive: true });
+  return { status, stdout, stderr, trace: lines.map((line) => JSON.parse(line)) };
 }
 
 /** @typedef {{ browser: import("playwright-core").Browser, url: string }} Lab */

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { after, test } from "node:test";
-import { RCSIM, accessibility, labForTests, openPage } from "./browser.js";
+import { RCSIM, accessibility, goOnTo, labForTests, openPage } from "./browser.js";
 
 /** A master dies, and an operator looks at the cluster. */
 const SCENARIO = {
@@ -46,7 +46,9 @@ test("a run is leafed through, and each event says why, without a server", async
   assert.match((await says.textContent()) ?? "", /n1 is killed/);
   for (let event = 0; event < 40 && !/becomes master/.test((await says.textContent()) ?? ""); event++) await page.keyboard.press("ArrowRight");
   assert.match((await page.locator("[data-node=n4]").getAttribute("aria-label")) ?? "", /a master/);
-  assert.ok((await page.locator(".packet").count()) > 0, "messages are there around an election");
+  await page.keyboard.press("M");
+  await page.locator("#ring .packet").first().waitFor();
+  await goOnTo(page, /becomes master/);
   await page.keyboard.press("w");
   await page.locator("#why-panel .steps").waitFor();
   assert.match((await page.locator("#why-panel .steps li").first().textContent()) ?? "", /n1 is killed/);

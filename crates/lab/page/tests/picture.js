@@ -14,7 +14,7 @@ const { page } = await openPage(browser, lab.url, { viewport: { width: 1280, hei
 await kill(page, "n1");
 await goOnTo(page, /becomes master/);
 await page.locator("#toast").getByText(/./).waitFor({ state: "hidden" });
-await page.locator(".packet.auth-ack").first().waitFor();
+await page.locator(".arrow-head.ballot").first().waitFor();
 await page.evaluate(() => /** @type {HTMLElement} */ (document.activeElement).blur());
 await page.screenshot({ path: join(DOCS, "lab.png") });
 

@@ -64,9 +64,7 @@ test("with 30 nodes nothing overlaps on any screen, and the story has room", asy
 });
 
 test("the ring takes the shape of its place, and messages still begin at their senders", async () => {
-  const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
-  await kill(page, "n1");
-  await goOnTo(page, /becomes master/);
+  const { page, errors } = await openPage(lab.browser, linkTo(lab.url, { from: "course/14-a-split-vote", seed: "3", ms: 8550 }), { reducedMotion: "reduce" });
   await page.locator(".trail").first().waitFor({ state: "attached" });
   const shape = () => page.locator("#ring svg").getAttribute("viewBox");
   const before = await shape();
@@ -133,7 +131,7 @@ test("time goes on by a message, and back", async () => {
   const { page, errors } = await openPage(lab.browser, lab.url, { reducedMotion: "reduce" });
   const toast = page.locator("#toast");
   await page.keyboard.press("m");
-  await toast.getByText(/n\d gets (PING|PONG) from n\d/).waitFor();
+  await toast.getByText(/(PING|PONG) from n\d to n\d/).waitFor();
   const first = await page.locator("#clock").textContent();
   const said = (await toast.textContent()) ?? "";
   await page.keyboard.press("m");

@@ -31,7 +31,7 @@ async function open(menu, index) {
   await page.waitForFunction((last) => document.getElementById("fingerprint")?.textContent !== last && !document.body.classList.contains("busy"), last);
 }
 
-for (let lesson = 0; lesson < (await page.locator("#lessons-menu button").count()); lesson++) {
+for (let lesson = 0; lesson < (await page.locator("#course button").count()); lesson++) {
   await open("lessons", lesson);
   for (let step = 1; await page.locator("#lesson-panel").isVisible(); step++) {
     await shoot(`lesson-${lesson + 1}-${step}`);

@@ -151,8 +151,7 @@ fn a_lesson_stops_the_run_and_says_why_if_it_cannot() {
         { "at": "2s", "says": ["one", "two"], "shows": "slots", "question": { "asks": "Why?", "answers": [
             { "says": "a", "right": true, "reply": "yes" }, { "says": "b", "reply": "no" }] } },
         { "event": "promoted", "says": "never" }] }"#;
-    let mut lab = Lab::new(Library { embedded: vec![("course/1-x", lesson)], ..Library::default() });
-    let answer = ask(&mut lab, json!({ "ask": "lesson", "name": "course/1-x" }));
+    let answer = ask(&mut lab(), json!({ "ask": "lesson", "scenario": lesson }));
     let [first, second] = answer["steps"].as_array().expect("steps").as_slice() else { panic!("{answer}") };
     assert_eq!((first["t"].as_f64(), &first["says"]), (Some(2000.0), &json!(["one", "two"])));
     assert_eq!(first["shows"]["side"], "slots");
@@ -181,6 +180,11 @@ fn the_split_vote_is_one() {
     assert!(
         first["winner"].is_null() && first["why"].as_str().is_some_and(|why| why.contains("split")),
         "{first}"
+    );
+    let why = first["why"].as_str().expect("a text");
+    assert!(
+        why.contains("n3 refused n5: the voter recently voted") && !why.contains("already voted"),
+        "{why}"
     );
     assert!(second["winner"].is_u64(), "{second}");
 }
@@ -298,4 +302,17 @@ fn a_paste_with_thousands_of_nodes_is_refused_before_it_is_read() {
         answer["error"].as_str().is_some_and(|it| it.starts_with("the text has 3000 different IDs")),
         "{answer}"
     );
+}
+
+#[test]
+fn an_explanation_follows_gossip_from_teller_to_teller() {
+    let scenario = crate::library::find("course/02-gossip-spreads-the-news").expect("it is built in").text;
+    let question =
+        json!({ "ask": "why", "scenario": scenario, "event": "node-added", "node": "n6", "until": 20_000 });
+    let answer = ask(&mut lab(), question);
+    let [.., first, second] = answer["steps"].as_array().expect("steps").as_slice() else {
+        panic!("{answer}")
+    };
+    assert_eq!((&first["who"], &first["why"]), (&json!(["n4"]), &json!("through gossip, told by n1")));
+    assert_eq!((&second["who"], &second["why"]), (&json!(["n6"]), &json!("through gossip, told by n4")));
 }

@@ -30,6 +30,11 @@ const TOPICS: &[(&[Synonyms], &str)] = &[
          (lesson 9).",
     ),
     (
+        &[&["split"], VOTE],
+        "A master votes for the first request that reaches it. If two replicas ask at nearly the same time, each may \
+         get some votes and neither a majority. They try again after four node timeouts, in a higher epoch (lesson 14).",
+    ),
+    (
         &[&["nobody", "no", "none"], VOTE],
         "Only masters with slots vote, and a failover needs a majority of them all, including the dead ones. Without \
          that majority the cluster stays down until a master returns, or an operator sends CLUSTER FAILOVER TAKEOVER \

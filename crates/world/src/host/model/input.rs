@@ -8,7 +8,7 @@ use std::sync::Arc;
 use rcsim_devices::{ConnId, End, HostIx, What};
 use rcsim_node::replication::Feed;
 use rcsim_node::{BusInput, ClientInput, Effect, Input, MasterInput};
-use rcsim_observe::{MessageStep, NodeView, MessageReceipt};
+use rcsim_observe::{MessageReceipt, MessageStep, NodeView};
 use rcsim_protocol::Epoch;
 use rcsim_protocol::bus::Message;
 
