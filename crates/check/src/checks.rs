@@ -120,6 +120,15 @@ impl Checks {
         }
     }
 
+    /// Handles an application's CONFIG SET or CLIENT PAUSE. Unlike those of the timeline, it has no record.
+    pub fn observe_reconfiguration(&mut self, world: &dyn WorldView) {
+        self.facts.refresh(world);
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
+        self.invariants.iter_mut().for_each(|invariant| invariant.observe_reconfiguration(scene));
+        self.find_deadline();
+        self.next_deadline_ns = self.next_deadline_ns.map(|due| due.max(world.now_ns() + 1));
+    }
+
     /// Judges all replies of server binaries to the timeline's commands. Call it once, before [`Checks::finish`].
     pub fn observe_exchanges(&mut self, exchanges: &[Exchange], world: &dyn WorldView) {
         let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };

@@ -79,6 +79,9 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
     ) {
     }
 
+    /// Called when an application may have changed a setting, or paused clients.
+    fn observe_reconfiguration(&mut self, _scene: Scene<'_>) {}
+
     /// Its next deadline, in ns.
     fn due_ns(&self, _facts: &Facts) -> Option<u64> {
         None

@@ -146,6 +146,10 @@ impl Invariant for Recovery {
         self.writes.extend(operations.iter().filter(|it| it.kind.is_write()).cloned());
     }
 
+    fn observe_reconfiguration(&mut self, scene: Scene<'_>) {
+        self.lives.iter_mut().for_each(|(_, life)| life.read_settings(scene));
+    }
+
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         // CONFIG SET has no event of its own, and the settings of a simulated node are gone with its process.
         if let Event::FaultStarted { .. }
@@ -153,7 +157,7 @@ impl Invariant for Recovery {
         | Event::ProgramAsked { .. }
         | Event::ProgramEnded { .. } = record.event
         {
-            return self.lives.iter_mut().for_each(|(_, life)| life.read_settings(scene));
+            return self.observe_reconfiguration(scene);
         }
         let Some(place) = record.place else { return };
         self.lives.entry(place).and_modify(|life| life.observe(&record.event, scene));

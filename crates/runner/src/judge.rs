@@ -6,7 +6,7 @@ use rcsim_check::{BlindSpots, Checks, Dependence, Setup, SlotService, WriteLedge
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Operation, Record,
+    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Operation, Receipt, Record,
     RecordedWrite, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
@@ -222,6 +222,13 @@ impl Judge {
         if is_followed {
             self.ledger.note_write(write, view);
         }
+    }
+
+    pub(crate) fn note_receipt(&mut self, receipt: Receipt, view: &dyn WorldView) {
+        if receipt.reconfigures {
+            self.checks.observe_reconfiguration(view);
+        }
+        self.ledger.note_receipt(receipt, view);
     }
 
     pub(crate) fn ledger(&self) -> &WriteLedger {

@@ -358,7 +358,7 @@ impl JudgedRun {
         let audits = world.take_audit_reports();
         let mut writes = world.take_key_writes().into_iter().peekable();
         let (view, is_followed) = (world.at(now_ns), world.applications().are_writes_followed());
-        receipts.into_iter().for_each(|receipt| self.judge.ledger_mut().note_receipt(receipt, &view));
+        receipts.into_iter().for_each(|receipt| self.judge.note_receipt(receipt, &view));
         for (index, record) in records.iter().enumerate() {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.note_write(write, is_followed, &view);

@@ -74,6 +74,10 @@ impl Import {
 }
 
 impl History {
+    pub(super) fn read_settings(&mut self, world: &dyn WorldView) {
+        self.hosts.read_settings_and_contacts(&self.claims, world);
+    }
+
     /// Reads the initial state.
     pub(super) fn begin(&mut self, world: &dyn WorldView) {
         self.hosts = Hosts::of(world);
@@ -94,7 +98,7 @@ impl History {
         match record.event {
             Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed => {
                 self.read_clocks(world);
-                self.hosts.read_settings_and_contacts(&self.claims, world);
+                self.read_settings(world);
             }
             Event::ClockJumped { .. } => self.read_clocks(world),
             _ => {}

@@ -110,6 +110,9 @@ impl WriteLedger {
     /// Notes a reply that an application has got.
     pub fn note_receipt(&mut self, receipt: Receipt, world: &dyn WorldView) {
         self.real.has_seen_binary |= world.node(receipt.node).is_some_and(|node| node.is_binary());
+        if receipt.reconfigures {
+            self.history.read_settings(world);
+        }
         self.receipts.add(receipt, &self.history, world);
     }
 

@@ -40,7 +40,8 @@ impl Receipts {
     }
 
     pub(super) fn add(&mut self, receipt: Receipt, history: &History, world: &dyn WorldView) {
-        let Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas } = receipt;
+        let Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas, .. } =
+            receipt;
         let replies = self.0.entry(connection).or_insert_with(|| Replies { client, ..Replies::default() });
         replies.arrivals.push((earlier_replies, received_ns));
         let Some(replicas) = replicas else { return };

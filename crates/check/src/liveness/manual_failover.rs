@@ -104,9 +104,13 @@ pub(crate) struct ManualFailoverEnds {
 }
 
 impl Invariant for ManualFailoverEnds {
+    fn observe_reconfiguration(&mut self, _: Scene<'_>) {
+        self.writable.iter_mut().for_each(|(_, it)| it.may_have_client_pause = true);
+    }
+
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
         if let Event::FaultStarted { .. } | Event::ProgramAsked { .. } = record.event {
-            return self.writable.iter_mut().for_each(|(_, it)| it.may_have_client_pause = true);
+            return self.observe_reconfiguration(scene);
         }
         let (Some(place), now_ns) = (record.place, record.at_ns) else { return };
         match record.event {
