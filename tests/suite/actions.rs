@@ -49,6 +49,10 @@ fn the_library_executes_each_extension() {
     for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension()) {
         let example = serde_json::from_str(kind.help().example).expect("it is JSON");
         let entry = Scenario::named("x").entry_at(Span::ZERO, example, &rcsim_runner::vocabulary());
+        if kind == ActionKind::Exec {
+            assert!(entry.is_err_and(|why| why.contains("--allow-exec")));
+            continue;
+        }
         let mut cluster = rcsim::Simulation::builder().build().expect("the defaults are valid");
         cluster.act(entry.expect("the example is valid").action);
         let ledger = cluster.last_fault().expect("it has acted");

@@ -141,7 +141,7 @@ mod tests {
                 let (name, common) = match arguments.map(|arguments| arguments.command) {
                     Ok(Some(CliCommand::Learn(it))) => (it.lesson.expect("a lesson"), it.common),
                     Ok(Some(CliCommand::Run(it))) => (it.scenario.expect("a scenario"), it.common),
-                    Ok(Some(CliCommand::Explain(it))) => (it.scenario, it.common),
+                    Ok(Some(CliCommand::Explain(it))) => (it.scenario.expect("a scenario"), it.common),
                     Ok(Some(CliCommand::Explore(it))) => (it.scenario.expect("a scenario"), it.common),
                     Ok(Some(CliCommand::Cli(it))) => (it.scenario, it.common),
                     Ok(Some(CliCommand::List(_))) => continue,

@@ -107,7 +107,7 @@ export function drawLegend(parent) {
     add(add(item, "svg", { viewBox: "-10 -10 20 20" }), "path", { class: `packet ${kind}`, d: SHAPES[kind] });
     item.append(` ${word}`);
   }
-  const signs = [["suspicion", "◌ nodes that miss its reply"], ["ballot", "→ counted vote"], ["told", "◎ source"], ["told", "→ told"], ["due", "◜ time until it asks"], ["alarm", "! sees the cluster down"], ["data", "▬ how up to date"]];
+  const signs = [["suspicion", "◌ nodes that miss its reply"], ["ballot", "→ counted vote"], ["told", "◎ source"], ["told", "→ told"], ["told", "grey: not told yet"], ["due", "◜ time until it asks"], ["alarm", "! sees the cluster down"], ["data", "▬ how up to date"]];
   for (const [kind, words] of signs) add(parent, "span", { "data-kind": kind }, words);
   for (const words of ["● master", "○ replica"]) add(parent, "span", {}, words);
 }

@@ -74,7 +74,14 @@ pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
         for (count, loss) in loss_groups(run, application) {
             let by = run.names.place(loss.acknowledged_by.unwrap_or(loss.owner));
             let what = format!("{} that {by} has acknowledged", counted_with_commas(count, "write"));
-            add(loss.noticed_ns, Symbol::Down, "loses", what, loss.cause.sentence().to_owned());
+            // The reply may still be in flight when the write is lost.
+            add(
+                loss.noticed_ns.max(loss.acknowledged_ns),
+                Symbol::Down,
+                "loses",
+                what,
+                loss.cause.sentence().to_owned(),
+            );
         }
         for wait in waits(run, application) {
             add(run.sim_ns, Symbol::Rest, "is", format!("still waiting for {wait}"), String::new());

@@ -86,7 +86,7 @@ impl HostFault {
         HostFault::Partition,
     ];
 
-    pub(super) fn family(self) -> Family {
+    pub(super) fn to_family(self) -> Family {
         match self {
             HostFault::Crash => Family::Crash,
             HostFault::Pause => Family::Pause,

@@ -71,7 +71,7 @@ pub fn host_timelines(
 ) -> impl Strategy<Value = Timeline> + Clone + use<> {
     assert!(!hosts.is_empty(), "there must be at least one host");
     let hosts = Vec::from_iter(hosts.iter().map(|host| (*host).to_owned()));
-    let families = Vec::from_iter(kinds.iter().map(|kind| kind.family()));
+    let families = Vec::from_iter(kinds.iter().map(|kind| kind.to_family()));
     timelines(&families, actions).prop_map(move |timeline| Timeline { hosts: hosts.clone(), ..timeline })
 }
 

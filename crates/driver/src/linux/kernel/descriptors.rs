@@ -21,6 +21,7 @@ pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Handle(usize);
 
+#[expect(clippy::large_enum_variant, reason = "most descriptors are sockets")]
 pub(super) enum Object {
     /// Standard output and a server's standard error.
     Log,
