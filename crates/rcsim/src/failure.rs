@@ -107,7 +107,7 @@ impl fmt::Display for Failure {
         // Proptest appends a full stop to the text. The last line protects the command from it.
         match (&self.file, &self.assertion) {
             (Ok(path), Some(_)) => {
-                write!(formatter, "{} has the faults, without the test's own code", path.display())
+                write!(formatter, "{} has only the faults, for the lab", path.display())
             }
             (Ok(_), None) => formatter.write_str("the line above repeats the run"),
             (Err(why), _) => write!(formatter, "the scenario could not be written: {why}"),

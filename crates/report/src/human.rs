@@ -338,10 +338,10 @@ impl RunReport<'_> {
         let Summary { sim_ns, events, messages, fingerprint, .. } = self.summary;
         let wall_ns = (self.about.wall_ms.max(0.0) * 1e6) as u64;
         let (simulated, wall) = (length(*sim_ns), length(wall_ns / 100_000 * 100_000));
+        // The library reads no real clock.
+        let wall = if wall_ns == 0 { String::new() } else { format!(" in {wall} of wall time") };
         let lines = [
-            format!(
-                "simulated {simulated} ({events} events, {messages} bus messages) in {wall} of wall time"
-            ),
+            format!("simulated {simulated} ({events} events, {messages} bus messages){wall}"),
             format!("fingerprint {fingerprint}; to repeat the run:"),
         ];
         let lines = crate::applications::inputs(self.summary).chain(lines);

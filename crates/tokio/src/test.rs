@@ -143,7 +143,10 @@ impl Test {
             let trial = self.run_case(tree.current(), PanicLog::new(true), body)?;
             match trial.result {
                 Ok(met) => exposure = exposure.max(Some(met)),
-                Err(_) => return Err(self.report(trial, number, &mut tree, body)?.into()),
+                Err(_) => {
+                    eprintln!("Case {number} has failed. Any panic above is from before shrinking.");
+                    return Err(self.report(trial, number, &mut tree, body)?.into());
+                }
             }
         }
         let missed =

@@ -4,6 +4,9 @@
 //! Here the faults shrink in rounds until nothing changes. The rest of the case shrinks as its strategy says, so a
 //! setting or a WAIT on which the property rests never disappears.
 
+use std::io::{Write, stderr};
+use std::sync::Once;
+
 use proptest::prelude::*;
 use proptest::strategy::{NewTree, ValueTree};
 use proptest::test_runner::TestRunner;
@@ -167,5 +170,10 @@ fn read_saved_case() -> Result<Option<Case>, String> {
         text.and_then(|text| crate::parse(&text).map_err(|error| error.to_string())).map_err(|why| {
             format!("cannot read the case {path:?}; correct or unset the variable {CASE_VARIABLE}: {why}")
         })?;
+    static NOTICE: Once = Once::new();
+    // The test harness would hide the text of `eprintln!` if the test passes.
+    NOTICE.call_once(|| {
+        _ = writeln!(stderr(), "note: {CASE_VARIABLE} is set, so {path:?} replaces all random cases")
+    });
     Ok(Some(Case { seed: scenario.seed.unwrap_or(1), scenario }))
 }
