@@ -34,7 +34,7 @@ fn lesson_names() -> Vec<String> {
 #[ignore = "slow"]
 fn the_page_is_the_course() {
     let names = lesson_names();
-    assert_eq!(names.len(), 13);
+    assert_eq!(names.len(), 14);
     let mut page = HEAD.to_owned();
     for (number, name) in (1..).zip(&names) {
         let anchor: String = name.to_lowercase().replace(' ', "-").replace(',', "");
