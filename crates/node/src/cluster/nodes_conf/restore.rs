@@ -97,6 +97,9 @@ impl Cluster {
         }
         if let Some(master) = line.master {
             let master = self.find_or_add_blank_node(master, cx);
+            if let Some(former) = self.view.peer(node).master.filter(|former| *former != master) {
+                self.view.peer_mut(former).details_mut().has_stale_replica = true;
+            }
             self.attach_replica(node, master);
             if self.has(Change::ReplicasShareShardId) {
                 self.take_shard_of_loaded_master(node, master, cx);

@@ -49,11 +49,14 @@ impl View {
         self.pulses.assert_pulse(node, is_watched, peer.ping_sent, has_usual_card);
     }
 
-    /// The reverse does not hold: two lines in nodes.conf can put a replica on two lists, as on a real server.
     fn assert_replica_list(&self, node: NodeIx) {
         if let Some(master) = self.peer(node).master {
             let listed = self.peer(master).details().replicas.iter().filter(|it| **it == node).count();
             assert_eq!(listed, 1, "how often {node:?} is among the replicas of {master:?}");
+        }
+        let details = self.peer(node).details();
+        for &replica in details.replicas.iter().filter(|_| !details.has_stale_replica) {
+            assert_eq!(self.peer(replica).master, Some(node), "the master of the listed replica {replica:?}");
         }
     }
 }

@@ -30,6 +30,8 @@ impl View {
         let Peer { data_received, ping_sent, config_epoch, repl_offset, slots, link, master, details: _ } =
             peer;
         let PeerDetails {
+            // Only assertions read it.
+            has_stale_replica: _,
             ctime,
             inbound_lost_time,
             meet_sent,

@@ -51,6 +51,8 @@ pub struct PeerDetails {
     pub(crate) orphaned_time: i64,
     /// This master's replicas (ND-6).
     pub(crate) replicas: Vec<NodeIx>,
+    /// Whether a second line in nodes.conf gave one of them another master. It stays listed, as on a real server.
+    pub(crate) has_stale_replica: bool,
     /// The node's announced hostname (ND-16). Change it only through `View::set_hostname`.
     pub(crate) hostname: Option<Arc<str>>,
     /// The node's client IP as Valkey reads it from a Redis 8 peer: in fact that peer's cluster secret (DV-2).
@@ -70,6 +72,7 @@ static NEW: PeerDetails = PeerDetails {
     voted_time: 0,
     orphaned_time: 0,
     replicas: Vec::new(),
+    has_stale_replica: false,
     hostname: None,
     client_ip: None,
     names: None,
