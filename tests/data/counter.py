@@ -11,10 +11,9 @@ NODES = itertools.cycle(os.environ["RCSIM_NODES"].split(","))
 
 
 def increment(node: str) -> None:
+    """Sends one INCR on a new connection, and raises unless it succeeds."""
     host, port = node.split(":")
-    with socket.create_connection(
-        (host.encode(), int(port)), None if MODE == "waits" else 1
-    ) as connection:
+    with socket.create_connection((host.encode(), int(port)), None if MODE == "waits" else 1) as connection:
         connection.sendall(b"INCR b\r\n")
         if not (reply := connection.recv(100)).startswith(b":"):
             raise ConnectionError(reply)

@@ -20,6 +20,7 @@ outcomes: Counter[str] = Counter()
 
 
 def with_threads() -> list[str]:
+    """Runs the load with redis-py, and returns the last outcome of each thread."""
     from redis import RedisCluster
 
     client = RedisCluster(host=HOST, port=int(PORT), socket_timeout=0.5, socket_connect_timeout=0.5)
@@ -41,6 +42,8 @@ def with_threads() -> list[str]:
 
 
 async def with_tasks(increment: Callable[[str], Awaitable[object]]) -> list[str]:
+    """Runs the load, and returns the last outcome of each task."""
+
     async def work() -> str:
         outcome = "ok"
         while time.monotonic() < END:
@@ -57,6 +60,7 @@ async def with_tasks(increment: Callable[[str], Awaitable[object]]) -> list[str]
 
 
 async def with_asyncio() -> list[str]:
+    """Uses the asyncio client of redis-py."""
     from redis.asyncio import RedisCluster
 
     async with RedisCluster(host=HOST, port=int(PORT), socket_timeout=0.5, socket_connect_timeout=0.5) as client:
@@ -64,6 +68,7 @@ async def with_asyncio() -> list[str]:
 
 
 async def with_glide() -> list[str]:
+    """Uses valkey-glide, whose core is native code."""
     from glide import GlideClusterClient, GlideClusterClientConfiguration, NodeAddress
 
     client = await GlideClusterClient.create(GlideClusterClientConfiguration([NodeAddress(HOST, int(PORT))]))
