@@ -212,7 +212,7 @@ impl Simulation {
         if let Some(name) = servers.nodes.iter().find(|name| !known.contains(name)) {
             return Err(crate::Error::UnknownNode { name: name.clone(), known }.into());
         }
-        check(scenario, servers)?;
+        rcsim_runner::Steering::check(scenario).map_err(Error::Unsupported)?;
         let selection = servers.selection.clone().keeping_files().keeping_inputs();
         let run =
             JudgedRun::steered_with_servers(scenario, seed, None, &selection).map_err(to_public_error)?;
