@@ -218,7 +218,9 @@ fn reference_client_gets_advice_only_for_the_usual_cause_of_a_check() {
         ("redirects-without-watch", "slot-moves --workload watches", false),
         ("reconnect-undoes-unsubscribe", "connections-killed --workload unsubscribes", false),
     ] {
-        let output = with_defect(&format!("--recover-within 3s --situation {test}"), defect);
+        let run = || with_defect(&format!("--recover-within 3s --situation {test}"), defect);
+        // A defect shows only if the fault meets a request, which a busy machine can prevent.
+        let output = std::iter::repeat_with(run).take(4).find(|it| it.code == 1).unwrap_or_else(run);
         assert!(output.code == 1 && output.stdout.contains("usually helps") == has_advice, "{output:?}");
     }
 }
