@@ -42,6 +42,7 @@ mypy ../../scripts/build_site.py
 mypy ../../scripts/redis-suite
 mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/reader_cost.py
+mypy ../../scripts/publish-crates.py
 mypy ../../scripts/planted-bugs.py
 mypy ../../scripts/measure-programs.py
 mypy ../../crates/client-suite/tests/reference

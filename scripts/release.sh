@@ -8,9 +8,10 @@
 # Archive, npm package and image take their binary from the wheel, so each platform has one binary. It is
 # profile-guided only for this machine's own target, because the first build must run.
 #
-# Needs rustup's llvm-tools and the targets, Python, Node.js, cargo-about, and buildah for the image.
-# It installs its other tools.
+# Needs rustup's llvm-tools, the targets and wasm32-unknown-unknown, Python, Node.js, cargo-about, and buildah for the
+# image. It installs its other tools.
 # RCSIM_PROFILE names another Cargo profile than dist, for a quick trial. RCSIM_BASE_IMAGE replaces the image's base.
+# RCSIM_LAB names a file of `cargo xtask lab` to pack instead of building one.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -44,6 +45,22 @@ install_tools() {
   pip install --quiet --disable-pip-version-check maturin==1.17.2 ziglang==0.17.1
 }
 
+# Prints a package's README for a registry, where relative links break. Without a repository they become plain text.
+registry_readme() {
+  local link='\1'
+  [ -z "$repository" ] || link="[\\1]($repository/blob/v$version/\\2)"
+  sed -E "s|\[([^]]*)\]\(\.\./\.\./([^)]*)\)|$link|g" "$1"
+}
+
+# maturin takes the README only from the package's folder, so that one is replaced meanwhile.
+run_maturin() (
+  cd packages/python
+  cp -p README.md "$tools/README.md"
+  trap 'cp -p "$tools/README.md" README.md' EXIT
+  registry_readme "$tools/README.md" >README.md
+  maturin "$@"
+)
+
 check_target() {
   cut -d ' ' -f 1 <<<"$platforms" | grep -qxF -- "$1" ||
     fail "rcsim is not released for $1, only for $(cut -d ' ' -f 1 <<<"$platforms" | xargs)"
@@ -64,11 +81,8 @@ build_wheel() {
     *-linux-*) options=(--zig --compatibility manylinux_2_28) ;;
     *) [ "$(uname)" = Darwin ] || options=(--zig) ;;
   esac
-  (
-    cd packages/python
-    CARGO_ENCODED_RUSTFLAGS=$flags maturin build --locked --profile "$profile" --target "$target" --out "$out" \
-      ${options[@]+"${options[@]}"}
-  )
+  CARGO_ENCODED_RUSTFLAGS=$flags run_maturin build --locked --profile "$profile" --target "$target" --out "$out" \
+    ${options[@]+"${options[@]}"}
 }
 
 build_wheels() {
@@ -98,7 +112,8 @@ pack_archive() {
 # In a copy, so that binaries of earlier builds stay out.
 begin_npm_package() {
   mkdir "$work/npm"
-  cp -r packages/npm/{.npmrc,README.md,package.json,package-lock.json,tsconfig.json,src} "$work/npm"
+  cp -r packages/npm/{.npmrc,package.json,package-lock.json,tsconfig.json,src} "$work/npm"
+  registry_readme packages/npm/README.md >"$work/npm/README.md"
 }
 
 finish_npm_package() (
@@ -109,6 +124,17 @@ finish_npm_package() (
   npx tsc
   npm pack --ignore-scripts --loglevel error --pack-destination "$out"
 )
+
+# The lab contains the simulator, so it carries the same notices.
+pack_lab() {
+  [ -n "${RCSIM_LAB:-}" ] || cargo xtask lab --out "$work/lab.html"
+  {
+    cat "${RCSIM_LAB:-$work/lab.html}"
+    echo '<template id="licences">'
+    sed 's/&/\&amp;/g; s/</\&lt;/g' "$work/npm"/LICENSE-*
+    echo '</template>'
+  } >"$out/rcsim-lab.html"
+}
 
 # One OCI archive with an image for each of these platforms, separated by commas.
 pack_image() {
@@ -137,9 +163,10 @@ pack() {
     images+=${images:+,}$image_platform
   done <<<"$platforms"
   finish_npm_package
+  pack_lab
   [ -z "$images" ] || pack_image "$images"
   install_tools
-  (cd packages/python && maturin sdist --out "$out" >"$work/sdist.txt" 2>&1) || fail "see $work/sdist.txt"
+  run_maturin sdist --out "$out" >"$work/sdist.txt" 2>&1 || fail "see $work/sdist.txt"
   (cd "$out" && shasum -a 256 rcsim-* | tee SHA256SUMS)
 }
 

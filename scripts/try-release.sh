@@ -31,6 +31,11 @@ has_notices() {
 echo '== checksums'
 (cd "$files" && shasum -a 256 -c SHA256SUMS)
 
+echo '== the lab'
+for part in embedded-lab.wasm licences; do
+  grep -qF "id=\"$part\"" "$files/rcsim-lab.html" || { echo "rcsim-lab.html lacks its part $part" >&2 && exit 1; }
+done
+
 echo '== the archive'
 cd "$place/archive"
 target=$(uname -m | sed s/arm64/aarch64/)-$([ "$(uname)" = Darwin ] && echo apple-darwin || echo unknown-linux-gnu)

@@ -29,7 +29,7 @@ jobs:
   pack:
     needs: wheel
     runs-on: ubuntu-24.04
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v5
@@ -37,7 +37,7 @@ jobs:
           pattern: wheel-*
           merge-multiple: true
           path: target/artifacts
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target wasm32-unknown-unknown
       - run: scripts/release.sh --pack
       - run: podman run --rm oci-archive:target/artifacts/rcsim-image.tar run lessons/kill-a-master
       - uses: actions/upload-artifact@v4
