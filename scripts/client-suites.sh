@@ -2,7 +2,7 @@
 # Runs the test suites of client libraries against a simulated cluster and against a real one, and compares: what passes
 # on the real one only is a fault of rcsim, or has its reason in client-suites/reasons.txt.
 #
-#   scripts/client-suites.sh --sources DIR                     all suites; renews the table of docs/trust.md
+#   scripts/client-suites.sh --sources DIR                     all suites; renews the table of scripts/README.md
 #   scripts/client-suites.sh --sources DIR ioredis node-redis  these suites, and no table
 #   scripts/client-suites.sh --sources DIR --quick             redis-py on the simulated cluster only
 #
@@ -280,7 +280,7 @@ if [ -n "$quick" ]; then
 else
   clusters=(real rcsim)
   [ -z "$rcsim_only" ] || clusters=(rcsim)
-  [ ${#suites[@]} -gt 0 ] || compare+=(--table docs/trust.md)
+  [ ${#suites[@]} -gt 0 ] || compare+=(--table scripts/README.md)
   [ ${#suites[@]} -gt 0 ] || suites=("${all[@]}")
 fi
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the cluster tests of Redis with real servers only, and with simulated nodes in the place of every second one.
 #
-#   scripts/redis-suite.sh --source DIR                    all test files; renews the table in docs/trust.md
+#   scripts/redis-suite.sh --source DIR                    all test files; renews the table in scripts/README.md
 #   scripts/redis-suite.sh --source DIR 02-failover 24     the files whose names begin so, and no table
 #   scripts/redis-suite.sh --source DIR --simulated [...]  only with simulated nodes
 #
@@ -168,5 +168,5 @@ for path in "$source"/tests/{cluster/tests,unit/cluster}/*.tcl; do
   done
 done
 table=()
-[ ${#files[@]} -gt 0 ] || [ ${#kinds[@]} -lt 2 ] || table=(--table docs/trust.md)
+[ ${#files[@]} -gt 0 ] || [ ${#kinds[@]} -lt 2 ] || table=(--table scripts/README.md)
 python3 scripts/redis-suite/table.py "$results" --reasons scripts/redis-suite/reasons.txt "${table[@]}"

@@ -1,4 +1,4 @@
-# CONTRIBUTING.md has the steps that come before the tag.
+# packages/README.md has the steps that come before the tag.
 name: release
 on:
   push:

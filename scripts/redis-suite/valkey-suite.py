@@ -174,7 +174,7 @@ def main() -> int:
             list(pool.map(lambda name: run_file_twice_if_needed(arguments, name), names))
     if arguments.only == "real":
         return 0
-    return compare(names, None if arguments.files else ROOT / "docs/trust.md")
+    return compare(names, None if arguments.files else ROOT / "scripts/README.md")
 
 
 if __name__ == "__main__":
