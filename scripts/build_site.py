@@ -24,6 +24,8 @@ from urllib.parse import unquote, urlsplit
 ROOT = Path(__file__).resolve().parent.parent
 TARGET = Path(os.environ.get("CARGO_TARGET_DIR", ROOT / "target")).resolve()
 LAB_PAGE = "live-lab"
+# These show how to crash real servers, whose maintainers must hear of it first.
+WITHHELD = ("upstream", "scripts/reproduce-bug")
 # Fenced blocks and code spans come first, so that a link inside them is left alone.
 CODE_OR_LINK = re.compile(r"^```.*?^```|`[^`\n]*`|\]\((?P<target>[^)\s]+)\)", re.DOTALL | re.MULTILINE)
 # Text for the site only is a comment in plain Markdown.
@@ -64,6 +66,8 @@ def relink(path: str, text: str, linked: list[str]) -> str:
         target = posixpath.normpath(posixpath.join(posixpath.dirname(path), url.path))
         if target.startswith("..") or not (ROOT / target).exists():
             sys.exit(f"error: {path} links to {target}, which is not in the repository")
+        if target.startswith(WITHHELD):
+            sys.exit(f"error: {path} links to {target}, which must stay off the site: remove the link")
         linked.append(target)
         relative = posixpath.relpath(staged_path(target), posixpath.dirname(staged_path(path)) or ".")
         return f"]({relative}{'#' if url.fragment else ''}{url.fragment})"

@@ -1,7 +1,8 @@
 //! The known bugs of real servers. Each has one record in this crate's folder `bugs`, which is the source for `rcsim bugs`,
 //! `rcsim lookup`, the manual's lists, and the releases in which a weakness may explain a finding.
 //!
-//! `CONTRIBUTING.md` describes the keys of a record.
+//! `crates/README.md` describes the keys of a record. Records are part of every package, so the steps that reproduce a
+//! bug are not in them, but in the repository's folder `upstream`.
 
 mod observed;
 mod record;
@@ -29,7 +30,7 @@ pub struct Bug {
     pub topic: Option<&'static str>,
     /// Its description in Markdown, with links relative to `docs`; may be empty.
     pub text: &'static str,
-    /// Its effect in a few words, for the tables of `docs/bugs-found.md`.
+    /// Its effect in a few words, for the tables of `upstream/README.md`.
     pub effect: Option<&'static str>,
     /// The fix and the evidence for it, in words.
     pub fix: &'static str,
@@ -48,7 +49,7 @@ pub struct Bug {
     pub shown: Demonstration,
     /// How the search steers around it.
     pub avoidance: Option<Avoidance>,
-    /// Its write-up for the server's maintainers.
+    /// The facts of its report for the server's maintainers.
     pub report: Option<BugReport>,
     pub(crate) crash: Option<Crash>,
     affects: ReleaseRanges,
@@ -80,13 +81,11 @@ pub struct Avoidance {
     pub commands: Vec<&'static str>,
 }
 
-/// The section of a bug in `docs/bugs-found.md`.
+/// The facts of a report in the repository's folder `upstream`.
 #[derive(Debug, PartialEq, Eq)]
 pub struct BugReport {
-    /// The name of the section, and of its case in `scripts/reproduce-bug.sh`.
+    /// The name of its file, and of its case in `scripts/reproduce-bug.sh`.
     pub name: &'static str,
-    /// The heading.
-    pub title: &'static str,
     /// Whether the maintainers know of the bug.
     pub state: UpstreamState,
     /// The worst that it does to a server.
@@ -95,8 +94,6 @@ pub struct BugReport {
     pub project: &'static str,
     /// What triggers it, in a few words; empty if it needs no report.
     pub needs: &'static str,
-    /// The steps and the cause, in Markdown.
-    pub text: &'static str,
 }
 
 /// What the affected projects know of a bug. If they differ, the one that knows less counts.
@@ -166,6 +163,16 @@ impl Bug {
     /// Its ID, and then its aliases.
     pub fn names(&self) -> impl Iterator<Item = &'static str> {
         [self.id].into_iter().chain(self.aliases.iter().copied())
+    }
+
+    /// Its ID for readers: a weakness has the prefix `W-`, which tells it from the rule with the same ID.
+    pub fn code(&self) -> String {
+        format!("{}{}", if self.is_weakness() { "W-" } else { "" }, self.id)
+    }
+
+    /// Whether its report is [confidential](BugReport::is_confidential), so that its record leaves out the details.
+    pub fn is_confidential(&self) -> bool {
+        self.report.as_ref().is_some_and(BugReport::is_confidential)
     }
 
     /// Whether it is a known weakness, whose ID may have the prefix `W-`.

@@ -31,7 +31,8 @@ fn the_pages_have_what_the_records_say() {
     for topic in bugs().filter_map(|bug| bug.topic) {
         assert!(topics.contains(&format!("{START}{topic} -->")), "known-weaknesses.md has no topic {topic}");
     }
-    for page in ["docs/known-weaknesses.md", "docs/bugs-found.md", "docs/random-commands.md"].map(path) {
+    let reports = reports().map(|(_, report)| path(&format!("upstream/{}.md", report.name)));
+    for page in reports.chain(["docs/known-weaknesses.md", "upstream/README.md"].map(path)) {
         let fill = |piece: &str| {
             let Some((before, rest)) = piece.split_once(START) else { return piece.to_owned() };
             let (name, _) = rest.split_once(" -->").expect("the comment ends");
@@ -52,17 +53,34 @@ fn every_report_has_a_script_and_every_avoided_bug_a_rule() {
     }
 }
 
+#[test]
+fn the_steps_and_the_title_of_a_confidential_report_are_in_no_record() {
+    let records = read(&path("crates/check/bugs"));
+    for bug in bugs().filter(|bug| bug.is_confidential()) {
+        let name = bug.report.as_ref().expect("it has a report").name;
+        let report = read(&path(&format!("upstream/{name}.md")));
+        let (report, _) = report.split_once("\nIn rcsim").unwrap_or((&report, ""));
+        let (title, _) = report.trim_start_matches("# ").split_once('\n').expect("it has a title");
+        let (_, steps) = report.split_once(END).expect("it lists the releases");
+        // A short line can be equal by chance.
+        for line in steps.lines().filter(|line| line.len() > 60).chain([title]) {
+            assert!(!records.contains(line), "a record quotes the report {name}: {line}");
+        }
+    }
+}
+
 fn part(name: &str) -> String {
+    if let Some(id) = name.strip_prefix("releases of ") {
+        return releases(rcsim_check::bug(id).expect(id));
+    }
     match name {
         "private" => report_table("Report to | Kind | Needs", Urgency::Private),
         "next" => report_table("Report to | Kind | Needs", Urgency::Next),
         "settled" => report_table("Project | Kind | Upstream", Urgency::Settled),
-        "reports" => reports().map(|(bug, report)| report_section(bug, report)).collect(),
         "virtual time" => table(
             "Effect | Scenario for `rcsim run SCENARIO --server PATH`",
             bugs().filter_map(unscripted_row),
         ),
-        "avoided" => table("Left out | On | Reason", bugs().filter_map(avoided_row)),
         topic => bugs().filter(|bug| bug.topic == Some(topic)).map(weakness_section).collect(),
     }
 }
@@ -97,7 +115,7 @@ fn report_table(columns: &str, wanted: Urgency) -> String {
     let rows = reports().filter(|(_, report)| urgency(report) == wanted).map(|(bug, report)| {
         let last = if report.state.is_settled() { report.state.word() } else { report.needs };
         format!(
-            "[{0}](#{0}) | {1} | {2} | {last}",
+            "[{0}]({0}.md) | {1} | {2} | {last}",
             report.name,
             report.project,
             bug.effect.unwrap_or_default()
@@ -106,35 +124,25 @@ fn report_table(columns: &str, wanted: Urgency) -> String {
     table(columns, rows)
 }
 
-fn link(bug: &Bug) -> String {
-    match &bug.report {
-        Some(report) => format!("[{}](bugs-found.md#{})", bug.id, report.name),
-        None if bug.is_weakness() => format!("[W-{0}](known-weaknesses.md#W-{0})", bug.id),
-        None => bug.id.to_owned(),
-    }
-}
-
 fn unscripted_row(bug: &Bug) -> Option<String> {
     let scenario = match bug.shown {
         Demonstration::By(name) => format!("`{name}`"),
         Demonstration::Not(why) => format!("none; {why}"),
     };
-    Some(format!("{} | {} | {scenario}", link(bug), bug.effect.filter(|_| bug.report.is_none())?))
+    Some(format!(
+        "[{0}](../docs/known-weaknesses.md#{0}) | {1} | {scenario}",
+        bug.code(),
+        bug.effect.filter(|_| bug.report.is_none())?
+    ))
 }
 
-fn avoided_row(bug: &Bug) -> Option<String> {
-    bug.avoidance
-        .as_ref()
-        .map(|it| format!("{} | {} | {} | {}", link(bug), it.left_out, it.releases, it.reason))
-}
-
-fn weakness_section(Bug { id, title, text, upstream, .. }: &Bug) -> String {
+fn weakness_section(bug @ Bug { id, title, text, upstream, .. }: &Bug) -> String {
+    let withheld = if bug.is_confidential() { "The details are withheld. " } else { "" };
     let upstream = if upstream.is_empty() { String::new() } else { format!("\nUpstream: {upstream}.") };
-    format!("### <a id=\"W-{id}\"></a>W-{id}: {title}\n\n{text}{upstream}\n\n")
+    format!("### <a id=\"W-{id}\"></a>W-{id}: {title}\n\n{withheld}{text}{upstream}\n\n")
 }
 
-fn report_section(bug: &Bug, BugReport { name, title, text, .. }: &BugReport) -> String {
-    let anchors = Vec::from_iter(bug.names().map(|name| format!("<a id=\"{name}\"></a>"))).concat();
+fn releases(bug: &Bug) -> String {
     let trials = &bug.trials;
     let mut sentences = vec![format!("{}.", servers(&trials.in_real_time, "and", "; "))];
     match trials.missed.as_slice() {
@@ -144,7 +152,7 @@ fn report_section(bug: &Bug, BugReport { name, title, text, .. }: &BugReport) ->
     }
     sentences.extend(trials.note.map(str::to_owned));
     sentences.extend((!bug.fixed.is_empty()).then(|| format!("The fix is in {}.", bug.fixed)));
-    format!("## {anchors}{name}: {title}\n\n* **Affected:** {}\n{text}\n\n", sentences.join("\n  "))
+    format!("**Affected:** {}", sentences.join("\n"))
 }
 
 /// Names each vendor once: `Redis 7.0.15 and 8.8.0; Valkey 9.1.0`.

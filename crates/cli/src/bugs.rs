@@ -14,8 +14,7 @@ use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
 use crate::{evidence, layout, library};
 
-const LEGEND: &str =
-    "these IDs name bugs, not rules; the second column says whether Redis 7.0.15 has the bug";
+const LEGEND: &str = "the second column says whether Redis 7.0.15 has the bug";
 
 /// Prints all bugs, or the details of one.
 pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -76,14 +75,14 @@ fn unknown(id: &str) -> CommandError {
 
 /// The list for a terminal: the weaknesses that servers have, and then the other bugs.
 fn titles(width: usize) -> String {
-    let part = |heading: &str, wanted: Kind, prefix: &str| {
+    let part = |heading: &str, wanted: Kind| {
         let bugs = rcsim_runner::bugs().filter(|bug| kind(bug) == wanted);
-        let rows: Vec<_> = bugs.map(|bug| (format!("{prefix}{}", bug.id), bug.title.to_owned())).collect();
+        let rows: Vec<_> = bugs.map(|bug| (bug.code(), bug.title.to_owned())).collect();
         format!("{}{}\n", layout::paragraph(heading, width), layout::two_columns(&rows, "  ", width))
     };
-    part("Known weaknesses of real servers", Kind::Weakness, "W-")
-        + &part("Further bugs of real servers, which excuse no finding under these names", Kind::Other, "")
-        + &part("Bugs that were fixed before Redis 7.0.15, or were never in Redis", Kind::Historical, "")
+    part("Known weaknesses of real servers", Kind::Weakness)
+        + &part("Further bugs of real servers, which excuse no finding under these names", Kind::Other)
+        + &part("Bugs that were fixed before Redis 7.0.15, or were never in Redis", Kind::Historical)
         + &layout::paragraph(
             "`rcsim lookup ID` explains one; `rcsim bugs --versions` shows which versions have it.",
             width,
@@ -96,12 +95,18 @@ fn overview(bug: &Bug) -> String {
         Demonstration::By(scenario) => format!("{scenario}{}", among(&bug.finds)),
         Demonstration::Not(why) => format!("no scenario: {why}"),
     };
-    let (id, presence) = (bug.id, bug.presence().word());
-    format!("{id:<6} {presence:<9} {}\n{:17}{shown}; fix: {}\n", bug.title, "", bug.fix)
+    let (id, presence) = (bug.code(), bug.presence().word());
+    format!("{id:<7} {presence:<9} {}\n{:18}{shown}; fix: {}\n", bug.title, "", bug.fix)
 }
 
 fn among(finds: &[&str]) -> String {
-    if finds.is_empty() { String::new() } else { format!(" finds {}", finds.join(", ")) }
+    if finds.is_empty() { String::new() } else { format!(" finds {}", codes(finds)) }
+}
+
+/// Lists the IDs of invariants and bugs.
+fn codes(ids: &[&str]) -> String {
+    let code = |id: &&str| rcsim_runner::bug(id).map_or_else(|| (*id).to_owned(), Bug::code);
+    Vec::from_iter(ids.iter().map(code)).join(", ")
 }
 
 /// Names a bug so that it cannot be mistaken for the rule with the same ID: `the known weakness W-EL-11`.
@@ -112,11 +117,11 @@ pub(crate) fn kind_and_id(bug: &Bug) -> String {
 /// All details of a bug.
 pub(crate) fn explain(bug: &Bug) -> String {
     let kind = match kind(bug) {
-        Kind::Weakness => format!("a known weakness of real servers, also written W-{}", bug.id),
-        Kind::Historical => "a bug that was fixed before Redis 7.0.15, or was never in Redis".to_owned(),
-        Kind::Other => "a bug of real servers".to_owned(),
+        Kind::Weakness => "a known weakness of real servers",
+        Kind::Historical => "a bug that was fixed before Redis 7.0.15, or was never in Redis",
+        Kind::Other => "a bug of real servers",
     };
-    let mut text = format!("{}: {kind}\n{}\n\n", bug.id, bug.title);
+    let mut text = format!("{}: {kind}\n{}\n\n", bug.code(), bug.title);
     let has_no_page = !bug.is_weakness() && !bug.text.is_empty();
     if let Some(story) = story(bug).or_else(|| has_no_page.then(|| bug.text.to_owned())) {
         write!(text, "{story}\n\n").expect("text");
@@ -159,7 +164,7 @@ fn explain_releases(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
 }
 
 fn explain_handling(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
-    let list = |ids: &[&str]| if ids.is_empty() { "none".to_owned() } else { ids.join(", ") };
+    let list = |ids: &[&str]| if ids.is_empty() { "none".to_owned() } else { codes(ids) };
     line("Concerns:", &bug.breaks.join(", "));
     if let Some(rule) = &bug.avoidance {
         line("Plans leave out:", &format!("{}, on {}. {}", rule.left_out, rule.releases, rule.reason));
@@ -175,9 +180,11 @@ fn explain_handling(bug: &Bug, line: &mut dyn FnMut(&str, &str)) {
         }
         Demonstration::Not(why) => line("No scenario:", why),
     }
-    if let Some(report) = &bug.report {
+    if bug.is_confidential() {
+        line("Steps and cause:", "withheld until the server's maintainers have been told");
+    } else if let Some(report) = &bug.report {
         line("Script:", &format!("scripts/reproduce-bug.sh --print {}", report.name));
-        line("Steps and cause:", &format!("docs/bugs-found.md, {}", report.name));
+        line("Steps and cause:", &format!("upstream/{}.md", report.name));
     }
     if bug.is_weakness() {
         line("More:", &format!("docs/known-weaknesses.md, W-{}", bug.id));
@@ -218,7 +225,7 @@ fn object(bug: &Bug) -> Value {
         "weakness": bug.is_weakness(),
         "plans-leave-out": bug.avoidance.as_ref().map(|rule| rule.left_out),
         "upstream-state": bug.report.as_ref().map(|report| report.state.word()),
-        "confidential": bug.report.as_ref().is_some_and(|report| report.is_confidential()),
+        "confidential": bug.is_confidential(),
     })
 }
 
@@ -231,7 +238,7 @@ mod tests {
         for bug in rcsim_runner::bugs() {
             assert_eq!(overview(bug).lines().count(), 2, "{}", bug.id);
             let text = explain(bug);
-            assert!(text.starts_with(bug.id) && text.contains("Fix:"), "{text}");
+            assert!(text.starts_with(&bug.code()) && text.contains("Fix:"), "{text}");
             assert_eq!(object(bug)["id"], bug.id);
         }
     }

@@ -1,4 +1,4 @@
-//! Reads the record of a bug: a block of `key: value` lines, its description, and its report under `## Report`.
+//! Reads the record of a bug: a block of `key: value` lines, and its description.
 
 use rcsim_observe::reason::ExitCause;
 
@@ -12,13 +12,12 @@ const NO_FIX: &str = "none is known";
 
 pub(super) fn read(id: Text, record: Text) -> Result<Bug, String> {
     let parts = record.strip_prefix("```text").and_then(|rest| rest.split_once("\n```"));
-    let (head, body) = parts.ok_or("it must begin with a ```text block")?;
-    let (text, report) = body.split_once("\n## Report").map_or((body, None), |it| (it.0, Some(it.1.trim())));
+    let (head, text) = parts.ok_or("it must begin with a ```text block")?;
     let pair = |line: Text| line.split_once(": ").ok_or_else(|| format!("\"{line}\" is not `key: value`"));
     let mut keys = Keys(head.trim().lines().map(pair).collect::<Result<_, _>>()?);
 
     let title = keys.require("title")?;
-    let report = report.map(|text| keys.report(id, title, text)).transpose()?;
+    let report = keys.report(id)?;
     let mut aliases = keys.list("aliases");
     aliases.extend(report.iter().map(|it| it.name).filter(|name| *name != id));
     let (trials, fixed) = (keys.trials()?, keys.ranges("fixed")?);
@@ -91,15 +90,14 @@ impl Keys {
         }))
     }
 
-    fn report(&mut self, id: Text, title: Text, text: Text) -> Result<BugReport, String> {
+    fn report(&mut self, id: Text) -> Result<Option<BugReport>, String> {
         use UpstreamState::{FixProposed, Fixed, Gone, Known, Untold};
         let states = [Untold, Known, FixProposed, Fixed, Gone].map(|state| (state.word(), state));
         let harms =
             [("leak", Harm::Leak), ("hang", Harm::Hang), ("crash", Harm::Crash), ("other", Harm::Other)];
-        let state = self.choice("upstream-state", &states)?.ok_or("a report needs \"upstream-state\"")?;
-        Ok(BugReport {
+        let Some(state) = self.choice("upstream-state", &states)? else { return Ok(None) };
+        Ok(Some(BugReport {
             name: self.take("report-name").unwrap_or(id),
-            title: self.take("report-title").unwrap_or(title),
             state,
             harm: self.choice("harm", &harms)?.ok_or("a report needs \"harm\"")?,
             project: self.require("project")?,
@@ -108,8 +106,7 @@ impl Keys {
             } else {
                 self.require("needs")?
             },
-            text,
-        })
+        }))
     }
 
     fn take(&mut self, key: &str) -> Option<Text> {

@@ -55,7 +55,7 @@ pub(super) fn left_with(set: &[(String, String)], terminal: &Terminal) -> Result
         left.concat(),
         left.len(),
         shown.len(),
-        not_run.join(", ")
+        super::codes(&not_run)
     ))?;
     Ok(Exit::Done)
 }
@@ -126,9 +126,14 @@ fn version_table(shown: &ShownBugs) -> String {
         });
         // What follows a colon is an explanation, which `rcsim lookup W-ID` has.
         let cured = bug.fix.split_once(':').map_or(bug.fix, |(version, _)| version);
-        let seen = seen::describe(bug);
+        let (code, seen) = (bug.code(), seen::describe(bug));
         rows.push(
-            [bug.id].into_iter().chain(marks).chain([cured, &seen, bug.title]).map(str::to_owned).collect(),
+            [code.as_str()]
+                .into_iter()
+                .chain(marks)
+                .chain([cured, &seen, bug.title])
+                .map(str::to_owned)
+                .collect(),
         );
     }
     format!(

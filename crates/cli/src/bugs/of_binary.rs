@@ -165,10 +165,10 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
             }
             TrialAnswer::CannotTell(reason) => in_line(reason).into_owned(),
         };
-        let (id, word, title) = (row.bug.id, row.word(), row.bug.title);
-        writeln!(text, "{id:<6} {word:<12} {title}\n{:20}{evidence}", "").expect("text");
+        let (id, word, title) = (row.bug.code(), row.word(), row.bug.title);
+        writeln!(text, "{id:<7} {word:<12} {title}\n{:21}{evidence}", "").expect("text");
         if row.should_be_absent(version) {
-            writeln!(text, "{:20}{version} should not have this bug", "").expect("text");
+            writeln!(text, "{:21}{version} should not have this bug", "").expect("text");
         }
     }
     let surprises: Vec<(&Row, String)> =
@@ -178,7 +178,8 @@ fn report(binary: &BinaryRecord, version: Version, rows: &[Row]) -> String {
     }
     for (row, surprise) in surprises {
         let command = row.command().unwrap_or_default();
-        writeln!(text, "  {} was {}, but {surprise}\n    {command}", row.bug.id, row.word()).expect("text");
+        writeln!(text, "  {} was {}, but {surprise}\n    {command}", row.bug.code(), row.word())
+            .expect("text");
     }
     let count = |word: &str| format!("{word}: {}", rows.iter().filter(|row| row.word() == word).count());
     format!(

@@ -1,4 +1,4 @@
-//! Keeps a plan from the bug `own-meet` (`docs/bugs-found.md`): a Redis replica that is promoted while it meets its own
+//! Keeps a plan from the bug `own-meet`: a Redis replica that is promoted while it meets its own
 //! address demotes itself again. A hang or a lasting outage can follow, and no known weakness explains either.
 
 use rcsim_scenario::{Action, Argument, Scenario, Target};

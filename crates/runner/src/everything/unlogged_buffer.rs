@@ -1,4 +1,4 @@
-//! Keeps a plan from the bug `unlogged-buffer` (`docs/bugs-found.md`): the AOF of a Valkey replica lacks the writes from
+//! Keeps a plan from the bug `unlogged-buffer`: the AOF of a Valkey replica lacks the writes from
 //! during a dual-channel sync. No event shows which writes those were, or that the snapshot became the base file.
 
 use rcsim_scenario::{Action, Argument, Scenario};

@@ -35,7 +35,7 @@ const OCCUPIED_CONNECTIONS: u64 = 12;
 const PLAIN_SESSION: &str = "plain";
 
 /// The time after a start by which the first cron run is over, in ms. Until then, an unchanged replica executes commands
-/// like a master (`early-command` in `docs/bugs-found.md`).
+/// like a master (the bug `early-command`).
 const FIRST_CRON_MS: u64 = 2;
 
 /// The time after the last burst in which all pauses and timed waits end, in ms.
