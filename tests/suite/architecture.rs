@@ -575,9 +575,9 @@ fn every_file_that_the_documentation_names_exists() {
             && text.chars().all(plain)
             && !text.contains("NNN")
     };
+    let others = ["README.md", "CONTRIBUTING.md", "crates/README.md", "packages/README.md"];
     let mut missing = Vec::new();
-    for page in files("docs", ".md").into_iter().chain(["README.md".to_owned(), "CONTRIBUTING.md".to_owned()])
-    {
+    for page in files("docs", ".md").into_iter().chain(others.map(str::to_owned)) {
         for path in read(&page).split('`').skip(1).step_by(2).filter(is_path) {
             if !root().join(path).exists() {
                 missing.push(format!("{page}: {path}"));

@@ -63,10 +63,7 @@ fn a_node_that_never_becomes_ready_stalls_the_rollout_and_the_verdict_names_it()
     let run = run("", r#""timeline": [{ "at": "1s", "rollout": "all", "disk": "empty" }], "until": "20s""#);
     assert_eq!((nodes(&run, "started").as_str(), run.verdict), ("n6", Verdict::Vacuous));
     let reason = VerdictText::of(&run).reason;
-    assert!(
-        reason.starts_with("the run is inconclusive: rollout-1 did not finish, because it last restarted n6"),
-        "{reason}"
-    );
+    assert!(reason.starts_with("rollout-1 did not finish, because it last restarted n6"), "{reason}");
 }
 
 #[test]

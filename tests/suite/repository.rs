@@ -99,6 +99,23 @@ fn ci_runs_every_tier_and_the_test_command_of_the_readme() {
     assert!(ci.contains(&format!("\n.ci/optimised {command}\n")), ".ci/run lacks `{command}`");
 }
 
+#[test]
+fn a_published_crate_has_the_licences_and_no_link_that_breaks_on_crates_io() {
+    for manifest in files("crates", "Cargo.toml") {
+        let (folder, text) = (root().join(manifest.trim_end_matches("Cargo.toml")), read(&manifest));
+        if text.contains("\npublish = false") {
+            continue;
+        }
+        for licence in ["LICENSE-MIT", "LICENSE-APACHE"] {
+            assert!(folder.join(licence).exists(), "{manifest} needs a link to {licence} beside it");
+        }
+        assert!(!text.contains("\nreadme ="), "{manifest} must use the README.md beside it");
+        let readme = fs::read_to_string(folder.join("README.md")).unwrap_or_default();
+        let is_absolute = readme.split("](").skip(1).all(|link| link.starts_with("https://"));
+        assert!(is_absolute, "the README beside {manifest} has a relative link");
+    }
+}
+
 /// Whether a doc comment has a fenced block that is not marked as `text`, or includes a file.
 fn has_doc_example(source: &str) -> bool {
     let comments = source.lines().map(str::trim_start);

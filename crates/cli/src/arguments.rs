@@ -2,6 +2,7 @@
 //! examples.
 
 mod catalogues;
+mod headings;
 mod help;
 mod imports;
 mod model_check;
@@ -41,23 +42,10 @@ use values::{assignment, rule, seed, span, whole_seconds};
 
 const EXAMPLES: &str = "\
 Examples:
-  rcsim learn                                      how Redis Cluster works, lesson by lesson
   rcsim lab                                        break a live cluster in your browser
   rcsim new node-timeout                           write a scenario for a usual question
-  rcsim run lessons/hello -v                       run a built-in scenario, with details
-  rcsim run my.json --seed 0x51ed_270b             run your scenario with another seed
-  rcsim run my.json --set cluster-node-timeout=2s
-  rcsim run my.json --format json | jq .verdict    get the result as JSON
-  rcsim run my.json --server ./valkey-server       run a real server binary in virtual time
+  rcsim run my.json --seed 7                       run a scenario; the seed repeats the run
   rcsim explore -- python3 worker.py               test your application under random faults
-  rcsim run docker-compose.yml                     simulate the cluster of a compose file
-  rcsim run cluster-chaos.yaml                     run a valkey-fuzzer scenario
-  rcsim explore library/nemesis-3+3 --seeds 1000   run a thousand seeds on all cores
-  rcsim shrink my.json --seed 7 --out small.json   reduce a failing run to a small scenario
-  rcsim explain small.json                         trace the failure back to its cause
-  rcsim serve                                      connect your own client, from port 7000 up
-  redis-cli CLUSTER NODES | rcsim doctor -         diagnose a real cluster, and suggest repairs
-  rcsim import logs n1.log n2.log n3.log           reconstruct an incident from server logs
   rcsim lookup L4                                  explain a code from a report";
 
 const RUN_EXAMPLES: &str = "\

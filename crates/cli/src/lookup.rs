@@ -3,10 +3,10 @@
 
 mod rule_book;
 
-use rcsim_observe::LossCause;
+use rcsim_observe::{LossCause, Verdict};
 use rcsim_protocol::{Model, Rule, Settings, SharedSort};
 use rcsim_report::long_line::{command_lines, json_lines};
-use rcsim_report::wrap;
+use rcsim_report::{verdict_word, wrap};
 use rcsim_scenario::{CODES, action_word, nearest};
 
 use crate::arguments::{Catalogue, LookupArguments};
@@ -24,7 +24,7 @@ const KINDS: [(&str, &str); 12] = [
     ("cluster-node-timeout", "a setting of redis.conf (rcsim list settings)"),
     ("valkey-9.1", "a server version (rcsim list versions)"),
     ("zone-loss", "a built-in scenario (rcsim list scenarios)"),
-    ("3, vacuous", "an exit code or a verdict"),
+    ("3, inconclusive", "an exit code or a verdict"),
     ("isolated-master", "a cause of lost writes, or another exemption"),
     ("EL-14, DV-8", "a rule of the rule book: how a server behaves"),
     ("one-vote-per-epoch", "a safeguard that can be switched off (rcsim rules)"),
@@ -56,10 +56,10 @@ const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
     ("4", Some("nondeterministic"), "Two runs of the same input differed. This is a bug in rcsim."),
     (
         "5",
-        Some("vacuous"),
-        "The run is inconclusive, for example because a fault had no effect, an expected event never happened or \
+        Some("inconclusive"),
+        "The run did not test what it should: a fault had no effect, an expected event never happened or \
          cannot be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The \
-         verdict line names the cause.",
+         verdict line names the cause. JSON calls this verdict \"vacuous\".",
     ),
     (
         "6",
@@ -191,8 +191,9 @@ fn loss_cause(code: &str) -> Option<String> {
 
 fn exit_code(code: &str) -> Option<String> {
     let code = code.to_ascii_lowercase();
+    let code = if code == Verdict::Vacuous.name() { verdict_word(Verdict::Vacuous) } else { &code };
     let (number, verdict, meaning) =
-        EXIT_CODES.iter().find(|(number, verdict, _)| *number == code || *verdict == Some(&code))?;
+        EXIT_CODES.iter().find(|(number, verdict, _)| *number == code || *verdict == Some(code))?;
     let verdict = verdict.map(|verdict| format!(", for the verdict \"{verdict}\"")).unwrap_or_default();
     Some(format!("{number}: an exit code{verdict}\n{meaning}\n"))
 }
@@ -258,8 +259,6 @@ mod tests {
     use std::fs;
     use std::path::Path;
 
-    use rcsim_observe::Verdict;
-
     use super::*;
 
     fn first_line(code: &str) -> String {
@@ -273,9 +272,9 @@ mod tests {
             ("s10", "S10: an invariant"),
             ("L4", "L4: an invariant"),
             ("drill", "drill: a check of generated plans"),
-            ("x-20", "X-20: a known weakness"),
-            ("w-x-20", "X-20: a known weakness"),
-            ("W-EL-11", "EL-11: a known weakness"),
+            ("x-20", "W-X-20: a known weakness"),
+            ("w-x-20", "W-X-20: a known weakness"),
+            ("W-EL-11", "W-EL-11: a known weakness"),
             ("dv-8", "DV-8: a rule of the rule book"),
             ("EL-14.5", "EL-14: a rule of the rule book"),
             ("rc0207", "RC0207: a message about an input file"),
@@ -287,6 +286,8 @@ mod tests {
             ("Valkey 9.1", "valkey-9.1: a simulated server version"),
             ("zone-loss", "library/zone-loss: a built-in scenario"),
             ("Vacuous", "5: an exit code"),
+            ("inconclusive", "5: an exit code"),
+            ("cycle-hang", "W-X-71: a known weakness"),
             ("130", "130: an exit code"),
         ] {
             assert!(first_line(code).starts_with(start), "{code}: {}", first_line(code));
@@ -294,17 +295,9 @@ mod tests {
     }
 
     #[test]
-    fn every_section_of_the_page_of_found_bugs_is_found() {
-        let headings =
-            include_str!("../../../docs/bugs-found.md").lines().filter_map(|it| it.rsplit_once("</a>"));
-        let names = Vec::from_iter(headings.filter_map(|(_, heading)| heading.split(':').next()));
-        assert!(names.len() >= 71, "{names:?}");
-        for name in names {
-            assert!(
-                bugs::explain(rcsim_runner::bug(name).expect(name))
-                    .contains(&format!("reproduce-bug.sh --print {name}\n"))
-            );
-        }
+    fn only_a_report_that_is_not_confidential_is_pointed_to() {
+        let has_script = |name| describe(name).expect(name).contains("reproduce-bug.sh");
+        assert_eq!(["tied-sort", "X-50", "cycle-hang"].map(has_script), [true, true, false]);
     }
 
     #[test]
@@ -313,7 +306,10 @@ mod tests {
         assert!(
             text.starts_with("EL-11 names two different things: a rule, and the known weakness W-EL-11.\n")
         );
-        assert!(text.contains("\nEL-11: a rule of") && text.contains("\nEL-11: a known weakness"), "{text}");
+        assert!(
+            text.contains("\nEL-11: a rule of") && text.contains("\nW-EL-11: a known weakness"),
+            "{text}"
+        );
         let note = |code| describe(code).and_then(|text| text.lines().last().map(str::to_owned));
         assert_eq!(note("EL-5").as_deref(), Some("Not to be confused with the known weakness W-EL-05."));
         assert_eq!(note("EL-05").as_deref(), Some("Not to be confused with the rule EL-5."));

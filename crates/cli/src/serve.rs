@@ -287,8 +287,10 @@ fn judge(simulation: Simulation, output: &mut Output) -> Verdict {
         return run.verdict;
     }
     let broken = run.findings.iter().map(|finding| format!("{}: {}", finding.id, finding.text));
-    let verdict =
-        clauses.fold(format!("verdict: {}", run.verdict.name()), |line, clause| format!("{line}; {clause}"));
+    let verdict = clauses
+        .fold(format!("verdict: {}", rcsim_report::verdict_word(run.verdict)), |line, clause| {
+            format!("{line}; {clause}")
+        });
     let lines = broken.chain([verdict]).chain(text.details.iter().cloned());
     output.result(lines.map(|line| format!("{}\n", in_line(&line))).collect());
     run.verdict

@@ -159,7 +159,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
             )));
         }
         let others: Vec<String> = again.findings.iter().map(|found| found.signature.to_string()).collect();
-        let (ended, others) = (again.ended.name(), others.join("; "));
+        let (ended, others) = (again.ended.word(), others.join("; "));
         return Err(CommandError::Message(format!(
             "even with {} expected, the run's verdict is {ended} ({others}); shrink the scenario first",
             signature.id

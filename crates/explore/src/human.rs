@@ -81,7 +81,7 @@ pub(crate) fn avoided_bugs(description: &SweepDefinition, width: usize) -> Vec<S
         }
     }
     if steering.included().is_empty() && !description.scenario.included_bugs().is_empty() {
-        lines.push("none included: the plans for these servers have no such rule to lift".to_owned());
+        lines.push("none included: the plans for these servers do not avoid these bugs".to_owned());
     }
     lines
 }
@@ -124,7 +124,7 @@ impl SweepReport<'_> {
 
     fn verdicts(&self) -> Vec<String> {
         let row = |(ended, runs): (&RunConclusion, &Runs)| {
-            vec![ended.name().to_owned(), runs.count.to_string(), format!("first seed {}", runs.first_seed)]
+            vec![ended.word().to_owned(), runs.count.to_string(), format!("first seed {}", runs.first_seed)]
         };
         let rows: Vec<Vec<String>> = self.swept.tally.ended.iter().map(row).collect();
         self.section("verdicts", table(&rows, &[Align::Left, Align::Right, Align::Left]))
@@ -225,13 +225,12 @@ impl SweepReport<'_> {
             }
             None => "no run had a worse verdict".to_owned(),
         };
-        let inconclusive = format!("the sweep is inconclusive: {worst}");
         let (style, meaning) = match ended {
             RunConclusion::Judged(rcsim_observe::Verdict::Passed) => {
                 let is_complete = self.swept.tally.judgements.clauses().is_empty();
                 (if is_complete { Style::Good } else { Style::Doubt }, "every seed passed")
             }
-            RunConclusion::Judged(rcsim_observe::Verdict::Vacuous) => (Style::Doubt, inconclusive.as_str()),
+            RunConclusion::Judged(rcsim_observe::Verdict::Vacuous) => (Style::Doubt, worst.as_str()),
             RunConclusion::Judged(rcsim_observe::Verdict::Unknown)
                 if self.swept.stop != SweepStop::Complete =>
             {
@@ -243,7 +242,7 @@ impl SweepReport<'_> {
             _ => (Style::Bad, worst.as_str()),
         };
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
-        let word = self.paint.paint(style, &format!("verdict: {}", ended.name()));
+        let word = self.paint.paint(style, &format!("verdict: {}", ended.word()));
         let is_open = code == 0 && !self.swept.tally.judgements.clauses().is_empty();
         let open = if is_open { NOT_ALL_JUDGED } else { "" };
         (style, format!("{word} (exit code {code}): {meaning}{open}"))

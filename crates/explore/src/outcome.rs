@@ -237,7 +237,15 @@ fn text<'a>(value: &'a Value, key: &str) -> Option<&'a str> {
 }
 
 impl RunConclusion {
-    /// The word for reports and files.
+    /// The word for readers.
+    pub const fn word(self) -> &'static str {
+        match self {
+            RunConclusion::Judged(verdict) => rcsim_report::verdict_word(verdict),
+            RunConclusion::Bug => BUG,
+        }
+    }
+
+    /// The word in JSON and stored files.
     pub const fn name(self) -> &'static str {
         match self {
             RunConclusion::Judged(verdict) => verdict.name(),

@@ -9,7 +9,7 @@ use thiserror::Error;
 #[derive(Debug, Error)]
 pub enum GatewayError {
     /// A port is taken, or this user may not open it.
-    #[error("{node} cannot listen on port {port}: {why}; {}", port_remedy(.why))]
+    #[error("{node} cannot listen on port {port}: {why}; {}", port_remedy(*.port, .why))]
     Port {
         /// The node that needs the port.
         node: String,
@@ -55,8 +55,11 @@ pub enum GatewayError {
     Poll(#[source] io::Error),
 }
 
-fn port_remedy(why: &io::Error) -> &'static str {
+fn port_remedy(port: u16, why: &io::Error) -> &'static str {
     match why.kind() {
+        io::ErrorKind::AddrInUse if cfg!(target_os = "macos") && port == 7000 => {
+            "on macOS, AirPlay Receiver usually has it: switch that off, or choose another first port (`--port 7100`)"
+        }
         io::ErrorKind::AddrInUse => {
             "stop the program that has it, choose another first port, or take any free ports with port 0 (`--port 0`)"
         }

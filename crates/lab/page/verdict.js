@@ -29,7 +29,8 @@ export class Verdict {
     const { verdict, reason } = missed ? { verdict: "not passed", reason: `a goal was not met: ${missed.text}` } : run;
     const isDoubtful = verdict === "vacuous" || verdict === "unknown" || (verdict === "passed" && !answer.rows.every((row) => row.fine));
     const [sign, mark] = isDoubtful ? ["–", "warn"] : verdict === "passed" ? ["✓", "good"] : ["✗", "bad"];
-    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), reason].join("; ")}`;
+    const line = `${verdict === "vacuous" ? "inconclusive" : verdict}: ${reason}`;
+    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), verdict === "vacuous" ? line : reason].join("; ")}`;
     byId("verdict").className = mark;
     byId("fingerprint").textContent = fingerprint;
     byId("outcome-title").textContent = `${run.name}, seed ${run.seed}`;
@@ -43,7 +44,7 @@ export class Verdict {
       item.append(...details.map((line) => ` · ${withLabTimes(line)}`));
     }
     add(list, "dt", { class: mark }, "verdict");
-    add(list, "dd", {}, `${verdict}: ${reason}`);
+    add(list, "dd", {}, line);
     this.drawPlots();
   }
 

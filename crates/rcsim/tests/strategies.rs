@@ -90,7 +90,7 @@ fn a_case_that_does_not_hold_leaves_a_report_and_a_file_that_repeats_it() {
     assert_eq!(rcsim::parse(&text).expect("it is a scenario"), with_seed);
     let TestCaseError::Fail(why) = failure.into() else { panic!("the case is not rejected") };
     let message = TestError::Fail(why, case).to_string();
-    assert!(message.contains("verdict: vacuous"), "{message}");
+    assert!(message.contains("verdict: inconclusive"), "{message}");
     let command = message.lines().find(|line| line.starts_with("rcsim run ")).expect("the command");
     assert!(command.ends_with(".json --seed 5"), "the line is the command and nothing else: {message}");
 }

@@ -117,7 +117,7 @@ pub use similar_findings::{case_of, crash_in, masked};
 pub use stop::LessonSection;
 pub use time::rounded;
 pub use unjudged::UnjudgedGroup;
-pub use verdict::VerdictText;
+pub use verdict::{VerdictText, verdict_word};
 
 #[cfg(test)]
 mod example;

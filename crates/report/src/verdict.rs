@@ -27,6 +27,14 @@ pub const UNJUDGED_REASONS_IN_LINE: usize = 2;
 /// What the verdict line of a report adds to a pass that left invariants unjudged.
 pub const NOT_ALL_JUDGED: &str = ", but not all was judged";
 
+/// The verdict's word for readers. JSON and stored files have the released [`Verdict::name`].
+pub const fn verdict_word(verdict: Verdict) -> &'static str {
+    match verdict {
+        Verdict::Vacuous => "inconclusive",
+        other => other.name(),
+    }
+}
+
 /// The verdict of a run in words.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct VerdictText {
@@ -79,14 +87,7 @@ impl VerdictText {
             reasons.append(&mut unjudged);
         }
         concerns.splice(0..0, unjudged);
-        // The verdict's name, `vacuous`, is a released word that few readers know.
-        let meaning = if run.verdict == Verdict::Vacuous { "the run is inconclusive: " } else { "" };
-        VerdictText {
-            verdict: run.verdict,
-            reason: format!("{meaning}{}", reasons.join("; ")),
-            concerns,
-            details,
-        }
+        VerdictText { verdict: run.verdict, reason: reasons.join("; "), concerns, details }
     }
 
     /// Adds the next step after a crash of a server binary.
@@ -100,8 +101,13 @@ impl VerdictText {
         self
     }
 
-    /// The reason and the concerns as one sentence.
+    /// The reason and the concerns as one sentence, for JSON, whose name for an inconclusive run needs explaining.
     pub fn sentence(&self) -> String {
+        let meaning = if self.verdict == Verdict::Vacuous { "the run is inconclusive: " } else { "" };
+        format!("{meaning}{}", self.clauses())
+    }
+
+    fn clauses(&self) -> String {
         let clauses: Vec<&str> =
             [&self.reason].into_iter().chain(&self.concerns).map(String::as_str).collect();
         clauses.join("; ")
@@ -109,12 +115,12 @@ impl VerdictText {
 
     /// The complete line: `verdict: passed (exit code 0): no invariant was violated`.
     pub fn line(&self) -> String {
-        format!("{} {}", self.head(), self.tail(&self.sentence()))
+        format!("{} {}", self.head(), self.tail(&self.clauses()))
     }
 
     /// The start of the line, which is coloured.
     pub(crate) fn head(&self) -> String {
-        format!("verdict: {}", self.verdict.name())
+        format!("verdict: {}", verdict_word(self.verdict))
     }
 
     pub(crate) fn tail(&self, sentence: &str) -> String {
@@ -316,7 +322,7 @@ mod tests {
         );
         run.verdict = Verdict::Vacuous;
         run.losses = example::summary().losses;
-        assert_eq!(VerdictText::of(&run).reason, format!("the run is inconclusive: {clause}"));
+        assert_eq!(VerdictText::of(&run).reason, clause);
     }
 
     #[test]

@@ -70,7 +70,7 @@ codes! {
         "`it` means the node of the triggering event, so it needs a `when`. `*` means all other hosts, \
          and is only valid in a partition, a cut or a network fault. Clients can be partitioned, cut off \
          and paused, but have no role, disk or server process.";
-    UNKNOWN_RULE = "RC0210", "no such rule",
+    UNKNOWN_RULE = "RC0210", "no such safeguard",
         "`rcsim rules` lists the safeguards that `without` can switch off. A misspelt name is refused, \
          because the safeguard would otherwise silently stay on.";
     AFTER_END = "RC0301", "a time after the end of the run",

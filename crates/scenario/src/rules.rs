@@ -17,7 +17,7 @@ pub struct UnknownRule {
 pub fn unknown(name: &str) -> UnknownRule {
     let help = match nearest(name, Rule::ALL.iter().map(|rule| rule.name)) {
         Some(near) => format!("did you mean \"{near}\"?"),
-        None => "`rcsim rules` lists all rules that can be switched off".to_owned(),
+        None => "`rcsim rules` lists all safeguards that can be switched off".to_owned(),
     };
-    UnknownRule { message: format!("there is no rule \"{name}\""), help }
+    UnknownRule { message: format!("there is no safeguard \"{name}\""), help }
 }

@@ -11,6 +11,7 @@ use rcsim_report::long_line::command_lines;
 use rcsim_report::wrap;
 
 use super::Arguments;
+use super::headings::with_headings;
 use super::values::with_home;
 
 /// The width of help that does not go to a terminal, in characters.
@@ -53,7 +54,8 @@ fn typed_options(command: &Command, matches: &ArgMatches) -> Vec<String> {
 }
 
 fn command(width: usize) -> Command {
-    let command = Arguments::command().mut_subcommands(|command| command.help_template(SUBCOMMAND_LAYOUT));
+    let command = with_headings(Arguments::command())
+        .mut_subcommands(|command| command.help_template(SUBCOMMAND_LAYOUT));
     let layout = format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{}{{before-help}}{}\n{{options}}{{after-help}}",
         grouped_commands(&command, width),

@@ -114,7 +114,7 @@ pub(crate) struct ServeArguments {
     pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
-    /// The port of the first node; the other nodes use the next ports. 0 picks free ports
+    /// The port of the first node; the other nodes use the next ports. 0 picks free ports. On macOS, AirPlay has 7000
     #[arg(long, default_value_t = 7000, value_name = "PORT")]
     pub(crate) port: u16,
     /// The local address that the nodes listen on. Anyone who can reach it can read data and inject faults

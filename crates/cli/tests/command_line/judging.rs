@@ -46,13 +46,17 @@ fn a_fault_that_never_bites_is_5_unless_it_need_not() {
                   "timeline": [{{ "when": {{ "event": "promoted" }}, "crash": "n1", "must-fire": {must_fire} }}] }}"#
         )
     };
-    ends_with(&scenario(true), 5, "vacuous");
+    ends_with(&scenario(true), 5, "inconclusive");
     ends_with(&scenario(false), 0, "passed");
 }
 
 #[test]
 fn an_expected_event_that_never_comes_is_5() {
-    ends_with(r#"{ "name": "unseen", "expect": [{ "event": "promoted" }], "until": "5s" }"#, 5, "vacuous");
+    ends_with(
+        r#"{ "name": "unseen", "expect": [{ "event": "promoted" }], "until": "5s" }"#,
+        5,
+        "inconclusive",
+    );
 }
 
 #[test]

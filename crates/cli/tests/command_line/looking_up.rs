@@ -229,6 +229,25 @@ fn help_begins_with_a_description_and_ends_with_the_exit_codes() {
 }
 
 #[test]
+fn help_has_the_usual_options_first_and_the_others_under_headings() {
+    let help = rcsim(&["explore", "-h"]).stdout;
+    let parts = [
+        "Options:",
+        "  --seeds",
+        "Scenario:",
+        "  --set",
+        "Output:",
+        "Compose:",
+        "Global:",
+        "--color",
+        "--help",
+    ];
+    let positions = parts.map(|part| help.find(part).expect(part));
+    assert!(positions.is_sorted() && !help.contains("--guided"), "{help}");
+    assert!(!rcsim(&["learn", "--help"]).stdout.contains("--profile"));
+}
+
+#[test]
 fn rules_are_listed_and_each_is_shown_in_full() {
     let all = rcsim(&["rules"]);
     assert_eq!(all.code, 0, "{}", all.stderr);
@@ -265,7 +284,7 @@ fn a_run_without_a_rule_says_so_and_names_the_command_that_repeats_it() {
         ended.stdout
     );
     let unknown = run(&["--without", "nothing"]);
-    assert!(unknown.code == 2 && unknown.stderr.contains("there is no rule"), "{}", unknown.stderr);
+    assert!(unknown.code == 2 && unknown.stderr.contains("there is no safeguard"), "{}", unknown.stderr);
 }
 
 #[test]
@@ -275,7 +294,7 @@ fn bugs_are_listed_told_and_printed_for_programs() {
     let one = rcsim(&["bugs", "w-el-05"]);
     assert!(
         one.code == 0
-            && one.stdout.starts_with("EL-05: a known weakness")
+            && one.stdout.starts_with("W-EL-05: a known weakness")
             && one.stdout.contains("BUMPEPOCH"),
         "{}",
         one.stdout

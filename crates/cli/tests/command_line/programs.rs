@@ -80,7 +80,7 @@ fn a_program_that_meets_no_fault_or_stays_dead_has_not_passed() {
     let run = |options: &str, code| {
         bash(&folder, &format!("rcsim run my.json {options} -- {COUNTER} gives-up"), code)
     };
-    assert_says(&run("", 5), &["inconclusive: app met no fault"]);
+    assert_says(&run("", 5), &["inconclusive (exit code 5): app met no fault"]);
     assert_says(&run("--set timeline.0.crash=app", 5), &["a fault killed it, and no program ran to its end"]);
     run("--set timeline.0.crash=app --set timeline.0.for=1s", 0);
     let swept = bash(&folder, "rcsim explore --seeds 2 -- sleep 1", 5);

@@ -50,7 +50,7 @@ fn an_option_makes_such_a_run_inconclusive() {
     let ended = run_text(SHORT, &["-q", "--require-judged"]);
     assert_eq!(ended.code, 5);
     assert!(
-        ended.stdout.contains("the run is inconclusive: ") && ended.stdout.contains(UNJUDGED),
+        ended.stdout.contains("verdict: inconclusive ") && ended.stdout.contains(UNJUDGED),
         "{}",
         ended.stdout
     );
@@ -104,7 +104,7 @@ fn a_resumed_or_merged_sweep_still_requires_judged_runs() {
     assert_eq!(explore(SHORT, &["--require-judged", "--shard", "1/2", "--out", &part]).code, 5);
     assert_eq!(rcsim(&["merge", &part, "--out", &whole]).code, 6);
     let resumed = rcsim(&["explore", "--resume", &whole]);
-    assert!(resumed.stdout.contains("the sweep is inconclusive: 2 runs"), "{}", resumed.stdout);
+    assert!(resumed.stdout.contains("inconclusive (exit code 5): 2 runs"), "{}", resumed.stdout);
     assert!(
         resumed.code == 5 && resumed.stdout.ends_with("--require-judged --seed 1\n"),
         "{}",
@@ -136,7 +136,7 @@ fn a_nemesis_without_a_fault_is_inconclusive() {
         "nemesis": { "unit": "zone", "faults": { "power-off": 1 } } }"#;
     let run = run_text(idle, &["-q"]);
     assert!(
-        run.code == 5 && run.stdout.contains("inconclusive: the nemesis drew no fault"),
+        run.code == 5 && run.stdout.contains("inconclusive (exit code 5): the nemesis drew no fault"),
         "{}",
         run.stdout
     );

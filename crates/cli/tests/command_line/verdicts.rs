@@ -122,9 +122,7 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
     for (before, fault, expected) in cases {
         let ended =
             run_text(&scenario("", &format!(r#"{before} {{ "at": "2s", "id": "idle", {fault} }}"#)), &["-q"]);
-        let start = format!(
-            "verdict: vacuous (exit code 5): the run is inconclusive: idle had no effect, because {expected}"
-        );
+        let start = format!("verdict: inconclusive (exit code 5): idle had no effect, because {expected}");
         assert!(
             ended.code == 5 && verdict(&ended.stdout).starts_with(&start),
             "{fault}\n{}{}",

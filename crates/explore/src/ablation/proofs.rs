@@ -176,7 +176,7 @@ pub const HARMLESS: &[(Rule, &str)] = &[
     (Rule::PromotionIsTold, "It only saves time: the next heartbeats carry the same information."),
     (
         Rule::LoadedEpochsCount,
-        "Other rules have the same effect: every message and command that raises a config epoch also raises the current epoch (`epoch-is-learned`, `assigned-epoch-counts`), so only a nodes.conf written by hand can have one without the other.",
+        "Other safeguards have the same effect: every message and command that raises a config epoch also raises the current epoch (`epoch-is-learned`, `assigned-epoch-counts`), so only a nodes.conf written by hand can have one without the other.",
     ),
     (
         Rule::ReportsAreWithdrawn,
@@ -213,7 +213,7 @@ pub const HARMLESS: &[(Rule, &str)] = &[
     ),
     (
         Rule::BaseComesFirst,
-        "Before the first base is complete, no complete log can be loaded: with the rule a start finds no log, without it a log without its beginning. A replica copies all data again in both cases.",
+        "Before the first base is complete, no complete log can be loaded: with the safeguard a start finds no log, without it a log without its beginning. A replica copies all data again in both cases.",
     ),
 ];
 

@@ -62,7 +62,7 @@ pub fn tell(rules: RuleSet, shrunk: &Shrunk) -> String {
     }
     text.push_str(&format!(
         "\nWith {them}, the verdict of the same run is: {}.\n",
-        faithful_run.verdict.name()
+        rcsim_report::verdict_word(faithful_run.verdict)
     ));
     text
 }

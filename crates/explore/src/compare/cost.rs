@@ -113,8 +113,7 @@ impl RunCost {
     pub(super) fn of(run: &Summary, plan: &Scenario, options: &Options) -> RunCost {
         let (impact, problems) = (Impact::of(run), problems(run, plan, options));
         let is_inconclusive = run.verdict != Verdict::Passed && problems.is_empty();
-        let reason =
-            || VerdictText::of(run).reason.trim_start_matches("the run is inconclusive: ").to_owned();
+        let reason = || VerdictText::of(run).reason;
         let down = TimeDown::of(run);
         RunCost {
             inconclusive: is_inconclusive.then(reason),

@@ -171,7 +171,7 @@ impl ModelChecked {
         let code = if self.is_interrupted { 130 } else { verdict.exit_code() };
         format!(
             "{} (exit code {code}): {meaning}",
-            paint.paint(style, &format!("verdict: {}", verdict.name()))
+            paint.paint(style, &format!("verdict: {}", rcsim_report::verdict_word(verdict)))
         )
     }
 

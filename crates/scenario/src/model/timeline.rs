@@ -117,7 +117,7 @@ object! {
         when: Option<Trigger> = optional("when", r#"{ "event": "promoted" }"#),
         /// With `when`: the delay between the trigger and the action; by default none.
         after: Option<Span> = optional("after", r#""10s""#),
-        /// Whether the run is inconclusive (verdict `vacuous`, exit code 5) if this entry has no effect.
+        /// Whether the run is inconclusive (exit code 5) if this entry has no effect.
         pub(crate) must_fire: bool = with_default("must-fire", "true", "false"),
         /// Who wrote it; by default the user. rcsim sets this in the plans that it saves. A known bug of the server can
         /// excuse a drawn expectation, but never a user's.

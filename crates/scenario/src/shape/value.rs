@@ -135,7 +135,7 @@ fn wanted(kind: &ValueKind) -> &'static str {
         ValueKind::Anchor => "the name of an action or the id of an entry",
         ValueKind::Name(_) => "a name",
         ValueKind::Ip => "an IP address such as \"172.19.0.2\"",
-        ValueKind::Safeguard => "the name of a rule",
+        ValueKind::Safeguard => "the name of a safeguard",
         ValueKind::HostName => "the name of a host",
         ValueKind::Word(_) => "a word",
         _ => "text",

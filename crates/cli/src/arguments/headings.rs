@@ -1,0 +1,54 @@
+//! Sorts the options of each command under headings. Those that no heading lists are the command's own, and come first.
+//!
+//! One table serves all commands, because clap's `next_help_heading` would also apply to the fields after a flattened
+//! struct, and would order the headings by their declaration.
+
+use clap::{Arg, ArgAction, Command};
+
+const COMPOSE: &str = "Compose";
+const DEPRECATED: &str = "Deprecated";
+
+/// Each heading with the long names of its options, both in the order of the help.
+const HEADINGS: [(&str, &[&str]); 11] = [
+    ("Scenario", &["set", "until", "swarm", "without"]),
+    ("Output", &["format", "out", "html", "trace", "history"]),
+    ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
+    ("Your program", &["env", "allow-exec"]),
+    ("Server binaries", &["server", "other-server", "logs", "debug-at", "include-bug"]),
+    ("Testing a patch", &["baseline", "fail-fast", "shrink-runs", "patch"]),
+    ("Long sweeps", &["resume", "resume-if-same", "shard"]),
+    ("Exhaustive search", &["exhaustive", "depth", "runs"]),
+    (COMPOSE, &["file", "profile", "create", "cluster", "keep-passwords"]),
+    (DEPRECATED, &["guided", "explain"]),
+    ("Global", &["verbose", "quiet", "color", "help"]),
+];
+
+/// Gives headings to the options of this command and of all below it.
+pub(super) fn with_headings(root: Command) -> Command {
+    // clap's own flag cannot have a heading.
+    let help = Arg::new("help").short('h').long("help").action(ArgAction::Help).global(true);
+    sorted(root.disable_help_flag(true).arg(help.help("Print help: a summary with -h, and all with --help")))
+}
+
+fn sorted(mut command: Command) -> Command {
+    let name = command.get_name().to_owned();
+    for (heading, options) in HEADINGS {
+        for (position, long) in options.iter().enumerate() {
+            let option = command.get_arguments().find(|it| it.get_long() == Some(long));
+            // The runs of `shrink` belong to no exhaustive search.
+            let Some(option) = option.filter(|_| (name.as_str(), *long) != ("shrink", "runs")) else {
+                continue;
+            };
+            let (id, is_hidden) =
+                (option.get_id().clone(), option.is_hide_set() || (name == "learn" && heading == COMPOSE));
+            // This also moves the option to the end, which puts the headings in order.
+            command = command.mut_arg(id, |it| {
+                it.help_heading(heading)
+                    .display_order(position)
+                    .hide(is_hidden)
+                    .hide_short_help(heading == DEPRECATED)
+            });
+        }
+    }
+    command.mut_subcommands(sorted)
+}
