@@ -150,6 +150,9 @@ impl Facts {
         }
         match record.event {
             Event::NodeRemoved { node, why: Departure::Forget } => _ = self.forgotten.insert((place, node)),
+            Event::ReplicationUp { full: true, .. } if world.has_bulk() => {
+                self.disturbances.note_disturbance(record.at_ns);
+            }
             // The return of a forgotten node is a late effect of CLUSTER FORGET, so the time limits start again.
             Event::NodeAdded { node, .. } if self.forgotten.contains(&(place, node)) => {
                 self.disturbances.note_disturbance(record.at_ns);

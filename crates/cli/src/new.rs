@@ -33,6 +33,12 @@ pub(crate) enum Question {
     NodeTimeout,
     /// Can I upgrade without an outage?
     Upgrade,
+    /// How large must my backlog and output buffers be?
+    #[value(alias = "backlog")]
+    Buffers,
+    /// How long will the reshard take?
+    #[value(alias = "rebalance")]
+    Reshard,
 }
 
 impl Question {
@@ -44,6 +50,8 @@ impl Question {
             Question::Zone => include_str!("new/zone.jsonc"),
             Question::NodeTimeout => include_str!("new/node-timeout.jsonc"),
             Question::Upgrade => include_str!("new/upgrade.jsonc"),
+            Question::Buffers => include_str!("new/buffers.jsonc"),
+            Question::Reshard => include_str!("new/reshard.jsonc"),
         }
     }
 

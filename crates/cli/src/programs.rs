@@ -144,7 +144,7 @@ pub(crate) fn not_allowed(name: &str) -> CommandError {
 
 /// The id and the variables of the first `exec` that a file has for the program's host, as one that rcsim has saved does.
 fn entry_on_host(source: &ScenarioSource) -> Option<(String, Vec<Variable>)> {
-    let scenario = rcsim_scenario::parse(&source.text, &source.name, &rcsim_runner::vocabulary()).ok()?;
+    let scenario = crate::source::diagnosed(source, &rcsim_runner::vocabulary(), &[]).0?;
     Plan::of(&scenario).iter().find_map(|entry| match &entry.action {
         PlannedAction::Extension(Extension::Exec { terminal, variables, .. }) if terminal == HOST => {
             Some((entry.id.clone(), variables.clone()))

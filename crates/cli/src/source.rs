@@ -228,8 +228,14 @@ pub(crate) fn diagnosed(
     vocabulary: &Vocabulary<'_>,
     overrides: &[(&str, &str)],
 ) -> (Option<Scenario>, Diagnostics) {
+    let read_file = |path: &Path| {
+        let path = Path::new(&source.name).with_file_name("").join(path);
+        let text = text_of(&path)?;
+        used_files::protect(&path, "an input").map_err(|_| "this command would also write it".to_owned())?;
+        Ok(text)
+    };
     let (scenario, mut diagnostics) =
-        rcsim_scenario::check(&source.text, &source.name, vocabulary, overrides);
+        rcsim_scenario::check_with_files(&source.text, &source.name, vocabulary, overrides, &read_file);
     if let Some(Err(message)) = scenario.as_ref().map(rcsim_runner::Steering::check) {
         let start = diagnostics.text_of(0).find("\"include-bugs\"").unwrap_or(0);
         diagnostics.error(code::UNKNOWN_FINDING, TextRange { source: 0, start, end: start }, message);

@@ -264,6 +264,21 @@ impl<P: Clone> Network<P> {
         self.rules.bytes_before_aim(connection.host(from), connection.host(from.other()), class)
     }
 
+    /// The mean one-way latency of a path at present. It draws no random numbers.
+    pub fn mean_latency(&self, from: HostIx, to: HostIx) -> Span {
+        const SAMPLES: u64 = 256;
+        /// Multiples of 2^64 divided by the golden ratio are spread evenly.
+        const STEP: u64 = 0x9E37_79B9_7F4A_7C15;
+        let (latency, _) = self.rules.now(from, to, MessageClass::NONE).latency;
+        Span((1..=SAMPLES).map(|index| latency.sample(index.wrapping_mul(STEP)).0 / SAMPLES).sum())
+    }
+
+    /// The time until all that waits for bandwidth at this end has been sent.
+    pub fn sending_time(&self, now: Nanos, conn: ConnId, from: End) -> Span {
+        let backlog = self.connections.get(conn).and(self.backlogs.get(&(conn.place(), from)));
+        backlog.map_or(Span::ZERO, |backlog| backlog.busy_until - now)
+    }
+
     /// The bytes in the sender's buffer: blocked or waiting for bandwidth.
     pub fn send_buffer(&self, now: Nanos, conn: ConnId, from: End) -> u64 {
         let Some(connection) = self.connections.get(conn).filter(|it| it.backlogged(from)) else { return 0 };

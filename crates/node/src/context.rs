@@ -3,11 +3,12 @@
 use std::num::NonZeroI64;
 
 use rcsim_observe::Event;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{NodeAddress, NodeId, NodeIx, Registry};
 
 use crate::cluster::link::LinkId;
 use crate::cluster::view::View;
-use crate::effect::{Effect, Effects};
+use crate::effect::{BulkTask, Effect, Effects};
 
 /// The use of a random ID of the cluster protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -132,6 +133,13 @@ impl<'a> Context<'a> {
         effects: &'a mut Effects,
     ) -> Self {
         Context { now_ms, registry, chance, effects, clock: Clock::at(now_ms) }
+    }
+
+    /// Blocks the process for work on bulk, if there is any.
+    pub(crate) fn work_on_bulk(&mut self, task: BulkTask, weight: Weight) {
+        if !weight.is_zero() {
+            self.effects.push(Effect::Bulk(task, weight));
+        }
     }
 
     /// Emits an event that records a decision or a refusal, for checkers and reports.

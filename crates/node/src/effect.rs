@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, KeyWrite};
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply, Settings};
 
@@ -43,6 +44,8 @@ pub enum Effect {
     /// A disk request, answered by [`Input::Disk`](crate::Input::Disk). If the process waits for it, later effects and
     /// inputs must wait until the answer is handled.
     Disk(DiskRequest),
+    /// Block the process while it works on bulk. Later effects and inputs must wait.
+    Bulk(BulkTask, Weight),
     /// Kill the forked child process.
     KillChild,
     /// Fork a child. The process is blocked for a time that grows with its memory; later effects and inputs must wait.
@@ -133,6 +136,21 @@ pub struct Work {
     pub bytes: u64,
     /// The number of keys.
     pub keys: u64,
+}
+
+/// What the main thread does with [bulk](rcsim_protocol::bulk).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum BulkTask {
+    /// Serialises it for MIGRATE.
+    Dump,
+    /// Runs the RESTORE of a MIGRATE.
+    Restore,
+    /// Writes it to the disk, as a part of its master's snapshot.
+    Store,
+    /// Loads it straight from a socket.
+    Load,
+    /// Frees its memory.
+    Free,
 }
 
 /// The effects of one input.

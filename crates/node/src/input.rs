@@ -7,6 +7,7 @@ use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply};
 
 use crate::cluster::link::LinkId;
+use crate::data::bulk::BulkWrites;
 use crate::data::disk::DiskAnswer;
 use crate::data::migration::exchange::Exchanged;
 use crate::data::replication::{Feed, StreamChunk};
@@ -44,6 +45,8 @@ pub enum Input {
         /// The size of the finished snapshot part.
         work: Work,
     },
+    /// Background writes have arrived. A master takes those of its slots, unless it would refuse a SET.
+    BulkWrites(BulkWrites),
     /// A waiting script may continue.
     Script,
     /// Loading a data set has finished.

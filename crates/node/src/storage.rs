@@ -9,10 +9,11 @@ use crate::data::disk::{DiskAnswer, DiskJob};
 use crate::data::persistence::{DataDamage, SavePurpose};
 use crate::data::rdb::RdbError;
 use crate::data::replication::BulkPiece;
+use crate::data::slot_channel::SlotChannel;
 use crate::node::Node;
 
 impl Node {
-    /// The AOF files that a long-running node has on its disk, as paths and contents; empty if the AOF is off.
+    /// The data files that a long-running node has on its disk, as paths and contents.
     pub fn files_of_long_running_node(&self) -> Vec<(String, Vec<u8>)> {
         self.data.files_of_long_running_node(self.clock())
     }
@@ -20,6 +21,11 @@ impl Node {
     /// The reason why the data on the disk could not be loaded, as the process logged it before it exited.
     pub fn data_damage(&self) -> Option<&DataDamage> {
         self.data.persistence().data_damage()
+    }
+
+    /// The connection that the child with this number writes to, if it exports slots.
+    pub fn channel_of_export_child(&self, child: u32) -> Option<SlotChannel> {
+        self.data.channel_of_export_child(child)
     }
 
     /// Records how long the last fork took, in microseconds, for INFO.

@@ -129,6 +129,14 @@ impl Node {
             Input::Script => scripts::continue_script(self, None, cx),
             Input::Disk(answer) => self.handle_disk_answer(answer, cx),
             Input::Child { child, work } => self.data.handle_child_progress(child, work, cx),
+            Input::BulkWrites(writes) => {
+                self.set_cached_ms(cx.now_ms, cx);
+                if self.server.refusals(&self.data, &self.cluster).write.is_none()
+                    && let Some(me) = self.cluster.peer_view(self.cluster.me())
+                {
+                    self.data.write_bulk(&writes, &me.slots, cx);
+                }
+            }
             Input::StreamingChildKilled => {
                 let (data, host) = &mut self.split_replica();
                 data.lose_streaming_child(host, cx);

@@ -53,6 +53,8 @@ pub enum BlockCause {
     Migrate(Option<Place>),
     /// A fork.
     Fork,
+    /// Serialising, loading or freeing the data of the scenario key `data`.
+    Bulk,
     /// A Lua script.
     Script,
     /// Another command that takes time, such as DEBUG SLEEP.

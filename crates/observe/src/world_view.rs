@@ -102,6 +102,10 @@ pub trait WorldView {
     fn disk_troubles(&self, _place: Place) -> Vec<DiskTrouble> {
         Vec::new()
     }
+    /// Whether the shards have data of real size (the scenario key `data`), so that a full sync can take minutes.
+    fn has_bulk(&self) -> bool {
+        false
+    }
     /// The end of the last fault of the disk there; now, if it still has one; 0 if it never had one.
     fn disk_troubled_until_ns(&self, place: Place) -> u64;
     /// The end of the last period in which the disk reported false fsyncs; now, if it still does; 0 if it never did.

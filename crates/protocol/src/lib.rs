@@ -16,6 +16,7 @@
 //! | [`rule`] | the rules of the protocol that can be switched off |
 //! | [`settings`] | the configuration directives with their names, units, defaults and ranges (rules CF-1 …) |
 //! | [`served`] | the limits of a cluster that real clients use |
+//! | [`bulk`] | keys and writes that stand for data of real size |
 //! | [`command`] | client commands |
 //! | [`reply`] | replies to client commands |
 //! | [`key_hash`] | a hash of keys that never changes |
@@ -26,6 +27,7 @@
 
 pub mod address;
 pub mod arguments;
+pub mod bulk;
 pub mod bus;
 pub mod calendar;
 pub mod command;

@@ -132,6 +132,7 @@ fn activity(run: &Summary, cause: BlockCause) -> String {
         BlockCause::Write(ServerFile::Aof) => "in a write to the AOF",
         BlockCause::Write(ServerFile::Other) => "in a write to the disk",
         BlockCause::Fork => "in a fork",
+        BlockCause::Bulk => "in serialising, loading or freeing data",
         BlockCause::Script => "by a script",
         BlockCause::Command => "by a slow command",
         BlockCause::SlowLoop => "by a slow event loop",

@@ -192,7 +192,10 @@ impl Driver<'_> {
             // A checker that keeps a deadline after it was handled must not stop the time.
             let now_ns = self.run.now_ns();
             let due_ns = if due_ns > now_ns { due_ns } else { now_ns + SECOND_NS };
-            if due_ns > last_ns {
+            // In a loop of full syncs, each fork and each load of bulk starts the time limits again.
+            let is_endless = self.run.world().scenario().data().is_some()
+                && self.run.findings().iter().any(|it| it.id == "L13" && it.known_as.is_none());
+            if due_ns > last_ns || is_endless {
                 break;
             }
             self.advance(due_ns)?;

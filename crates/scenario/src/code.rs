@@ -116,7 +116,8 @@ codes! {
         "rcsim does not simulate this feature. Ignoring it would give a run that differs from what the \
          file really does.";
     BAD_CONF = "RC0604", "a line of redis.conf that Redis refuses",
-        "The server release that the message names would exit at this line, with the error shown.";
+        "The server release that the message names would exit at this line, with the error shown. The key \
+         `redis-conf` also gets this error if its file cannot be read.";
     NOT_FUZZER = "RC0605", "not a scenario file of valkey-fuzzer",
         "valkey-fuzzer would refuse this file: it has no such key, or expects another value there.";
 }

@@ -12,6 +12,7 @@
 //! | `gather` | builds maps and sets with little machine code |
 //! | `limits` | the largest files, counts and depths |
 //! | `source`, `overrides` | parses texts to a tree with positions; applies `--set` options |
+//! | `redis_conf` | adds the settings of a redis.conf to that tree |
 //! | `shape` | validates a tree against the table |
 //! | `read`, `timing` | reads the tree as a scenario, and checks references and times |
 //! | `settings`, `slips` | the settings of Redis, and values that are probably in the wrong unit |
@@ -36,6 +37,7 @@ pub mod model;
 mod overrides;
 mod plan;
 mod read;
+mod redis_conf;
 mod reference;
 mod rules;
 mod schema;
@@ -59,6 +61,7 @@ pub use model::*;
 pub use overrides::whole_path;
 pub use plan::{Plan, PlannedAction, PlannedEntry};
 pub use read::{Vocabulary, parse_target, restart_after};
+pub use redis_conf::ReadFile;
 pub use reference::reference;
 pub use rules::{UnknownRule, unknown as unknown_rule};
 pub use schema::{schema, schema_text};
@@ -101,6 +104,19 @@ pub fn check(
     vocabulary: &Vocabulary<'_>,
     overrides: &[(&str, &str)],
 ) -> (Option<Scenario>, Diagnostics) {
+    let no_files: ReadFile<'_> =
+        &|_| Err("only the command rcsim reads the files that a scenario names".to_owned());
+    check_with_files(text, name, vocabulary, overrides, no_files)
+}
+
+/// Like [`check`], for a scenario that may name a redis.conf.
+pub fn check_with_files(
+    text: &str,
+    name: &str,
+    vocabulary: &Vocabulary<'_>,
+    overrides: &[(&str, &str)],
+    read_file: ReadFile<'_>,
+) -> (Option<Scenario>, Diagnostics) {
     let text = encoding::without_mark(text);
     let mut sources = vec![SourceText { name: name.to_owned(), text: text.to_owned() }];
     sources.extend(overrides.iter().map(overrides::source_of));
@@ -109,6 +125,7 @@ pub fn check(
         for (index, option) in overrides.iter().enumerate() {
             overrides::apply(&mut root, index, option, &mut diagnostics);
         }
+        redis_conf::apply(&mut root, read_file, &mut diagnostics);
         shape::check(&root, &ValueKind::Object(&SCENARIO), &mut diagnostics);
         shape::suggest_event_key(vocabulary.events, &mut diagnostics);
         // The reader skips values that have a diagnostic, so it needs all of them.

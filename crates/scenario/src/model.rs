@@ -10,6 +10,7 @@ mod client;
 mod cluster;
 mod command;
 mod command_line;
+mod data;
 mod device;
 mod encoded;
 mod end;
@@ -46,6 +47,7 @@ pub use cluster::{
 };
 pub use command::{Argument, ReplyPattern};
 pub use command_line::{CommandLine, OpenQuote};
+pub use data::{BigKey, DataRates, DataSpec, ShardData};
 pub use device::{DiskSpec, Distribution, NetworkSpec, ProcessSpec};
 pub use encoded::{END_OF, followed_id};
 pub(crate) use encoded::{TARGETS_OF, model_without_version, split_edge};
@@ -59,7 +61,7 @@ pub use log::LogMoment;
 pub use nemesis::{FaultUnit, Nemesis, NemesisFault};
 pub use origin::Origin;
 pub use probe::{LivenessProbe, ProbeCheck};
-pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Span};
+pub use quantity::{Bandwidth, Ppm, Rate, Ratio, Shift, Size, Span};
 pub use quantity_text::QuantityError;
 pub use restart_change::RestartChange;
 pub(crate) use rollout::ROLLOUT;
@@ -136,6 +138,8 @@ object! {
         Vec<String> = optional(included_bugs::KEY, r#"["silent-bitfield"]"#),
         /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
         Vec<String> = optional(hosts::KEY, r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
+        /// Data of real size, which slow down forks, saves, loads, full syncs and slot moves. Not for server binaries.
+        DataSpec = optional(data::KEY, r#"{ "bytes": "20GB", "keys": 20000000 }"#),
         /// Makes the scenario an exercise for the lab and `rcsim grade`. It does not affect the run.
         Exercise = optional(exercise::KEY, r#"{ "settings": ["cluster-node-timeout"] }"#),
     }
@@ -189,6 +193,7 @@ impl Scenario {
         if let Some((_, Json::Object(cluster))) = keys.iter_mut().find(|(key, _)| key == "cluster") {
             self.cluster.write_models(cluster);
         }
+        self.write_data(&mut keys);
         keys.extend(self.write_hosts());
         keys.extend(self.write_end());
         keys.extend(self.write_included_bugs());

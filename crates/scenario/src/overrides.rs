@@ -80,7 +80,11 @@ pub(crate) fn apply(root: &mut TreeNode, index: usize, option: &(&str, &str), di
 const NEW: &str = "+";
 
 /// One step down; a key that is not there is made.
-fn step<'n>(node: &'n mut TreeNode, segment: &str, place: TextRange) -> Result<&'n mut TreeNode, String> {
+pub(crate) fn step<'n>(
+    node: &'n mut TreeNode,
+    segment: &str,
+    place: TextRange,
+) -> Result<&'n mut TreeNode, String> {
     if segment.is_empty() {
         return Err("a path cannot have an empty part".to_owned());
     }

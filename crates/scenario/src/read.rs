@@ -6,6 +6,7 @@
 
 mod clients;
 mod cluster;
+mod data;
 mod event;
 mod expect;
 mod fault;

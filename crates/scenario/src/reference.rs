@@ -164,6 +164,7 @@ fn kind_text(kind: &ValueKind) -> String {
         ValueKind::Quantity(Quantity::Ppm) => "drift".to_owned(),
         ValueKind::Quantity(Quantity::Ratio) => "ratio".to_owned(),
         ValueKind::Quantity(Quantity::Rate) => "rate".to_owned(),
+        ValueKind::Quantity(Quantity::Size) => "size".to_owned(),
         ValueKind::Quantity(Quantity::Bandwidth) => "bandwidth".to_owned(),
         ValueKind::Word(_) => String::new(),
         ValueKind::Event => "event name".to_owned(),

@@ -210,6 +210,7 @@ fn quantity_name(quantity: Quantity) -> &'static str {
         Quantity::Ppm => "drift",
         Quantity::Ratio => "ratio",
         Quantity::Rate => "rate",
+        Quantity::Size => "size",
         Quantity::Bandwidth => "bandwidth",
     }
 }
@@ -244,6 +245,7 @@ fn plain_definitions() -> Vec<(&'static str, Json)> {
         ),
         ("rate", pattern("^[0-9]+ ?/ ?(ms|s|sec|second|min|minute)$", "A whole number per unit of time.")),
         ("bandwidth", pattern("^[0-9]+(\\.[0-9]+)? ?(B|kB|MB|GB|KiB|MiB)/s$", "Bytes per second.")),
+        ("size", pattern("^[0-9]+(\\.[0-9]+)? ?(B|kB|MB|GB|TB|KiB|MiB|GiB)$", "Bytes.")),
         ("seed", seed),
         ("name", pattern("^[a-zA-Z][a-zA-Z0-9_-]*$", "Letters, digits, - and _.")),
         ("event", pattern("^[a-z0-9-]+$", "The name of an event; `rcsim list events --all` lists them.")),

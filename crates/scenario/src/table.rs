@@ -141,6 +141,7 @@ pub(crate) enum Quantity {
     Ratio,
     Rate,
     Bandwidth,
+    Size,
 }
 
 /// An object with fixed keys.

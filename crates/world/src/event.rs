@@ -147,6 +147,8 @@ pub enum BinaryWakeup {
 pub enum FinishedWork {
     /// The forked child with this number has produced a part of a snapshot.
     Child(u32, Work),
+    /// Background writes have piled up since this virtual time, in ns.
+    BulkWrites(u64),
     /// The child of a diskless sync was killed.
     ChildKilled,
     /// The process has loaded a data set; the number identifies the load.

@@ -178,6 +178,9 @@ impl Generator {
         }
         let mut object = Map::new();
         for (key, property) in schema["properties"].as_object().expect("an object has properties") {
+            if matches!((owner, key.as_str()), ("scenario", "data") | ("cluster", "redis-conf")) {
+                continue;
+            }
             let is_in = |keys: &[&Value]| keys.iter().any(|it| *it == key);
             let needs = schema["dependentRequired"][key][0].as_str();
             let is_allowed = !is_in(&exactly_one) && needs.is_none_or(|other| object.contains_key(other));

@@ -32,6 +32,9 @@ fn every_key_and_word_of_the_schema_is_drawn() {
     missing.retain(|key| !key.contains(".origin") && key != "drill.drill");
     // An exercise does not affect the run.
     missing.retain(|key| !key.contains("exercise"));
+    // Random sizes would mostly give loops of full syncs, and a redis.conf is a file. The command's tests have both.
+    let left_out = ["scenario.data", "data.", "data-of-a-shard.", "big-key.", "rates.", "cluster.redis-conf"];
+    missing.retain(|key| !left_out.iter().any(|start| key.starts_with(start)));
     for seed in 1..=COVERING_SEEDS {
         let mut drawn = coverage::Keys::new();
         coverage::note(&generator::draw(seed).json, &mut drawn);

@@ -4,8 +4,9 @@
 //! `healed`. Faults that kill or stop a process or make a clock jump leave a permanent state: they count as ended as
 //! soon as their effect is reported, at the same instant. Commands of an administrator count as disturbances too,
 //! as do stalls. A node that announces an address at which it cannot be reached counts as an active fault.
-//! A node that loads its data after a start is a disturbance for as long as it loads. The runner leaves out the faults
-//! that do not concern the cluster, such as the pause of a client.
+//! A node that loads its data after a start is a disturbance for as long as it loads, and so is a replica that loads
+//! bulk, because it runs no cron for minutes. The runner leaves out the faults that do not concern the cluster, such
+//! as the pause of a client.
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -118,7 +119,8 @@ impl Disturbances {
     }
 
     fn loading_node(&self, world: &dyn WorldView) -> Option<Place> {
-        self.loading.iter().copied().find(|place| {
+        let replicas = (0..if world.has_bulk() { world.place_count() } else { 0 }).map(Place);
+        self.loading.iter().copied().chain(replicas).find(|place| {
             world.process(*place) == Process::Running && world.node(*place).is_some_and(NodeView::is_loading)
         })
     }

@@ -3,9 +3,12 @@
 //! The replicas are first looked at when the roles have settled. Only one that is behind by then makes the run wait: it
 //! must reach the offset that its master had at that moment.
 
-use rcsim_observe::{EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
+mod sync_loops;
+
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
 use rcsim_protocol::Offset;
 
+use self::sync_loops::SyncLoops;
 use crate::facts::Facts;
 use crate::facts::own_role::{is_master, master_of};
 use crate::facts::time_limits::{LONGEST_WAIT_NS, SECOND_NS};
@@ -23,7 +26,12 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     rules: &["RP-11", "RP-12", "RP-17", "RP-18", "RP-31"],
     cost: Cost::PerQuietTime,
     needs: &[Observable::Fact(Fact::Replication), Observable::Fact(Fact::NodeTable)],
-    events: &[EventKind::SyncAborted],
+    events: &[
+        EventKind::SyncAborted,
+        EventKind::FullResync,
+        EventKind::ReplicaDropped,
+        EventKind::FaultStarted,
+    ],
     scope: Scope::AllMembers,
     effect: "a replica did not catch up with its master in time",
     evidence: Evidence::Last(&[
@@ -42,7 +50,10 @@ progress by then is not judged, unless it has already failed twice. If the repli
 an AOF rewrite, it gets `repl-diskless-sync-delay` plus 5 s after that.
 
 Real replicas retry forever in four cases, which are exempt: `replication-denied`, `unreadable-snapshot`,
-`replica-output-limit` and `failed-save`.";
+`replica-output-limit` and `failed-save`.
+
+With [data of real size](guides/real-size.md), the run waits while a replica makes progress, until it is less than a
+second behind. Three full syncs that end at the output buffer limit, with no fault between them, are a violation.";
 
 /// The round trips from a connection attempt to the first command of the stream (RP-9), with two to spare.
 const HANDSHAKE_TRIPS: u64 = 8;
@@ -63,13 +74,19 @@ pub(crate) struct CatchUp {
     once: Once,
     lags: Vec<Lag>,
     next_look_ns: u64,
+    loops: SyncLoops,
 }
 
 impl Invariant for CatchUp {
-    fn observe(&mut self, record: &Record, _: Scene<'_>, _: &mut dyn Findings) {
+    fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
+        if scene.world.has_bulk() {
+            self.loops.observe(record, scene, findings);
+        }
         self.lags
             .iter_mut()
-            .filter(|lag| Some(lag.replica) == record.place)
+            .filter(|lag| {
+                Some(lag.replica) == record.place && matches!(record.event, Event::SyncAborted { .. })
+            })
             .for_each(|lag| lag.aborted_syncs += 1);
     }
 
@@ -85,7 +102,10 @@ impl Invariant for CatchUp {
             self.once.close(since_ns);
             self.lags = scene.facts.places().filter_map(|place| Lag::of(place, since_ns, scene)).collect();
         }
-        self.lags.retain(|lag| lag.persists(scene));
+        self.lags.retain(|lag| lag.persists(scene) && !self.loops.is_reported(lag.master));
+        if scene.world.has_bulk() {
+            self.lags.iter_mut().for_each(|lag| lag.wait_for_bulk(&self.loops, scene));
+        }
         self.lags.iter_mut().for_each(|lag| lag.wait_for_child(scene));
         for lag in self.lags.extract_if(.., |lag| lag.due_ns.min(since_ns + LONGEST_WAIT_NS) <= scene.now_ns)
         {
@@ -121,10 +141,28 @@ impl Lag {
         };
         let is_waiting = !node.replication_up() && !node.is_in_full_sync() && node.master_refusal().is_none();
         if is_waiting && self.aborted_syncs < 2 && leader.has_saving_child() {
-            let seconds = (leader.settings().repl_diskless_sync_delay + 5).unsigned_abs();
-            let wait_ns = scene.facts.timing.second_ns.saturating_mul(seconds);
-            self.due_ns = self.due_ns.max(scene.now_ns.saturating_add(wait_ns));
+            self.postpone(leader, scene);
         }
+    }
+
+    /// Bulk takes as long as it takes. Its writes never end, so the target moves with them.
+    fn wait_for_bulk(&mut self, loops: &SyncLoops, scene: Scene<'_>) {
+        let Some((node, leader)) = scene.running(self.replica).zip(scene.running(self.master)) else {
+            return;
+        };
+        let is_syncing =
+            node.is_in_full_sync() && (self.aborted_syncs < 2 || loops.is_suspected(self.master));
+        if is_syncing || node.replication_up() && self.from < node.offset() {
+            self.postpone(leader, scene);
+        }
+        (self.from, self.target) = (node.offset(), leader.offset());
+    }
+
+    /// Leaves time for the next full sync to begin.
+    fn postpone(&mut self, leader: &dyn NodeView, scene: Scene<'_>) {
+        let seconds = (leader.settings().repl_diskless_sync_delay + 5).unsigned_abs();
+        let wait_ns = scene.facts.timing.second_ns.saturating_mul(seconds);
+        self.due_ns = self.due_ns.max(scene.now_ns.saturating_add(wait_ns));
     }
 
     fn persists(self, scene: Scene<'_>) -> bool {

@@ -31,6 +31,7 @@ mod ablating;
 mod answers;
 mod asking;
 mod binary;
+mod bulk;
 #[path = "../../../../tests/compatibility/command_line.rs"]
 mod compatibility;
 #[path = "../../../../tests/compatibility/0.3/command_line.rs"]

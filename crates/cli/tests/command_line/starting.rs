@@ -4,7 +4,7 @@ use std::fs;
 
 use crate::binary::{CommandOutput, command, empty_folder, object, rcsim, rcsim_reading};
 
-const QUESTIONS: [&str; 5] = ["failover", "rollout", "zone", "node-timeout", "upgrade"];
+const QUESTIONS: [&str; 7] = ["failover", "rollout", "zone", "node-timeout", "upgrade", "buffers", "reshard"];
 
 #[test]
 fn a_new_scenario_is_valid_and_overwrites_nothing() {
@@ -34,8 +34,10 @@ fn a_new_scenario_passes_and_the_commands_in_its_comments_run() {
         let text = rcsim(&["new", question, "-"]).stdout;
         assert_eq!(rcsim_reading(&text, &["run", "-", "--require-judged"]).code, 0, "{question}");
         for line in text.lines().filter_map(|line| line.strip_prefix("//   rcsim compare FILE ")) {
-            let words: Vec<&str> =
-                ["compare", "-", "--seeds", "1"].into_iter().chain(line.split(' ')).collect();
+            let mut words = vec!["compare", "-", "--seeds", "1"];
+            words.extend(
+                line.split("--vary ").skip(1).flat_map(|values| ["--vary", values.trim_matches([' ', '\''])]),
+            );
             let compared = rcsim_reading(&text, &words);
             assert_eq!(compared.code, 0, "{line}: {}", compared.stderr);
         }
@@ -56,6 +58,9 @@ fn a_new_scenario_fails_on_a_broken_cluster() {
         ("node-timeout", no_failover, 3),
         ("node-timeout", "cluster.settings.cluster-node-timeout=1s", 1),
         ("upgrade", no_demotion, 3),
+        ("buffers", "repl-backlog-size=64mb", 1),
+        ("buffers", "client-output-buffer-limit=replica 256mb 0 0", 1),
+        ("reshard", "cluster-node-timeout=1s", 1),
     ] {
         let run = rcsim_reading(&rcsim(&["new", question, "-"]).stdout, &["run", "-", "-q", "--set", damage]);
         assert_eq!(run.code, code, "{question} with {damage}: {run:?}");

@@ -2,10 +2,14 @@
 //!
 //! Rules: CL-25, CL-27 … CL-30. A move can be interrupted between any two commands; `fix` then repairs the rest.
 
+use std::net::SocketAddr;
+
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Command, Reply, Slot};
 
 use super::help;
 use super::manager::{Manager, Reported, RequestError, integer};
+use crate::program::SkippedBatches;
 
 /// Options of a move.
 #[derive(Clone, Copy, Debug, Default)]
@@ -231,7 +235,7 @@ impl Manager {
     ) -> Result<(), MoveFailed> {
         let pipeline = self.options.pipeline;
         loop {
-            let keys = match self.ask(source, &format!("CLUSTER GETKEYSINSLOT {slot} {pipeline}")).await {
+            let mut keys = match self.ask(source, &format!("CLUSTER GETKEYSINSLOT {slot} {pipeline}")).await {
                 Ok(reply) => keys_in(reply),
                 Err(RequestError::NoConnection) => return Err(MoveFailed(None)),
                 Err(RequestError::Error(text)) if manner.prints_errors => return Err(MoveFailed(Some(text))),
@@ -243,6 +247,7 @@ impl Manager {
             if keys.is_empty() {
                 return Ok(());
             }
+            self.limit_bulk_of_batch(source, target, &mut keys).await;
             match self.migrate(source, (target, database), &keys, false).await {
                 Ok(_) => {}
                 // The next request fails on the lost connection and ends the loop.
@@ -254,6 +259,26 @@ impl Manager {
             if !manner.quiet {
                 self.terminal.print(&".".repeat(keys.len()));
             }
+        }
+    }
+
+    /// Ends a batch at the bulk key that fills it, and waits for the further batches that this key stands for.
+    async fn limit_bulk_of_batch(&mut self, source: usize, target: usize, keys: &mut Vec<Vec<u8>>) {
+        let (pipeline, mut counted) = (u64::try_from(self.options.pipeline).unwrap_or(1).max(1), 0);
+        keys.retain(|key| {
+            let has_room = counted < pipeline;
+            if has_room {
+                counted += Weight::of_key(key).map_or(1, |bulk| bulk.keys);
+            }
+            has_room
+        });
+        let address =
+            |place: usize| Some(SocketAddr::new(self.resolved(place).parse().ok()?, self.nodes[place].port));
+        if counted > pipeline
+            && let Some((source, target)) = address(source).zip(address(target))
+        {
+            let count = counted.div_ceil(pipeline) - 1;
+            self.terminal.shell().wait_for_batches(SkippedBatches { source, target, count }).await;
         }
     }
 

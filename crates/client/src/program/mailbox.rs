@@ -13,7 +13,7 @@ use rcsim_observe::audit::AuditReport;
 use rcsim_protocol::{Command, Reply, Version};
 
 use super::shell::{ConnectError, ConnectionClosed};
-use super::{HostRequest, Outlet, ProcessState};
+use super::{HostRequest, Outlet, ProcessState, SkippedBatches};
 
 /// Identifies a request. Timers that are due together fire in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,6 +34,7 @@ pub(super) enum ProgramRequest {
     NextReply { conn: u32 },
     Version { host: String, port: u16 },
     Host(HostRequest),
+    Batches(SkippedBatches),
 }
 
 /// The answer to a request.

@@ -13,10 +13,12 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `shell` | the interface of a program to the simulation |
+//! | `batches` | the time of the MIGRATE batches that a bulk key stands for |
 //! | `mailbox` | passes requests and answers between program and executor |
 //!
 //! Time and random numbers come through the shell, and a program never sees the true state of a node.
 
+mod batches;
 mod mailbox;
 mod shell;
 
@@ -32,6 +34,7 @@ use litemap::LiteMap;
 use rcsim_observe::audit::AuditReport;
 use rcsim_protocol::{Command, Reply, Version};
 
+pub use self::batches::SkippedBatches;
 use self::mailbox::{Mailbox, Note, ProgramAnswer, ProgramRequest, RequestId};
 pub use self::shell::{AskError, ConnectError, Connection, ConnectionClosed, OutputWriter, Shell};
 
@@ -196,6 +199,7 @@ enum PendingAnswer {
     Reply { conn: u32, until_ns: Option<u64>, is_to_command: bool },
     Version,
     Host { task: u32 },
+    Batches(SkippedBatches),
 }
 
 impl PendingAnswer {
@@ -229,7 +233,7 @@ impl PendingAnswer {
         match *self {
             PendingAnswer::Sleep { until_ns } | PendingAnswer::Connect { until_ns, .. } => Some(until_ns),
             PendingAnswer::Reply { until_ns, .. } => until_ns,
-            PendingAnswer::Version | PendingAnswer::Host { .. } => None,
+            PendingAnswer::Version | PendingAnswer::Host { .. } | PendingAnswer::Batches(_) => None,
         }
     }
 }
@@ -374,9 +378,7 @@ impl Program {
                 self.broken.insert(conn);
                 ProgramAnswer::Late
             }
-            PendingAnswer::Sleep { .. } | PendingAnswer::Version | PendingAnswer::Host { .. } => {
-                ProgramAnswer::Done
-            }
+            _ => ProgramAnswer::Done,
         };
         Some((id, answer))
     }
@@ -516,6 +518,7 @@ impl Program {
                 turn.effects.push(ProgramEffect::LookUpVersion { host, port });
                 Err(PendingAnswer::Version)
             }
+            ProgramRequest::Batches(batches) => Err(PendingAnswer::Batches(batches)),
             ProgramRequest::Host(request) => {
                 turn.effects.push(ProgramEffect::AskHost { task, request });
                 Err(PendingAnswer::Host { task })

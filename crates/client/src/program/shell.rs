@@ -167,6 +167,11 @@ impl Shell {
         self.print_error(text);
     }
 
+    /// Waits as long as the round trips of these batches would take.
+    pub(crate) async fn wait_for_batches(&self, batches: super::SkippedBatches) {
+        self.mailbox.wait_for(self.task, ProgramRequest::Batches(batches)).await;
+    }
+
     pub(crate) fn report_audit(&self, report: AuditReport) {
         self.mailbox.note(Note::Audited(report));
     }

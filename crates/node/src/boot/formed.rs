@@ -75,6 +75,11 @@ impl Node {
         self.cluster.add_established_link(peer, remote, local, inbound, now_ms)
     }
 
+    /// Adds the [bulk keys](rcsim_protocol::bulk) of the node's shard.
+    pub fn boot_with_bulk(&mut self, keys: &[String]) {
+        self.data.start_with_bulk(keys);
+    }
+
     /// Sets up an established replication link to my master, whose client address is `address`.
     pub fn boot_with_master_link_up(&mut self, address: SocketAddr) {
         self.data.start_with_master_link_up(address, self.clock());

@@ -6,6 +6,7 @@
 //!
 //! There are no reads: the process is given the content of its disk when it starts.
 
+use rcsim_protocol::bulk::Weight;
 use std::fmt;
 
 use super::keyspace::Bytes;
@@ -58,6 +59,8 @@ pub enum DiskStep {
         /// The bytes to append: all are written or, on an error, none.
         bytes: Bytes,
     },
+    /// Takes the time to serialise and write the bulk that the preceding bytes stand for.
+    SaveBulk(Weight),
     /// Truncates a file.
     Truncate {
         /// The path of the file.
@@ -84,6 +87,15 @@ pub enum DiskStep {
         /// The path of the file.
         file: String,
     },
+}
+
+/// Makes the steps that write a snapshot also save its bulk, if it has any.
+pub(super) fn with_bulk(mut steps: Vec<DiskStep>, bulk: Weight) -> Vec<DiskStep> {
+    let fsync = steps.iter().position(|step| matches!(step, DiskStep::Fsync { .. }));
+    if let Some(index) = fsync.filter(|_| !bulk.is_zero()) {
+        steps.insert(index, DiskStep::SaveBulk(bulk));
+    }
+    steps
 }
 
 /// The purpose of a disk request.

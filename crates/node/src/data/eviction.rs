@@ -72,6 +72,12 @@ fn evictable_keys(policy: MaxmemoryPolicy) -> Option<Among> {
     }
 }
 
+/// The memory that `maxmemory` limits. With data of real size that includes the backlog, but no output buffers beyond it.
+fn counted_memory(data: &Data) -> u64 {
+    let backlog = data.replication.backlog.as_ref().filter(|_| !data.keyspace.bulk().is_zero());
+    data.keyspace.memory() + backlog.map_or(0, |backlog| backlog.len().min(data.settings.repl_backlog_size))
+}
+
 impl Data {
     /// Evicts keys after a command or transaction that changed `maxmemory` (EV-7).
     pub(crate) fn evict_if_over_maxmemory(&mut self, cx: &mut Context<'_>) {
@@ -85,7 +91,7 @@ impl Data {
     pub(crate) fn exceeds_maxmemory(&self) -> bool {
         let limit = self.settings.maxmemory;
         limit != 0
-            && self.keyspace.memory() > limit
+            && counted_memory(self) > limit
             && !(self.is_replicating() && self.settings.replica_ignore_maxmemory)
             && !self.is_loading()
             && !self.is_paused
@@ -111,7 +117,7 @@ impl Data {
         if !std::mem::replace(&mut self.eviction.is_limit_told, true) {
             cx.emit(Event::MaxmemoryReached { limit, evicts: policy != MaxmemoryPolicy::NoEviction });
         }
-        while self.keyspace.memory() > limit {
+        while counted_memory(self) > limit {
             let Some(key) = self.pick_key_to_evict(policy, cx) else { return false };
             self.keyspace.remove_with_reason(KeyChange::Evicted, &key);
             self.counts.evicted_keys += 1;

@@ -19,6 +19,7 @@ use std::mem::take;
 use indexmap::{IndexMap, IndexSet};
 pub use rcsim_formats::value::*;
 use rcsim_observe::KeyState;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Gather, Slot, key_slot};
 
@@ -49,6 +50,8 @@ pub struct Keyspace {
     digest: u64,
     /// The total size of all keys and values, in bytes.
     bytes: u64,
+    /// What the bulk keys stand for.
+    bulk: Weight,
     watched: watch::Watched,
     journal: KeyJournal,
     use_clock: UseClock,
@@ -167,6 +170,7 @@ impl Keyspace {
     fn create(&mut self, key: &[u8], entry: KeyEntry, digest: u64) {
         let key = Bytes::from(key);
         self.created += 1;
+        self.bulk = self.bulk + Weight::of_key(&key).unwrap_or_default();
         self.bytes += key.len() as u64;
         self.by_slot.entry(key_slot(&key)).or_default().push((self.created, Bytes::clone(&key)));
         if let Some(at) = entry.expires_at_ms {
@@ -207,6 +211,7 @@ impl Keyspace {
     fn unindex_removed_key(&mut self, key: &[u8], record: &StoredKey) {
         self.watched.touch(key);
         self.journal.note(KeyChange::Deleted, key);
+        self.bulk = self.bulk - Weight::of_key(key).unwrap_or_default();
         let name = digest::of_bytes(key);
         self.digest = self.digest.wrapping_sub(digest::of_key(name, &record.entry, record.digest));
         self.bytes -= key.len() as u64 + record.entry.value.bytes();
@@ -490,7 +495,7 @@ impl Keyspace {
     /// A rough estimate of the memory that a real server would use for this data, in bytes; for `maxmemory` only.
     pub fn memory(&self) -> u64 {
         const EMPTY_SERVER: u64 = 1_500_000;
-        EMPTY_SERVER + self.data_size()
+        EMPTY_SERVER + self.data_size() + self.total(|database| database.bulk.memory)
     }
 
     /// The part of [`Keyspace::memory`] that an empty server does not use.
@@ -501,7 +506,7 @@ impl Keyspace {
 
     /// A rough estimate of the size of an RDB snapshot of this data, in bytes.
     pub fn snapshot_len(&self) -> u64 {
-        self.total_bytes() + 4 * self.total_keys() + self.functions.bytes()
+        self.total_bytes() + 4 * self.total_keys() + self.functions.bytes() + self.bulk().bytes
     }
 }
 

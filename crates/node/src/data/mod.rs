@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `keyspace`, `eviction` | the keys and their values; eviction under `maxmemory` |
 //! | `import_mode` | the suspension of expiry and eviction while a tool fills a Valkey master |
+//! | `bulk` | data of real size, which are only counted |
 //! | `databases` | the selected database |
 //! | `commands` | the commands on keys |
 //! | `execution`, `expiry` | runs those commands and propagates their writes; active expiry |
@@ -20,6 +21,7 @@
 //! Other folders change this state only through the `pub(crate)` methods of [`Data`]. It reaches the parts above it
 //! only through [`DataHost`] and [`ReplicaHost`].
 
+pub(crate) mod bulk;
 mod chance;
 pub(crate) mod commands;
 mod counts;

@@ -15,7 +15,7 @@ pub struct SlotConnectionId(pub u32);
 
 /// A slot migration's connection, as seen from one of its two nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum SlotChannel {
+pub enum SlotChannel {
     /// This node opened the connection.
     Opened(SlotConnectionId),
     /// The peer opened the connection, and is a client of this node.

@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use litemap::LiteMap;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Command, Slot, SlotSet, key_slot};
 
 use super::replication::StreamChunk;
@@ -97,6 +98,12 @@ impl Data {
         self.exports.values().any(SlotExport::has_child)
     }
 
+    /// The connection that the export child with this number writes to.
+    pub(crate) fn channel_of_export_child(&self, number: u32) -> Option<SlotChannel> {
+        let has_it = |export: &SlotExport| matches!(export.snapshot, ExportSnapshot::Making { child, .. } if child == number);
+        self.exports.iter().find(|(_, export)| has_it(export)).map(|(channel, _)| *channel)
+    }
+
     /// Queues a SYNCSLOTS message for the target, after all writes so far.
     pub(crate) fn queue_for_export_target(&mut self, channel: SlotChannel, command: Command) {
         if let Some(export) = self.exports.get_mut(&channel) {
@@ -142,7 +149,13 @@ impl Data {
                 select.into_iter().chain(commands_to_recreate_key(key, entry, self.behaviour.version))
             {
                 bytes += command.resp_len();
+                let bulk = Weight::of_command(&command);
                 commands.push(command);
+                if let Some(bulk) = bulk {
+                    let chunk = StreamChunk { commands: std::mem::take(&mut commands), bytes };
+                    pieces.push_back((Arc::new(chunk), keys + bulk.items));
+                    (bytes, keys) = (0, 0);
+                }
             }
             keys += 1;
             if bytes >= PIECE {

@@ -4,12 +4,14 @@
 //! source sends the deletions. A snapshot lists the running imports, so that whoever loads it hides the same keys.
 
 use rcsim_formats::rdb::SlotImport;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Command, NodeId, Slot, SlotSet, key_slot};
 
 use crate::command_table::CommandTable;
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::{DatabaseId, Keyspace};
+use crate::effect::BulkTask;
 
 /// The running imports.
 #[derive(Clone, Debug)]
@@ -85,6 +87,7 @@ impl Data {
                 self.apply_write(&usual, cx.clock);
             }
             self.propagate(command.clone(), cx);
+            cx.work_on_bulk(BulkTask::Load, Weight::of_command(command).unwrap_or_default());
         }
         fits
     }

@@ -9,7 +9,7 @@ use rcsim_protocol::{Model, Rule, RuleSet, Version};
 use super::KeyValue;
 use crate::json::Json;
 use crate::model::{
-    Anchor, Bandwidth, Edge, FaultRef, Ppm, Rate, Ratio, Shift, SlotRange, Span, Target, Traffic,
+    Anchor, Bandwidth, Edge, FaultRef, Ppm, Rate, Ratio, Shift, Size, SlotRange, Span, Target, Traffic,
 };
 use crate::read::Reading;
 use crate::shape::{quantile, seed};
@@ -91,6 +91,7 @@ texts! {
     Ratio: ValueKind::Quantity(Quantity::Ratio), |text| text.parse().ok(), Ratio::to_string;
     Rate: ValueKind::Quantity(Quantity::Rate), |text| text.parse().ok(), Rate::to_string;
     Bandwidth: ValueKind::Quantity(Quantity::Bandwidth), |text| text.parse().ok(), Bandwidth::to_string;
+    Size: ValueKind::Quantity(Quantity::Size), |text| text.parse().ok(), Size::to_string;
     IpAddr: ValueKind::Ip, |text| text.parse().ok(), IpAddr::to_string;
     Version: ValueKind::Word(&meanings::<_, { Version::ALL.len() }>(Version::ALL)), closest_version, Version::to_string;
     LossCause: ValueKind::Word(&meanings::<_, { LossCause::ALL.len() }>(LossCause::ALL)), LossCause::from_word, |it: &LossCause| it.word();

@@ -62,6 +62,12 @@ object! {
         pub hosts: Vec<String>,
         /// The same for its key `exercise`.
         pub exercise: Option<super::Exercise>,
+        /// The same for its key `data`.
+        pub data: Option<super::DataSpec>,
+    } keys {
+        /// The path of a redis.conf, from the scenario's folder, with settings for all nodes; `settings` overrides them.
+        /// Its passwords, users, renamed commands and addresses are left out.
+        String = optional(crate::redis_conf::KEY, r#""redis.conf""#),
     }
 }
 

@@ -108,3 +108,30 @@ impl fmt::Display for Bandwidth {
         write!(formatter, "{}{name}", self.0 / unit)
     }
 }
+
+/// An amount of data, in bytes; at least 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Size(pub u64);
+
+impl Size {
+    /// The units with their bytes, in ascending order.
+    pub(super) const UNITS: [(&str, u64); 8] = [
+        ("B", 1),
+        ("kB", 1_000),
+        ("KiB", 1 << 10),
+        ("MB", 1_000_000),
+        ("MiB", 1 << 20),
+        ("GB", 1_000_000_000),
+        ("GiB", 1 << 30),
+        ("TB", 1_000_000_000_000),
+    ];
+}
+
+impl fmt::Display for Size {
+    /// In the largest unit that needs no fraction: `20GB`, `512MiB`.
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (name, unit) =
+            Size::UNITS.into_iter().rfind(|(_, unit)| self.0.is_multiple_of(*unit)).unwrap_or(("B", 1));
+        write!(formatter, "{}{name}", self.0 / unit)
+    }
+}

@@ -5,7 +5,7 @@ use std::str::FromStr;
 pub use rcsim_protocol::span::QuantityError;
 use rcsim_protocol::span::{refusal, scaled, time_unit};
 
-use super::{Bandwidth, Ppm, Rate, Ratio, Shift, SlotRange, Span};
+use super::{Bandwidth, Ppm, Rate, Ratio, Shift, Size, SlotRange, Span};
 
 const RATE_UNITS: [Span; 3] = [Span::from_millis(1), Span::from_secs(1), Span::from_secs(60)];
 const BANDWIDTH_UNITS: [(&str, u64); 6] = [
@@ -100,6 +100,17 @@ impl FromStr for Bandwidth {
         bytes.map(Bandwidth).ok_or_else(|| {
             let help = "write a number followed by B/s, kB/s, MB/s, GB/s, KiB/s or MiB/s, as in \"10MB/s\"";
             refusal(text, "a bandwidth", help)
+        })
+    }
+}
+
+impl FromStr for Size {
+    type Err = QuantityError;
+
+    fn from_str(text: &str) -> Result<Size, QuantityError> {
+        scaled(text, &Size::UNITS).filter(|bytes| *bytes > 0).map(Size).ok_or_else(|| {
+            let help = "write a whole number of bytes in B, kB, MB, GB, TB, KiB, MiB or GiB, as in \"1.5GB\"";
+            refusal(text, "a size", help)
         })
     }
 }

@@ -8,7 +8,10 @@ use crate::source::TreeNode;
 
 /// The keys that the nemesis `everything` draws: of the scenario itself, and of two of its objects.
 const DRAWN_KEYS: [(Option<&str>, &[&str]); 3] = [
-    (None, &["clients", "network", "disk", "process", "timeline", "expect", "lesson", "log", "until"]),
+    (
+        None,
+        &["clients", "network", "disk", "process", "data", "timeline", "expect", "lesson", "log", "until"],
+    ),
     (
         Some("cluster"),
         &[

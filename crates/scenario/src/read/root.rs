@@ -42,6 +42,7 @@ pub(crate) fn scenario(
     scenario.read_hosts(root);
     scenario.read_included_bugs(root);
     scenario.read_exercise(root, &mut reading);
+    scenario.read_data(root, &mut reading);
     let until = reading.accepted(root, &["until"]).then_some(scenario.until);
     reading.check_writers(elements("clients"), &scenario.clients);
     reading.check_operation_sizes(elements("clients"), &scenario.clients, until);

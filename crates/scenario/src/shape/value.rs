@@ -9,7 +9,7 @@ use rcsim_protocol::{Model, Rule, Version};
 use super::{check, is_list, wrong_kind};
 use crate::code::{self, Code};
 use crate::diagnostic::Diagnostics;
-use crate::model::{Bandwidth, Ppm, QuantityError, Rate, Ratio, Shift, Span, Traffic};
+use crate::model::{Bandwidth, Ppm, QuantityError, Rate, Ratio, Shift, Size, Span, Traffic};
 use crate::source::TreeNode;
 use crate::suggest::{alternatives, nearest};
 use crate::table::{Quantity, ValueKind};
@@ -125,6 +125,7 @@ fn wanted(kind: &ValueKind) -> &'static str {
         ValueKind::Quantity(Quantity::Ppm) => "a drift such as \"200ppm\"",
         ValueKind::Quantity(Quantity::Ratio) => "a ratio such as \"3/1000\"",
         ValueKind::Quantity(Quantity::Rate) => "a rate such as \"200/s\"",
+        ValueKind::Quantity(Quantity::Size) => "a size such as \"20GB\"",
         ValueKind::Quantity(Quantity::Bandwidth) => "a bandwidth such as \"10MB/s\"",
         ValueKind::Event => "the name of an event",
         ValueKind::Reason => "the reason of an event",
@@ -214,6 +215,7 @@ fn readable(quantity: Quantity, text: &str) -> Result<(), QuantityError> {
         Quantity::Ppm => reads::<Ppm>(text),
         Quantity::Ratio => reads::<Ratio>(text),
         Quantity::Rate => reads::<Rate>(text),
+        Quantity::Size => reads::<Size>(text),
         Quantity::Bandwidth => reads::<Bandwidth>(text),
     }
 }

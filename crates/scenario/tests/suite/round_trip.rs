@@ -338,6 +338,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         aims: std::collections::BTreeMap::new(),
         end: None,
         exercise: None,
+        data: None,
         hosts: Vec::new(),
         included_bugs: Vec::from_iter((extra == 1).then(|| "tied-sort".to_owned())),
         formed: true,

@@ -28,12 +28,14 @@ mod replies;
 mod socket_use;
 
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 
 use rcsim_devices::{ConnId, End, HostIx, MessageClass, Network, Path, Sent};
 use rcsim_engine::{Nanos, Span, Streams};
 use rcsim_node::Effects;
 use rcsim_observe::{MessageStep, Packet, Place};
 use rcsim_protocol::Registry;
+use rcsim_protocol::bulk::WriteRates;
 use rcsim_protocol::bus::MessageKind;
 use rcsim_scenario::{Plan, Scenario};
 
@@ -64,6 +66,8 @@ pub(crate) struct Io {
     /// The cluster, clients and devices. For the timeline, read `plan`.
     pub(crate) scenario: Scenario,
     pub(crate) plan: Plan,
+    /// The background writes of the scenario's `data`, if it has any.
+    pub(crate) write_rates: Option<Arc<WriteRates>>,
     pub(crate) streams: Streams,
     pub(crate) registry: Registry,
     pub(crate) network: Network<Payload>,
@@ -100,6 +104,7 @@ impl Io {
             network: Network::new(&streams, 0, path),
             scenario: scenario.clone(),
             plan: Plan::of(scenario),
+            write_rates: None,
             streams,
             registry: Registry::new(),
             directory: Directory::default(),

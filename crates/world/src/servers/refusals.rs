@@ -78,6 +78,12 @@ fn check_rules_and_settings(scenario: &Scenario, node: &str) -> Result<(), Strin
              or let {node} run the model"
         ));
     }
+    if scenario.data().is_some() {
+        return Err(format!(
+            "{node} cannot run a server binary with `data`, because only the model can count data without storing \
+             them: remove `data`, or run the model on all nodes"
+        ));
+    }
     let mut settings = Settings::default();
     let plan = rcsim_scenario::Plan::of(scenario);
     let changes = plan.iter().map(|entry| &entry.restart_change).filter(|it| !it.settings.is_empty());

@@ -17,7 +17,7 @@ use rcsim_protocol::{Epoch, NodeId, NodeIx, Slot, SlotSet};
 use rcsim_scenario::{Member, MemberRole, SlotRange};
 
 use super::mesh::{MeshMember, connect_members};
-use super::{announced_address, initial_replication_id, random_id_bits};
+use super::{announced_address, bulk, initial_replication_id, random_id_bits};
 use crate::timeline::ClusterContext;
 
 /// Starts and connects all masters and replicas of the scenario. Nodes that start outside the cluster are left out.
@@ -25,11 +25,18 @@ pub(super) fn start_formed_cluster(members: &[Member], cx: &mut ClusterContext<'
     let (places, table): (Vec<Place>, Vec<FormedMember>) = build_node_table(members, cx).into_iter().unzip();
     let (shared, current_epoch) = (FormedTable::from(table.clone()), Epoch(table.len() as u64));
     let (mut lines, mut mesh) = (FormedLines::default(), Vec::new());
+    let data = cx.io.scenario.data();
+    let bulk_keys = data.map(|data| bulk::keys_by_master(data, members)).unwrap_or_default();
+    cx.io.write_rates = data.and_then(|data| bulk::write_rates(data, members));
     for (place, &FormedMember { id, master, .. }) in places.into_iter().zip(&table) {
         cx.io.node_ids.assign_id_to_host(id, place);
         let build = |process: LongRunning, disk: &mut Disk, out: &mut Context<'_>| {
             let file = process.settings.cluster_config_file.clone();
-            let node = Node::formed(Formed { process, me: id, table: shared.clone(), current_epoch }, out);
+            let mut node =
+                Node::formed(Formed { process, me: id, table: shared.clone(), current_epoch }, out);
+            if let Some(keys) = bulk::master_of(&members[place.index()]).and_then(|it| bulk_keys.get(it)) {
+                node.boot_with_bulk(keys);
+            }
             let content = node.observed().nodes_conf_of_formed_cluster(&mut lines, out.registry);
             disk.install_lazily(&file, move || content.text().into_bytes());
             node

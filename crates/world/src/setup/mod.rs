@@ -6,9 +6,11 @@
 //! | `recorded_state` | starts the nodes whose nodes.conf the scenario provides |
 //! | `mesh` | connects the nodes that are already running at time 0 |
 //! | `warm_up` | replaces these three if a binary is among the nodes: they boot before time 0 |
+//! | `bulk` | spreads data of real size over the slots |
 //!
 //! All other nodes boot at time 0 with an empty disk.
 
+mod bulk;
 mod formation;
 mod mesh;
 mod recorded_state;

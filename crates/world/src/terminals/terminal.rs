@@ -9,7 +9,7 @@ use std::net::{IpAddr, SocketAddr};
 use litemap::LiteMap;
 use rcsim_binary::FilesRead;
 use rcsim_client::operator::redis_cli_at_terminal;
-use rcsim_client::program::{ConnectError, Outlet, Program, ProgramEffect, ProgramInput};
+use rcsim_client::program::{ConnectError, Outlet, Program, ProgramEffect, ProgramInput, SkippedBatches};
 use rcsim_devices::{ConnId, End, Ended, HostIx, Label, What};
 use rcsim_engine::{Nanos, Stream};
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
@@ -224,6 +224,8 @@ impl Terminal {
             let Some(RunningProgram { program, journal_index, .. }) = &mut self.running else { return };
             let mut effects = Vec::new();
             program.handle(cx.schedule.now().0, input, &mut |bound| self.random.below(bound), &mut effects);
+            let end_ns = |batches| cx.schedule.now().0.saturating_add(batches_ns(batches, self.host, cx.io));
+            program.time_batches(&end_ns, &mut effects);
             self.next_connection = program.next_connection();
             cx.io
                 .journal
@@ -518,4 +520,14 @@ impl Terminal {
             .replication_bytes
             .push((number, external.encoder.encode(conn, feed, compresses, &cx.io.registry)));
     }
+}
+
+/// Each batch takes two round trips from redis-cli to the source, and one from there to the target (CL-27).
+fn batches_ns(batches: SkippedBatches, terminal: HostIx, io: &Io) -> u64 {
+    let host = |address| {
+        io.addresses.route_connection(io.addresses.ip(terminal), address).map_or(terminal, |it| it.0)
+    };
+    let trip = |one, other| (io.network.mean_latency(one, other) + io.network.mean_latency(other, one)).0;
+    let (source, target) = (host(batches.source), host(batches.target));
+    batches.count.saturating_mul(2 * trip(terminal, source) + trip(source, target))
 }

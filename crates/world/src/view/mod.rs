@@ -140,6 +140,10 @@ impl WorldView for At<'_> {
         self.machine(place).disk().active_faults().map(trouble).collect()
     }
 
+    fn has_bulk(&self) -> bool {
+        self.io.scenario.data().is_some()
+    }
+
     fn disk_troubled_until_ns(&self, place: Place) -> u64 {
         self.machine(place).disk().troubled_until(self.now, false).0
     }

@@ -1,6 +1,7 @@
 //! The commands that recreate a key: for an AOF rewrite without RDB preamble, and for atomic slot migration.
 
-use rcsim_protocol::{Change, Command, Model};
+use rcsim_protocol::bulk::Weight;
+use rcsim_protocol::{Change, Command, Model, key_slot};
 
 use crate::data::keyspace::{
     Bytes, ConsumerGroup, EntryId, HashValue, KeyEntry, ProducerLimits, StreamValue, Value,
@@ -29,6 +30,9 @@ pub(in crate::data) fn commands_to_recreate_key(
         }
         Value::Stream(stream) => commands_for_stream(key, stream, version),
     };
+    if let Some(bulk) = Weight::of_key(key) {
+        commands.splice(0..0, bulk.writes(key_slot(key)));
+    }
     commands.extend(entry.expires_at_ms.map(|at_ms| {
         let at_ms = at_ms.to_string();
         Command::new([&b"PEXPIREAT"[..], key, at_ms.as_bytes()])

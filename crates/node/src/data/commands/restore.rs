@@ -3,6 +3,7 @@
 //! Rules: RD-11, RP-32. The TTL is propagated as an absolute time. The eviction policy decides whether IDLETIME or FREQ
 //! is applied.
 
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Change, Command, Reply};
 
 use super::KeyContext;
@@ -60,6 +61,11 @@ pub(crate) fn dump(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 pub(crate) fn restore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let options = RestoreOptions::parse(command)?;
     let key = word(command, 1);
+    let longest = cx.settings.proto_max_bulk_len.min(cx.settings.client_query_buffer_limit).unsigned_abs();
+    if Weight::of_key(key).is_some_and(|it| it.keys == 1 && it.bytes > longest) && !cx.execution.replayed {
+        // A real server refuses the payload of such a big key while it reads the command.
+        return Err(Reply::err("Protocol error: invalid bulk length"));
+    }
     if !options.replace && cx.look_up(key).is_some() {
         return Err(Reply::error("BUSYKEY Target key name already exists."));
     }

@@ -1,5 +1,6 @@
 //! Recounts the indexes, sizes and digests of the keyspace.
 
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::key_slot;
 
 use super::{Bytes, DatabaseId, Keyspace, digest};
@@ -12,6 +13,8 @@ impl Keyspace {
     pub(crate) fn assert_bookkeeping(&self) -> usize {
         for database in self.databases() {
             database.assert_totals();
+            let bulk: Weight = database.entries.keys().filter_map(|key| Weight::of_key(key)).sum();
+            assert_eq!(database.bulk, bulk, "the weight of the bulk keys");
             database.assert_slot_index();
             database.assert_expiry_indexes();
         }

@@ -6,6 +6,7 @@
 
 use std::mem::{replace, swap, take};
 
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{SharedSort, Slot};
 
 use super::{DatabaseId, Keyspace};
@@ -72,6 +73,18 @@ impl Keyspace {
     #[inline]
     pub fn total_keys(&self) -> u64 {
         self.total(|database| database.len() as u64)
+    }
+
+    /// What the bulk keys of all databases stand for.
+    pub(crate) fn bulk(&self) -> Weight {
+        self.databases().map(|database| database.bulk).sum()
+    }
+
+    /// The number of keys, with each bulk key counted as those that it stands for. For reports; it reads all keys.
+    pub(crate) fn total_keys_with_bulk(&self) -> u64 {
+        self.total(|database| {
+            database.entries.keys().map(|key| Weight::of_key(key).map_or(1, |it| it.keys)).sum()
+        })
     }
 
     /// The number of keys in a slot.

@@ -8,6 +8,7 @@ mod request;
 
 use litemap::LiteMap;
 use rcsim_observe::Event;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Change, Command, Reply, Rule, key_slot};
 
 use super::keyspace::{Bytes, DatabaseId};
@@ -15,7 +16,7 @@ use super::rdb;
 use crate::context::{Clock, Context};
 use crate::data::Data;
 use crate::data::migration::exchange::{Exchange, ExchangeFailure, ExchangeStage, Exchanged, TargetId};
-use crate::effect::Effect;
+use crate::effect::{BulkTask, Effect};
 use crate::input::ConnectionId;
 pub(crate) use request::MigrateRequest;
 
@@ -156,6 +157,7 @@ impl Data {
         let timeout_ms = request.timeout_ms.unsigned_abs();
         let ends_at_connect_timeout = self.behaviour.has(Change::MigrateSeesConnectTimeout);
         let exchange = Exchange { target: target.id, open, commands, timeout_ms, ends_at_connect_timeout };
+        cx.work_on_bulk(BulkTask::Dump, keys.iter().filter_map(|key| Weight::of_key(key)).sum());
         cx.effects.push(Effect::Exchange(exchange));
         let source = self.keyspace.id();
         self.migration.running =
@@ -169,7 +171,8 @@ impl Data {
             entry.expires_at_ms.map_or(0, |at| (at - clock.key_ms_or(clock.now_ms)).max(1)).to_string();
         let payload = rdb::dump(&entry.value, &*self.settings, self.behaviour.version);
         let words = [&b"RESTORE-ASKING"[..], key, left.as_bytes(), &payload];
-        Some(Command::new(words.into_iter().chain(replace.then_some(&b"REPLACE"[..]))))
+        let command = Command::new(words.into_iter().chain(replace.then_some(&b"REPLACE"[..])));
+        Some(command.padded_to(Weight::of_key(key).map_or(0, |bulk| bulk.bytes)))
     }
 
     /// Closes cached MIGRATE connections that have been idle too long (MG-3).
@@ -205,6 +208,9 @@ impl Data {
         let slot = key_slot(&request.keys[0]);
         if !replies.is_empty() {
             cx.emit(Event::KeysMigrated { slot, left: left as u32, stay: (keys.len() - left) as u32 });
+        }
+        if left > 0 && !self.settings.lazyfree_lazy_server_del {
+            cx.work_on_bulk(BulkTask::Free, arrived.iter().filter_map(|key| Weight::of_key(key)).sum());
         }
         if let Some(target) = self.migration.kept.get_mut(&name) {
             target.database = refused.is_none().then_some(request.database);

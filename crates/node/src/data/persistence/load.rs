@@ -97,7 +97,11 @@ impl Data {
         if let Some(position) = loaded.aux.stream {
             self.restore_replication_position(position, loaded.expired, is_master, cx.clock);
         }
-        cx.emit(Event::DataLoaded { from: DataSource::Snapshot, keys: self.keyspace.total_keys(), cut: 0 });
+        cx.emit(Event::DataLoaded {
+            from: DataSource::Snapshot,
+            keys: self.keyspace.total_keys_with_bulk(),
+            cut: 0,
+        });
     }
 
     pub(super) fn take_records(&mut self, records: Vec<LoadedKey>) {
@@ -113,7 +117,8 @@ impl Data {
 
     /// Replays the AOF files. If the last file ends mid-command, it is truncated to its valid part (AO-15).
     fn replay_aof(&mut self, files: Vec<LogSource>, cx: &mut Context<'_>) -> Result<(), DataDamage> {
-        let lengths: Vec<(String, u64)> = files.iter().map(|file| (file.name.clone(), file.length)).collect();
+        let lengths: Vec<(String, u64)> =
+            files.iter().map(|file| (file.name.clone(), file.length + file.bulk().bytes)).collect();
         let (count, mut cut) = (files.len(), 0);
         for (index, LogSource { name, length, base, replay }) in files.into_iter().enumerate() {
             let replay = replay?;
@@ -141,7 +146,11 @@ impl Data {
             cut = length - replay.valid_until as u64;
         }
         if count > 0 {
-            cx.emit(Event::DataLoaded { from: DataSource::Log, keys: self.keyspace.total_keys(), cut });
+            cx.emit(Event::DataLoaded {
+                from: DataSource::Log,
+                keys: self.keyspace.total_keys_with_bulk(),
+                cut,
+            });
         }
         self.open_aof_at_startup(&lengths, cut, cx);
         Ok(())

@@ -40,6 +40,8 @@ pub(crate) struct AppendLog {
     pub(crate) files: FileSet,
     /// The commands to write to the AOF at the end of the turn.
     pub(crate) buffer: Vec<u8>,
+    /// The further bytes that the commands since the last successful write stand for.
+    buffered_bulk: u64,
     /// The bytes of the write that the disk has not answered yet.
     in_flight: Option<Bytes>,
     /// The next command must be preceded by SELECT.
@@ -91,7 +93,9 @@ impl AppendLog {
                 self.database = database;
                 database.select_command().write_resp(&mut self.buffer);
             }
+            let before = self.buffer.len();
             command.write_resp(&mut self.buffer);
+            self.buffered_bulk += command.resp_len() - (self.buffer.len() - before) as u64;
         }
     }
 
@@ -210,8 +214,9 @@ impl Data {
             if log.write_error.take().is_some() {
                 cx.emit(Event::AofErrorOver);
             }
-            log.current_size += bytes.len() as u64;
-            log.written += bytes.len() as u64;
+            let length = bytes.len() as u64 + std::mem::take(&mut log.buffered_bulk);
+            log.current_size += length;
+            log.written += length;
             if synced {
                 log.synced = log.written;
                 log.synced_until = log.written_until;

@@ -126,11 +126,14 @@ impl Data {
         }
     }
 
-    /// The AOF files that a long-running node has on its disk, as paths and contents; empty if the AOF is off.
+    /// The data files that a long-running node has on its disk, as paths and contents.
     pub(crate) fn files_of_long_running_node(&self, clock: Clock) -> Vec<(String, Vec<u8>)> {
         let log = &self.persistence.log;
         if !log.is_open() {
-            return Vec::new();
+            // The last save is older than the backlog, so its replication offset would be of no use.
+            let has_saved = !self.settings.save.is_empty() && !self.keyspace.bulk().is_zero();
+            let file = || (self.settings.dbfilename.clone(), self.serialise_rdb(None, false, clock).to_vec());
+            return Vec::from_iter(has_saved.then(file));
         }
         let names = &log.names;
         let mut files = vec![(names.path(&names.manifest_name()), log.files.text().into_bytes())];

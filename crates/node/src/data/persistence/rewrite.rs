@@ -107,7 +107,7 @@ impl Data {
         log.files = files;
         (log.written, log.synced) = (0, 0);
         let file = TEMPORARY_BASE.to_owned();
-        self.persistence.child = Some(Child::Works { size: data.len() as u64 });
+        self.persistence.child = Some(Child::Works { size: data.len() as u64 + self.keyspace.bulk().bytes });
         let steps = vec![
             DiskStep::Create { file: file.clone() },
             DiskStep::Append { file: file.clone(), bytes: data },

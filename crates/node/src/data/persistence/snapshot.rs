@@ -8,7 +8,7 @@ use rcsim_observe::Event;
 use super::{Persistence, into_shared_bytes};
 use crate::context::{Clock, Context};
 use crate::data::SlotImport;
-use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
+use crate::data::disk::{DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter, with_bulk};
 use crate::data::keyspace::{Bytes, Keyspace};
 use crate::data::rdb::{self, Aux, RecordRef, StreamPosition};
 use crate::data::replication::Snapshot;
@@ -243,7 +243,7 @@ impl Data {
     /// Forks a child that saves an RDB snapshot (RB-2).
     pub(in crate::data) fn start_bgsave(&mut self, cx: &mut Context<'_>) {
         let data = self.serialise_rdb(self.replication_position(), false, cx.clock);
-        let (since_s, size) = (cx.clock.now_s(), data.len() as u64);
+        let (since_s, size) = (cx.clock.now_s(), data.len() as u64 + self.keyspace.bulk().bytes);
         let snapshots = &mut self.persistence.snapshots;
         snapshots.begun += 1;
         snapshots.tried_s = since_s;
@@ -258,6 +258,7 @@ impl Data {
     pub(super) fn fork_child(&mut self, job: DiskJob, steps: Vec<DiskStep>, cx: &mut Context<'_>) {
         self.counts.forks += 1;
         cx.effects.push(Effect::Fork { memory: self.used_memory() });
+        let steps = with_bulk(steps, self.keyspace.bulk());
         let wait = DiskWaiter::Child { keys: self.keyspace.total_keys() };
         cx.effects.push(Effect::Disk(DiskRequest { job, wait, steps }));
     }
@@ -289,9 +290,9 @@ impl Data {
 
     /// Saves an RDB snapshot in the foreground: the process waits for the disk.
     pub(super) fn save_in_foreground(&mut self, purpose: SavePurpose, bytes: Bytes, cx: &mut Context<'_>) {
-        let (changes, size) = (self.execution.dirty, bytes.len() as u64);
+        let (changes, size) = (self.execution.dirty, bytes.len() as u64 + self.keyspace.bulk().bytes);
         self.persistence.snapshots.writing = Some(Writing { changes, size, purpose });
-        let steps = self.rdb_save_steps(TEMPORARY, bytes);
+        let steps = with_bulk(self.rdb_save_steps(TEMPORARY, bytes), self.keyspace.bulk());
         self.send_blocking_disk_request(DiskJob::Snapshot, steps, cx);
     }
 
@@ -361,5 +362,5 @@ pub(in crate::data) fn serialise_rdb_for_replica(snapshot: &Snapshot, compresses
 
 /// The approximate memory use of a process that holds this keyspace, in bytes.
 fn estimate_process_memory(keyspace: &Keyspace) -> u64 {
-    IDLE_MEMORY + keyspace.total_bytes() + MEMORY_PER_KEY * keyspace.total_keys()
+    IDLE_MEMORY + keyspace.total_bytes() + MEMORY_PER_KEY * keyspace.total_keys() + keyspace.bulk().memory
 }

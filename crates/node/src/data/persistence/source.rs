@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Change, Model, Settings};
 
 use super::damage::DataDamage;
@@ -107,7 +108,12 @@ fn parse_aof_file(name: &str, bytes: &[u8], settings: &Settings, server: Model) 
 impl Source {
     /// The bytes and keys to load, which determine the loading time. Each AOF command counts as one key.
     pub(super) fn work(&self) -> Work {
-        match self {
+        let bulk = match self {
+            Source::Log(files) => files.iter().map(LogSource::bulk).sum(),
+            Source::Snapshot(Some(SnapshotSource { loaded: Ok(loaded), .. })) => bulk_of(&loaded.records),
+            Source::Snapshot(_) => Weight::default(),
+        };
+        let stored = match self {
             Source::Log(files) => Work {
                 bytes: files.iter().map(|file| file.length).sum(),
                 keys: files.iter().map(LogSource::count_keys_and_commands).sum(),
@@ -117,11 +123,22 @@ impl Source {
                 bytes: snapshot.length,
                 keys: snapshot.loaded.as_ref().map_or(0, |loaded| loaded.records.len() as u64),
             },
-        }
+        };
+        Work { bytes: stored.bytes + bulk.bytes, keys: stored.keys + bulk.items }
     }
 }
 
+fn bulk_of(records: &[LoadedKey]) -> Weight {
+    records.iter().filter_map(|record| Weight::of_key(&record.key)).sum()
+}
+
 impl LogSource {
+    /// The bulk that the file stands for.
+    pub(super) fn bulk(&self) -> Weight {
+        let commands = self.replay.iter().flat_map(|replay| &replay.commands);
+        bulk_of(&self.base.1) + commands.filter_map(Weight::of_command).sum::<Weight>()
+    }
+
     fn count_keys_and_commands(&self) -> u64 {
         let commands = self.replay.as_ref().map_or(0, |replay| replay.commands.len());
         (self.base.1.len() + commands) as u64

@@ -4,12 +4,14 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Command, Reply, Rule, key_slot};
 
 use super::StreamChunk;
 use crate::command_table::find::keys_of;
 use crate::context::Context;
 use crate::data::{Data, ReplicaHost};
+use crate::effect::BulkTask;
 
 impl Data {
     /// Applies the master's commands, and forwards them unchanged to sub-replicas (RP-4). A transaction is applied only
@@ -96,6 +98,13 @@ impl Data {
                     report_error(command, &error, host, cx);
                 }
                 self.persistence.append_to_aof(&sent, self.replication.database);
+                if let Some(bulk) = Weight::of_command(command) {
+                    self.execution.dirty += bulk.keys;
+                    // Background writes add no memory, and take no time, as on the master.
+                    if bulk.memory > 0 {
+                        cx.work_on_bulk(BulkTask::Load, bulk);
+                    }
+                }
             }
         }
         self.append_to_stream(sent);

@@ -130,7 +130,8 @@ impl Data {
 
     /// Forks the snapshot child, and assigns its snapshot to all waiting replicas.
     fn start_full_sync(&mut self, host: &dyn DataHost, cx: &mut Context<'_>) {
-        let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.total_keys());
+        let bulk = self.keyspace.bulk();
+        let (length, keys) = (FRAME + self.keyspace.snapshot_len(), self.keyspace.total_keys() + bulk.items);
         let snapshot = Arc::new(Snapshot {
             made_by: self.behaviour.version,
             written_as: self.rdb_format_for_replicas(),
@@ -153,7 +154,8 @@ impl Data {
         let sync = FullSync { snapshot: Arc::clone(&snapshot), child, made: 0, is_working, is_done: false };
         self.replication.full_sync = Some(sync);
         if snapshot.streamed {
-            cx.effects.push(Effect::Fork { memory: length + keys * KEY_OVERHEAD });
+            let stored = length - bulk.bytes + (keys - bulk.items) * KEY_OVERHEAD;
+            cx.effects.push(Effect::Fork { memory: stored + bulk.memory });
             self.counts.forks += 1;
             self.replication.resume_diskless_sync_child(cx);
         } else {
@@ -297,6 +299,8 @@ impl Replication {
             replica.write_to_socket(connection, Feed::Bulk(Arc::new(piece)), now_s, cx);
             if received >= snapshot.length {
                 (replica.state, replica.ack_s, replica.file) = (ReplicaState::Online, now_s, None);
+                // A replica reads nothing while it loads, so the writes of those minutes stay in its output buffer.
+                replica.starts_on_ack = snapshot.has_bulk();
                 self.has_output = true;
             }
         }

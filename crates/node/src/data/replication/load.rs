@@ -10,14 +10,19 @@ use std::sync::Arc;
 use rcsim_observe::Event;
 use rcsim_observe::reason::ReplicationDown;
 use rcsim_protocol::settings::DisklessLoad;
-use rcsim_protocol::{Change, Offset, ReplicationId, Rule};
+use rcsim_protocol::{Change, Command, Offset, ReplicationId, Rule};
 
 use super::{BulkPiece, Replication, Snapshot, StreamChunk};
 use crate::context::Context;
 use crate::data::keyspace::Functions;
 use crate::data::slot_import::Imports;
 use crate::data::{Data, DataHost, ReplicaHost};
-use crate::effect::{Effect, Work};
+use crate::effect::{BulkTask, Effect, Work};
+
+/// The REPLCONF option that stands for the newline with which a replica keeps its link alive while it loads bulk.
+pub(super) const NEWLINE: &str = "rcsim-newline";
+/// A replica sends such a newline each time it has freed this many old keys.
+const FREED_PER_NEWLINE: u64 = 1_000_000;
 
 /// A snapshot that this replica is receiving from its master.
 #[derive(Clone, Debug)]
@@ -86,6 +91,8 @@ impl Data {
         if is_first && direct {
             self.begin_loading(&piece.snapshot, host, cx);
         }
+        let bulk = piece.snapshot.keyspace.bulk().share(piece.bytes, piece.snapshot.length.max(1));
+        cx.work_on_bulk(if direct { BulkTask::Load } else { BulkTask::Store }, bulk);
         if !piece.is_last() {
             return;
         }
@@ -138,6 +145,13 @@ impl Data {
         let is_refused = self.behaviour.has(Change::UnreadableRdbKeepsData)
             && !self.behaviour.version.syncs_from(snapshot.made_by);
         if !beside && !is_refused && self.keeps(Rule::NewDataReplaceOld) {
+            let old = self.keyspace.bulk();
+            if !self.settings.replica_lazy_flush {
+                for part in old.split(old.items.div_ceil(FREED_PER_NEWLINE)) {
+                    cx.effects.push(newline());
+                    cx.work_on_bulk(BulkTask::Free, part);
+                }
+            }
             self.keyspace.clear();
             self.keyspace.set_functions(Functions::default());
         }
@@ -156,10 +170,13 @@ impl Data {
             || self.replication.incoming.as_ref().is_some_and(|incoming| incoming.loading.is_some())
     }
 
-    /// Applies `repl-timeout` to a load from the socket, during which the normal timer does not run (RP-12).
+    /// Applies `repl-timeout` to a load from the socket, during which the normal timer does not run (RP-12). A replica
+    /// that loads bulk from a file keeps its master from applying it (RP-22).
     pub(crate) fn check_load_timeout(&mut self, cx: &mut Context<'_>) {
-        if self.replication.incoming.as_ref().is_some_and(|incoming| incoming.complete.is_none()) {
-            self.check_master_timeout(cx);
+        match self.replication.incoming.as_ref().map(|incoming| &incoming.complete) {
+            Some(None) => self.check_master_timeout(cx),
+            Some(Some(snapshot)) if snapshot.has_bulk() => cx.effects.post(newline()),
+            _ => {}
         }
     }
 
@@ -196,7 +213,7 @@ impl Data {
         }
         self.replication.mark_master_link_up(address, true, host, cx);
         self.restart_aof_after_sync(cx);
-        if snapshot.streamed {
+        if snapshot.streamed || snapshot.has_bulk() {
             // RP-20: after a diskless sync, the master starts the stream only at the first ACK.
             self.send_ack_to_master(cx);
         }
@@ -207,6 +224,10 @@ impl Data {
             self.handle_master_link_loss(ReplicationDown::Lost, cx);
         }
     }
+}
+
+fn newline() -> Effect {
+    Effect::SendMaster(Command::new(["REPLCONF", NEWLINE, ""]))
 }
 
 impl Replication {

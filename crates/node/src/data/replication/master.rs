@@ -11,6 +11,7 @@ use rcsim_observe::reason::ReplicaDropped;
 use rcsim_protocol::{Change, Command, Offset, ReplicationId, Reply, Rule, Settings};
 
 use super::identity::ReplicaIdentity;
+use super::load::NEWLINE;
 use super::output::SOCKET_ROOM;
 use super::sync_options::SyncOptions;
 use super::{Backlog, Feed, Replication, Snapshot};
@@ -256,6 +257,10 @@ impl Data {
         }
         for index in (1..command.len()).step_by(2) {
             if command.is(index, "getack") {
+                return None;
+            }
+            if command.is(index, NEWLINE) {
+                self.replication.replicas.get_mut(&connection)?.ack_s = clock.cached_s();
                 return None;
             }
             if command.is(index, "ack") {

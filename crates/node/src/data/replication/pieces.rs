@@ -50,6 +50,10 @@ impl Snapshot {
         Work { bytes: self.length, keys: self.keys }
     }
 
+    pub(super) fn has_bulk(&self) -> bool {
+        !self.keyspace.bulk().is_zero()
+    }
+
     /// Serialises the transfer as a real replica reads it: the RDB file after its length or, in a diskless sync,
     /// between two EOF marks (RP-20).
     pub fn transfer(&self, compresses: bool) -> Vec<u8> {

@@ -32,6 +32,7 @@ pub(crate) mod transactions;
 pub(crate) mod wait;
 
 use rcsim_observe::Event;
+use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::{Change, Command, Reply, Rule, key_slot};
 
 use crate::command_table::flags::Flags;
@@ -39,6 +40,7 @@ use crate::command_table::{CommandTable, Declaration, find};
 use crate::context::Context;
 use crate::data::Data;
 use crate::data::keyspace::DatabaseId;
+use crate::effect::BulkTask;
 use crate::input::ConnectionId;
 use crate::server::key_writes::KeysBefore;
 use crate::server::{LowerParts, SentCommand, Server};
@@ -212,6 +214,9 @@ impl Server {
             let gone = keys_before.saturating_sub(keyspace.total_keys());
             let ends = key.and_then(|key| keyspace.get(key)?.expires_at_ms).is_some();
             cx.emit(Event::KeysChanged { slot: key.map(key_slot), gone, ends });
+        }
+        if declaration.flags.any(Flags::ASKING) && !has_failed {
+            cx.work_on_bulk(BulkTask::Restore, Weight::of_command(command).unwrap_or_default());
         }
     }
 

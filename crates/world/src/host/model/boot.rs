@@ -101,6 +101,7 @@ impl ModelProcess {
             ConfigFile::ReadOnly => ConfigFileAccess::ReadOnly,
         });
         cx.machine.state = ProcessState::Running;
+        Self::await_bulk_writes(cx);
         Box::new(ModelProcess {
             inbox: VecDeque::new(),
             console_input: VecDeque::new(),

@@ -261,6 +261,7 @@ impl ModelProcess {
             (DiskStep::Append { bytes, .. }, DiskWaiter::Child { keys }) => {
                 done.map(|at| at + self.snapshot_duration(Work { bytes: bytes.len() as u64, keys }, cx))
             }
+            (DiskStep::SaveBulk(bulk), _) => done.map(|at| at + self.bulk_save_duration(*bulk, cx)),
             _ => done,
         };
         match done {
@@ -289,6 +290,7 @@ fn apply_file_change(disk: &mut Disk, step: &DiskStep, now: Nanos) -> Result<Nan
         }
         DiskStep::Create { file } => Ok(disk.create(now, file)),
         DiskStep::Append { file, bytes } => disk.append(now, file, bytes),
+        DiskStep::SaveBulk(_) => Ok(now),
         DiskStep::Truncate { file, length } => disk.truncate(now, file, *length),
         DiskStep::Rename { from, to } => disk.rename(now, from, to),
         DiskStep::Unlink { file } => match disk.unlink(now, file) {

@@ -21,6 +21,7 @@ use super::{Hold, ModelProcess};
 use crate::event::{FinishedWork, Wakeup};
 use crate::host::HostContext;
 use crate::host::console::is_console_connection;
+use crate::host::costs::disk_duration;
 use crate::host::prefetch::MIN_NODES_FOR_PREFETCH;
 use crate::io::SocketUse;
 use crate::payload::Payload;
@@ -140,6 +141,13 @@ impl ModelProcess {
                     cx.close(conn, End::Opener);
                 }
             }
+            Effect::Bulk(task, bulk) => {
+                let duration = self.bulk_duration(task, bulk, cx);
+                if duration > Span::ZERO {
+                    self.block_for_bulk(duration, remaining.collect(), cx);
+                    return ControlFlow::Break(());
+                }
+            }
             Effect::KillChild => self.cancel_disk_tasks_of_child(),
             Effect::Fork { memory } => {
                 self.fork_child(memory, remaining.collect(), cx);
@@ -171,7 +179,9 @@ impl ModelProcess {
                 );
             }
             Effect::Load { load, work, old_keys } => {
-                cx.wake_after(self.load_duration(work, old_keys, cx), Wakeup::Work(FinishedWork::Load(load)));
+                let duration =
+                    self.load_duration(work, old_keys, cx).max(disk_duration(work.bytes, &cx.io.scenario));
+                cx.wake_after(duration, Wakeup::Work(FinishedWork::Load(load)));
             }
             Effect::Exit(_) => {
                 cx.kill_process();

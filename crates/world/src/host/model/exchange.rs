@@ -137,7 +137,11 @@ impl ModelProcess {
     fn restart_migrate_timeout(&mut self, timeout: Span, cx: &mut HostContext<'_>) {
         // The new number cancels the wakeup that was scheduled for the previous timeout.
         self.block_number += 1;
-        self.schedule_unblock(timeout, cx);
+        // Bulk is written in many small steps, each with its own timeout.
+        let conn =
+            if let Hold::Exchange(wait) = &self.hold { cx.io.scenario.data().and(wait.conn) } else { None };
+        let sending = conn.map_or(Span::ZERO, |conn| cx.io.network.sending_time(cx.now(), conn, End::Opener));
+        self.schedule_unblock(sending + timeout, cx);
     }
 
     /// Tells the node that the target node of its MIGRATE did not connect or reply in time.

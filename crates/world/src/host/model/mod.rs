@@ -9,11 +9,13 @@
 //! | `input`, `effects` | converts network input to inputs of the node; applies the node's effects |
 //! | `turn`, `holds`, `timer` | the event loop; blocking and continuing it; serverCron |
 //! | `sockets` | the socket table |
+//! | `bulk` | the time and the background writes of data of real size |
 //! | `disk_work`, `work` | disk requests; forks, snapshots and loading |
 //! | `exchange`, `slot_connections` | the connections of MIGRATE and of atomic slot migrations |
 //! | `long_scripts` | Lua scripts that block the process |
 
 mod boot;
+mod bulk;
 mod disk_work;
 mod effects;
 mod exchange;

@@ -13,12 +13,16 @@ use rcsim_observe::circumstances::BlockCause;
 use super::{Hold, ModelProcess};
 use crate::event::{FinishedWork, Wakeup};
 use crate::host::HostContext;
-use crate::host::costs::{LOAD_NS_PER_BYTE, SAVE_NS_PER_BYTE, fork_duration, key_delay_ns};
+use crate::host::costs::{
+    LOAD_NS_PER_BYTE, SAVE_NS_PER_BYTE, bytes_duration, fork_duration, key_delay_ns, times,
+};
 
 /// The time to delete one old key before a snapshot is loaded. 1.0 s were measured for 1.5 million keys.
 const FLUSH_NS_PER_KEY: u64 = 660;
 /// The retry interval while a socket is full, or while a process is blocked and cannot learn that work has finished.
 const RETRY_INTERVAL: Span = Span::from_millis(10);
+/// The same for transfers of bulk, which the usual interval would limit to 200 MB/s.
+const BULK_RETRY_INTERVAL: Span = Span::from_millis(2);
 /// The retry interval for a Lua script whose process is in the middle of an event loop iteration.
 const SCRIPT_RETRY_INTERVAL: Span = Span::from_micros(70);
 
@@ -35,21 +39,28 @@ impl ModelProcess {
     pub(super) fn snapshot_duration(&self, work: Work, cx: &HostContext<'_>) -> Span {
         let delay = key_delay_ns(self.node.settings().rdb_key_save_delay);
         let per_key = cx.io.scenario.process.save_per_key.as_nanos() + delay;
-        Span(work.keys * per_key + work.bytes * SAVE_NS_PER_BYTE)
+        let rate = cx.io.scenario.data().map(|data| data.rates.save);
+        times(work.keys, per_key) + bytes_duration(work.bytes, rate, SAVE_NS_PER_BYTE)
     }
 
     /// The time that the process needs to delete its `old_keys` and load a data set.
     pub(super) fn load_duration(&self, work: Work, old_keys: u64, cx: &HostContext<'_>) -> Span {
         let delay = key_delay_ns(self.node.settings().key_load_delay);
         let per_key = cx.io.scenario.process.load_per_key.as_nanos() + delay;
-        Span(work.keys * per_key + work.bytes * LOAD_NS_PER_BYTE + old_keys * FLUSH_NS_PER_KEY)
+        let rate = cx.io.scenario.data().map(|data| data.rates.load);
+        times(work.keys, per_key)
+            + bytes_duration(work.bytes, rate, LOAD_NS_PER_BYTE)
+            + times(old_keys, FLUSH_NS_PER_KEY)
     }
 
     /// Tells the node that time-consuming work has finished, or retries later if the process cannot take input now.
     pub(super) fn on_work_finished(&mut self, work: FinishedWork, cx: &mut HostContext<'_>) {
         let is_script = matches!(work, FinishedWork::Script);
         let is_busy = matches!(self.hold, Hold::Busy);
-        if is_busy && !is_script {
+        // Bulk can block a process nearly all the time, in many short calls.
+        let is_held =
+            cx.io.scenario.data().is_some() && matches!(self.hold, Hold::Blocked(_) | Hold::Disk(_));
+        if (is_busy || is_held) && !is_script {
             // Retries could all fail, because a slow event loop with steady input is never idle.
             return self.unnoticed_work.push(work);
         }
@@ -62,6 +73,10 @@ impl ModelProcess {
             FinishedWork::Script => {
                 self.continue_script(VecDeque::new(), cx);
                 self.run_event_loop(cx);
+            }
+            FinishedWork::BulkWrites(since_ns) => self.pass_bulk_writes(since_ns, cx),
+            FinishedWork::Child(child, _) if self.is_export_clogged(child, cx) => {
+                cx.wake_after(BULK_RETRY_INTERVAL, Wakeup::Work(work));
             }
             FinishedWork::Child(child, work) => self.handle_new_input(Input::Child { child, work }, cx),
             FinishedWork::ChildKilled => self.handle_new_input(Input::StreamingChildKilled, cx),
@@ -86,8 +101,9 @@ impl ModelProcess {
     fn poll_replica_socket(&mut self, replica: ConnectionId, cx: &mut HostContext<'_>) {
         let Some(&conn) = self.sockets.clients.get(&replica) else { return };
         let buffered = cx.buffered_bytes(self, conn, End::Acceptor);
+        let interval = if cx.io.scenario.data().is_some() { BULK_RETRY_INTERVAL } else { RETRY_INTERVAL };
         if buffered > SOCKET_ROOM / 2 {
-            return cx.wake_after(RETRY_INTERVAL, Wakeup::Work(FinishedWork::Socket(replica)));
+            return cx.wake_after(interval, Wakeup::Work(FinishedWork::Socket(replica)));
         }
         self.handle_new_input(
             Input::Client(replica, ClientInput::Writable { room: SOCKET_ROOM - buffered }),

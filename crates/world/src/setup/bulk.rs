@@ -1,0 +1,58 @@
+//! Spreads the scenario's `data` over the slots, as [bulk keys](rcsim_protocol::bulk) and rates of background writes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rcsim_protocol::bulk::{Weight, WriteRates};
+use rcsim_protocol::{Gather, SLOT_COUNT, Slot};
+use rcsim_scenario::{DataSpec, Member, MemberRole};
+
+/// The memory that one bulk key stands for, at most. It is moved or evicted in one step.
+const BYTES_PER_KEY: u64 = 4_000_000;
+/// Bulk keys get larger if all nodes together would otherwise have many more than these.
+const MOST_KEYS: u64 = 500_000;
+
+/// The bulk keys of each shard, by the name of its master.
+pub(super) fn keys_by_master<'a>(data: &DataSpec, members: &'a [Member]) -> BTreeMap<&'a str, Vec<String>> {
+    let total: u64 = members.iter().filter_map(master_of).map(|master| data.weight_of(master).memory).sum();
+    let bytes_per_key = BYTES_PER_KEY.max(total / MOST_KEYS);
+    let keys_of = |master: &str, slots: &[Slot]| -> Vec<String> {
+        let (weight, slot_count) = (data.weight_of(master), slots.len() as u64);
+        let count = weight.memory.div_ceil(bytes_per_key).next_multiple_of(slot_count).min(weight.keys);
+        let spread =
+            weight.split(count).zip((0..count).map(|index| slots[(index * slot_count / count) as usize]));
+        let big = data.big_keys.iter().filter_map(|key| Some((key.weight(), Slot::new(key.slot)?)));
+        let all = spread.chain(big.filter(|(_, slot)| slots.contains(slot)));
+        all.zip(1..).map(|((weight, slot), number)| weight.key(slot, number)).collect()
+    };
+    shards(members).map(|(master, slots)| (master, keys_of(master, &slots))).gather()
+}
+
+/// `None` if there are no background writes.
+pub(super) fn write_rates(data: &DataSpec, members: &[Member]) -> Option<Arc<WriteRates>> {
+    let mut rates = vec![Weight::default(); SLOT_COUNT.into()];
+    for (master, slots) in shards(members) {
+        for (slot, rate) in slots.iter().zip(data.writes_of(master).split(slots.len() as u64)) {
+            rates[slot.index()] = rate;
+        }
+    }
+    rates.iter().any(|rate| !rate.is_zero()).then(|| Arc::new(WriteRates::new(&rates)))
+}
+
+/// The master of a node's shard.
+pub(super) fn master_of(member: &Member) -> Option<&str> {
+    match &member.role {
+        MemberRole::Master(_) => Some(&member.name),
+        MemberRole::Replica(master) => Some(master),
+        MemberRole::Bare => None,
+    }
+}
+
+/// The masters that have slots.
+fn shards(members: &[Member]) -> impl Iterator<Item = (&str, Vec<Slot>)> {
+    members.iter().filter_map(|member| {
+        let MemberRole::Master(ranges) = &member.role else { return None };
+        let slots = ranges.iter().flat_map(|range| range.first..=range.last).filter_map(Slot::new);
+        (!ranges.is_empty()).then(|| (member.name.as_str(), slots.collect()))
+    })
+}
