@@ -44,6 +44,7 @@ mypy ../../scripts/bugs-of-binaries.py
 mypy ../../scripts/reader_cost.py
 mypy ../../scripts/publish-crates.py
 mypy ../../scripts/planted-bugs.py
+mypy ../../scripts/measure-bulk.py
 mypy ../../scripts/measure-programs.py
 mypy ../../crates/client-suite/tests/reference
 mypy ../../crates/client-suite/adapters
