@@ -7,6 +7,7 @@ Needs redis-server and redis-cli in PATH, and twice the size in memory and on th
 import argparse
 import contextlib
 import json
+import math
 import random
 import re
 import socket
@@ -108,9 +109,9 @@ def lowest_failing_rate(fails: Callable[[float], bool]) -> float:
     """Bisects the write rates from 2 to 64 MB/s, to within 6 %."""
     low, high = 2.0, 64.0
     for _ in range(5):
-        middle = (low * high) ** 0.5
+        middle = math.sqrt(low * high)
         low, high = (low, middle) if fails(middle) else (middle, high)
-    return (low * high) ** 0.5
+    return math.sqrt(low * high)
 
 
 def real_sync(master: Server, replica: Server, rate: float) -> float | None:
