@@ -17,7 +17,7 @@ pub(crate) struct ClientKey {
     pub(crate) name: Arc<str>,
     pub(crate) slot: Slot,
     /// The greatest number that was written, or whose write was attempted. For a rate limiter: the window in the
-    /// key's name.
+    /// key's name. For a list: how often it was replaced.
     pub(crate) last: u64,
     /// A write with a unique number is in progress; no other write may start meanwhile.
     pub(crate) is_written: bool,
@@ -61,6 +61,13 @@ impl ClientKeys {
             Some(key) => key.get_or_insert_with(make),
             None => self.sparse.entry(number).or_insert_with(make),
         }
+    }
+
+    /// Replaces a key by a new one in the same slot: `a:5` by `{a:5}:1`, and that by `{a:5}:2`.
+    pub(crate) fn replace(&mut self, number: u32) {
+        let (first, last) = (name(&self.prefix, number, self.group), self.key(number).last + 1);
+        let name = if self.group > 1 { format!("{first}:{last}") } else { format!("{{{first}}}:{last}") };
+        *self.key(number) = ClientKey { last, ..ClientKey::named(name.into()) };
     }
 
     /// Whether a write to this key is in progress.

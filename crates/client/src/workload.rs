@@ -23,6 +23,12 @@ pub(crate) use queues::BLOCK_MS;
 /// Elements are unique in the run: the client's number is stored above this bit.
 const CLIENT_SHIFT: u32 = 40;
 
+/// A read returns a whole list or set, so a run's cost would grow with the square of its length. From this time on, in
+/// ns, their sizes are limited.
+const LIMITED_FROM_NS: u64 = 300_000_000_000;
+/// A list with this many elements is then replaced by a new key.
+const FULL_LIST: usize = 64;
+
 /// The workload of one client.
 #[derive(Clone, Debug)]
 pub(crate) struct Workload {
@@ -33,6 +39,8 @@ pub(crate) struct Workload {
     element: u64,
     /// The elements of each key that the client knows.
     members: BTreeMap<u32, KnownElements>,
+    /// The keys whose lists were full in the last reply.
+    full_lists: BTreeSet<u32>,
     /// The streams whose consumer group exists.
     groups: BTreeSet<u32>,
     /// The client's name in consumer groups.
@@ -50,6 +58,7 @@ impl Workload {
             load: load.clone(),
             element: u64::from(index) << CLIENT_SHIFT,
             members: BTreeMap::new(),
+            full_lists: BTreeSet::new(),
             groups: BTreeSet::new(),
             consumer: format!("worker:{index}").into(),
         }
@@ -64,11 +73,16 @@ impl Workload {
             WorkloadKind::Registers | WorkloadKind::Sessions => self.value(number, is_read),
             WorkloadKind::Counters if is_read => self.get(number),
             WorkloadKind::Counters => self.increment(number),
-            WorkloadKind::Lists => self.list(number, is_read),
+            WorkloadKind::Lists => {
+                if now_ns >= LIMITED_FROM_NS && self.full_lists.remove(&number) {
+                    self.keys.replace(number);
+                }
+                self.list(number, is_read)
+            }
             WorkloadKind::Together | WorkloadKind::Transactions => self.several(number, is_read),
             WorkloadKind::RateLimiter => self.hit(number, now_ns),
             WorkloadKind::CacheAside => self.get(number),
-            WorkloadKind::Sets => self.set(number, is_read, draw),
+            WorkloadKind::Sets => self.set(number, is_read, now_ns, draw),
             WorkloadKind::Hashes => self.hash(number, is_read, draw),
             WorkloadKind::Leaderboards => self.leaderboard(number, is_read, draw),
             WorkloadKind::Streams => self.stream(number, is_read, draw),
@@ -94,6 +108,10 @@ impl Workload {
             (WorkloadKind::RateLimiter, OperationOutcome::Counted(1)) => Some((self.limit(plan), 0)),
             (WorkloadKind::CacheAside, OperationOutcome::Read(None)) => {
                 Some((self.fill(plan.number)?, self.load.load_ns))
+            }
+            (WorkloadKind::Lists, _) => {
+                self.note_length(plan, outcome);
+                None
             }
             (WorkloadKind::Sets, _) => {
                 self.note_member(plan, outcome);
@@ -188,6 +206,21 @@ impl Workload {
         let element = self.next_element();
         self.single(number, OperationKind::Append(element), &["RPUSH"], &[&element.to_string()])
             .followed_by(self.wait.as_ref())
+    }
+
+    /// Readers and writers both learn the length, so clients that share a list all follow to its successor.
+    fn note_length(&mut self, plan: &PlannedOperation, outcome: &OperationOutcome) {
+        let length = match outcome {
+            OperationOutcome::Listed(elements) => elements.len(),
+            OperationOutcome::Counted(length) => *length as usize,
+            _ => return,
+        };
+        if plan.key == self.keys.key(plan.number).name {
+            match length >= FULL_LIST {
+                true => self.full_lists.insert(plan.number),
+                false => self.full_lists.remove(&plan.number),
+            };
+        }
     }
 
     /// An operation on all keys with the same tag: a read, or a write with the same number for all. While they are

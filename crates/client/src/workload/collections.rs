@@ -9,9 +9,11 @@ use std::sync::Arc;
 use rcsim_observe::{FieldWrite, OperationKind, OperationOutcome};
 use rcsim_protocol::Command;
 
-use super::{Workload, lifetime};
+use super::{LIMITED_FROM_NS, Workload, lifetime};
 use crate::planned_operation::PlannedOperation;
 
+/// The most members that a client has in one set, from [`LIMITED_FROM_NS`] on.
+const FULL_SET: usize = 32;
 /// The number of fields in a hash.
 const FIELDS: u32 = 8;
 /// The number of players on a leaderboard.
@@ -23,13 +25,15 @@ impl Workload {
         &mut self,
         number: u32,
         is_read: bool,
+        now_ns: u64,
         draw: &mut dyn FnMut(u32) -> u32,
     ) -> PlannedOperation {
         if is_read {
             return self.single(number, OperationKind::Members, &["SMEMBERS"], &[]);
         }
         let own = self.members.entry(number).or_default();
-        let oldest = if own.is_empty() || draw(2) == 0 { None } else { own.pop_front() };
+        let is_full = now_ns >= LIMITED_FROM_NS && own.len() >= FULL_SET;
+        let oldest = if own.is_empty() || (draw(2) == 0 && !is_full) { None } else { own.pop_front() };
         if let Some(member) = oldest {
             let plan =
                 self.single(number, OperationKind::RemoveMember(member), &["SREM"], &[&member.to_string()]);
