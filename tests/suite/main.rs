@@ -80,6 +80,7 @@ mod histories;
 mod judge;
 mod linearizability;
 mod long;
+mod long_runs;
 mod long_scripts;
 mod move_walk;
 mod operations;

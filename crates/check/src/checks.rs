@@ -22,6 +22,7 @@ use crate::invariant::Invariant;
 use crate::invariant::once::settling;
 use crate::invariants::{checkers, invariants};
 use crate::ledger::WriteLedger;
+use crate::operation_log::OperationLog;
 use crate::scene::Scene;
 use crate::turn::Turn;
 
@@ -110,6 +111,11 @@ impl Checks {
         self.find_deadline();
         // A deadline that is already over when it is set is handled immediately after this moment.
         self.next_deadline_ns = self.next_deadline_ns.map(|due| due.max(record.at_ns + 1));
+    }
+
+    /// Shares a log that was just packed. All its operations must have passed [`Checks::observe_operations`].
+    pub fn observe_packed_log(&mut self, log: &OperationLog) {
+        self.invariants.iter_mut().for_each(|invariant| invariant.observe_packed_log(log));
     }
 
     /// Handles the client operations that have ended since the last call. They come before the next record.

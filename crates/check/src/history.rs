@@ -19,8 +19,10 @@ pub mod search;
 mod measures;
 
 use rcsim_observe::{Consistency, Content, Object, Operation, Witness};
+use rcsim_protocol::SharedSort;
 
 use crate::ledger::Evictions;
+use crate::operation_log::OperationLog;
 use crate::stale_reads::StaleRead;
 use keys::{KeyHistories, KeyHistory};
 use object::{ObjectCall, ObjectState};
@@ -37,14 +39,26 @@ const CONTENTS: usize = 4;
 /// end; `stale` are the stale reads among `ended` ([`stale_reads`](crate::stale_reads())); `steps_per_key` limits the
 /// search for each key.
 pub fn judge(
-    ended: &[Operation],
+    ended: &OperationLog,
     open: &[Operation],
     stale: &[StaleRead],
     evictions: &Evictions,
     steps_per_key: u64,
 ) -> Consistency {
-    let keys = KeyHistories::of(ended, open, evictions);
-    let mut consistency = Consistency { unchecked: keys.unchecked, ..Consistency::default() };
+    let mut consistency =
+        Consistency { stale_reads: measures::stale(ended, stale), ..Consistency::default() };
+    ended.visit_groups(&mut |group| {
+        let open: Vec<Operation> = open.iter().filter(|it| group.covers(&it.key)).cloned().collect();
+        judge_keys(KeyHistories::of(&group.operations, &open, evictions), steps_per_key, &mut consistency);
+    });
+    consistency.broken.shared_sort_by(|one, other| one.key.cmp(&other.key));
+    consistency.undecided.shared_sort();
+    consistency.unchecked.shared_sort();
+    consistency
+}
+
+fn judge_keys(keys: KeyHistories<'_>, steps_per_key: u64, consistency: &mut Consistency) {
+    consistency.unchecked.extend(keys.unchecked);
     for key in &keys.checked {
         consistency.operations += key.calls.len() as u64;
         let (answer, steps) = linearize(key.object, &key.calls, steps_per_key);
@@ -55,9 +69,7 @@ pub fn judge(
             SearchResult::NotLinearizable(failure) => consistency.broken.push(witness(key, &failure)),
         }
     }
-    measures::measure(&keys.checked, &mut consistency);
-    consistency.stale_reads = measures::stale(ended, stale);
-    consistency
+    measures::measure(&keys.checked, consistency);
 }
 
 fn witness(key: &KeyHistory<'_>, failure: &SearchFailure) -> Witness {

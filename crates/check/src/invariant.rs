@@ -10,6 +10,7 @@ use rcsim_observe::{Operation, Record};
 pub(crate) use self::settled::SettledState;
 pub(crate) use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
 use crate::facts::Facts;
+use crate::operation_log::OperationLog;
 pub(crate) use crate::scene::Scene;
 pub(crate) use crate::violation::{Clause, Findings, Violation};
 
@@ -69,6 +70,9 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
         _findings: &mut dyn Findings,
     ) {
     }
+
+    /// Offers all operations so far in packed form, to replace a checker's own copies.
+    fn observe_packed_log(&mut self, _log: &OperationLog) {}
 
     /// Handles all commands that server binaries got from the timeline, with their replies, once at the end of the run.
     fn observe_exchanges(

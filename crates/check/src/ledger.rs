@@ -100,6 +100,9 @@ const MANUAL: &str = "\
 rcsim follows a missing write to the event that removed its last authoritative copy. Each allowed cause is an exemption
 of the same name, and only `late-write` and `expired-early` need no such event.";
 
+/// Old writes are packed after this many new ones, plus a few for each key, because the packing visits all keys.
+const WRITES_PER_PACKING: usize = 32_768;
+
 /// The keys that were evicted, with the time of the last eviction in ns.
 pub type Evictions = BTreeMap<Arc<[u8]>, u64>;
 
@@ -114,8 +117,9 @@ pub struct WriteLedger {
     evicted: Evictions,
     /// The keys of operations that were in flight at the last count.
     in_flight: Vec<Arc<str>>,
-    /// The number of operations handled so far.
-    taken: usize,
+    /// The number of writes since the last packing, and its time in ns.
+    recent_writes: usize,
+    packed_ns: u64,
     history: History,
     /// The number of steps that the data has been compared after.
     compared_steps: usize,
@@ -146,15 +150,9 @@ impl WriteLedger {
         self.history.begin(world);
     }
 
-    /// Handles the records of one step of the world, and compares the data if writes may have been lost. `operations` are
-    /// all completed operations so far; `world` is the state after the step.
-    pub fn observe(
-        &mut self,
-        step: &[Record],
-        index: usize,
-        operations: &[Operation],
-        world: &dyn WorldView,
-    ) {
+    /// Handles the records of one step of the world, and compares the data if writes may have been lost. `world` is
+    /// the state after the step.
+    pub fn observe(&mut self, step: &[Record], index: usize, world: &dyn WorldView) {
         let record = &step[index];
         self.history.note(record, Turn::at(step, index), world);
         self.real.note_deletion(record, world);
@@ -162,12 +160,12 @@ impl WriteLedger {
             self.evicted.insert(Arc::clone(key), record.at_ns);
         }
         if index + 1 == step.len() {
-            self.look_after_step(step, operations, world);
+            self.look_after_step(step, world);
         }
     }
 
     /// Compares the slots that these records, or the steps made from them, concern.
-    fn look_after_step(&mut self, records: &[Record], operations: &[Operation], world: &dyn WorldView) {
+    fn look_after_step(&mut self, records: &[Record], world: &dyn WorldView) {
         let mut slots = self.history.steps.slots_since(self.compared_steps);
         self.compared_steps = self.history.steps.len();
         let concerns_all = |record: &Record| {
@@ -181,7 +179,7 @@ impl WriteLedger {
             )
         };
         if records.iter().any(concerns_all) {
-            self.look_at_all(operations, world);
+            self.look_at_all(world);
             return self.look_at_real_writes(world);
         }
         for record in records {
@@ -198,7 +196,6 @@ impl WriteLedger {
                 _ => {}
             }
         }
-        self.take_in(operations, world);
         slots.retain(|slot| self.by_slot.contains_key(slot));
         slots.shared_sort();
         slots.dedup();
@@ -208,7 +205,7 @@ impl WriteLedger {
     /// Adds the operations that ended since the last call. The sooner after their end, the more exactly it is known
     /// which replicas have received them.
     pub fn take_in(&mut self, operations: &[Operation], world: &dyn WorldView) {
-        for operation in &operations[self.taken..] {
+        for operation in operations {
             operation.each_part(&mut |key, kind, outcome| {
                 if kind.is_write() {
                     let Operation { answered_by, invoked_ns, told_ns, replicas, .. } = *operation;
@@ -219,6 +216,7 @@ impl WriteLedger {
                     {
                         self.history.hosts[by].disk.note_write(by, (invoked_ns, told_ns), world);
                     }
+                    self.recent_writes += 1;
                     let held = self.held(key);
                     held.uses.note(kind);
                     if outcome.is_ok() {
@@ -230,13 +228,24 @@ impl WriteLedger {
                 self.held(key).expect_late(operation.invoked_ns, kind);
             });
         }
-        self.taken = operations.len();
+        if self.recent_writes >= WRITES_PER_PACKING + 2 * self.keys.len() {
+            self.pack(world.now_ns());
+        }
+    }
+
+    /// Packs the writes from before the last packing. Younger ones are those that a failover may lose.
+    fn pack(&mut self, now_ns: u64) {
+        for (key, held) in &mut self.keys {
+            held.evicted_ns = self.evicted.get(key.as_bytes()).copied();
+            held.pack(self.packed_ns);
+        }
+        (self.recent_writes, self.packed_ns) = (0, now_ns);
     }
 
     /// Updates [`WriteLedger::losses`] and [`WriteLedger::unreachable`].
-    pub fn count(&mut self, operations: &[Operation], world: &dyn WorldView) {
+    pub fn count(&mut self, world: &dyn WorldView) {
         self.note_in_flight(world);
-        self.look_at_all(operations, world);
+        self.look_at_all(world);
         self.keys.values_mut().for_each(|held| held.forget_found(0));
         self.unserved = self.look_for_unserved(world);
         self.has_real_members = world.has_real_members();
@@ -262,8 +271,7 @@ impl WriteLedger {
         }
     }
 
-    fn look_at_all(&mut self, operations: &[Operation], world: &dyn WorldView) {
-        self.take_in(operations, world);
+    fn look_at_all(&mut self, world: &dyn WorldView) {
         self.look_at_slots(self.by_slot.keys().copied().collect(), world);
     }
 

@@ -24,6 +24,8 @@
 //! | `violation` | what a checker reports |
 //! | `facts` with `scene` and `turn` | what checkers and detectors see: the journal, claims, quiet periods, time limits |
 //! | [`catalogue`], `blind_spots`, `change` | descriptions of invariants; what server binaries hide; changes to keys |
+//! | `operation_log` | the operations of the clients |
+//! | `packed_rows` | tables of numbers in little memory |
 //!
 //! Checkers never access the internals of a node or of the world. If an invariant cannot observe something, its
 //! module says so.
@@ -44,6 +46,8 @@ mod facts;
 mod invariant;
 mod invariants;
 mod liveness;
+mod operation_log;
+mod packed_rows;
 mod recovery;
 mod safety;
 mod scene;
@@ -60,6 +64,7 @@ pub use checks::{Checks, Setup};
 pub use expected::{Dependence, EXPECTED_RESULTS};
 pub use invariants::{describe, invariants};
 pub use ledger::{Evictions, WriteLedger};
+pub use operation_log::{OperationLog, Outcomes};
 pub use safety::equal_data::is_unlocated;
 pub use service::SlotService;
 pub use stale_reads::{StaleRead, stale_reads};

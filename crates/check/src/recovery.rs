@@ -4,9 +4,11 @@
 //! violation of its own, so a cause that explains one hides no other.
 
 mod life;
+mod write_log;
 mod writes;
 
 use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::operation_log::OperationLog;
 use std::collections::BTreeSet;
 
 use litemap::LiteMap;
@@ -16,6 +18,7 @@ use rcsim_protocol::Version;
 
 pub(crate) use life::Deadline;
 use life::Life;
+use write_log::WriteLog;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S17",
@@ -131,7 +134,7 @@ pub(crate) struct Recovery {
     lives: LiteMap<Place, Life>,
     /// The places whose last process started with `appendonly yes`. One that fails to load is gone at that event.
     loading_log: BTreeSet<Place>,
-    writes: Vec<Operation>,
+    writes: WriteLog,
 }
 
 impl Invariant for Recovery {
@@ -142,8 +145,12 @@ impl Invariant for Recovery {
         }
     }
 
+    fn observe_packed_log(&mut self, log: &OperationLog) {
+        self.writes.share(log);
+    }
+
     fn observe_operations(&mut self, operations: &[Operation], _: Scene<'_>, _: &mut dyn Findings) {
-        self.writes.extend(operations.iter().filter(|it| it.kind.is_write()).cloned());
+        self.writes.add(operations);
     }
 
     fn observe_reconfiguration(&mut self, scene: Scene<'_>) {
@@ -193,10 +200,11 @@ impl Recovery {
             return findings
                 .not_judged(&DESCRIPTION, format!("the keys that {name} loaded could not be read"));
         };
-        life.add_stall(&self.writes);
         // A command that is still in flight may have been executed before the process ended.
         let in_flight = scene.world.unfinished_operations();
-        let comparison = writes::compare(&life, is_log, self.writes.iter().chain(&in_flight), node, scene);
+        let operations = self.writes.for_process(life.started_ns, &in_flight);
+        life.add_stall(self.writes.for_process(life.started_ns, &[]));
+        let comparison = writes::compare(&life, is_log, operations, node, scene);
         let (mut rank, (file, file_case)) = (0, file_name(is_log));
         for write in &comparison.missing {
             let writes::ByOthers { changed_by, expired_by, .. } = write.by_others;

@@ -9,10 +9,11 @@ use std::collections::BTreeSet;
 
 use indexmap::IndexMap;
 use rcsim_observe::{Loss, Operation, OperationKind, OperationOutcome};
-use rcsim_protocol::Gather;
 use rcsim_protocol::key_hash::KeyHash;
+use rcsim_protocol::{Gather, SharedSort};
 
 use crate::ledger::Evictions;
+use crate::operation_log::OperationLog;
 
 /// A stale read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,9 +54,27 @@ enum ReadResult<'a> {
     Elements(&'a [u64]),
 }
 
-/// The stale reads among these operations, which are ordered by their ends. `losses` are the lost writes.
-pub fn stale_reads(operations: &[Operation], losses: &[Loss], evictions: &Evictions) -> Vec<StaleRead> {
+/// The stale reads among these operations, in their order. `losses` are the lost writes.
+pub fn stale_reads(operations: &OperationLog, losses: &[Loss], evictions: &Evictions) -> Vec<StaleRead> {
     let lost: BTreeSet<(u64, &str)> = losses.iter().map(|loss| (loss.value, &*loss.key)).gather();
+    let mut stale = Vec::new();
+    operations.visit_groups(&mut |group| {
+        let in_log = |it: StaleRead| StaleRead {
+            read: group.index_in_log(it.read),
+            missed: group.index_in_log(it.missed),
+            ..it
+        };
+        stale.extend(find_among(&group.operations, &lost, evictions).into_iter().map(in_log));
+    });
+    stale.shared_sort_by_key(|it| it.read);
+    stale
+}
+
+fn find_among(
+    operations: &[Operation],
+    lost: &BTreeSet<(u64, &str)>,
+    evictions: &Evictions,
+) -> Vec<StaleRead> {
     let mut told: IndexMap<&str, AcknowledgedWrites, KeyHash> = IndexMap::default();
     let mut reads = Vec::new();
     for (index, operation) in operations.iter().enumerate() {
@@ -138,6 +157,9 @@ impl AcknowledgedWrites {
     /// The oldest element that was acknowledged before a read and is missing in it.
     fn unseen(&self, before_ns: u64, elements: &[u64]) -> Option<(u64, usize)> {
         let old = self.elements.partition_point(|(told_ns, _, _)| *told_ns <= before_ns);
+        if self.elements[..old].iter().map(|(_, element, _)| element).eq(elements.iter().take(old)) {
+            return None;
+        }
         let seen: BTreeSet<u64> = elements.iter().copied().collect();
         let unseen = self.elements[..old].iter().find(|(_, element, _)| !seen.contains(element));
         unseen.map(|(told_ns, _, index)| (*told_ns, *index))
@@ -162,7 +184,7 @@ mod tests {
     }
 
     fn behind(operations: &[Operation]) -> Vec<u64> {
-        stale_reads(operations, &[], &Evictions::new()).iter().map(|read| read.behind_ns).collect()
+        stale_reads(&operations.into(), &[], &Evictions::new()).iter().map(|read| read.behind_ns).collect()
     }
 
     #[test]
@@ -222,8 +244,8 @@ mod tests {
             cause: LossCause::ReplicationWindow,
             remedies: Vec::new(),
         };
-        assert_eq!(stale_reads(&operations, &[], &Evictions::new()).len(), 1);
-        assert_eq!(stale_reads(&operations, &[loss], &Evictions::new()), []);
+        assert_eq!(stale_reads(&operations[..].into(), &[], &Evictions::new()).len(), 1);
+        assert_eq!(stale_reads(&operations[..].into(), &[loss], &Evictions::new()), []);
         let session = OperationKind::SetFor { value: 1, for_ms: 1 };
         assert_eq!(
             behind(&[operation((0, 10), session, OperationOutcome::Written), get((60, 70), None)]),
@@ -238,7 +260,7 @@ mod tests {
             operation((30, 40), OperationKind::Get, OperationOutcome::Read(None)),
         ];
         let evicted_at = |at_ns| Evictions::from([(b"k"[..].into(), at_ns)]);
-        assert_eq!(stale_reads(&operations, &[], &evicted_at(20)), []);
-        assert_eq!(stale_reads(&operations, &[], &evicted_at(5)).len(), 1, "it was written again");
+        assert_eq!(stale_reads(&operations[..].into(), &[], &evicted_at(20)), []);
+        assert_eq!(stale_reads(&operations[..].into(), &[], &evicted_at(5)).len(), 1, "it was written again");
     }
 }

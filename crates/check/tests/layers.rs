@@ -4,7 +4,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The modules of `src`, from the bottom up. Each may use only those in the rows before its own.
-const LAYERS: [&[&str]; 11] = [
+const LAYERS: [&[&str]; 13] = [
+    &["packed_rows"],
+    &["operation_log"],
     &["catalogue", "blind_spots", "change"],
     SCENE,
     &["violation"],

@@ -1,24 +1,22 @@
 //! Computes the statistics of the clients.
 
-use rcsim_check::StaleRead;
+use rcsim_check::{OperationLog, StaleRead};
 use rcsim_observe::summary::{Availability, ClientTotals};
-use rcsim_observe::{ClientFailure, Ending, Loss, Operation, OperationOutcome};
+use rcsim_observe::{ClientFailure, Ending, Loss};
 
 /// The statistics of the whole run.
 pub(crate) fn totals(
-    operations: &[Operation],
+    operations: &OperationLog,
     failures: &[ClientFailure],
     losses: &[Loss],
     stale: &[StaleRead],
     ending: &Ending,
 ) -> ClientTotals {
-    let count = |wanted: fn(&OperationOutcome) -> bool| {
-        operations.iter().filter(|operation| wanted(&operation.outcome)).count() as u64
-    };
+    let outcomes = operations.outcomes();
     ClientTotals {
-        ok: count(OperationOutcome::is_ok),
-        failed: count(|outcome| matches!(outcome, OperationOutcome::Failed(_))),
-        unknown: count(|outcome| matches!(outcome, OperationOutcome::Unknown)),
+        ok: outcomes.iter().map(|it| it.ok).sum(),
+        failed: outcomes.iter().map(|it| it.failed).sum(),
+        unknown: outcomes.iter().map(|it| it.unknown).sum(),
         unanswered: unanswered(None, failures),
         lost_acknowledged: losses.len() as u64,
         unreachable_acknowledged: ending.unreachable_writes(),
@@ -31,30 +29,23 @@ pub(crate) fn totals(
 /// including those that are overdue or were never sent.
 pub(crate) fn answered(
     client: Option<u32>,
-    operations: &[Operation],
+    operations: &OperationLog,
     failures: &[ClientFailure],
 ) -> (u64, u64) {
-    let mine = operations.iter().filter(|operation| client.is_none_or(|client| operation.client == client));
-    let (mut good, mut all) = (0, unanswered(client, failures));
-    for operation in mine {
-        good += u64::from(operation.outcome.is_ok());
-        all += 1;
-    }
-    (good, all)
+    let mine = (0..).zip(operations.outcomes()).filter(|(number, _)| client.is_none_or(|it| it == *number));
+    mine.fold((0, unanswered(client, failures)), |(good, all), (_, it)| (good + it.ok, all + it.total()))
 }
 
 /// The same for every client, by name.
 pub(crate) fn availability(
     names: &[String],
-    operations: &[Operation],
+    operations: &OperationLog,
     failures: &[ClientFailure],
 ) -> Vec<Availability> {
     let named = |name: &String| Availability { client: name.clone(), ..Availability::default() };
     let mut clients: Vec<Availability> = names.iter().map(named).collect();
-    for operation in operations {
-        let client = &mut clients[operation.client as usize];
-        client.answered += u64::from(operation.outcome.is_ok());
-        client.operations += 1;
+    for (client, outcomes) in clients.iter_mut().zip(operations.outcomes()) {
+        (client.answered, client.operations) = (outcomes.ok, outcomes.total());
     }
     for failure in failures.iter().filter(|failure| failure.kind.is_unanswered()) {
         clients[failure.client as usize].operations += failure.count;

@@ -19,9 +19,7 @@ mod service_log;
 use rcsim_check::SlotService;
 use rcsim_observe::impact::{Evictions, Impact, Refusals, Requests};
 use rcsim_observe::summary::Failover;
-use rcsim_observe::{
-    ClientFailure, Event, EventKind, Fact, Loss, Observable, Operation, Place, Record, WorldView,
-};
+use rcsim_observe::{ClientFailure, Event, EventKind, Fact, Loss, Observable, Place, Record, WorldView};
 use rcsim_protocol::{Slot, SlotSet};
 use rcsim_scenario::{PlannedEntry, Scenario};
 use rcsim_world::{At, CommandResult, Tally, World};
@@ -47,7 +45,7 @@ pub(crate) struct ImpactMeter {
 
 /// The results of a run that its cost is computed from.
 pub(crate) struct Results<'a> {
-    pub(crate) operations: &'a [Operation],
+    pub(crate) operations: &'a rcsim_check::OperationLog,
     pub(crate) client_failures: &'a [ClientFailure],
     pub(crate) losses: &'a [Loss],
     pub(crate) failovers: &'a [Failover],
@@ -144,7 +142,7 @@ impl ImpactMeter {
             clients,
             self.healed_ns.unwrap_or(u64::MAX),
         );
-        let (mut requests_by_client, mut total) = (requests.by_client(clients.len()), Requests::default());
+        let (mut requests_by_client, mut total) = (requests.by_client(), Requests::default());
         requests_by_client.extend(results.applications.iter().map(Tally::requests));
         requests_by_client.iter().for_each(|requests| total += *requests);
         let open_slots = open_slots(&view);

@@ -2,11 +2,11 @@
 //!
 //! The checkers never change the world. The expectations of a scenario are not evaluated here.
 
-use rcsim_check::{BlindSpots, Checks, Dependence, Setup, SlotService, WriteLedger};
+use rcsim_check::{BlindSpots, Checks, Dependence, OperationLog, Setup, SlotService, WriteLedger};
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Operation, Receipt, Record,
+    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Receipt, Record,
     RecordedWrite, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
@@ -56,7 +56,7 @@ impl Judge {
         step: &[Record],
         index: usize,
         timeline: &[PlannedEntry],
-        operations: &[Operation],
+        operations: &OperationLog,
         view: &dyn WorldView,
     ) {
         let record = &step[index];
@@ -68,7 +68,7 @@ impl Judge {
         if let Effect::LateMessages(until_ns) = effect {
             self.checks.note_late_messages(until_ns);
         }
-        self.ledger.observe(step, index, operations, view);
+        self.ledger.observe(step, index, view);
         self.service.observe(record, view);
         if let (Event::Exited { .. }, Some(place)) = (&record.event, record.place) {
             let report = view.crash_report(place).cloned();
@@ -76,9 +76,17 @@ impl Judge {
         }
     }
 
-    fn check_new_operations(&mut self, operations: &[Operation], view: &dyn WorldView) {
+    /// Packs the operations, once the checkers have seen them.
+    pub(crate) fn pack(&mut self, operations: &mut OperationLog, view: &dyn WorldView) {
+        self.check_new_operations(operations, view);
+        operations.pack();
+        self.checks.observe_packed_log(operations);
+    }
+
+    fn check_new_operations(&mut self, operations: &OperationLog, view: &dyn WorldView) {
         if self.operations_checked < operations.len() {
-            self.checks.observe_operations(&operations[self.operations_checked..], view);
+            let (unpacked, new) = (operations.unpacked(), operations.len() - self.operations_checked);
+            self.checks.observe_operations(&unpacked[unpacked.len() - new..], view);
             self.operations_checked = operations.len();
         }
     }
@@ -125,8 +133,8 @@ impl Judge {
     }
 
     /// Updates which acknowledged writes are lost, and which no client can read.
-    pub(crate) fn count_losses(&mut self, operations: &[Operation], view: &dyn WorldView) {
-        self.ledger.count(operations, view);
+    pub(crate) fn count_losses(&mut self, view: &dyn WorldView) {
+        self.ledger.count(view);
         self.ledger.unreadable_disks().for_each(|place| self.checks.note_unreadable_disk(place));
     }
 
@@ -141,10 +149,10 @@ impl Judge {
     }
 
     /// Ends the run: does the final checks and returns all findings, in order of time.
-    pub(crate) fn finish(&mut self, operations: &[Operation], view: &dyn WorldView) -> Vec<Finding> {
+    pub(crate) fn finish(&mut self, operations: &OperationLog, view: &dyn WorldView) -> Vec<Finding> {
         self.check_new_operations(operations, view);
         self.checks.finish(view);
-        self.count_losses(operations, view);
+        self.count_losses(view);
         self.checks.refresh_blind_spots(view);
         self.checks.judge_losses(&self.ledger, view);
         self.collect_findings();

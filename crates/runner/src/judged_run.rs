@@ -10,6 +10,7 @@
 mod period;
 mod summary;
 
+use rcsim_check::OperationLog;
 use rcsim_engine::{Engine, Nanos, Schedule};
 use rcsim_observe::{ClientFailure, Finding, MissingWrite, Observer, Operation, Record, Unjudged};
 use rcsim_protocol::SlotSet;
@@ -40,7 +41,7 @@ pub struct JudgedRun {
     impact: ImpactMeter,
     records: Vec<Record>,
     story: StoryFilter,
-    operations: Vec<Operation>,
+    operations: OperationLog,
     /// Replies to `command` actions, kept for the code that steers the run.
     replies: Vec<CommandResult>,
     /// The earliest deadline of an invariant or an expectation; `u64::MAX` if there is none.
@@ -64,7 +65,7 @@ impl JudgedRun {
         let engine = start_with_servers(&scenario, options.seed, None, servers)?;
         let mut run = JudgedRun::new(engine, options.clone());
         run.expectations = Some(Expectations::new(&scenario));
-        run.operations.reserve(expected_operations(&scenario));
+        run.operations.unpacked_mut().reserve(expected_operations(&scenario));
         run.engine.parts().0.record_details(observer.details());
         (run.has_details, run.sample_every_ns) = (observer.details().any(), observer.sample_every_ns());
         run.notify_checkers(observer);
@@ -110,7 +111,7 @@ impl JudgedRun {
             failovers: Failovers::default(),
             records: Vec::new(),
             story: StoryFilter::default(),
-            operations: Vec::new(),
+            operations: OperationLog::default(),
             replies: Vec::new(),
             deadline_ns: u64::MAX,
             has_details: false,
@@ -157,7 +158,7 @@ impl JudgedRun {
     pub(crate) fn heal_all_faults(&mut self, observer: &mut dyn Observer) -> bool {
         let (now_ns, world) = (self.now_ns(), self.engine.world());
         if world.has_open_fault() {
-            self.judge.count_losses(&self.operations, &world.at(now_ns));
+            self.judge.count_losses(&world.at(now_ns));
             self.impact.note_final_heal(now_ns);
         }
         let (world, schedule) = self.engine.parts();
@@ -210,8 +211,12 @@ impl JudgedRun {
         std::mem::take(&mut self.records)
     }
 
-    /// The completed operations of the clients, in order.
+    /// The completed operations of the clients, in order. A run that packs them returns only the latest.
     pub fn operations(&self) -> &[Operation] {
+        self.operations.unpacked()
+    }
+
+    pub(crate) fn operation_log(&self) -> &OperationLog {
         &self.operations
     }
 
@@ -328,11 +333,15 @@ impl JudgedRun {
     fn notify_checkers(&mut self, observer: &mut dyn Observer) {
         let now_ns = self.now_ns();
         let (world, _) = self.engine.parts();
-        let known = self.operations.len();
-        world.move_operations(&mut self.operations);
-        if self.operations.len() > known {
-            observer.operations(&self.operations[known..]);
-            self.judge.ledger_mut().take_in(&self.operations, &world.at(now_ns));
+        let operations = self.operations.unpacked_mut();
+        let known = operations.len();
+        world.move_operations(operations);
+        if operations.len() > known {
+            observer.operations(&operations[known..]);
+            self.judge.ledger_mut().take_in(&operations[known..], &world.at(now_ns));
+            if self.operations.needs_packing() && !self.options.operations {
+                self.judge.pack(&mut self.operations, &world.at(now_ns));
+            }
         }
         if self.has_details {
             let details = world.take_details();

@@ -45,7 +45,7 @@ pub(crate) fn is_broken(run: &JudgedRun) -> bool {
 
 /// Whether a client has written anything whose loss would be noticed.
 pub(crate) fn has_writes(run: &JudgedRun) -> bool {
-    let mut acknowledged = run.operations().iter().filter(|it| it.outcome.is_ok());
+    let mut acknowledged = run.operation_log().since(0).filter(|it| it.outcome.is_ok());
     acknowledged.any(|it| it.kind.is_write() && !matches!(it.kind, OperationKind::Fill { .. }))
 }
 

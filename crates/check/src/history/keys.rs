@@ -191,6 +191,7 @@ const fn written(act: &Act) -> Option<u64> {
 /// When each number was first read.
 fn first_seen(calls: &[ObjectCall]) -> BTreeMap<u64, u64> {
     let mut seen: BTreeMap<u64, u64> = BTreeMap::new();
+    let (mut last, mut last_ns): (&[u64], u64) = (&[], 0);
     for call in calls {
         let Some(told_ns) = call.told_ns else { continue };
         let numbers: &[u64] = match &call.act {
@@ -198,7 +199,10 @@ fn first_seen(calls: &[ObjectCall]) -> BTreeMap<u64, u64> {
             Act::List(elements) => elements,
             _ => continue,
         };
-        for number in numbers {
+        // A list mostly begins with all that the last read returned.
+        let new = numbers.strip_prefix(last).filter(|_| last_ns <= told_ns).unwrap_or(numbers);
+        (last, last_ns) = (numbers, told_ns);
+        for number in new {
             let first = seen.entry(*number).or_insert(told_ns);
             *first = told_ns.min(*first);
         }

@@ -9,32 +9,40 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{Consistency, Example, Measure, Object, Operation};
+use rcsim_observe::{Consistency, Example, Measure, Object};
 use rcsim_protocol::{Gather, SharedSort};
 
 use super::keys::KeyHistory;
 use super::object::{Act, ObjectCall};
+use crate::operation_log::OperationLog;
 use crate::stale_reads::StaleRead;
 
 /// Counts all anomalies except stale reads.
 pub(super) fn measure(keys: &[KeyHistory<'_>], consistency: &mut Consistency) {
     for key in keys {
-        lost(key, &mut consistency.lost_updates);
-        backward(key, &mut consistency.backward_reads);
+        add(key, lost, &mut consistency.lost_updates);
+        add(key, backward, &mut consistency.backward_reads);
         match key.object {
             Object::Register => {}
-            Object::Counter => counted_twice(key, &mut consistency.duplicated_effects),
-            Object::List => listed_twice(key, &mut consistency.duplicated_effects),
+            Object::Counter => add(key, counted_twice, &mut consistency.duplicated_effects),
+            Object::List => add(key, listed_twice, &mut consistency.duplicated_effects),
         }
     }
 }
 
-pub(super) fn stale(operations: &[Operation], reads: &[StaleRead]) -> Measure {
+/// Adds the anomalies of one key. The example is that of the first key by name, in whatever order the keys come.
+fn add(key: &KeyHistory<'_>, count: fn(&KeyHistory<'_>, &mut Measure), total: &mut Measure) {
+    let later = total.first.take_if(|example| example.shown_by.key > key.name);
+    count(key, total);
+    total.first = total.first.take().or(later);
+}
+
+pub(super) fn stale(operations: &OperationLog, reads: &[StaleRead]) -> Measure {
     let mut measure = Measure::default();
     for read in reads {
         measure.note(|| Example {
-            shown_by: operations[read.read].clone(),
-            against: Some(operations[read.missed].clone()),
+            shown_by: operations.get(read.read).into_owned(),
+            against: Some(operations.get(read.missed).into_owned()),
         });
     }
     measure
@@ -136,9 +144,8 @@ fn counted_twice(key: &KeyHistory<'_>, measure: &mut Measure) {
     let skipping = || (0..key.calls.len()).filter(skips);
     let again = |index: &usize| key.sources[*index].operation.unanswered;
     for _ in explained..reached {
-        let shown_by = skipping().find(again).or_else(|| skipping().next()).unwrap_or(0);
-        measure.count += 1;
-        measure.first.get_or_insert_with(|| example(key, shown_by, None));
+        measure
+            .note(|| example(key, skipping().find(again).or_else(|| skipping().next()).unwrap_or(0), None));
     }
 }
 

@@ -72,6 +72,7 @@ fn push(times: (u64, u64), element: u64, told: i64) -> Operation {
 }
 
 fn judged(operations: &[Operation]) -> Consistency {
+    let operations = &operations.into();
     let stale = crate::stale_reads(operations, &[], &Evictions::new());
     judge(operations, &[], &stale, &Evictions::new(), MAX_STEPS_PER_KEY)
 }
@@ -128,7 +129,7 @@ fn what_was_refused_had_no_effect_and_what_is_unknown_may_have_had_one() {
     assert_eq!(judged(&late).is_linearizable(), Some(false), "seen and gone");
     // The operation was in progress when the run ended.
     assert_eq!(
-        judge(&[read(Some(1))], &[unknown], &[], &Evictions::new(), 100).is_linearizable(),
+        judge(&[read(Some(1))][..].into(), &[unknown], &[], &Evictions::new(), 100).is_linearizable(),
         Some(true)
     );
 }
@@ -136,7 +137,8 @@ fn what_was_refused_had_no_effect_and_what_is_unknown_may_have_had_one() {
 #[test]
 fn an_evicted_key_is_named_and_not_judged() {
     let operations = [set((0, 1), 1), get(0, (4, 5), None)];
-    let judged = judge(&operations, &[], &[], &Evictions::from([(b"k"[..].into(), 3)]), MAX_STEPS_PER_KEY);
+    let judged =
+        judge(&operations[..].into(), &[], &[], &Evictions::from([(b"k"[..].into(), 3)]), MAX_STEPS_PER_KEY);
     assert_eq!(judged.unchecked, [("k".into(), Unchecked::Evicted)]);
 }
 

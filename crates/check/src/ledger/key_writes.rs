@@ -1,5 +1,7 @@
 //! The acknowledged writes of one key.
 
+mod packing;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -11,6 +13,7 @@ use super::follow::Symptom;
 use super::removals::Removals;
 use super::trail::{Fate, Sighting, Trail};
 use crate::change::{ChangeKind, Contents, KeyUses, ValueChange};
+use packing::WriteBlock;
 
 #[derive(Clone, Debug)]
 pub(super) struct AcknowledgedWrite {
@@ -19,8 +22,6 @@ pub(super) struct AcknowledgedWrite {
     pub(super) change: ValueChange,
     pub(super) trail: Trail,
     replicas: Option<u32>,
-    /// When its time to live ends, in ns.
-    ends_ns: Option<u64>,
     /// Where, when and why it was found missing.
     gone: Option<Box<LossRecord>>,
 }
@@ -66,7 +67,12 @@ impl AcknowledgedWrite {
 /// All acknowledged writes of one key, in the order of their acknowledgement.
 #[derive(Clone, Debug, Default)]
 pub(super) struct KeyWrites {
+    /// Those that are not in `blocks`.
     acks: Vec<AcknowledgedWrite>,
+    blocks: Vec<WriteBlock>,
+    /// [`KeyWrites::first_write`] and the greatest number as of the last packing, which drops writes.
+    first_write: Option<(Place, u64)>,
+    greatest_old: u64,
     /// How many of the first writes are numbers of the whole key that the last comparison found, and the greatest of
     /// them. A copy with a number that great has them all.
     found: (usize, u64),
@@ -140,16 +146,14 @@ impl KeyWrites {
         outcome: &OperationOutcome,
         trail: Trail,
     ) {
-        let end = |for_ms: u64| end_ns(operation.invoked_ns, for_ms);
         if let OperationKind::Expire { for_ms } = kind {
             // The key will expire; from then on its writes cannot be judged.
-            return self.end_at(end(*for_ms));
+            return self.end_at(end_ns(operation.invoked_ns, *for_ms));
         }
         let Some(change) = ValueChange::of(kind, outcome) else { return };
         if matches!(change.kind, ChangeKind::Removed | ChangeKind::Processed) {
             self.removals.acknowledge(&change);
         }
-        let ends_ns = change.for_ms.map(end);
         // Because of WAIT, operations may end in a different order than their replies arrived.
         let place = self
             .acks
@@ -162,7 +166,6 @@ impl KeyWrites {
             change,
             trail,
             replicas: operation.replicas,
-            ends_ns,
             gone: None,
         };
         self.forget_found(place);
@@ -208,6 +211,7 @@ impl KeyWrites {
         }
         let copy = contents_at(owner.look.place, key, world);
         let (has_key, contents) = (copy.is_some(), copy.unwrap_or_default());
+        self.look_at_blocks(&contents, owner.look, now_ns);
         if self.has_all_numbers(&contents, owner.look) {
             return;
         }
@@ -215,7 +219,8 @@ impl KeyWrites {
         self.found.1 = 0;
         // A later write without a reply counts as well, because it came after the missing one.
         let strays = self.strays.iter().map(|(_, value)| *value);
-        let newest = self.acks.iter().map(|ack| ack.change.value).chain(strays).max().unwrap_or(0);
+        let newest =
+            self.acks.iter().map(|ack| ack.change.value).chain(strays).fold(self.greatest_old, u64::max);
         let forgotten = self.find_repeated(owner);
         for index in 0..self.acks.len() {
             let ack = &self.acks[index];
@@ -285,9 +290,10 @@ impl KeyWrites {
         }
     }
 
-    /// The trail of the first write.
-    pub(super) fn first_trail(&self) -> Option<Trail> {
-        self.acks.first().map(|ack| ack.trail)
+    /// The node that acknowledged the first write, and when that was sent, in ns.
+    pub(super) fn first_write(&self) -> Option<(Place, u64)> {
+        self.first_write
+            .or_else(|| self.acks.first().and_then(|ack| Some((ack.trail.by?, ack.trail.invoked_ns))))
     }
 
     /// Whether the present value is an older one that was written late.
@@ -371,7 +377,8 @@ impl KeyWrites {
 
     /// When the time to live of a write, or of its key, ends.
     fn end_of(&self, ack: &AcknowledgedWrite) -> Option<u64> {
-        [ack.ends_ns, self.ends_ns].into_iter().flatten().min()
+        let own_ns = ack.change.for_ms.map(|for_ms| end_ns(ack.trail.invoked_ns, for_ms));
+        [own_ns, self.ends_ns].into_iter().flatten().min()
     }
 
     fn is_over(&self, ack: &AcknowledgedWrite, now_ns: u64) -> bool {
@@ -387,10 +394,12 @@ impl KeyWrites {
         read: &[Contents],
         copies: &[(Place, Contents)],
         now_ns: u64,
-    ) -> UnservedWrites<'_> {
+    ) -> UnservedWrites {
         let mut unread = UnservedWrites::default();
         let mut unknown_pops = self.removals.unknown_pops();
-        for ack in self.acks.iter().filter(|ack| ack.gone.is_none() && !self.is_over(ack, now_ns)) {
+        let unpacked = self.acks.iter().filter(|ack| ack.gone.is_none()).cloned();
+        let acks = self.blocks.iter().flat_map(WriteBlock::writes).chain(unpacked);
+        for ack in acks.filter(|ack| !self.is_over(ack, now_ns)) {
             let is_open = ack.change.kind.is_removal() || self.removals.may_explain(&ack.change);
             if is_open || read.iter().any(|contents| contents.has(&ack.change)) {
                 continue;
@@ -403,8 +412,9 @@ impl KeyWrites {
                 if ack.was_popped(&mut unknown_pops) {
                     continue;
                 }
-                let symptom = Symptom::NoCopy { has_stray_value: self.is_late(ack, newest_copy()) };
-                unread.without_copy.push((ack, MissedWrite { symptom, ends_ns: self.end_of(ack) }));
+                let symptom = Symptom::NoCopy { has_stray_value: self.is_late(&ack, newest_copy()) };
+                let ends_ns = self.end_of(&ack);
+                unread.without_copy.push((ack, MissedWrite { symptom, ends_ns }));
             } else if ack.change.kind != ChangeKind::Number || newest_copy() == Some(ack.change.value) {
                 unread.writes += 1;
                 unread.keepers.extend(keepers);
@@ -427,13 +437,13 @@ impl KeyWrites {
 
 /// Writes to a key that the owner of its slot does not serve.
 #[derive(Debug, Default)]
-pub(super) struct UnservedWrites<'a> {
+pub(super) struct UnservedWrites {
     /// The number of writes that exist and were not replaced.
     pub(super) writes: u64,
     /// The places that have them.
     pub(super) keepers: BTreeSet<Place>,
     /// Writes without a copy in memory or on a disk.
-    pub(super) without_copy: Vec<(&'a AcknowledgedWrite, MissedWrite)>,
+    pub(super) without_copy: Vec<(AcknowledgedWrite, MissedWrite)>,
 }
 
 /// The copy of a key at a node; `None` if it has none.

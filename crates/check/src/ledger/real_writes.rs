@@ -10,7 +10,7 @@ use std::sync::Arc;
 use indexmap::IndexMap;
 use rcsim_observe::{Event, KeyState, MissingWrite, Place, Receipt, Record, RecordedWrite, WorldView};
 use rcsim_protocol::key_hash::KeyHash;
-use rcsim_protocol::{SharedSort, Slot, key_slot};
+use rcsim_protocol::{Gather, SharedSort, Slot, key_slot};
 
 use super::follow::{Missing, Symptom};
 use super::history::own_slots;
@@ -113,6 +113,14 @@ impl WriteLedger {
         if receipt.reconfigures {
             self.history.read_settings(world);
         }
+        if self.receipts.needs_pruning(self.real.count + self.real.earlier_losses.len(), world.now_ns()) {
+            let writes = self
+                .real
+                .versions()
+                .filter_map(|it| Some((it.recorded.connection?, it.recorded.write.earlier_replies)));
+            let lost = self.real.earlier_losses.iter().map(|it| (it.connection, it.earlier_replies));
+            self.receipts.prune(&writes.chain(lost).gather());
+        }
         self.receipts.add(receipt, &self.history, world);
     }
 
@@ -203,9 +211,8 @@ impl WriteLedger {
 
     /// The writes of real clients that were missing at the last comparison, in the order of their execution.
     pub fn missing_real_writes(&self) -> Vec<MissingWrite> {
-        let versions = self.real.databases.values().flat_map(IndexMap::values).flat_map(|it| &it.versions);
         let mut losses: Vec<MissingWrite> =
-            versions.filter_map(|version| version.loss.as_deref().cloned()).collect();
+            self.real.versions().filter_map(|version| version.loss.as_deref().cloned()).collect();
         losses.shared_sort_by_key(|loss| (loss.executed_ns, loss.connection, loss.earlier_replies));
         [self.real.earlier_losses.clone(), losses].concat()
     }
@@ -217,6 +224,10 @@ impl WriteLedger {
 }
 
 impl RealWrites {
+    fn versions(&self) -> impl Iterator<Item = &KeyVersion> {
+        self.databases.values().flat_map(IndexMap::values).flat_map(|it| &it.versions)
+    }
+
     /// Notes the deletions that name no client's write: evictions and flushes.
     pub(super) fn note_deletion(&mut self, record: &Record, world: &dyn WorldView) {
         match (&record.event, record.place) {

@@ -1,15 +1,23 @@
 //! The replies that applications have received: they tell which missing writes were acknowledged, and what WAIT said.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Loss, MissingWrite, Receipt, WorldView};
 
 use super::history::History;
 use super::trail::Trail;
 
-/// The replies of each connection, by its number.
+/// The replies that acknowledge no write are dropped after this many, plus one for each write.
+const REPLIES_PER_PRUNING: usize = 4096;
+
 #[derive(Clone, Debug, Default)]
-pub(super) struct Receipts(BTreeMap<u32, Replies>);
+pub(super) struct Receipts {
+    /// The replies of each connection, by its number.
+    connections: BTreeMap<u32, Replies>,
+    /// The number of replies since the last pruning, and when the last one was added, in ns.
+    added: usize,
+    added_ns: u64,
+}
 
 #[derive(Clone, Debug, Default)]
 struct Replies {
@@ -32,17 +40,19 @@ pub(super) struct Wait {
 
 impl Receipts {
     pub(super) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.connections.is_empty()
     }
 
     pub(super) fn has_connection(&self, connection: u32) -> bool {
-        self.0.contains_key(&connection)
+        self.connections.contains_key(&connection)
     }
 
     pub(super) fn add(&mut self, receipt: Receipt, history: &History, world: &dyn WorldView) {
         let Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas, .. } =
             receipt;
-        let replies = self.0.entry(connection).or_insert_with(|| Replies { client, ..Replies::default() });
+        (self.added, self.added_ns) = (self.added + 1, world.now_ns());
+        let replies =
+            self.connections.entry(connection).or_insert_with(|| Replies { client, ..Replies::default() });
         replies.arrivals.push((earlier_replies, received_ns));
         let Some(replicas) = replicas else { return };
         let Trail { is_on_all_replicas, .. } =
@@ -53,16 +63,40 @@ impl Receipts {
         replies.waits.push(Wait { earlier_replies, covers_from_ns, replicas, is_on_all_replicas });
     }
 
+    /// Whether it is time for [`Receipts::prune`]. Within one instant, a reply can be noted before its write.
+    pub(super) fn needs_pruning(&self, writes: usize, now_ns: u64) -> bool {
+        self.added >= REPLIES_PER_PRUNING + writes && self.added_ns < now_ns
+    }
+
+    /// Keeps only the replies that acknowledge these writes, each a connection with a number of earlier replies.
+    pub(super) fn prune(&mut self, writes: &BTreeSet<(u32, u64)>) {
+        self.added = 0;
+        self.connections.retain(|&connection, replies| {
+            let first_write = |from| writes.range((connection, from)..=(connection, u64::MAX)).next();
+            let mut from = 0;
+            replies.arrivals.retain(|&(number, _)| {
+                first_write(std::mem::replace(&mut from, number + 1)).is_some_and(|write| write.1 <= number)
+            });
+            first_write(0).is_some()
+        });
+    }
+
     /// The best reply to a WAIT that covers a write.
     pub(super) fn wait_after(&self, connection: u32, earlier_replies: u64, executed_ns: u64) -> Option<Wait> {
         let covers =
             |wait: &Wait| wait.earlier_replies > earlier_replies && wait.covers_from_ns <= executed_ns;
-        self.0.get(&connection)?.waits.iter().copied().filter(covers).max_by_key(|wait| wait.replicas)
+        self.connections
+            .get(&connection)?
+            .waits
+            .iter()
+            .copied()
+            .filter(covers)
+            .max_by_key(|wait| wait.replicas)
     }
 
     /// The loss that a missing write is; `None` unless an application got its reply.
     pub(super) fn loss_of(&self, write: MissingWrite) -> Option<Loss> {
-        let Replies { client, arrivals, .. } = self.0.get(&write.connection)?;
+        let Replies { client, arrivals, .. } = self.connections.get(&write.connection)?;
         let (_, acknowledged_ns) =
             *arrivals.get(arrivals.partition_point(|it| it.0 < write.earlier_replies))?;
         let wait = self.wait_after(write.connection, write.earlier_replies, write.executed_ns);
@@ -81,5 +115,20 @@ impl Receipts {
             cause: write.cause,
             remedies: write.remedies,
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_first_reply_at_or_after_each_write_is_kept() {
+        let replies = Replies { arrivals: (0..100).map(|it| (2 * it, it)).collect(), ..Replies::default() };
+        let mut receipts =
+            Receipts { connections: [(1, replies.clone()), (2, replies)].into(), ..Receipts::default() };
+        receipts.prune(&[(1, 4), (1, 7), (1, 8), (1, 11), (1, 500)].into());
+        assert_eq!(receipts.connections[&1].arrivals, [(4, 2), (8, 4), (12, 6)]);
+        assert!(!receipts.has_connection(2));
     }
 }

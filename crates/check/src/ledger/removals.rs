@@ -79,6 +79,11 @@ impl Removals {
         &self.twice
     }
 
+    /// Whether a look at the data cannot settle a change: its element is being removed, or it was acknowledged twice.
+    pub(super) fn is_open(&self, change: &ValueChange) -> bool {
+        self.in_flight.elements.contains(&change.value) || self.twice.contains(&(change.kind, change.value))
+    }
+
     /// How many elements may have been taken without a reply.
     pub(super) fn unknown_pops(&self) -> u32 {
         self.unknown.pops + self.in_flight.pops

@@ -32,8 +32,7 @@ impl WriteLedger {
         for (loss, fate) in fates {
             let text = describe(&loss, counts[&group(&loss)]);
             let places = loss.acknowledged_by.into_iter().chain([loss.owner]).collect();
-            let first = self.keys.get(&loss.key).and_then(|held| held.first_trail());
-            let first_write = first.and_then(|first| Some((first.by?, first.invoked_ns)));
+            let first_write = self.keys.get(&loss.key).and_then(|held| held.first_write());
             let (key, now_ns) = (loss.key.as_bytes(), loss.noticed_ns);
             let violation = Violation::new(&DESCRIPTION, places, text).of_key(key).of_slot(key_slot(key));
             let violation = violation.in_case(case(&loss));

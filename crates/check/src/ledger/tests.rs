@@ -19,7 +19,6 @@ pub(crate) struct LedgerBench {
     ledger: WriteLedger,
     checks: Checks,
     pub(crate) world: FakeWorld,
-    operations: Vec<Operation>,
 }
 
 impl LedgerBench {
@@ -34,7 +33,7 @@ impl LedgerBench {
         world.everywhere(change);
         ledger.start(&world);
         checks.tick(&world);
-        LedgerBench { ledger, checks, world, operations: Vec::new() }
+        LedgerBench { ledger, checks, world }
     }
 
     pub(crate) fn logging(policy: AppendFsync) -> LedgerBench {
@@ -57,8 +56,7 @@ impl LedgerBench {
     }
 
     fn answer(&mut self, operation: Operation) {
-        self.operations.push(operation);
-        self.ledger.take_in(&self.operations, &self.world);
+        self.ledger.take_in(&[operation], &self.world);
     }
 
     pub(crate) fn set(&mut self, at_ns: u64, value: u64) {
@@ -89,7 +87,7 @@ impl LedgerBench {
         let step = events.map(|event| Record { at_ns, place, event });
         for index in 0..N {
             self.checks.observe(&step, index, &self.world);
-            self.ledger.observe(&step, index, &self.operations, &self.world);
+            self.ledger.observe(&step, index, &self.world);
         }
     }
 
@@ -157,7 +155,7 @@ impl LedgerBench {
 
     pub(crate) fn end(&mut self, at_ns: u64) -> Vec<(u64, &'static str)> {
         self.world.now_ns = at_ns;
-        self.ledger.count(&self.operations, &self.world);
+        self.ledger.count(&self.world);
         self.ledger.losses().iter().map(|loss| (loss.value, loss.cause.word())).collect()
     }
 

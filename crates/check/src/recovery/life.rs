@@ -1,5 +1,7 @@
 //! One process from the end of its load to its death, and which writes its disk had to keep.
 
+use std::borrow::Cow;
+
 use rcsim_observe::reason::ExitCause;
 use rcsim_observe::{Event, NodeView, Operation, Place};
 use rcsim_protocol::NodeIx;
@@ -166,8 +168,8 @@ impl Life {
     }
 
     /// Adds the last stall. Only its end is known, so it counts from the last reply before that.
-    pub(super) fn add_stall(&mut self, writes: &[Operation]) {
-        let replies = writes.iter().filter(|it| it.answered_by == Some(self.place) && it.outcome.is_ok());
+    pub(super) fn add_stall<'a>(&mut self, writes: impl Iterator<Item = Cow<'a, Operation>>) {
+        let replies = writes.filter(|it| it.answered_by == Some(self.place) && it.outcome.is_ok());
         let since_ns =
             replies.filter(|it| it.told_ns < self.stalled_ns).map(|it| it.invoked_ns).max().unwrap_or(0);
         let index = self.sleeps.partition_point(|sleep| sleep.0 < since_ns);

@@ -252,3 +252,20 @@ fn cf_40_only_the_snapshot_of_a_full_sync_may_be_deleted() {
         assert_eq!(is_broken, fails, "{deletes} {is_diskless} {has_save_points} {sync_s} {is_loaded}");
     }
 }
+
+#[test]
+fn a_packed_write_must_be_loaded_too() {
+    for (value, fails) in [("8192", false), ("8191", true)] {
+        let mut bench = CheckBench::logging(Always);
+        let set = |number: u64| Operation {
+            answered_by: Some(Place(0)),
+            ..operation((SECOND + number, SECOND + number), Kind::Set(number), Outcome::Written)
+        };
+        let mut log = OperationLog::from(&(1..=8192).map(set).collect::<Vec<_>>()[..]);
+        bench.checks.observe_operations(log.unpacked(), &bench.world);
+        log.pack();
+        assert!(log.unpacked().is_empty());
+        bench.checks.observe_packed_log(&log);
+        assert_eq!(bench.fails_with(Event::PoweredOff, value), fails);
+    }
+}

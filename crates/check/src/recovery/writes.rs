@@ -3,8 +3,10 @@
 //! A write counts as missing only if nothing that the clients did explains the state of its key, and as present only if
 //! no earlier state of the key looks the same.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::sync::Arc;
 
 use rcsim_observe::{Event, NodeView, Operation, OperationKind, OperationOutcome, Record};
 use rcsim_protocol::{Change, SharedSort, Slot, SlotSet, key_slot};
@@ -16,9 +18,9 @@ use crate::scene::Scene;
 
 /// What an operation did to one key.
 pub(super) struct Write<'a> {
-    pub(super) key: &'a str,
+    pub(super) key: Arc<str>,
     pub(super) slot: Slot,
-    kind: &'a OperationKind,
+    kind: OperationKind,
     change: ValueChange,
     pub(super) invoked_ns: u64,
     /// `u64::MAX` without a reply.
@@ -40,13 +42,13 @@ pub(super) struct ByOthers<'a> {
 impl<'a> Write<'a> {
     /// `None` if the operation changed nothing that can be lost.
     fn new(
-        key: &'a str,
-        kind: &'a OperationKind,
+        key: &Arc<str>,
+        kind: &OperationKind,
         outcome: &OperationOutcome,
         (invoked_ns, told_ns): (u64, u64),
     ) -> Option<Write<'a>> {
         let (slot, change) = (key_slot(key.as_bytes()), ValueChange::of(kind, outcome)?);
-        let by_others = ByOthers::default();
+        let (key, kind, by_others) = (Arc::clone(key), kind.clone(), ByOthers::default());
         Some(Write { key, slot, kind, change, invoked_ns, told_ns, is_torn: false, by_others })
     }
 }
@@ -68,7 +70,7 @@ pub(super) struct Comparison<'a> {
 pub(super) fn compare<'a>(
     life: &Life,
     is_log: bool,
-    operations: impl Iterator<Item = &'a Operation> + Clone,
+    operations: impl Iterator<Item = Cow<'a, Operation>> + Clone,
     node: &dyn NodeView,
     scene: Scene<'a>,
 ) -> Comparison<'a> {
@@ -84,12 +86,12 @@ pub(super) fn compare<'a>(
         let (invoked_ns, told_ns) =
             (operation.invoked_ns, if is_told { operation.told_ns } else { u64::MAX });
         // Even a transaction without a reply must be whole.
-        let is_open = operation.unanswered && parts(operation).nth(1).is_some();
+        let is_open = operation.unanswered && parts(&operation).nth(1).is_some();
         if !(is_told || is_open) || is_log && !life.has_logged(invoked_ns, told_ns) {
             continue;
         }
         let (first_missing, mut is_there) = (comparison.missing.len(), false);
-        for (key, kind, outcome) in parts(operation).filter(|part| is_open || part.2.is_ok()) {
+        for (key, kind, outcome) in parts(&operation).filter(|part| is_open || part.2.is_ok()) {
             let write = Write::new(key, kind, outcome, (invoked_ns, told_ns));
             let Some(mut write) = write.filter(|it| is_shown(it.slot)) else { continue };
             write.by_others = changes.since(&write, life, scene);
@@ -113,15 +115,15 @@ pub(super) fn compare<'a>(
 /// The keys of these operations, as the node has loaded them.
 fn load_keys<'a>(
     life: &Life,
-    operations: impl Iterator<Item = &'a Operation>,
+    operations: impl Iterator<Item = Cow<'a, Operation>>,
     scene: Scene<'_>,
-) -> BTreeMap<&'a str, Key> {
-    let mut keys: BTreeMap<&str, Key> = BTreeMap::new();
+) -> BTreeMap<Arc<str>, Key> {
+    let mut keys: BTreeMap<Arc<str>, Key> = BTreeMap::new();
     for operation in operations {
-        for (key, kind, outcome) in parts(operation) {
+        for (key, kind, outcome) in parts(&operation) {
             let load = || scene.world.stored_value(life.place, key.as_bytes()).map(|it| Contents::of(&it));
             let new = || Key { contents: load().unwrap_or_default(), ..Key::default() };
-            keys.entry(key).or_insert_with(new).note(operation, kind, outcome, life);
+            keys.entry(Arc::clone(key)).or_insert_with(new).note(&operation, kind, outcome, life);
         }
     }
     keys

@@ -1,7 +1,7 @@
 //! Counts operations, losses and findings, and compares the numbers with the expected ones.
 
-use rcsim_check::{WriteLedger, stale_reads};
-use rcsim_observe::{Finding, LossCause, Operation};
+use rcsim_check::{OperationLog, WriteLedger, stale_reads};
+use rcsim_observe::{Finding, LossCause};
 use rcsim_scenario::{ClientSpec, Count, Ratio};
 
 use super::sentence;
@@ -16,7 +16,7 @@ pub(super) fn number_of(client: Option<&str>, clients: &[ClientSpec]) -> Option<
 pub(super) fn stale(
     client: Option<&str>,
     clients: &[ClientSpec],
-    operations: &[Operation],
+    operations: &OperationLog,
     ledger: &WriteLedger,
 ) -> u64 {
     let index = number_of(client, clients);

@@ -38,9 +38,9 @@ mod sentence;
 mod time_limit;
 mod unobservable;
 
-use rcsim_check::{BlindSpots, Dependence, WriteLedger, history, stale_reads};
+use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history, stale_reads};
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
-use rcsim_observe::{Application, Consistency, Finding, Loss, Operation, Record, Unjudged};
+use rcsim_observe::{Application, Consistency, Finding, Loss, Record, Unjudged};
 use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
@@ -235,13 +235,13 @@ impl Expectations {
                     item.judged = Some(share(answered(client), *at_least));
                 }
                 Expectation::StaleReads { client, count } => {
-                    clients.ledger.count(operations, &world.at(now_ns));
+                    clients.ledger.count(&world.at(now_ns));
                     let stale =
                         stale(client.as_deref(), &world.scenario().clients, operations, clients.ledger);
                     item.judged = Some(counted(*count, stale));
                 }
                 Expectation::Linearizable(wanted) => {
-                    clients.ledger.count(operations, &world.at(now_ns));
+                    clients.ledger.count(&world.at(now_ns));
                     let open = world.unfinished_operations(now_ns);
                     let evictions = clients.ledger.evictions();
                     let stale = stale_reads(operations, &clients.ledger.losses(), evictions);
@@ -251,7 +251,7 @@ impl Expectations {
                     (item.miss, item.judged) = (miss, Some(judged));
                 }
                 Expectation::LostAcknowledgedWrites { count, because } => {
-                    clients.ledger.count(operations, &world.at(now_ns));
+                    clients.ledger.count(&world.at(now_ns));
                     item.judged = Some(counted(*count, lost(*because, clients.ledger)));
                     item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
                 }
@@ -419,7 +419,7 @@ impl Judged {
 /// The results of the clients so far.
 pub(crate) struct ClientResults<'a> {
     /// The completed operations.
-    pub(crate) operations: &'a [Operation],
+    pub(crate) operations: &'a OperationLog,
     /// The lost writes.
     pub(crate) ledger: &'a mut WriteLedger,
 }
@@ -429,7 +429,7 @@ pub(crate) struct RunEnd<'a> {
     pub(crate) world: &'a World,
     pub(crate) now_ns: u64,
     pub(crate) findings: &'a [Finding],
-    pub(crate) operations: &'a [Operation],
+    pub(crate) operations: &'a OperationLog,
     pub(crate) clients: &'a [ClientSpec],
     pub(crate) ledger: &'a WriteLedger,
     pub(crate) consistency: Option<&'a Consistency>,

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_check::OperationLog;
 use rcsim_observe::impact::{FailingClient, OpenSlot};
 use rcsim_observe::{ClientFailure, Operation, Place, WorldView};
 use rcsim_protocol::{NodeFlags, Slot, SlotSet, key_slot};
@@ -30,7 +31,7 @@ pub(crate) fn open_slots(view: &dyn WorldView) -> Vec<OpenSlot> {
 /// The clients that are stuck at `end_ns`, or whose latest read or write failed for one of the `shards`. A slot belongs to
 /// the first shard that has it, and those in none form a further one.
 pub(super) fn failing_clients(
-    operations: &[Operation],
+    operations: &OperationLog,
     failures: &[ClientFailure],
     shards: &[SlotSet],
     end_ns: u64,
@@ -43,8 +44,9 @@ pub(super) fn failing_clients(
         }
     }
     let mut latest_requests: BTreeMap<_, &Operation> = BTreeMap::new();
-    let recent = operations.iter().rev().take_while(|operation| operation.ended_ns + RECENT_NS >= end_ns);
-    for operation in recent.filter(|operation| latest_failures.contains_key(&operation.client)) {
+    let recent = operations.since(end_ns.saturating_sub(RECENT_NS)).rev();
+    let recent: Vec<_> = recent.filter(|operation| latest_failures.contains_key(&operation.client)).collect();
+    for operation in &recent {
         let slot = key_slot(operation.key.as_bytes());
         let shard = shards.iter().position(|slots| slots.contains(slot));
         let latest =

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use rcsim_check::OperationLog;
 use rcsim_observe::impact::{Latency, RequestInterval, Requests, SLOW_REQUEST_NS};
 use rcsim_observe::{Operation, OperationKind, OperationOutcome};
 use rcsim_protocol::SharedSort;
@@ -16,12 +17,14 @@ const SPREAD_NS: u64 = 10_000_000;
 
 /// The requests of a run.
 pub(super) struct RequestLog<'a> {
-    /// In the order of their ends.
-    operations: &'a [Operation],
+    operations: &'a OperationLog,
     /// When each of them was due; empty if no client has a queue.
     due_ns: Vec<u64>,
     /// Requests that are due after this time appear only in the intervals.
     last_due_ns: u64,
+    /// The served requests that count, by client, and how many of them were slow.
+    served: Vec<u64>,
+    slow_count: u64,
     /// In order of time.
     misses: Vec<Miss>,
     /// The number of requests that count before each of the `misses`, and after the last.
@@ -39,23 +42,29 @@ struct Miss {
 
 impl<'a> RequestLog<'a> {
     pub(super) fn new(
-        operations: &'a [Operation],
+        operations: &'a OperationLog,
         overdue: &[OverdueRequests],
         applications: &'a [Tally],
         clients: &[ClientSpec],
         last_due_ns: u64,
     ) -> RequestLog<'a> {
         let due_ns = due_times_ns(operations, clients);
-        let miss = |(index, operation): (usize, &Operation)| {
-            let requests = match operation.outcome {
-                OperationOutcome::Failed(_) => Requests { failed: 1, ..Requests::default() },
-                OperationOutcome::Unknown => Requests { unanswered: 1, ..Requests::default() },
-                _ => return None,
-            };
+        let (mut misses, mut served, mut slow_count) = (Vec::new(), vec![0; clients.len()], 0);
+        operations.visit(|index, operation| {
             let due_ns = *due_ns.get(index).unwrap_or(&operation.invoked_ns);
-            Some(Miss { client: operation.client, due_ns, at_ns: operation.ended_ns, requests })
-        };
-        let mut misses: Vec<_> = operations.iter().enumerate().filter_map(miss).collect();
+            let mut miss = |requests| {
+                misses.push(Miss { client: operation.client, due_ns, at_ns: operation.ended_ns, requests })
+            };
+            match operation.outcome {
+                OperationOutcome::Failed(_) => miss(Requests { failed: 1, ..Requests::default() }),
+                OperationOutcome::Unknown => miss(Requests { unanswered: 1, ..Requests::default() }),
+                _ if due_ns <= last_due_ns => {
+                    served[operation.client as usize] += 1;
+                    slow_count += u64::from(latency_ns(operation, due_ns) > Some(SLOW_REQUEST_NS));
+                }
+                _ => {}
+            }
+        });
         overdue.iter().for_each(|requests| spread(requests, &mut misses));
         misses.shared_sort_by_key(|miss| miss.at_ns);
         let mut missed_before = vec![0];
@@ -63,15 +72,22 @@ impl<'a> RequestLog<'a> {
             let count = if miss.due_ns <= last_due_ns { miss.requests.not_served() } else { 0 };
             missed_before.push(missed_before[index] + count);
         }
-        RequestLog { operations, due_ns, last_due_ns, misses, missed_before, applications }
+        RequestLog {
+            operations,
+            due_ns,
+            last_due_ns,
+            served,
+            slow_count,
+            misses,
+            missed_before,
+            applications,
+        }
     }
 
-    /// The totals of each of so many clients.
-    pub(super) fn by_client(&self, clients: usize) -> Vec<Requests> {
-        let mut totals = vec![Requests::default(); clients];
-        for operation in self.counted().map(|index| &self.operations[index]) {
-            totals[operation.client as usize].served += u64::from(operation.outcome.is_ok());
-        }
+    /// The totals of each client.
+    pub(super) fn by_client(&self) -> Vec<Requests> {
+        let mut totals: Vec<_> =
+            self.served.iter().map(|&served| Requests { served, ..Requests::default() }).collect();
         for miss in self.misses.iter().filter(|miss| miss.due_ns <= self.last_due_ns) {
             totals[miss.client as usize] += miss.requests;
         }
@@ -79,22 +95,7 @@ impl<'a> RequestLog<'a> {
     }
 
     pub(super) fn slow_count(&self) -> u64 {
-        self.latencies_ns(self.counted()).filter(|ns| *ns > SLOW_REQUEST_NS).count() as u64
-    }
-
-    /// The indexes of the operations that count.
-    fn counted(&self) -> impl Iterator<Item = usize> {
-        let due_ns = |index: usize| *self.due_ns.get(index).unwrap_or(&self.operations[index].invoked_ns);
-        (0..self.operations.len()).filter(move |index| due_ns(*index) <= self.last_due_ns)
-    }
-
-    /// The latencies of the served requests with these indexes, without commands that wait for data.
-    fn latencies_ns(&self, indexes: impl Iterator<Item = usize>) -> impl Iterator<Item = u64> {
-        indexes.filter_map(|index| {
-            let Operation { kind, outcome, invoked_ns, told_ns, .. } = &self.operations[index];
-            let waits = matches!(kind, OperationKind::Pop | OperationKind::ReadGroup);
-            (outcome.is_ok() && !waits).then(|| told_ns - self.due_ns.get(index).unwrap_or(invoked_ns))
-        })
+        self.slow_count
     }
 
     pub(super) fn not_served_in(&self, period: &Range<u64>) -> u64 {
@@ -114,14 +115,19 @@ impl<'a> RequestLog<'a> {
         for miss in &self.misses {
             intervals[index(miss.at_ns)].requests += miss.requests;
         }
-        let mut first = 0;
-        for operations in self.operations.chunk_by(|one, other| index(one.ended_ns) == index(other.ended_ns))
-        {
-            let interval = &mut intervals[index(operations[0].ended_ns)];
-            interval.requests.served += operations.iter().filter(|it| it.outcome.is_ok()).count() as u64;
-            interval.latency = latency(self.latencies_ns(first..first + operations.len()).collect());
-            first += operations.len();
-        }
+        let (mut open, mut latencies_ns) = (0, Vec::new());
+        self.operations.visit(|number, operation| {
+            if index(operation.ended_ns) != open {
+                intervals[open].latency = latency(std::mem::take(&mut latencies_ns));
+                open = index(operation.ended_ns);
+            }
+            if operation.outcome.is_ok() {
+                intervals[open].requests.served += 1;
+                latencies_ns
+                    .extend(latency_ns(operation, *self.due_ns.get(number).unwrap_or(&operation.invoked_ns)));
+            }
+        });
+        intervals[open].latency = latency(latencies_ns);
         (interval_ns, intervals)
     }
 }
@@ -155,16 +161,20 @@ fn round_interval_ns(least_ns: u64) -> u64 {
 }
 
 /// When each operation was due. A client with open pacing queues what it cannot send, and its users wait meanwhile.
-fn due_times_ns(operations: &[Operation], clients: &[ClientSpec]) -> Vec<u64> {
+fn due_times_ns(operations: &OperationLog, clients: &[ClientSpec]) -> Vec<u64> {
     let mut due_ns = Vec::new();
     for (client, spec) in (0..).zip(clients).filter(|(_, spec)| spec.pacing == Pacing::Open) {
         if due_ns.is_empty() {
-            due_ns.extend(operations.iter().map(|operation| operation.invoked_ns));
+            operations.visit(|_, operation| due_ns.push(operation.invoked_ns));
         }
-        let mut own: Vec<usize> =
-            (0..operations.len()).filter(|it| operations[*it].client == client).collect();
-        let ends_ns: Vec<u64> = own.iter().map(|index| operations[*index].ended_ns).collect();
-        own.shared_sort_by_key(|index| operations[*index].invoked_ns);
+        let (mut own, mut ends_ns) = (Vec::new(), Vec::new());
+        operations.visit(|index, operation| {
+            if operation.client == client {
+                own.push(index);
+                ends_ns.push(operation.ended_ns);
+            }
+        });
+        own.shared_sort_by_key(|index| due_ns[*index]);
         let gap_ns = spec.rate.interval().as_nanos() / u64::from(spec.burst.max(1));
         for pair in own.windows(2) {
             // An operation that starts at the end of another one has waited for that.
@@ -174,6 +184,12 @@ fn due_times_ns(operations: &[Operation], clients: &[ClientSpec]) -> Vec<u64> {
         }
     }
     due_ns
+}
+
+/// The latency of a served request; `None` for a command that waits for data.
+fn latency_ns(operation: &Operation, due_ns: u64) -> Option<u64> {
+    let waits = matches!(operation.kind, OperationKind::Pop | OperationKind::ReadGroup);
+    (!waits).then(|| operation.told_ns - due_ns)
 }
 
 fn latency(mut latencies_ns: Vec<u64>) -> Option<Latency> {

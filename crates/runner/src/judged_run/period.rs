@@ -14,7 +14,7 @@ impl JudgedRun {
         let (now_ns, world) = (self.now_ns(), self.engine.world());
         let (scenario, operations) = (world.scenario(), &self.operations);
         if !scenario.expect.is_empty() {
-            self.judge.count_losses(operations, &world.at(now_ns));
+            self.judge.count_losses(&world.at(now_ns));
         }
         let ledger = self.judge.ledger();
         let consistency = expects_linearizability(scenario).then(|| {

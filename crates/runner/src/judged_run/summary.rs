@@ -2,12 +2,12 @@
 
 use std::mem::take;
 
-use rcsim_check::{Scope, history, invariants, stale_reads};
+use rcsim_check::{OperationLog, Scope, history, invariants, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{Names, Summary, Verdict};
-use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Operation, Record};
+use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Scenario};
 use rcsim_world::World;
@@ -67,7 +67,7 @@ struct Collected {
     client_failures: Option<Vec<ClientFailure>>,
     failovers: Failovers,
     records: Vec<Record>,
-    operations: Vec<Operation>,
+    operations: OperationLog,
 }
 
 impl Collected {
@@ -79,7 +79,7 @@ impl Collected {
         meter: &ImpactMeter,
         judge: &mut Judge,
     ) -> (Summary, Vec<Unjudged>) {
-        let Collected { expectations, client_failures, failovers, records, operations } = self;
+        let Collected { expectations, client_failures, failovers, records, mut operations } = self;
         let (now_ns, world) = (engine.now().0, engine.world());
         world.assert_bookkeeping();
         let (scenario, view) = (world.scenario(), world.at(now_ns));
@@ -172,7 +172,7 @@ impl Collected {
             expectations: results,
             records,
             operations: match options.operations {
-                true => operations.into_iter().chain(unfinished).collect(),
+                true => take(operations.unpacked_mut()).into_iter().chain(unfinished).collect(),
                 false => Vec::new(),
             },
             names: Names { judgement: Some(impact.attach_to(judgement).into()), ..world.names() },
