@@ -73,8 +73,8 @@ pub(crate) fn finish(body: &[u8], count: usize) -> Vec<u8> {
     out
 }
 
-/// Decodes all elements of a listpack; `None` if it is corrupt.
-pub(crate) fn elements(bytes: &[u8]) -> Option<Vec<Bytes>> {
+/// Decodes the elements of a listpack, up to one more than `most`; `None` if it is corrupt.
+pub(crate) fn elements(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
     let (head, mut rest) = bytes.split_at_checked(HEAD)?;
     let size = u32::from_le_bytes(head[..4].try_into().ok()?);
     let count = u16::from_le_bytes(head[4..].try_into().ok()?);
@@ -88,6 +88,9 @@ pub(crate) fn elements(bytes: &[u8]) -> Option<Vec<Bytes>> {
         push_back_length(&mut back, length);
         rest = rest.get(length..)?.strip_prefix(back.as_slice())?;
         elements.push(element);
+        if elements.len() > most {
+            return Some(elements);
+        }
     }
     let counted = count == u16::MAX || usize::from(count) == elements.len();
     (rest.len() == 1 && counted).then_some(elements)

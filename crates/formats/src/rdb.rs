@@ -24,7 +24,7 @@ mod writer;
 mod ziplist;
 
 pub use aux_fields::{Aux, SlotImport, StreamPosition};
-pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions};
+pub use dump::{RestoreError, dump, dump_functions, restore, restore_functions, restore_within};
 pub use error::{RdbError, RdbFault};
 pub use load::{Loaded, LoadedKey, load, load_any};
 pub use lzf::expand;

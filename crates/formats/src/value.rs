@@ -14,6 +14,7 @@ mod set;
 mod sorted_set;
 mod stored_value;
 mod stream;
+mod string;
 
 use std::sync::Arc;
 
@@ -29,6 +30,10 @@ pub use stream::{
     ConsumerGroup, DeletePolicy, EntryId, NodeLimits, PendingEntry, ProducerLimits, Producers,
     StreamConsumer, StreamNode, StreamRecord, StreamTrim, StreamValue, TrimTo,
 };
+pub use string::StringValue;
+
+/// The memory that rcsim needs for a key or an element beside its bytes, with the spare capacity of its tables.
+pub const OVERHEAD: u64 = 100;
 
 /// A string of bytes: a key, a value, or an element.
 pub type Bytes = Arc<[u8]>;
@@ -37,7 +42,7 @@ pub type Bytes = Arc<[u8]>;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Value {
     /// A string; integers are stored as their decimal digits.
-    String(Bytes),
+    String(StringValue),
     /// A list.
     List(Box<ListValue>),
     /// A hash.
@@ -94,7 +99,7 @@ macro_rules! collections {
             #[inline]
             fn totals(&self) -> Totals {
                 match self {
-                    Value::String(bytes) => Totals { digest: digest::of_bytes(bytes), bytes: bytes.len() as u64 },
+                    Value::String(bytes) => Totals { digest: bytes.digest(), bytes: bytes.len() as u64, parts: 0 },
                     $(Value::$variant(collection) => Collection::totals(&**collection),)*
                 }
             }
@@ -141,6 +146,17 @@ impl Value {
     #[inline]
     pub fn next_field_expiry(&self) -> Option<i64> {
         if let Value::Hash(hash) = self { hash.next_expiry() } else { None }
+    }
+
+    /// The number of strings that a collection consists of: elements, fields, scores and IDs.
+    #[inline]
+    pub fn parts(&self) -> u64 {
+        if matches!(self, Value::String(_)) { 0 } else { self.totals().parts }
+    }
+
+    /// The memory that rcsim itself needs for the value, in bytes.
+    pub fn footprint(&self) -> u64 {
+        self.bytes() + OVERHEAD * self.parts()
     }
 
     /// The total size of all elements, in bytes.

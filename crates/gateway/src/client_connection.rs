@@ -14,6 +14,7 @@ use rcsim::{ConnectionStatus, Received};
 use rcsim_protocol::resp::CommandDecoder;
 use rcsim_protocol::{Command, Reply, RespVersion};
 
+use crate::memory::{footprint, input_refusal};
 use crate::order::Order;
 use crate::output_buffer::OutputBuffer;
 use crate::pieces::{Cutter, Pieces};
@@ -268,37 +269,57 @@ impl ClientConnection {
         self.unanswered
     }
 
-    /// Reads and decodes available input; `buffer` is lent.
-    pub(crate) fn read(&mut self, buffer: &mut Vec<u8>) {
+    /// The memory of its incomplete commands, in bytes.
+    pub(crate) fn input_footprint(&self) -> usize {
+        self.decoder.footprint()
+    }
+
+    /// Reads no more, and closes the connection with an error after the replies to earlier commands.
+    pub(crate) fn refuse_input(&mut self) {
+        self.decoder = CommandDecoder::default();
+        match self.status.is_blocked {
+            true => self.abort(),
+            false if self.is_input_over => {}
+            false => self.end(QueuedInput::ProtocolError(Some(input_refusal()))),
+        }
+    }
+
+    /// Reads and decodes available input, and returns its length. `buffer` is lent.
+    pub(crate) fn read(&mut self, buffer: &mut Vec<u8>, largest_command: u64) -> usize {
+        let mut bytes = 0;
         buffer.resize(READ_SIZE, 0);
         for _ in 0..READS_PER_TURN {
             if !self.wants_read() {
-                return;
+                break;
             }
             match self.socket.read(buffer) {
-                Ok(0) => return self.end(QueuedInput::End),
+                Ok(0) => self.end(QueuedInput::End),
                 Ok(length) => {
                     self.read_while_blocked += if self.status.is_blocked { length as u64 } else { 0 };
                     if self.read_while_blocked > self.status.limits.buffer {
-                        return self.abort();
+                        self.abort();
+                        break;
                     }
                     self.decoder.feed(&buffer[..length]);
-                    self.decode();
+                    self.decode(largest_command);
+                    bytes += length;
                     // What fills the buffer only in part was all there was. Elsewhere than under Unix only
                     // `WouldBlock` says so.
                     self.is_readable = length == READ_SIZE || self.is_half_closed || cfg!(not(unix));
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => self.is_readable = false,
-                Err(_) => return self.end(QueuedInput::End),
+                Err(_) => self.end(QueuedInput::End),
             }
         }
+        bytes
     }
 
-    fn decode(&mut self) {
+    fn decode(&mut self, largest_command: u64) {
         loop {
             match self.decoder.decode(&self.status.limits) {
                 Ok(Some(command)) if is_http(&command) => return self.end(QueuedInput::Http),
+                Ok(Some(command)) if footprint(&command) > largest_command => return self.refuse_input(),
                 Ok(Some(command)) => match Order::of(&command) {
                     Some(order) => self.queue.push_back(QueuedInput::Order(order)),
                     None if self.commands_left == Some(0) => return self.end(QueuedInput::Excess(command)),

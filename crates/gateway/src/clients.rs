@@ -128,6 +128,11 @@ impl GatewayClients {
         self.active.iter().filter_map(|token| self.all.get(token)).map(ClientConnection::unsent_bytes).sum()
     }
 
+    /// The memory of all incomplete commands, in bytes.
+    pub(crate) fn input_footprint(&self) -> usize {
+        self.all.values().map(ClientConnection::input_footprint).sum()
+    }
+
     /// Whether any client has something to do.
     pub(crate) fn any_is_active(&self) -> bool {
         !self.active.is_empty()

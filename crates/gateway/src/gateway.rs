@@ -217,8 +217,9 @@ impl Gateway {
         self.update_ports();
         let (simulation, client) = (&mut self.simulation, self.external_client);
         // A client that never reads is closed, as at an output buffer limit, before it fills the machine.
-        let most = self.memory.as_ref().map_or(u64::MAX, |memory| memory.data.unsigned_abs());
-        let overflows = |it, bytes| simulation.note_unsent_to_client(client, it, bytes) || bytes / 2 > most;
+        let most =
+            self.memory.as_ref().map_or(u64::MAX, |memory| memory.most_unread(self.clients.unsent_bytes()));
+        let overflows = |it, bytes| simulation.note_unsent_to_client(client, it, bytes) || bytes > most;
         for connection in self.clients.flush(overflows) {
             self.close_simulated_connection(connection);
         }
@@ -274,14 +275,20 @@ impl Gateway {
         });
     }
 
-    /// Reads from a client, within the limits of its node.
+    /// Reads from a client, within the limits of its node and of the machine.
     fn read_client(&mut self, token: usize) {
-        self.clients.change(token, |client| {
+        let largest_command = self.memory.as_ref().map_or(u64::MAX, MemoryLimits::largest_command);
+        let read = self.clients.change(token, |client| {
             if let Some(connection) = client.connection {
                 client.set_status(self.simulation.connection_status(self.external_client, connection));
             }
-            client.read(&mut self.buffer);
+            let before = client.input_footprint().max(self.buffer.len());
+            (client.read(&mut self.buffer, largest_command), client.input_footprint() > before)
         });
+        let Some(((bytes, has_grown), memory)) = read.zip(self.memory.as_mut()) else { return };
+        if !memory.admits_input(bytes) || has_grown && self.clients.input_footprint() as i64 > memory.data {
+            self.clients.change(token, ClientConnection::refuse_input);
+        }
     }
 
     /// Executes the requests that are next in a client's queue.

@@ -4,13 +4,25 @@
 
 use std::fs;
 
-/// The size of the process is read once in this many turns.
+use rcsim_protocol::{Command, Reply};
+
+/// The size of the process is read once in this many turns, and after this many bytes of input.
 const TURNS_PER_LOOK: u32 = 64;
+const INPUT_PER_LOOK: usize = 4 << 20;
+/// A client that sends no more than this at once is read even by a full process, so that it can delete keys.
+const SHORT_INPUT: usize = 4096;
+/// The bytes that a client may leave unread however many the others do.
+const SHORT_OUTPUT: u64 = 64 << 10;
+/// The memory that each word of a command may cause, as an element or in the reply.
+const WORD_OVERHEAD: u64 = 100;
+
+const NO_ROOM_FOR_INPUT: &str =
+    "OOM rcsim has no memory for this request on this machine; connect again, and send less at once";
 
 /// The limits of one gateway, in bytes.
 #[derive(Debug)]
 pub(crate) struct MemoryLimits {
-    /// For the data of all masters together, and again for the replies that wait to be sent.
+    /// For the data of all masters together, again for the replies that wait to be sent, and for incomplete commands.
     pub(crate) data: i64,
     /// Above this size of the process no data is added. It covers what the nodes do not count, such as their files.
     process: i64,
@@ -18,6 +30,8 @@ pub(crate) struct MemoryLimits {
     copies: i64,
     resident: i64,
     turns: u32,
+    /// The bytes that were read since the last look at the process.
+    input: usize,
 }
 
 impl MemoryLimits {
@@ -33,17 +47,60 @@ impl MemoryLimits {
         let bytes = limits.into_iter().flatten().min()?;
         // Each node has a value and its command. A command that edits the value, and a reply, copy it on its way.
         let copies = 2 * (1 + i64::from(replicas)) + 6;
-        Some(MemoryLimits { data: bytes / copies, process: bytes / 4 * 3, copies, resident: 0, turns: 0 })
+        Some(MemoryLimits {
+            data: bytes / copies,
+            process: bytes / 2,
+            copies,
+            resident: 0,
+            turns: 0,
+            input: 0,
+        })
     }
 
     /// The bytes by which the data may grow in this turn.
     pub(crate) fn growth(&mut self) -> i64 {
         if self.turns.is_multiple_of(TURNS_PER_LOOK) {
-            self.resident = number_after("/proc/self/status", "VmRSS:").unwrap_or(0) * 1024;
+            self.look_at_process();
         }
         self.turns = self.turns.wrapping_add(1);
         (self.process - self.resident) / (self.copies / 2)
     }
+
+    /// Whether a client may continue after so many bytes in one turn. Input piles up in many places: transactions, the
+    /// queues of blocked clients, subscriptions, cached scripts.
+    pub(crate) fn admits_input(&mut self, bytes: usize) -> bool {
+        self.input += bytes;
+        if self.input >= INPUT_PER_LOOK {
+            self.look_at_process();
+        }
+        bytes <= SHORT_INPUT || self.resident <= self.process + self.process / 10
+    }
+
+    /// The limit for [`footprint`].
+    pub(crate) fn largest_command(&self) -> u64 {
+        self.data.unsigned_abs() / 2
+    }
+
+    /// The bytes that one client may leave unread, while all clients together leave `unread`.
+    pub(crate) fn most_unread(&self, unread: u64) -> u64 {
+        let most = self.data.unsigned_abs() / 2 * 3;
+        if unread > most { SHORT_OUTPUT } else { most }
+    }
+
+    fn look_at_process(&mut self) {
+        self.resident = number_after("/proc/self/status", "VmRSS:").unwrap_or(0) * 1024;
+        self.input = 0;
+    }
+}
+
+/// The memory that a command may need, in bytes.
+pub(crate) fn footprint(command: &Command) -> u64 {
+    command.resp_len() + WORD_OVERHEAD * command.len() as u64
+}
+
+/// The last reply to a client whose input does not fit.
+pub(crate) fn input_refusal() -> Reply {
+    Reply::error(NO_ROOM_FOR_INPUT)
 }
 
 /// The number after a label in a file of the kernel; `None` also for `unlimited` and `max`.

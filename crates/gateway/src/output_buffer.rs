@@ -29,6 +29,11 @@ impl OutputBuffer {
 
     /// Adds a reply.
     pub(crate) fn add(&mut self, reply: Reply, version: RespVersion) {
+        if self.last.len() > KEPT {
+            // One buffer for all unread replies would double its capacity again and again.
+            self.last.shrink_to_fit();
+            self.first.push_back(std::mem::take(&mut self.last));
+        }
         let before = self.last.len();
         match reply {
             Reply::Bulk(bytes) if bytes.len() >= LARGE => {

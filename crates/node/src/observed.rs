@@ -232,9 +232,9 @@ impl Observed {
         self.0.data.keyspace().state_in(DatabaseId(database), key)
     }
 
-    /// The size of the node's data in bytes, and whether the node is a replica.
+    /// The bytes that rcsim needs for the node's data, and whether the node is a replica.
     pub fn data_size(&self) -> (u64, bool) {
-        (self.0.data.keyspace().data_size(), self.0.data.is_replicating())
+        (self.0.data.keyspace().footprint(), self.0.data.is_replicating())
     }
 
     /// A copy of a key's value on this node, of any type.

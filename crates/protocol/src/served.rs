@@ -31,6 +31,10 @@ pub struct Room {
     pub data: i64,
     /// For replies, until the gateway has sent them.
     pub replies: i64,
+    /// For messages to subscribers and monitors.
+    pub messages: i64,
+    /// For the Lua values of one script; every node may run one.
+    pub script: i64,
 }
 
 impl Served {

@@ -95,6 +95,10 @@ fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
         [ask(&format!("SADD {{b}}set {long}")), ask(&format!("HSET {{b}}hash f {long}"))],
         [":1", ":1"]
     );
+    assert_eq!(
+        ask(&format!(r#"EVAL "return #redis.call('xadd', KEYS[1], 1, 'f', ARGV[1])" 1 {{b}} {long}"#)),
+        ":3"
+    );
     for line in [
         "SETRANGE b 500000000 x",
         "SETBIT b 4000000000 1",
@@ -104,12 +108,24 @@ fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
         "SRANDMEMBER {b}set -1000000",
         "HRANDFIELD {b}hash -1000000 WITHVALUES",
         &format!("MGET{}", " {b}text".repeat(5_000)),
+        &format!("XREAD STREAMS{}{}", " {b}".repeat(10_000), " 0".repeat(10_000)),
         &format!("HMGET {{b}}hash{}", " f".repeat(30_000)),
         r#"EVAL "return redis.call('setrange', KEYS[1], 500000000, 'x')" 1 b"#,
     ] {
         let reply = ask(line);
         assert!(reply.starts_with("-OOM rcsim has no memory"), "{}: {reply}", &line[..line.len().min(40)]);
     }
+    let mut blocked = BufReader::new(serving.connect());
+    let read = format!("XREAD BLOCK 0 STREAMS{}{}\r\n", " {b}".repeat(5_000), " 1".repeat(5_000));
+    blocked.get_mut().write_all(read.as_bytes()).expect("it reads");
+    ask(&format!(r#"EVAL "return #redis.call('xadd', KEYS[1], 2, 'f', ARGV[1])" 1 {{b}} {long}"#));
+    assert!(blocked.lines().next().expect("it answers").expect("a line").starts_with("-OOM rcsim"));
+    let hungry = ask(r#"EVAL "local text = 'a' for i = 1, 27 do text = text .. text end" 0"#);
+    assert!(hungry.contains("not enough memory"), "{hungry}");
+    let (mut wordy, mut refusal) = (serving.connect(), String::new());
+    wordy.write_all(format!("*1000000\r\n{}", "$1\r\nb\r\n".repeat(1_000_000)).as_bytes()).expect("it reads");
+    wordy.read_to_string(&mut refusal).expect("it answers and closes");
+    assert!(refusal.starts_with("-OOM rcsim has no memory for this request"), "{refusal}");
     let mut copy = |number: &u32| ask(&format!("COPY {{b}}text {{b}}{number}"));
     let refused = (0..2_000).find(|number| copy(number) != ":1").expect("the copies add up");
     assert!(refused > 100, "{refused}");

@@ -70,20 +70,20 @@ fn encode_intset(set: &SetValue) -> Vec<u8> {
     bytes
 }
 
-fn decode_intset(bytes: &[u8]) -> Option<Vec<Bytes>> {
+fn decode_intset(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
     let (head, rest) = bytes.split_first_chunk::<8>()?;
     let number = |place: usize| u32::from_le_bytes([0, 1, 2, 3].map(|at| head[place + at])) as usize;
     let (width, count) = (number(0), number(4));
     let is_whole = matches!(width, 2 | 4 | 8) && width.checked_mul(count) == Some(rest.len());
     let text = |number: &[u8]| Bytes::from(listpack::signed(number).to_string().into_bytes());
-    is_whole.then(|| rest.chunks(width).map(text).collect())
+    is_whole.then(|| rest.chunks(width).take(most.saturating_add(1)).map(text).collect())
 }
 
 /// Decodes a zipmap, the hash encoding before Redis 2.6. Lengths take one or five bytes, and a value may be followed by
 /// padding.
-fn read_zipmap(bytes: &[u8]) -> Option<Vec<Bytes>> {
+fn read_zipmap(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
     let (mut rest, mut elements) = (bytes.get(1..)?, Vec::new());
-    while *rest.first()? != 0xff {
+    while *rest.first()? != 0xff && elements.len() <= most {
         let (length, behind) = match rest.split_first()? {
             (0xfe, long) => (u32::from_le_bytes(*long.first_chunk()?) as usize, long.get(4..)?),
             (length, behind) => (usize::from(*length), behind),

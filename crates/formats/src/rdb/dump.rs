@@ -5,13 +5,13 @@ use rcsim_protocol::Model;
 use super::checksum::checksum;
 use super::reader::RdbReader;
 use super::writer::{RdbOptions, RdbWriter};
-use super::{load, opcode, save};
+use super::{RdbError, RdbFault, load, opcode, save};
 use crate::value::{Functions, Value};
 
 /// The size of a payload's footer: the RDB version and the checksum.
 const FOOTER: usize = 2 + 8;
 
-/// Why a payload is refused. The messages are those of Redis, without `ERR`.
+/// Why a payload is refused. The first two messages are those of Redis, without `ERR`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum RestoreError {
     /// The payload is too short, has a newer RDB version, or has a wrong checksum.
@@ -20,6 +20,9 @@ pub enum RestoreError {
     /// The footer is valid, but the value cannot be decoded.
     #[error("Bad data format")]
     BadDataFormat,
+    /// The value does not fit into the room.
+    #[error("the value is too large")]
+    TooLarge,
 }
 
 /// Serializes a value as DUMP does in this server version.
@@ -72,8 +75,33 @@ fn body_len(payload: &[u8], server: Model) -> Result<usize, RestoreError> {
 
 /// Decodes a DUMP payload as this server version does. As in Redis, extra bytes before the footer are ignored.
 pub fn restore(payload: &[u8], server: Model) -> Result<Value, RestoreError> {
+    restore_within(payload, server, u64::MAX)
+}
+
+/// Like [`restore`], for a value whose [footprint](Value::footprint) is at most `room`.
+pub fn restore_within(payload: &[u8], server: Model, room: u64) -> Result<Value, RestoreError> {
     body_len(payload, server)?;
-    let mut reader = RdbReader::new(payload);
-    let value = reader.byte().and_then(|kind| load::read_value(&mut reader, kind, server));
-    value.ok().filter(|value| !value.is_empty_collection()).ok_or(RestoreError::BadDataFormat)
+    let mut reader = RdbReader::within(payload, room);
+    match reader.byte().and_then(|kind| load::read_value(&mut reader, kind, server)) {
+        Err(RdbError { fault: RdbFault::TooLarge, .. }) => Err(RestoreError::TooLarge),
+        Ok(value) if value.footprint() > room => Err(RestoreError::TooLarge),
+        value => value.ok().filter(|value| !value.is_empty_collection()).ok_or(RestoreError::BadDataFormat),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::value::{Bytes, ListValue};
+
+    #[test]
+    fn a_short_payload_cannot_fill_the_memory() {
+        let list: ListValue = std::iter::repeat_n(Bytes::from(&b"1"[..]), 1000).collect();
+        for value in [Value::String(vec![0; 100_000].into()), list.into()] {
+            let payload = dump(&value, true, Model::default());
+            assert!(payload.len() < 2000);
+            assert_eq!(restore_within(&payload, Model::default(), 90_000), Err(RestoreError::TooLarge));
+            assert_eq!(restore_within(&payload, Model::default(), 110_000), Ok(value));
+        }
+    }
 }

@@ -61,4 +61,7 @@ pub enum RdbFault {
     /// The content of a collection is malformed.
     #[error("the inside of a collection is damaged")]
     Inside,
+    /// The content needs more memory than the reader may use.
+    #[error("the content is too large")]
+    TooLarge,
 }

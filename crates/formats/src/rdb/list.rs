@@ -7,7 +7,7 @@ use super::reader::RdbReader;
 use super::writer::RdbWriter;
 use super::{opcode, ziplist};
 use crate::listpack;
-use crate::value::{Bytes, ListLimits, ListValue, Side};
+use crate::value::{Bytes, ListLimits, ListValue, OVERHEAD, Side};
 
 /// The overhead per element that Redis assumes when it checks whether an element fits into a node, in bytes.
 const AROUND: usize = 8;
@@ -71,11 +71,14 @@ pub(super) fn read(reader: &mut RdbReader<'_>, kind: u8) -> Result<ListValue, Rd
     Ok(list)
 }
 
-/// Reads a string that contains a packed collection, and decodes it with `elements`.
+/// Reads a string that contains a packed collection, and decodes it with `elements`. That may stop once it has more
+/// elements than its second argument.
 pub(super) fn read_packed(
     reader: &mut RdbReader<'_>,
-    elements: impl Fn(&[u8]) -> Option<Vec<Bytes>>,
+    elements: impl Fn(&[u8], usize) -> Option<Vec<Bytes>>,
 ) -> Result<Vec<Bytes>, RdbError> {
     let bytes = reader.string()?;
-    elements(&bytes).ok_or_else(|| reader.fault(RdbFault::Inside))
+    let elements = elements(&bytes, reader.most_elements()).ok_or_else(|| reader.fault(RdbFault::Inside))?;
+    reader.take_room(elements.len() as u64 * OVERHEAD)?;
+    Ok(elements)
 }

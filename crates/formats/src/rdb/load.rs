@@ -199,7 +199,7 @@ fn verify_checksum(reader: &mut RdbReader<'_>, bytes: &[u8], version: i64) -> Re
 pub(super) fn read_value(reader: &mut RdbReader<'_>, kind: u8, server: Model) -> Result<Value, RdbError> {
     let knows_later = server.has(Change::SetsArePacked);
     Ok(match kind {
-        opcode::STRING => Value::String(reader.string()?),
+        opcode::STRING => Value::String(reader.string()?.into()),
         opcode::LIST | opcode::LIST_ZIPLIST | opcode::LIST_QUICKLIST | opcode::LIST_QUICKLIST_2 => {
             list::read(reader, kind)?.into()
         }

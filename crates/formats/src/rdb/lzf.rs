@@ -92,6 +92,9 @@ fn write_copies(out: &mut Vec<u8>, repeat: &Repeat) {
     }
 }
 
+/// No input grows by a greater factor: three bytes stand for at most 264.
+pub(super) const MOST_GROWTH: u64 = 88;
+
 /// Decompresses LZF data; `None` unless the result has exactly `length` bytes.
 pub fn expand(input: &[u8], length: usize) -> Option<Vec<u8>> {
     let mut out = Vec::new();

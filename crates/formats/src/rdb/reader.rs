@@ -2,12 +2,14 @@
 
 use super::error::{RdbError, RdbFault};
 use super::lzf;
-use crate::value::Bytes;
+use crate::value::{Bytes, OVERHEAD};
 
 /// A cursor over RDB bytes.
 pub(super) struct RdbReader<'a> {
     bytes: &'a [u8],
     at: usize,
+    /// The bytes of memory that further strings and elements may take.
+    room: u64,
 }
 
 /// A decoded length field: a plain length, or the special encoding of the string that follows.
@@ -18,7 +20,21 @@ enum Length {
 
 impl<'a> RdbReader<'a> {
     pub(super) fn new(bytes: &'a [u8]) -> RdbReader<'a> {
-        RdbReader { bytes, at: 0 }
+        RdbReader::within(bytes, u64::MAX)
+    }
+
+    pub(super) fn within(bytes: &'a [u8], room: u64) -> RdbReader<'a> {
+        RdbReader { bytes, at: 0, room }
+    }
+
+    /// The number of further elements that have room.
+    pub(super) fn most_elements(&self) -> usize {
+        usize::try_from(self.room / OVERHEAD).unwrap_or(usize::MAX)
+    }
+
+    pub(super) fn take_room(&mut self, bytes: u64) -> Result<(), RdbError> {
+        self.room = self.room.checked_sub(bytes).ok_or_else(|| self.fault(RdbFault::TooLarge))?;
+        Ok(())
     }
 
     /// How many bytes were read.
@@ -70,6 +86,7 @@ impl<'a> RdbReader<'a> {
 
     /// Reads a string in any of its encodings.
     pub(super) fn string(&mut self) -> Result<Bytes, RdbError> {
+        self.take_room(OVERHEAD)?;
         Ok(match self.any_length()? {
             Length::Plain(length) => Bytes::from(self.take(length)?),
             Length::Encoded(0) => digits(i8::from_le_bytes(self.array()?)),
@@ -83,6 +100,8 @@ impl<'a> RdbReader<'a> {
     fn compressed(&mut self) -> Result<Bytes, RdbError> {
         let (packed, length) = (self.length()?, self.length()?);
         let packed = self.take(packed)?;
+        // The length is only a claim.
+        self.take_room(length.min(packed.len() as u64 * lzf::MOST_GROWTH))?;
         let expanded = usize::try_from(length).ok().and_then(|length| lzf::expand(packed, length));
         expanded.map(Bytes::from).ok_or_else(|| self.fault(RdbFault::StringEncoding))
     }

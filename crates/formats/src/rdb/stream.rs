@@ -90,7 +90,7 @@ fn write_group(writer: &mut RdbWriter, group: &ConsumerGroup) {
         if writer.server.has(Change::ConsumersAreActive) {
             writer.out.extend(consumer.active_ms.to_le_bytes());
         }
-        let pending: Vec<EntryId> = group.pending_of(name).map(|(id, _)| id).collect();
+        let pending: Vec<EntryId> = group.pending_of(name, EntryId::MIN).map(|(id, _)| id).collect();
         writer.length(pending.len() as u64);
         pending.into_iter().for_each(|id| writer.out.extend(raw_id(id)));
     }

@@ -9,8 +9,8 @@ const END: u8 = 0xff;
 /// The marker for a five-byte length of the previous element; smaller lengths take one byte.
 const LONG_BEFORE: u8 = 0xfe;
 
-/// The elements of a ziplist; none if it is damaged.
-pub(super) fn elements(bytes: &[u8]) -> Option<Vec<Bytes>> {
+/// The elements of a ziplist, up to one more than `most`; none if it is damaged.
+pub(super) fn elements(bytes: &[u8], most: usize) -> Option<Vec<Bytes>> {
     let size = u32::from_le_bytes(bytes.get(..4)?.try_into().ok()?);
     let count = u16::from_le_bytes(bytes.get(8..HEAD)?.try_into().ok()?);
     if size as usize != bytes.len() {
@@ -23,6 +23,9 @@ pub(super) fn elements(bytes: &[u8]) -> Option<Vec<Bytes>> {
         let (element, length) = element(rest)?;
         rest = &rest[length..];
         elements.push(element);
+        if elements.len() > most {
+            return Some(elements);
+        }
     }
     let counted = count == u16::MAX || usize::from(count) == elements.len();
     (rest.len() == 1 && counted).then_some(elements)

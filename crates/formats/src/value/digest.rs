@@ -16,6 +16,8 @@ pub struct Totals {
     pub digest: u64,
     /// The total size of the elements, in bytes.
     pub(super) bytes: u64,
+    /// See [`Value::parts`].
+    pub(super) parts: u64,
 }
 
 impl Totals {
@@ -23,12 +25,14 @@ impl Totals {
     pub(super) fn add(&mut self, element: Totals) {
         self.digest = self.digest.wrapping_add(element.digest);
         self.bytes += element.bytes;
+        self.parts += element.parts;
     }
 
     /// Accounts for an element that was removed from an unordered collection.
     pub(super) fn take(&mut self, element: Totals) {
         self.digest = self.digest.wrapping_sub(element.digest);
         self.bytes -= element.bytes;
+        self.parts -= element.parts;
     }
 
     /// The digest and size of an element that consists of these parts, in this order.
@@ -36,8 +40,9 @@ impl Totals {
         let fold = |sum: Totals, part: &[u8]| Totals {
             digest: mix(sum.digest.wrapping_mul(BASE) ^ of_bytes(part)),
             bytes: sum.bytes + part.len() as u64,
+            parts: sum.parts + 1,
         };
-        parts.into_iter().fold(Totals { digest: BASE, bytes: 0 }, fold)
+        parts.into_iter().fold(Totals { digest: BASE, bytes: 0, parts: 0 }, fold)
     }
 }
 

@@ -56,6 +56,7 @@ impl ListValue {
             Side::Right => digest.wrapping_add(digest_at_index(self.items.len(), &element)),
         };
         self.totals.bytes += element.len() as u64;
+        self.totals.parts += 1;
         match side {
             Side::Left => self.items.push_front(element),
             Side::Right => self.items.push_back(element),
@@ -74,7 +75,39 @@ impl ListValue {
             Side::Right => digest.wrapping_sub(digest_at_index(self.items.len(), &element)),
         };
         self.totals.bytes -= element.len() as u64;
+        self.totals.parts -= 1;
         Some(element)
+    }
+
+    /// Replaces the element at an index, which must exist.
+    pub fn set(&mut self, index: usize, element: Bytes) {
+        let totals =
+            |it: &[u8]| Totals { digest: digest_at_index(index, it), bytes: it.len() as u64, parts: 1 };
+        self.totals.add(totals(&element));
+        self.totals.take(totals(&std::mem::replace(&mut self.items[index], element)));
+    }
+
+    /// Inserts an element. It costs the distance to the nearer end.
+    pub fn insert(&mut self, index: usize, element: Bytes) {
+        let after = self.len() - index;
+        let (side, depth) = if index < after { (Side::Left, index) } else { (Side::Right, after) };
+        self.edit_end(side, depth, |outer| outer.push(element));
+    }
+
+    /// Removes the first `most` occurrences of an element from one side, and returns their number.
+    pub fn remove(&mut self, side: Side, element: &[u8], most: usize) -> usize {
+        let index = |depth: usize| if side == Side::Left { depth - 1 } else { self.len() - depth };
+        let depths = (1..=self.len()).filter(|depth| *self.items[index(*depth)] == *element);
+        let (depth, count) = depths.take(most).zip(1..).last().unwrap_or((0, 0));
+        self.edit_end(side, depth, |outer| outer.retain(|it| **it != *element));
+        count
+    }
+
+    /// Edits the `depth` elements at one end, outermost first.
+    fn edit_end(&mut self, side: Side, depth: usize, edit: impl FnOnce(&mut Vec<Bytes>)) {
+        let mut outer = (0..depth).filter_map(|_| self.pop(side)).collect();
+        edit(&mut outer);
+        outer.into_iter().rev().for_each(|element| self.push(side, element));
     }
 }
 
@@ -125,5 +158,21 @@ impl ListLimits {
     /// Whether a node may have this many elements and bytes.
     pub fn allow(self, entries: usize, bytes: usize) -> bool {
         entries <= self.entries && bytes <= self.bytes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_edited_list_has_the_totals_of_one_that_was_pushed() {
+        let list = |letters: &str| letters.as_bytes().chunks(1).map(Bytes::from).collect::<ListValue>();
+        let mut edited = list("abacada");
+        edited.insert(1, b"long"[..].into());
+        edited.set(1, b"x"[..].into());
+        edited.insert(7, b"y"[..].into());
+        assert_eq!([edited.remove(Side::Right, b"a", 2), edited.remove(Side::Left, b"b", 9)], [2, 1]);
+        assert_eq!((edited.totals, edited), (list("axacdy").totals, list("axacdy")));
     }
 }

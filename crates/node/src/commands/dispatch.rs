@@ -58,8 +58,11 @@ pub(super) fn call_handler(node: &mut Node, sent: SentCommand<'_>, cx: &mut Cont
     let SentCommand { connection, declaration, command } = sent;
     let call = node.server.begin_call(sent, &mut node.data, cx);
     let room = cx.registry.served().and_then(|served| served.room);
-    let before = room.map(|room| (room, node.data.keyspace().data_size()));
-    let refusal = room.and_then(|room| node.data.refuse_beyond(room, declaration, command));
+    let before = room.map(|room| (room, node.data.keyspace().footprint()));
+    let refusal = room.and_then(|room| {
+        node.server.limit_scripts(room.script);
+        node.data.refuse_beyond(room, declaration, command)
+    });
     let reply = match declaration.run {
         _ if refusal.is_some() => refusal,
         CommandHandler::Data(run) => {
@@ -78,7 +81,7 @@ pub(super) fn call_handler(node: &mut Node, sent: SentCommand<'_>, cx: &mut Cont
     if let Some((before, size)) = before
         && let Some(Served { room: Some(room), .. }) = cx.registry.served_mut()
     {
-        let growth = node.data.keyspace().data_size().cast_signed() - size.cast_signed();
+        let growth = node.data.keyspace().footprint().cast_signed() - size.cast_signed();
         take_room(room, before, growth, reply.as_ref());
     }
     node.with_server(|server, parts| server.end_call(call, reply.as_ref(), parts, cx));

@@ -3,6 +3,7 @@
 //! Rules: RP-3, RP-5. A write is propagated as it was sent, unless its handler rewrites it, for example to make a TTL
 //! absolute. Several propagated commands of one execution are wrapped in MULTI and EXEC.
 
+use rcsim_protocol::served::Room;
 use rcsim_protocol::{Change, Command, Model, Reply};
 
 use crate::command_table::{CommandHandler, CommandTable, DataHandler};
@@ -47,6 +48,8 @@ pub(crate) struct Execution {
     pub(super) has_unreadable_keys: bool,
     /// The command has flushed keys, which concerns more than the keyspace.
     pub(super) flush: Option<Flush>,
+    /// In a served cluster, the memory for the last command and for the blocked clients that it wakes.
+    pub(super) room: Option<Room>,
 }
 
 /// The databases that a command has emptied.

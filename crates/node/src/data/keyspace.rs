@@ -52,6 +52,8 @@ pub struct Keyspace {
     bytes: u64,
     /// What the bulk keys stand for.
     bulk: Weight,
+    /// The sum of [`Value::parts`].
+    parts: u64,
     watched: watch::Watched,
     journal: KeyJournal,
     use_clock: UseClock,
@@ -131,6 +133,7 @@ impl Keyspace {
         let (name, digest) = (digest::of_bytes(key), entry.value.digest());
         self.digest = self.digest.wrapping_add(digest::of_key(name, &entry, digest));
         self.bytes += entry.value.bytes();
+        self.parts += entry.value.parts();
         self.expiring_fields.set(key, entry.value.next_field_expiry());
         let until = entry.expires_at_ms;
         let Some(record) = self.entries.get_mut(key) else {
@@ -144,19 +147,19 @@ impl Keyspace {
         (record.used_s, record.form) = (self.use_clock.now_s, StringForm::Parsed);
         self.digest = self.digest.wrapping_sub(digest::of_key(name, &old, old_digest));
         self.bytes -= old.value.bytes();
+        self.parts -= old.value.parts();
         self.update_expiry_index(key, old.expires_at_ms, until);
     }
 
-    /// [`Keyspace::insert`] for a string without a TTL. An old string of the same length is overwritten in place, without
-    /// allocating.
+    /// [`Keyspace::insert`] for a string without a TTL. A short old string of the same length is overwritten in place,
+    /// without allocating.
     pub(crate) fn insert_string(&mut self, key: &[u8], text: &[u8]) {
         if let Some(record) = self.entries.get_mut(key)
             && let KeyEntry { value: Value::String(old), expires_at_ms: None } = &mut record.entry
             && old.len() == text.len()
-            && let Some(old) = Bytes::get_mut(old)
         {
-            old.copy_from_slice(text);
-            let (name, digest) = (digest::of_bytes(key), digest::of_bytes(text));
+            old.overwrite(text);
+            let (name, digest) = (digest::of_bytes(key), old.digest());
             let [before, after] =
                 [record.digest, digest].map(|value| digest::of_key(name, &record.entry, value));
             self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
@@ -165,6 +168,21 @@ impl Keyspace {
             return self.journal.note(KeyChange::Written, key);
         }
         self.insert(key, KeyEntry::without_ttl(Value::String(text.into())));
+    }
+
+    /// Edits a string in place, or a new empty one. The key must hold no other type.
+    pub(crate) fn edit_string(&mut self, key: &[u8], edit: &mut dyn FnMut(&mut StringValue)) {
+        let (mut string, mut expires_at_ms) = (StringValue::default(), None);
+        if let Some(StoredKey { entry, .. }) = self.entries.get_mut(key)
+            && let Value::String(old) = &mut entry.value
+        {
+            // The record keeps the old digest, which `insert` subtracts.
+            (string, expires_at_ms) = (take(old), entry.expires_at_ms);
+            self.bytes -= string.len() as u64;
+        }
+        edit(&mut string);
+        self.insert(key, KeyEntry { value: Value::String(string), expires_at_ms });
+        self.set_string_form(key, StringForm::Edited);
     }
 
     fn create(&mut self, key: &[u8], entry: KeyEntry, digest: u64) {
@@ -215,6 +233,7 @@ impl Keyspace {
         let name = digest::of_bytes(key);
         self.digest = self.digest.wrapping_sub(digest::of_key(name, &record.entry, record.digest));
         self.bytes -= key.len() as u64 + record.entry.value.bytes();
+        self.parts -= record.entry.value.parts();
         self.update_expiry_index(key, record.entry.expires_at_ms, None);
         self.expiring_fields.set(key, None);
     }
@@ -269,6 +288,7 @@ impl Keyspace {
         let name = digest::of_bytes(key);
         let (before, bytes) =
             (digest::of_key(name, &record.entry, record.digest), record.entry.value.bytes());
+        let parts = record.entry.value.parts();
         let collection = C::of_mut(&mut record.entry.value)?;
         let changes = change(collection);
         let is_empty_collection = collection.is_empty_collection();
@@ -276,6 +296,7 @@ impl Keyspace {
         let after = digest::of_key(name, &record.entry, record.digest);
         self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
         self.bytes = self.bytes - bytes + record.entry.value.bytes();
+        self.parts = self.parts - parts + record.entry.value.parts();
         if changes > 0 {
             self.watched.touch(key);
             self.journal.note(KeyChange::Written, key);
@@ -485,6 +506,12 @@ impl Keyspace {
                 (key, of_key.wrapping_mul(2 * u64::from(database.id.0) + 1))
             })
         })
+    }
+
+    /// The memory that rcsim itself needs for this data, in bytes.
+    pub(crate) fn footprint(&self) -> u64 {
+        // A key has an entry, a name, a value and places in the indexes.
+        self.total(|it| it.bytes + OVERHEAD * (3 * it.len() as u64 + it.parts)) + self.functions.memory()
     }
 
     /// The total size of all keys and values, in bytes.

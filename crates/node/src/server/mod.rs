@@ -111,6 +111,8 @@ pub(crate) struct Server {
     latencies: LiteMap<&'static str, EventSamples>,
     /// MONITOR lines that have not been sent yet.
     monitored: Vec<String>,
+    /// An upper estimate of their bytes.
+    monitored_bytes: u64,
     /// The virtual time that the current command has taken (DEBUG SLEEP or a script), in µs.
     slept_us: u64,
     slot_traffic: slot_traffic::SlotTraffic,
@@ -152,6 +154,7 @@ impl Server {
             large_replies: SlowLog::default(),
             latencies: LiteMap::new(),
             monitored: Vec::new(),
+            monitored_bytes: 0,
             slept_us: 0,
             slot_traffic: slot_traffic::SlotTraffic::default(),
             hot_keys: None,

@@ -50,7 +50,7 @@ fn payloads_are_those_of_the_server_once_decompressed() {
     for line in PAYLOADS.lines() {
         let words: Vec<&str> = line.splitn(4, ' ').collect();
         let value = match words[0] {
-            "string" => Value::String(Bytes::from(unhex(words[1]))),
+            "string" => Value::String(unhex(words[1]).into()),
             "list" | "old-list" => list(words[1]),
             _ => continue,
         };
@@ -165,7 +165,7 @@ fn any_bytes() -> impl Strategy<Value = Bytes> {
 fn any_value() -> impl Strategy<Value = Value> {
     let list = prop::collection::vec(any_bytes(), 1..20)
         .prop_map(|list| list.into_iter().collect::<ListValue>().into());
-    prop_oneof![any_bytes().prop_map(Value::String), list]
+    prop_oneof![any_bytes().prop_map(|bytes| Value::String(bytes.into())), list]
 }
 
 fn any_records() -> impl Strategy<Value = Vec<LoadedKey>> {

@@ -12,7 +12,7 @@ use super::support::Bench;
 
 fn snapshot(streamed: bool, offset: i64) -> Arc<Snapshot> {
     let mut keyspace = Keyspace::default();
-    let value = Value::String(Arc::from(&b"new"[..]));
+    let value = Value::String(b"new"[..].into());
     keyspace.insert(b"bar", KeyEntry { value, expires_at_ms: None });
     Arc::new(Snapshot { offset: Offset(offset), keys: 1, streamed, ..snapshot_with(keyspace) })
 }

@@ -100,6 +100,11 @@ impl CommandDecoder {
         }
     }
 
+    /// The bytes that it holds or has reserved for incomplete commands.
+    pub fn footprint(&self) -> usize {
+        self.incoming.capacity() + self.draft.size()
+    }
+
     /// The next command, or none if more bytes are needed.
     ///
     /// # Errors

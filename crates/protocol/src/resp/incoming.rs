@@ -23,6 +23,10 @@ impl ReceiveBuffer {
         self.bytes.extend_from_slice(bytes);
     }
 
+    pub(super) fn capacity(&self) -> usize {
+        self.bytes.capacity()
+    }
+
     /// The unread bytes.
     pub(super) fn rest(&self) -> &[u8] {
         &self.bytes[self.read..]

@@ -172,7 +172,7 @@ impl ExternalClientHandle<'_> {
     }
 
     /// Makes the nodes refuse commands beyond these numbers of bytes: `data` in all masters together, and a `growth` of
-    /// the data and `replies` until the next call.
+    /// the data and `replies` until the next call. The scripts of all nodes get at most twice `data`.
     pub fn limit_memory(&mut self, data: i64, growth: i64, replies: i64) {
         let (mut of_masters, mut of_all) = (0, 0);
         for process in self.cx.io.directory.places().filter_map(|it| self.cx.hosts[it].model_process()) {
@@ -180,10 +180,12 @@ impl ExternalClientHandle<'_> {
             of_all += bytes;
             of_masters += if is_replica { 0 } else { bytes };
         }
+        let nodes = self.cx.io.directory.places().count() as i64;
         // Replicas still have the data of a master that is down.
         let used = of_masters.max(of_all / (1 + u64::from(self.cx.io.scenario.cluster.replicas)));
         if let Some(served) = self.cx.io.registry.served_mut() {
-            served.room = Some(Room { data: growth.min(data - used.cast_signed()), replies });
+            let (data, script) = (growth.min(data - used.cast_signed()), data / nodes.max(6) * 2);
+            served.room = Some(Room { data, replies, messages: replies, script });
         }
     }
 

@@ -1,6 +1,6 @@
 //! Consumer groups: their last delivered ID, their consumers, and their pending entries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_protocol::{Change, Model, SharedSort};
 
@@ -18,6 +18,8 @@ pub struct ConsumerGroup {
     /// The number of entries that the group has read; `None` if that is unknown.
     pub entries_read: Option<u64>,
     pending: BTreeMap<EntryId, PendingEntry>,
+    /// The IDs in `pending` by consumer, for those who have any.
+    owned: BTreeMap<Bytes, BTreeSet<EntryId>>,
     consumers: BTreeMap<Bytes, StreamConsumer>,
 }
 
@@ -70,13 +72,29 @@ impl ConsumerGroup {
         &self.consumers
     }
 
-    /// The entries that were delivered to this consumer and are not acknowledged.
-    pub fn pending_of<'a>(
-        &'a self,
-        consumer: &'a [u8],
-    ) -> impl DoubleEndedIterator<Item = (EntryId, &'a PendingEntry)> {
-        let all = self.pending.iter().filter(move |(_, delivery)| &*delivery.consumer == consumer);
-        all.map(|(id, delivery)| (*id, delivery))
+    /// The entries from `first` on that were delivered to this consumer and are not acknowledged.
+    pub fn pending_of(
+        &self,
+        consumer: &[u8],
+        first: EntryId,
+    ) -> impl Iterator<Item = (EntryId, &PendingEntry)> {
+        let ids = self.owned.get(consumer).into_iter().flat_map(move |ids| ids.range(first..));
+        ids.map(|id| (*id, &self.pending[id]))
+    }
+
+    /// The number of a consumer's pending entries.
+    pub fn pending_count(&self, consumer: &[u8]) -> usize {
+        self.owned.get(consumer).map_or(0, BTreeSet::len)
+    }
+
+    fn remove_pending(&mut self, id: EntryId) -> Option<PendingEntry> {
+        let delivery = self.pending.remove(&id)?;
+        let ids = self.owned.get_mut(&delivery.consumer).expect("each pending entry is indexed");
+        ids.remove(&id);
+        if ids.is_empty() {
+            self.owned.remove(&delivery.consumer);
+        }
+        Some(delivery)
     }
 }
 
@@ -223,7 +241,7 @@ impl StreamValue {
     pub fn delete_consumer(&mut self, group: &[u8], name: &[u8]) -> Option<usize> {
         let known = self.groups.get_mut(group)?;
         known.consumers.remove(name)?;
-        let ids: Vec<EntryId> = known.pending_of(name).map(|(id, _)| id).collect();
+        let ids: Vec<EntryId> = known.pending_of(name, EntryId::MIN).map(|(id, _)| id).collect();
         ids.iter().for_each(|id| _ = self.acknowledge(group, *id));
         self.totals.take(consumer_totals(group, name));
         Some(ids.len())
@@ -235,14 +253,16 @@ impl StreamValue {
         known.deliveries += 1;
         delivery.number = known.deliveries;
         self.totals.add(delivery_totals(group, id, &delivery));
-        if let Some(before) = known.pending.insert(id, delivery) {
+        if let Some(before) = known.remove_pending(id) {
             self.totals.take(delivery_totals(group, id, &before));
         }
+        known.owned.entry(Bytes::clone(&delivery.consumer)).or_default().insert(id);
+        known.pending.insert(id, delivery);
     }
 
     /// Removes an entry from the pending list; returns whether it was pending.
     pub fn acknowledge(&mut self, group: &[u8], id: EntryId) -> bool {
-        let pending = self.groups.get_mut(group).and_then(|group| group.pending.remove(&id));
+        let pending = self.groups.get_mut(group).and_then(|group| group.remove_pending(id));
         if let Some(delivery) = &pending {
             self.totals.take(delivery_totals(group, id, delivery));
         }

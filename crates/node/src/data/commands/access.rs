@@ -10,7 +10,7 @@ use crate::context::Clock;
 use crate::data::counts::DataCounts;
 use crate::data::execution::{Execution, Reach};
 use crate::data::key_events::{KeyNotice, select_database};
-use crate::data::keyspace::{Bytes, Collection, DatabaseId, KeyChange, KeyEntry, Keyspace, Value};
+use crate::data::keyspace::{Collection, DatabaseId, KeyChange, KeyEntry, Keyspace, StringValue, Value};
 use crate::data::slot_import::Imports;
 use crate::text::arguments::wrong_type;
 
@@ -211,16 +211,16 @@ impl KeyContext<'_> {
     }
 
     /// The string at a key; an error if it holds something else.
-    pub(super) fn string_at(&mut self, key: &[u8]) -> Result<Option<Bytes>, Reply> {
+    pub(super) fn string_at(&mut self, key: &[u8]) -> Result<Option<StringValue>, Reply> {
         match self.look_up(key).map(|entry| &entry.value) {
             None => Ok(None),
-            Some(Value::String(bytes)) => Ok(Some(Bytes::clone(bytes))),
+            Some(Value::String(bytes)) => Ok(Some(bytes.clone())),
             Some(_) => Err(wrong_type()),
         }
     }
 
     /// Returns the old string for a write command that replies with it. The lookup counts as a keyspace hit or miss.
-    pub(super) fn read_old_string(&mut self, key: &[u8]) -> Result<Option<Bytes>, Reply> {
+    pub(super) fn read_old_string(&mut self, key: &[u8]) -> Result<Option<StringValue>, Reply> {
         let reads = std::mem::replace(&mut self.execution.reads, true);
         let old = self.string_at(key);
         self.execution.reads = reads;
@@ -228,15 +228,16 @@ impl KeyContext<'_> {
     }
 
     /// Writes a string to a key and keeps the key's TTL.
-    pub(super) fn store_string(&mut self, key: &[u8], bytes: impl Into<Bytes>) {
-        self.store_string_without_dirty(key, bytes);
+    pub(super) fn store_string(&mut self, key: &[u8], bytes: impl Into<StringValue>) {
         self.add_dirty(1);
-    }
-
-    /// Like `store_string`, but does not add to the dirty counter.
-    pub(super) fn store_string_without_dirty(&mut self, key: &[u8], bytes: impl Into<Bytes>) {
         let expires_at_ms = self.keyspace.get(key).and_then(|entry| entry.expires_at_ms);
         self.keyspace.insert(key, KeyEntry { value: Value::String(bytes.into()), expires_at_ms });
+    }
+
+    /// Writes a part of a string. The caller must hold no clone of the string, or it is copied.
+    pub(super) fn write_string(&mut self, key: &[u8], offset: usize, part: &[u8]) {
+        self.keyspace.edit_string(key, &mut |string| string.write(offset, part));
+        self.add_dirty(1);
     }
 
     /// Records the events for a key whose whole value is about to be replaced by one of the type `new_type` (DV-132).

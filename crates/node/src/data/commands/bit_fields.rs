@@ -4,7 +4,7 @@ use rcsim_protocol::{Command, Reply};
 
 use super::KeyContext;
 use super::bitmaps::bit_offset;
-use crate::data::keyspace::{KeyChange, StringForm};
+use crate::data::keyspace::{KeyChange, StringValue};
 use crate::data::limits::max_string_length;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 use crate::text::numbers::parse_canonical_integer;
@@ -93,12 +93,14 @@ impl FieldType {
         )
     }
 
-    fn put(self, bytes: &mut [u8], offset: usize, number: i128) {
+    fn put(self, string: &mut StringValue, offset: usize, number: i128) {
+        let mut bytes = string[offset / 8..(offset + self.bits as usize).div_ceil(8)].to_vec();
         for place in 0..self.bits as usize {
-            let (at, bit) = (offset + place, (number >> (self.bits as usize - 1 - place)) as u8 & 1);
+            let (at, bit) = (offset % 8 + place, (number >> (self.bits as usize - 1 - place)) as u8 & 1);
             let mask = 1 << (7 - at % 8);
             bytes[at >> 3] = bytes[at >> 3] & !mask | if bit == 1 { mask } else { 0 };
         }
+        string.write(offset / 8, &bytes);
     }
 }
 
@@ -159,18 +161,31 @@ fn run_bitfield_operations(
     operations: &[FieldOperation],
 ) -> ReplyResult {
     let writes = operations.iter().filter(|operation| !matches!(operation.action, FieldAction::Get));
-    if writes.clone().next().is_none() {
+    let Some(needed) = writes.map(|it| (it.offset + it.kind.bits as usize).div_ceil(8)).max() else {
         cx.begin_reading_sources();
+        return Ok(Reply::Array(apply(operations, &mut cx.string_at(key)?.unwrap_or_default(), false).0));
+    };
+    let is_longer = cx.string_at(key)?.is_none_or(|old| old.len() < needed);
+    let (mut replies, mut changes) = (Vec::new(), 0);
+    cx.keyspace.edit_string(key, &mut |string| {
+        if is_longer {
+            string.write(needed, &[]);
+        }
+        (replies, changes) = apply(operations, string, is_longer);
+    });
+    // A string that was only extended with zeros counts as unchanged, so the command is not propagated.
+    if changes == 0 {
+        cx.keyspace.explain(KeyChange::Lengthened);
     }
-    let old = cx.string_at(key)?.unwrap_or_default();
-    let needed = writes.clone().map(|it| (it.offset + it.kind.bits as usize - 1) / 8 + 1).max();
-    let mut bytes = old.to_vec();
-    if let Some(needed) = needed {
-        bytes.resize(bytes.len().max(needed), 0);
-    }
+    cx.add_dirty(changes);
+    Ok(Reply::Array(replies))
+}
+
+/// Returns the replies and the number of changes. In a string that has just grown, every write is a change.
+fn apply(operations: &[FieldOperation], string: &mut StringValue, is_longer: bool) -> (Vec<Reply>, usize) {
     let (mut replies, mut changes) = (Vec::new(), 0);
     for FieldOperation { kind, offset, overflow, action } in operations {
-        let before = kind.get(&bytes, *offset);
+        let before = kind.get(string, *offset);
         let (wanted, tells_old) = match action {
             FieldAction::Get => {
                 replies.push(Reply::Integer(before as i64));
@@ -185,18 +200,9 @@ fn run_bitfield_operations(
             replies.push(Reply::Null);
             continue;
         };
-        kind.put(&mut bytes, *offset, new);
-        changes += usize::from(new != before || bytes.len() > old.len());
+        kind.put(string, *offset, new);
+        changes += usize::from(new != before || is_longer);
         replies.push(Reply::Integer(if tells_old { before } else { new } as i64));
     }
-    if needed.is_some() {
-        // A string that was only extended with zeros counts as unchanged, so the command is not propagated.
-        cx.store_string_without_dirty(key, bytes);
-        if changes == 0 {
-            cx.keyspace.explain(KeyChange::Lengthened);
-        }
-        cx.keyspace.set_string_form(key, StringForm::Edited);
-        cx.add_dirty(changes);
-    }
-    Ok(Reply::Array(replies))
+    (replies, changes)
 }

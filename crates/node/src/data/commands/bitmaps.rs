@@ -3,7 +3,7 @@
 use rcsim_protocol::{Change, Command, Reply};
 
 use super::KeyContext;
-use crate::data::keyspace::{Bytes, KeyEntry, StringForm, Value};
+use crate::data::keyspace::{KeyEntry, StringForm, StringValue, Value};
 use crate::data::limits::max_string_length;
 use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, text, word};
 
@@ -129,16 +129,10 @@ pub(crate) fn setbit(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
     let value = integer(command, 3).filter(|value| matches!(value, 0 | 1));
     let value = value.ok_or_else(|| Reply::err("bit is not an integer or out of range"))? as u8;
     let key = word(command, 1);
-    let before = cx.string_at(key)?;
-    let mut bytes = before.as_deref().unwrap_or_default().to_vec();
-    let is_longer = offset >> 3 >= bytes.len();
-    if is_longer {
-        bytes.resize((offset >> 3) + 1, 0);
-    }
-    let old = bit_at(&bytes, offset);
-    if is_longer || old != value || before.is_none() {
-        bytes[offset >> 3] ^= (old ^ value) << (7 - offset % 8);
-        cx.store_string(key, bytes);
+    let byte = cx.string_at(key)?.and_then(|bytes| bytes.get(offset >> 3).copied());
+    let old = bit_at(byte.as_slice(), offset % 8);
+    if byte.is_none() || old != value {
+        cx.write_string(key, offset >> 3, &[byte.unwrap_or(0) ^ (old ^ value) << (7 - offset % 8)]);
     }
     // SETBIT changes the encoding to `raw`, even if the bit keeps its value.
     cx.keyspace.set_string_form(key, StringForm::Edited);
@@ -193,7 +187,7 @@ fn read_bitmap(
     cx: &mut KeyContext<'_>,
     key: &[u8],
     bounds: Result<Bounds, Reply>,
-) -> Result<Option<(Bytes, Bounds)>, Reply> {
+) -> Result<Option<(StringValue, Bounds)>, Reply> {
     match bounds {
         Err(error) if cx.behaviour.has(Change::BitRangesAreCheckedFirst) => Err(error),
         _ => cx.string_at(key)?.map(|bytes| Ok((bytes, bounds?))).transpose(),
@@ -204,7 +198,7 @@ fn read_bitmap(
 pub(crate) fn bitop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let combine = parse_operator(command, cx.behaviour.has(Change::BitopHasMoreOperators))?;
     cx.begin_reading_sources();
-    let mut sources: Vec<Bytes> = Vec::new();
+    let mut sources: Vec<StringValue> = Vec::new();
     for key in command.words().skip(3) {
         sources.push(cx.string_at(key)?.unwrap_or_default());
     }
@@ -217,7 +211,7 @@ pub(crate) fn bitop(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     }
     let mut others = Vec::new();
     let combined = |index: usize| {
-        let byte = |bytes: &Bytes| bytes.get(index).copied().unwrap_or(0);
+        let byte = |bytes: &StringValue| bytes.get(index).copied().unwrap_or(0);
         others.clear();
         others.extend(sources[1..].iter().map(byte));
         combine(byte(&sources[0]), &others)

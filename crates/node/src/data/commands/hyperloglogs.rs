@@ -4,39 +4,60 @@
 use rcsim_protocol::{Command, Reply};
 
 use super::KeyContext;
-use super::hll_registers::{BadRegisters, Registers};
+use super::hll_registers::{Addition, BadRegisters, Registers, add_to_dense, cached_count, plan_addition};
 use crate::data::keyspace::StringForm;
 use crate::text::arguments::{ReplyResult, word};
 
 /// The HyperLogLog at a key.
 fn read_hyperloglog(cx: &mut KeyContext<'_>, key: &[u8]) -> Result<Option<Registers>, Reply> {
-    let read = cx.string_at(key)?.map(|bytes| Registers::read(&bytes)).transpose();
-    read.map_err(|why| {
-        Reply::error(match why {
-            BadRegisters::OtherString => "WRONGTYPE Key is not a valid HyperLogLog string value.",
-            BadRegisters::Corrupted => "INVALIDOBJ Corrupted HLL object detected",
-        })
+    cx.string_at(key)?.map(|bytes| Registers::read(&bytes)).transpose().map_err(refusal)
+}
+
+fn refusal(why: BadRegisters) -> Reply {
+    Reply::error(match why {
+        BadRegisters::OtherString => "WRONGTYPE Key is not a valid HyperLogLog string value.",
+        BadRegisters::Corrupted => "INVALIDOBJ Corrupted HLL object detected",
     })
 }
 
+fn longest_sparse(cx: &KeyContext<'_>) -> usize {
+    usize::try_from(cx.settings.hll_sparse_max_bytes).unwrap_or(usize::MAX)
+}
+
 fn store_hyperloglog(cx: &mut KeyContext<'_>, key: &[u8], mut registers: Registers) {
-    let longest = usize::try_from(cx.settings.hll_sparse_max_bytes).unwrap_or(usize::MAX);
-    cx.store_string(key, registers.write(longest));
+    cx.store_string(key, registers.write(longest_sparse(cx)));
     cx.keyspace.set_string_form(key, StringForm::Edited);
 }
 
 pub(crate) fn pfadd(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let key = word(command, 1);
-    let known = read_hyperloglog(cx, key)?;
-    let is_new = known.is_none();
-    let mut registers = known.unwrap_or_default();
-    let changes =
-        command.words().skip(2).filter(|element| registers.add(element)).count() + usize::from(is_new);
-    if changes > 0 {
-        registers.invalidate_cached_count();
-        store_hyperloglog(cx, key, registers);
-        cx.add_dirty(changes - 1);
+    let (key, elements) = (word(command, 1), command.words().skip(2).collect::<Vec<_>>());
+    let (known, longest) = (cx.string_at(key)?, longest_sparse(cx));
+    let addition =
+        known.as_ref().map_or(Ok(Addition::Decode), |bytes| plan_addition(bytes, &elements, longest));
+    let mut changes = usize::from(known.is_none());
+    match addition.map_err(refusal)? {
+        Addition::Nothing => {}
+        Addition::InPlace => {
+            drop(known);
+            cx.keyspace.edit_string(key, &mut |string| {
+                changes = elements.iter().filter(|it| add_to_dense(string, it)).count()
+            });
+        }
+        Addition::Replace(bytes, count) => {
+            changes = count;
+            cx.keyspace.edit_string(key, &mut |string| string.overwrite(&bytes));
+        }
+        Addition::Decode => {
+            let mut registers =
+                known.map(|bytes| Registers::read(&bytes)).transpose().map_err(refusal)?.unwrap_or_default();
+            changes += elements.iter().filter(|element| registers.add(element)).count();
+            if changes > 0 {
+                registers.invalidate_cached_count();
+                cx.keyspace.edit_string(key, &mut |string| *string = registers.write(longest).into());
+            }
+        }
     }
+    cx.add_dirty(changes);
     Ok(Reply::Integer(i64::from(changes > 0)))
 }
 
@@ -49,10 +70,11 @@ pub(crate) fn pfcount(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
         return Ok(Reply::Integer(all.count() as i64));
     }
     let key = word(command, 1);
-    let Some(mut registers) = read_hyperloglog(cx, key)? else { return Ok(Reply::Integer(0)) };
-    if let Some(count) = registers.cached_count() {
+    let Some(bytes) = cx.string_at(key)? else { return Ok(Reply::Integer(0)) };
+    if let Some(count) = cached_count(&bytes).map_err(refusal)? {
         return Ok(Reply::Integer(count as i64));
     }
+    let mut registers = Registers::read(&bytes).map_err(refusal)?;
     let count = registers.count();
     registers.cache_count(count);
     store_hyperloglog(cx, key, registers);

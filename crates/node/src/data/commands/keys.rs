@@ -56,7 +56,7 @@ pub(crate) fn renamenx(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResul
 /// Renames a key; returns whether the command succeeded. Renaming a key to its own name changes nothing.
 fn rename(cx: &mut KeyContext<'_>, command: &Command, replaces: bool) -> Result<bool, Reply> {
     let (old, new) = (word(command, 1), word(command, 2));
-    let entry = cx.look_up(old).cloned().ok_or_else(|| Reply::err("no such key"))?;
+    cx.look_up(old).ok_or_else(|| Reply::err("no such key"))?;
     if old == new {
         return Ok(replaces);
     }
@@ -64,7 +64,7 @@ fn rename(cx: &mut KeyContext<'_>, command: &Command, replaces: bool) -> Result<
         return Ok(false);
     }
     let form = cx.keyspace.string_form(old);
-    cx.keyspace.remove(old);
+    let entry = cx.keyspace.remove(old).expect("the key was looked up");
     cx.announce_overwrite(new, entry.value.type_name());
     cx.keyspace.insert(new, entry);
     cx.keyspace.set_string_form(new, form);

@@ -90,28 +90,33 @@ pub(crate) fn linsert(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
         _ => return Err(syntax_error()),
     };
     let (key, pivot, element) = (word(command, 1), word(command, 3), word(command, 4));
-    let Some(mut items) = cx.collection::<ListValue>(key)?.map(|list| VecDeque::clone(list)) else {
+    let Some(items) = cx.collection::<ListValue>(key)? else {
         return Ok(Reply::Integer(0));
     };
     let Some(place) = items.iter().position(|item| &**item == pivot) else {
         return Ok(Reply::Integer(-1));
     };
-    items.insert(place + behind, element.into());
-    let len = items.len();
-    store_list(cx, key, items, 1);
+    let len = items.len() + 1;
+    cx.edit(key, |list: &mut ListValue| {
+        list.insert(place + behind, element.into());
+        1
+    });
     Ok(Reply::Integer(len as i64))
 }
 
 pub(crate) fn lset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let key = word(command, 1);
-    let Some(mut items) = cx.collection::<ListValue>(key)?.map(|list| VecDeque::clone(list)) else {
+    let Some(items) = cx.collection::<ListValue>(key)? else {
         return Err(Reply::err("no such key"));
     };
     let index = required_integer(command, 2)?;
     let place = if index < 0 { index.saturating_add(items.len() as i64) } else { index };
-    let item = usize::try_from(place).ok().and_then(|place| items.get_mut(place));
-    *item.ok_or_else(|| Reply::err("index out of range"))? = word(command, 3).into();
-    store_list(cx, key, items, 1);
+    let place = usize::try_from(place).ok().filter(|place| *place < items.len());
+    let place = place.ok_or_else(|| Reply::err("index out of range"))?;
+    cx.edit(key, |list: &mut ListValue| {
+        list.set(place, word(command, 3).into());
+        1
+    });
     Ok(Reply::ok())
 }
 
@@ -119,23 +124,12 @@ pub(crate) fn lset(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
 pub(crate) fn lrem(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let count = required_integer(command, 2)?;
     let (key, element) = (word(command, 1), word(command, 3));
-    let Some(items) = cx.collection::<ListValue>(key)? else { return Ok(Reply::Integer(0)) };
-    let most = if count == 0 { u64::MAX } else { count.unsigned_abs() };
-    let mut removed = 0;
-    let mut keep = |item: &&Bytes| {
-        let goes = removed < most && &***item == element;
-        removed += u64::from(goes);
-        !goes
-    };
-    let mut left: VecDeque<Bytes> = VecDeque::with_capacity(items.len());
-    if count < 0 {
-        items.iter().rev().filter(&mut keep).for_each(|item| left.push_front(item.clone()));
-    } else {
-        left.extend(items.iter().filter(&mut keep).cloned());
+    if cx.collection::<ListValue>(key)?.is_none() {
+        return Ok(Reply::Integer(0));
     }
-    if removed > 0 {
-        store_list(cx, key, left, removed as usize);
-    }
+    let most = usize::try_from(count.unsigned_abs()).ok().filter(|most| *most > 0).unwrap_or(usize::MAX);
+    let side = if count < 0 { Side::Right } else { Side::Left };
+    let removed = cx.edit(key, |list: &mut ListValue| list.remove(side, element, most));
     Ok(Reply::Integer(removed as i64))
 }
 
@@ -179,12 +173,4 @@ fn move_element(cx: &mut KeyContext<'_>, command: &Command, from: Side, to: Side
     });
     cx.keyspace.edit(source, |list: &mut ListValue| usize::from(list.pop(from).is_some()));
     Ok(Reply::bulk(element))
-}
-
-/// Replaces all elements of a list, and adds `changes` to the dirty counter.
-fn store_list(cx: &mut KeyContext<'_>, key: &[u8], items: VecDeque<Bytes>, changes: usize) {
-    cx.edit(key, |list: &mut ListValue| {
-        *list = items.into_iter().collect();
-        changes
-    });
 }

@@ -52,3 +52,4 @@ pub(crate) mod trim_slots;
 
 pub(crate) use access::KeyContext;
 pub(super) use random_elements::MOST_DRAWS;
+pub(super) use stream_ids::parse_id_argument;

@@ -158,7 +158,7 @@ fn rebuild_group(key: &[u8], name: &[u8], group: &ConsumerGroup, commands: &mut 
     ]));
     for consumer in group.consumers().keys() {
         commands.push(Command::new([&b"XGROUP"[..], b"CREATECONSUMER", key, name, consumer]));
-        for (id, delivery) in group.pending_of(consumer) {
+        for (id, delivery) in group.pending_of(consumer, EntryId::MIN) {
             let numbers = [id.to_string(), delivery.delivered_ms.to_string(), delivery.count.to_string()];
             let [id, time, count] = numbers.each_ref().map(String::as_bytes);
             let claim = [&b"XCLAIM"[..], key, name, consumer, b"0", id, b"TIME", time, b"RETRYCOUNT", count];

@@ -12,6 +12,7 @@ use crate::data::eviction::frequency_rules;
 use crate::data::keyspace::KeyEntry;
 use crate::data::limits::packed;
 use crate::data::rdb;
+use crate::data::room::NO_ROOM_FOR_DATA;
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word};
 
 /// The options of RESTORE.
@@ -77,11 +78,14 @@ pub(crate) fn restore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult
     if time < 0 {
         return Err(Reply::err("Invalid TTL value, must be >= 0"));
     }
-    let value = packed(
-        cx.settings,
-        cx.behaviour,
-        rdb::restore(word(command, 3), cx.behaviour.version).map_err(Reply::err)?,
-    );
+    let value =
+        rdb::restore_within(word(command, 3), cx.behaviour.version, cx.data_room()).map_err(|error| {
+            match error {
+                rdb::RestoreError::TooLarge => Reply::error(NO_ROOM_FOR_DATA),
+                error => Reply::err(error),
+            }
+        })?;
+    let value = packed(cx.settings, cx.behaviour, value);
     let relative = time > 0 && !options.absolute;
     // As in Redis, a huge TTL overflows to a time in the past.
     let until = if relative { cx.clock.key_ms().wrapping_add(time) } else { time };

@@ -41,13 +41,13 @@ pub(crate) fn sdiffstore(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
 }
 
 fn combination_reply(cx: &mut KeyContext<'_>, command: &Command, how: Combination) -> ReplyResult {
-    let result = combine_keys(cx, command.words().skip(1), how)?;
+    let result = combine_keys(cx, command.words().skip(1), how, 0)?;
     Ok(Reply::Set(result.iter().map(Reply::bulk).collect()))
 }
 
 fn store_combined(cx: &mut KeyContext<'_>, command: &Command, how: Combination) -> ReplyResult {
     cx.begin_reading_sources();
-    let result = combine_keys(cx, command.words().skip(2), how)?;
+    let result = combine_keys(cx, command.words().skip(2), how, 0)?;
     let len = result.len();
     cx.store_result(word(command, 1), result);
     Ok(Reply::Integer(len as i64))
@@ -63,15 +63,17 @@ pub(crate) fn sintercard(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRes
         }
         most = parse_limit(command, index + 1)?;
     }
-    let result = combine_keys(cx, keys.into_iter(), Combination::Intersection)?;
-    let len = if most == 0 { result.len() } else { result.len().min(most) };
+    let result = combine_keys(cx, keys.into_iter(), Combination::Intersection, most)?;
+    let len = result.len();
     Ok(Reply::Integer(len as i64))
 }
 
+/// An intersection ends at `most` members, unless that is 0.
 fn combine_keys<'a>(
     cx: &mut KeyContext<'_>,
     keys: impl Iterator<Item = &'a [u8]>,
     how: Combination,
+    most: usize,
 ) -> Result<SetValue, Reply> {
     let mut sets = Vec::new();
     for key in keys {
@@ -81,10 +83,10 @@ fn combine_keys<'a>(
     let limits = set_limits(cx.settings, cx.behaviour);
     let find = |key: &Option<&[u8]>| cx.keyspace.get((*key)?).map(|entry| &entry.value);
     let sets: Vec<Option<&SetValue>> = sets.iter().map(|key| find(key).and_then(Collection::of)).collect();
-    Ok(combine(&sets, how, limits))
+    Ok(combine(&sets, how, most, limits))
 }
 
-fn combine(sets: &[Option<&SetValue>], how: Combination, limits: SetLimits) -> SetValue {
+fn combine(sets: &[Option<&SetValue>], how: Combination, most: usize, limits: SetLimits) -> SetValue {
     let mut result = SetValue::default();
     let mut add = |member: &[u8]| {
         if result.is_empty() {
@@ -106,7 +108,8 @@ fn combine(sets: &[Option<&SetValue>], how: Combination, limits: SetLimits) -> S
             sets.shared_sort_by_key(|set| set.len());
             let Some((smallest, others)) = sets.split_first() else { return result };
             let is_everywhere = |member: &&Bytes| others.iter().all(|set| set.contains(member));
-            smallest.iter().filter(is_everywhere).for_each(|member| add(member));
+            let most = if most == 0 { usize::MAX } else { most };
+            smallest.iter().filter(is_everywhere).take(most).for_each(|member| add(member));
         }
     }
     result

@@ -4,12 +4,13 @@
 //! versions accept patterns whose hash tag keeps all their keys in the slot of the sorted key (DV-92).
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use rcsim_protocol::{Change, Command, Reply, SharedSort, key_slot};
 
 use super::KeyContext;
 use super::scan::pattern_slot;
-use crate::data::keyspace::{Bytes, ListValue, SortedSetValue, Value};
+use crate::data::keyspace::{Bytes, ListValue, OVERHEAD, SortedSetValue, Value};
 use crate::text::arguments::{ReplyResult, required_integer, syntax_error, word, wrong_type};
 use crate::text::numbers::float;
 
@@ -90,6 +91,7 @@ fn sort_elements(cx: &mut KeyContext<'_>, command: &Command, may_store: bool) ->
                     "rcsim does not build a result of SORT with GET of more than 512 MiB",
                 ));
             }
+            cx.take_reply_room(|| OVERHEAD + value.as_ref().map_or(0, |value| value.len() as u64))?;
             values.push(value);
         }
     }
@@ -164,7 +166,15 @@ fn sort_by_weight(
     options: &SortOptions<'_>,
 ) -> Result<Vec<Bytes>, Reply> {
     let pattern = options.weights.unwrap_or(ELEMENT);
-    let weigh = |element: Bytes| (look_up_by_pattern(cx, pattern, &element), element);
+    // Equal elements share their weight, which may be a copy of a long string.
+    let mut known = BTreeSet::<Bytes>::new();
+    let weigh = |element: Bytes| {
+        let weight = look_up_by_pattern(cx, pattern, &element);
+        if options.weights.is_some() {
+            known.extend(weight.clone());
+        }
+        (weight.map(|it| known.get(&it).cloned().unwrap_or(it)), element)
+    };
     let mut weighed: Vec<(Option<Bytes>, Bytes)> = elements.into_iter().map(weigh).collect();
     let directed = |order: Ordering| if options.descends { order.reverse() } else { order };
     if options.by_text {
@@ -192,7 +202,7 @@ fn look_up_by_pattern(cx: &mut KeyContext<'_>, pattern: &[u8], element: &Bytes) 
     let key = [prefix, element, &rest[..arrow.unwrap_or(rest.len())]].concat();
     let now_ms = cx.expiry_now_ms;
     match (&cx.look_up(&key)?.value, arrow.map(|arrow| &rest[arrow + 2..])) {
-        (Value::String(value), None) => Some(Bytes::clone(value)),
+        (Value::String(value), None) => Some(value[..].into()),
         (Value::Hash(hash), Some(field)) if !hash.is_expired(field, now_ms) => hash.get(field).cloned(),
         _ => None,
     }

@@ -44,7 +44,7 @@ enum WeightedSet<'a> {
     Sorted(&'a SortedSetValue, f64),
 }
 
-impl WeightedSet<'_> {
+impl<'a> WeightedSet<'a> {
     fn len(self) -> usize {
         match self {
             WeightedSet::Plain(set, _) => set.len(),
@@ -59,11 +59,13 @@ impl WeightedSet<'_> {
         }
     }
 
-    fn members(self) -> Vec<(Bytes, f64)> {
+    fn members(self) -> Box<dyn Iterator<Item = (Bytes, f64)> + 'a> {
         match self {
-            WeightedSet::Plain(set, weight) => set.iter().map(|member| (member.clone(), weight)).collect(),
+            WeightedSet::Plain(set, weight) => {
+                Box::new(set.iter().map(move |member| (member.clone(), weight)))
+            }
             WeightedSet::Sorted(set, weight) => {
-                set.iter().map(|(member, score)| (member.clone(), nan_to_zero(score * weight))).collect()
+                Box::new(set.iter().map(move |(member, score)| (member.clone(), nan_to_zero(score * weight))))
             }
         }
     }
@@ -181,7 +183,7 @@ fn store_combined_scores(cx: &mut KeyContext<'_>, command: &Command, how: Combin
 pub(crate) fn zintercard(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let query = CombinationQuery::parse(command, 1, Combination::Intersection, true)?;
     let len = combine_scores(cx, &query, Combination::Intersection)?.len();
-    Ok(Reply::Integer(if query.most == 0 { len } else { len.min(query.most) } as i64))
+    Ok(Reply::Integer(len as i64))
 }
 
 fn combine_scores(
@@ -202,10 +204,16 @@ fn combine_scores(
         plain.or_else(|| Some(WeightedSet::Sorted(SortedSetValue::of(value)?, *weight)))
     };
     let sources: Vec<Option<WeightedSet<'_>>> = query.keys.iter().zip(&query.weights).map(source).collect();
-    Ok(combine(&sources, how, query.aggregate))
+    Ok(combine(&sources, how, query.aggregate, query.most))
 }
 
-fn combine(sources: &[Option<WeightedSet<'_>>], how: Combination, aggregate: Aggregate) -> SortedSetValue {
+/// An intersection ends at `most` members, unless that is 0.
+fn combine(
+    sources: &[Option<WeightedSet<'_>>],
+    how: Combination,
+    aggregate: Aggregate,
+    most: usize,
+) -> SortedSetValue {
     let mut result = SortedSetValue::default();
     if how == Combination::Difference {
         let (first, others) = sources.split_first().expect("there is at least one key");
@@ -231,6 +239,9 @@ fn combine(sources: &[Option<WeightedSet<'_>>], how: Combination, aggregate: Agg
             let join = |sum: f64, set: &WeightedSet<'_>| Some(aggregate.of(sum, set.score(&member)?));
             if let Some(score) = others.iter().try_fold(score, join) {
                 result.set(&member, score, ANY_SIZE);
+                if result.len() == most {
+                    break;
+                }
             }
         }
     }

@@ -1,7 +1,5 @@
 //! XGROUP, XACK and XPENDING: consumer groups and their pending entries.
 
-use std::collections::BTreeMap;
-
 use rcsim_protocol::{Change, Command, Reply};
 
 use super::KeyContext;
@@ -9,7 +7,7 @@ use super::stream_ids::{id_reply, parse_id_argument, parse_range_end, parse_rang
 use super::stream_producers::default_producer_limits;
 use crate::command_table::key_places::{KeyPlaces, NONE, one_at};
 use crate::command_table::{Declaration, data};
-use crate::data::keyspace::{Bytes, EntryId, PendingEntry, StreamValue};
+use crate::data::keyspace::{ConsumerGroup, EntryId, PendingEntry, StreamValue};
 use crate::text::arguments::{
     ReplyResult, required_integer, shown, subcommand_syntax_error, syntax_error, word,
 };
@@ -197,16 +195,16 @@ pub(crate) fn xpending(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResul
     let stream = cx.collection::<StreamValue>(key)?;
     let group =
         stream.and_then(|stream| stream.group(name)).ok_or_else(|| no_key_or_group_error(key, name))?;
-    let Some(query) = query else { return Ok(pending_summary_reply(group.pending())) };
-    let fits = |(id, delivery): &(&EntryId, &PendingEntry)| {
-        (query.first..=query.last).contains(*id)
-            && now_ms - delivery.delivered_ms >= query.least_idle
-            && query.consumer.is_none_or(|consumer| *consumer == *delivery.consumer)
+    let Some(query) = query else { return Ok(pending_summary_reply(group)) };
+    let pending: &mut dyn Iterator<Item = (EntryId, &PendingEntry)> = match query.consumer {
+        Some(consumer) => &mut group.pending_of(consumer, query.first),
+        None => &mut group.pending().range(query.first..).map(|(id, delivery)| (*id, delivery)),
     };
-    let shown = group.pending().iter().filter(fits).take(query.count);
+    let in_range = pending.take_while(|(id, _)| *id <= query.last);
+    let shown = in_range.filter(|(_, it)| now_ms - it.delivered_ms >= query.least_idle).take(query.count);
     let told = shown.map(|(id, delivery)| {
         Reply::Array(vec![
-            id_reply(*id),
+            id_reply(id),
             Reply::bulk(&delivery.consumer),
             Reply::Integer((now_ms - delivery.delivered_ms).max(0)),
             Reply::Integer(delivery.count as i64),
@@ -254,13 +252,12 @@ impl<'a> PendingQuery<'a> {
 }
 
 /// The summary form of XPENDING: the count, the first and last ID, and the count per consumer.
-fn pending_summary_reply(pending: &BTreeMap<EntryId, PendingEntry>) -> Reply {
+fn pending_summary_reply(group: &ConsumerGroup) -> Reply {
+    let pending = group.pending();
     let (Some((first, _)), Some((last, _))) = (pending.first_key_value(), pending.last_key_value()) else {
         return Reply::Array(vec![Reply::Integer(0), Reply::Null, Reply::Null, Reply::NullArray]);
     };
-    let mut of_consumers: BTreeMap<&Bytes, u64> = BTreeMap::new();
-    pending.values().for_each(|delivery| *of_consumers.entry(&delivery.consumer).or_default() += 1);
-    let told = of_consumers.into_iter();
+    let told = group.consumers().keys().map(|name| (name, group.pending_count(name))).filter(|it| it.1 > 0);
     let told =
         told.map(|(name, count)| Reply::Array(vec![Reply::bulk(name), Reply::bulk(count.to_string())]));
     Reply::Array(vec![

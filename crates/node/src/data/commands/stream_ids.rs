@@ -25,7 +25,7 @@ pub(super) fn parse_id(word: &[u8], seq: u64) -> Option<EntryId> {
 }
 
 /// Parses the ID argument at `index`; a missing sequence number is 0.
-pub(super) fn parse_id_argument(command: &Command, index: usize) -> Result<EntryId, Reply> {
+pub(in crate::data) fn parse_id_argument(command: &Command, index: usize) -> Result<EntryId, Reply> {
     parse_id(word(command, index), 0).ok_or_else(invalid_id)
 }
 

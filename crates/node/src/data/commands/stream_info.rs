@@ -64,9 +64,8 @@ fn look_up_xinfo_stream<'a>(cx: &'a mut KeyContext<'_>, command: &Command) -> Re
 
 /// `XINFO STREAM key [FULL [COUNT n]]`
 fn xinfo_stream(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
-    let version = cx.behaviour.version;
-    let mut stream = look_up_xinfo_stream(cx, command)?.clone();
-    stream.producers.forget_expired(cx.clock.key_ms() as u64);
+    let (version, now_ms) = (cx.behaviour.version, cx.clock.key_ms());
+    let stream = look_up_xinfo_stream(cx, command)?;
     let most = match command.len() {
         3 => None,
         4 if command.is(3, "full") => Some(10),
@@ -87,7 +86,9 @@ fn xinfo_stream(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
         ("recorded-first-entry-id", id_reply(stream.first_id())),
     ];
     if version.has(Change::StreamsHaveProducers) {
-        told.extend(describe_producers(&stream.producers));
+        let mut producers = stream.producers.clone();
+        producers.forget_expired(now_ms as u64);
+        told.extend(describe_producers(&producers));
     }
     let mut entries = stream.range(EntryId::MIN, EntryId::MAX);
     let Some(most) = most else {
@@ -100,7 +101,7 @@ fn xinfo_stream(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let most = if most == 0 { usize::MAX } else { most };
     told.push(("entries", Reply::Array(entries.take(most).map(entry_reply).collect())));
     let groups = stream.groups().iter().map(|(name, group)| {
-        let described = describe_group_in_full(group, &stream, most, version);
+        let described = describe_group_in_full(group, stream, most, version);
         map_reply([("name", Reply::bulk(name))].into_iter().chain(described).collect())
     });
     told.push(("groups", Reply::Array(groups.collect())));
@@ -131,7 +132,7 @@ fn xinfo_consumers(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let consumers = group.consumers().iter().map(|(name, consumer)| {
         let mut told = vec![
             ("name", Reply::bulk(name)),
-            ("pending", integer_reply(group.pending_of(name).count())),
+            ("pending", integer_reply(group.pending_count(name))),
             ("idle", Reply::Integer((now_ms - consumer.seen_ms).max(0))),
         ];
         if knows_activity {
@@ -177,7 +178,7 @@ fn describe_group_in_full(
         ])
     });
     let consumers = group.consumers().iter().map(|(name, consumer)| {
-        let pending = group.pending_of(name).take(most).map(|(id, delivery)| {
+        let pending = group.pending_of(name, EntryId::MIN).take(most).map(|(id, delivery)| {
             let (time, count) =
                 (Reply::Integer(delivery.delivered_ms), Reply::Integer(delivery.count as i64));
             Reply::Array(vec![id_reply(id), time, count])
@@ -186,7 +187,7 @@ fn describe_group_in_full(
         if knows_activity {
             told.push(("active-time", Reply::Integer(consumer.active_ms)));
         }
-        told.push(("pel-count", integer_reply(group.pending_of(name).count())));
+        told.push(("pel-count", integer_reply(group.pending_count(name))));
         told.push(("pending", Reply::Array(pending.collect())));
         map_reply(told)
     });

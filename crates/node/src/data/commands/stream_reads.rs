@@ -11,6 +11,7 @@ use super::access::as_collection;
 use super::stream_claims::note_consumer;
 use super::stream_ids::{entry_reply, id_reply, parse_id_argument};
 use crate::data::keyspace::{Bytes, Collection, EntryId, Keyspace, PendingEntry, StreamValue};
+use crate::data::room::reply_footprint;
 use crate::text::arguments::{
     ReplyResult, integer, parse_deadline, required_integer, shown, syntax_error, word,
 };
@@ -227,6 +228,7 @@ fn read_streams(cx: &mut KeyContext<'_>, command: &Command, by_group: bool) -> R
     cx.begin_reading_sources();
     let query = parse_read_query(cx, command, by_group)?;
     let (mut found, mut told) = (Vec::new(), Vec::new());
+    let mut refusal = None;
     for (key, from) in &query.streams {
         let most = if query.count == 0 { usize::MAX } else { query.count };
         let needs_no_ack = query.needs_no_ack;
@@ -253,12 +255,19 @@ fn read_streams(cx: &mut KeyContext<'_>, command: &Command, by_group: bool) -> R
             }
         };
         if let Some(entries) = entries {
-            found.push((Reply::bulk(key), Reply::Array(entries)));
+            let entries = Reply::Array(entries);
+            // New entries are delivered only once, but a command can read others any number of times.
+            refusal = cx.take_reply_room(|| reply_footprint(&entries)).err().filter(|_| from.is_some());
+            if refusal.is_some() {
+                break;
+            }
+            found.push((Reply::bulk(key), entries));
         }
     }
     if by_group {
         cx.propagate_as_many(told);
     }
+    refusal.map_or(Ok(()), Err)?;
     Ok(if found.is_empty() { Reply::NullArray } else { reply_per_stream(cx, found) })
 }
 
@@ -299,7 +308,7 @@ fn read_pending(
     cx.edit(key, |stream: &mut StreamValue| {
         is_new = reader.register_consumer(stream, told);
         let Some(known) = stream.group(group) else { return 0 };
-        let pending = known.pending_of(consumer).filter(|(id, _)| *id > from).take(most);
+        let pending = known.pending_of(consumer, from).filter(|(id, _)| *id > from).take(most);
         let pending: Vec<(EntryId, u64)> = pending.map(|(id, delivery)| (id, delivery.count)).collect();
         for (id, count) in pending {
             let Some(entry) = stream.get(id).map(entry_reply) else {

@@ -9,10 +9,13 @@ use super::KeyContext;
 use super::comparisons::Comparison;
 use super::expiry::{Expiry, set_expiry_or_delete};
 use crate::data::eviction::frequency_rules;
-use crate::data::keyspace::{Bytes, KeyChange, KeyEntry, StringForm, Value};
+use crate::data::keyspace::{KeyChange, KeyEntry, StringForm, StringValue, Value};
 use crate::data::limits::max_string_length;
 use crate::text::arguments::{ReplyResult, integer, required_integer, syntax_error, word, wrong_arity};
 use crate::text::long_double::LongDouble;
+
+/// The length of the longest integer, with its sign.
+const MOST_DIGITS: usize = 20;
 
 /// The options of SET.
 #[derive(Default)]
@@ -31,7 +34,7 @@ impl SetOptions<'_> {
     }
 }
 
-fn bulk(bytes: Option<Bytes>) -> Reply {
+fn bulk(bytes: Option<StringValue>) -> Reply {
     bytes.map_or(Reply::Null, Reply::bulk)
 }
 
@@ -270,7 +273,7 @@ pub(crate) fn decrby(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult 
 fn increment_by(cx: &mut KeyContext<'_>, command: &Command, amount: i64) -> ReplyResult {
     let key = word(command, 1);
     let old = match cx.string_at(key)? {
-        Some(digits) => required_integer(&Command::new([digits]), 0)?,
+        Some(digits) => required_integer(&Command::new([&digits[..digits.len().min(MOST_DIGITS + 1)]]), 0)?,
         None => 0,
     };
     let overflow = || Reply::err("increment or decrement would overflow");
@@ -297,13 +300,12 @@ pub(crate) fn incrbyfloat(cx: &mut KeyContext<'_>, command: &Command) -> ReplyRe
 
 pub(crate) fn append(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let (key, more) = (word(command, 1), word(command, 2));
-    let old = cx.string_at(key)?;
-    let bytes = [old.as_deref().unwrap_or_default(), more].concat();
-    check_string_length(bytes.len(), max_string_length(cx.settings, cx.execution.replayed))?;
-    let len = bytes.len();
-    cx.store_string(key, bytes);
-    if old.is_some() {
-        cx.keyspace.set_string_form(key, StringForm::Edited);
+    let old_len = cx.string_at(key)?.map(|old| old.len());
+    let len = old_len.unwrap_or(0) + more.len();
+    check_string_length(len, max_string_length(cx.settings, cx.execution.replayed))?;
+    match old_len {
+        Some(end) => cx.write_string(key, end, more),
+        None => cx.store_string(key, more),
     }
     Ok(Reply::Integer(len as i64))
 }
@@ -321,21 +323,16 @@ pub(crate) fn getrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResul
 pub(crate) fn setrange(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let (key, offset, part) = (word(command, 1), required_integer(command, 2)?, word(command, 3));
     let offset = usize::try_from(offset).map_err(|_| Reply::err("offset is out of range"))?;
-    let old = cx.string_at(key)?.unwrap_or_default();
+    let old_len = cx.string_at(key)?.map_or(0, |old| old.len());
     if part.is_empty() {
-        return Ok(Reply::Integer(old.len() as i64));
+        return Ok(Reply::Integer(old_len as i64));
     }
     check_string_length(
         offset.saturating_add(part.len()),
         max_string_length(cx.settings, cx.execution.replayed),
     )?;
-    let mut bytes = old.to_vec();
-    bytes.resize(bytes.len().max(offset + part.len()), 0);
-    bytes[offset..offset + part.len()].copy_from_slice(part);
-    let len = bytes.len();
-    cx.store_string(key, bytes);
-    cx.keyspace.set_string_form(key, StringForm::Edited);
-    Ok(Reply::Integer(len as i64))
+    cx.write_string(key, offset, part);
+    Ok(Reply::Integer(old_len.max(offset + part.len()) as i64))
 }
 
 fn check_string_length(len: usize, longest: usize) -> Result<(), Reply> {

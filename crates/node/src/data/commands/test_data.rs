@@ -5,7 +5,7 @@
 use rcsim_protocol::{Command, Reply};
 
 use super::KeyContext;
-use crate::data::keyspace::{Bytes, KeyEntry, Value};
+use crate::data::keyspace::{KeyEntry, Value};
 use crate::text::arguments::count;
 
 /// DEBUG POPULATE: adds string keys in any slot without propagating them. Existing keys are kept.
@@ -18,7 +18,7 @@ pub(crate) fn populate(cx: &mut KeyContext<'_>, command: &Command) -> Result<(),
         if cx.keyspace.get(&key).is_none() {
             let mut value = format!("value:{number}").into_bytes();
             value.resize(size.unwrap_or(value.len()), 0);
-            cx.keyspace.insert(&key, KeyEntry::without_ttl(Value::String(Bytes::from(value))));
+            cx.keyspace.insert(&key, KeyEntry::without_ttl(Value::String(value.into())));
         }
     }
     Ok(())

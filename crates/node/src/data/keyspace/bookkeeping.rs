@@ -36,6 +36,8 @@ impl Keyspace {
             bytes += key.len() as u64 + record.entry.value.bytes();
         }
         assert_eq!((self.digest, self.bytes), (sum, bytes), "the digest and the size of a database");
+        let parts = self.entries.values().map(|record| record.entry.value.parts());
+        assert_eq!(self.parts, parts.sum::<u64>(), "the number of elements in a database");
     }
 
     fn assert_slot_index(&self) {

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use super::*;
 
 fn string(text: &str) -> KeyEntry {
-    KeyEntry::without_ttl(Value::String(Bytes::from(text.as_bytes())))
+    KeyEntry::without_ttl(Value::String(StringValue::from(text.as_bytes())))
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn apply(keyspace: &mut Keyspace, change: &KeyspaceStep) {
     let side = |left: bool| if left { Side::Left } else { Side::Right };
     match change {
         KeyspaceStep::Insert(key, text, time) => {
-            let value = Value::String(Bytes::from(text.as_slice()));
+            let value = Value::String(StringValue::from(text.as_slice()));
             keyspace.insert(&[*key], KeyEntry { value, expires_at_ms: *time });
         }
         KeyspaceStep::Remove(key) => drop(keyspace.remove(&[*key])),

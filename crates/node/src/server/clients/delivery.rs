@@ -48,13 +48,19 @@ impl Server {
         let push = |parts: &[&[u8]]| Reply::Push(parts.iter().map(Reply::bulk).collect());
         let subscriptions = &self.clients.subscriptions;
         let direct = subscriptions.subscribers(SubscriptionKind::Channel, channel).to_vec();
-        let mut told = vec![(direct, push(&[b"message", channel, message]))];
-        for (pattern, listeners) in subscriptions.all(SubscriptionKind::Pattern) {
-            if matches(pattern, channel) {
-                told.push((listeners.to_vec(), push(&[b"pmessage", pattern, channel, message])));
-            }
+        let patterns = subscriptions.all(SubscriptionKind::Pattern).filter(|(it, _)| matches(it, channel));
+        let patterns: Vec<_> =
+            patterns.map(|(pattern, listeners)| (pattern.clone(), listeners.to_vec())).collect();
+        let mut count = self.push_to_subscribers(&direct, &push(&[b"message", channel, message]), parts, cx);
+        for (pattern, listeners) in patterns {
+            count += self.push_to_subscribers(
+                &listeners,
+                &push(&[b"pmessage", &pattern, channel, message]),
+                parts,
+                cx,
+            );
         }
-        told.iter().map(|(listeners, message)| self.push_to_subscribers(listeners, message, parts, cx)).sum()
+        count
     }
 
     /// Delivers an SPUBLISH message to the local shard channel subscribers; returns the number of deliveries.
@@ -79,6 +85,9 @@ impl Server {
         cx: &mut Context<'_>,
     ) -> i64 {
         for connection in listeners {
+            if !self.take_message_room(*connection, message, cx) {
+                continue;
+            }
             if self.clients.own_messages.caller == Some(*connection)
                 && self.has(Change::OwnMessagesFollowReply)
             {

@@ -9,6 +9,7 @@ use rcsim_protocol::{Reply, RespVersion, Settings};
 use super::Session;
 use crate::context::{Clock, Context};
 use crate::data::Data;
+use crate::data::room::reply_footprint;
 use crate::effect::{ClientOutput, Effect};
 use crate::input::ConnectionId;
 use crate::server::{LowerParts, Server};
@@ -114,6 +115,34 @@ impl Server {
             }
         }
         cx.effects.post(Effect::Client(connection, ClientOutput::Reply(reply)));
+    }
+
+    /// Counts one copy of a message. If a served cluster has no memory for it, the client's output buffer overflows.
+    pub(in crate::server) fn take_message_room(
+        &mut self,
+        connection: ConnectionId,
+        message: &Reply,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let Some(room) = cx.registry.served_mut().as_mut().and_then(|served| served.room.as_mut()) else {
+            return true;
+        };
+        let is_open = self.clients.session(connection).is_some_and(|it| !it.output.has_overflowed);
+        let left = room.messages - reply_footprint(message).cast_signed();
+        let fits = is_open && left >= 0;
+        match fits {
+            true => room.messages = left,
+            false => self.overflow_output(connection),
+        }
+        fits
+    }
+
+    /// Closes a client at the end of the turn, as if it had exceeded its limit.
+    pub(in crate::server) fn overflow_output(&mut self, connection: ConnectionId) {
+        if let Some(session) = self.clients.session_mut(connection).filter(|it| !it.output.has_overflowed) {
+            (session.output.has_overflowed, session.is_closing) = (true, true);
+            self.clients.overflowed.push(connection);
+        }
     }
 
     /// Closes the clients whose output buffers have overflowed in this turn.

@@ -179,6 +179,7 @@ impl Server {
             *seen = keyspace.changes(database, key);
         }
         let reply = match reply {
+            Reply::Error(_) if parts.data.keys(cx.clock).has_refused_reply() => reply,
             // Later versions run the command again with all its checks, so a migrated stream gives ASK (DV-122).
             Reply::Error(_) if declaration.name == "xreadgroup" && self.has(Change::WaitsRunAgain) => {
                 self.redirect_for_inner_command(sent, parts, cx).unwrap_or(reply)

@@ -43,8 +43,10 @@ impl Server {
         let entry = data.keyspace().get(key).filter(|entry| !data.counts_as_expired(entry, clock));
         Ok(entry.map_or(Reply::Null, |entry| {
             let mut alone = Keyspace::default();
-            alone.insert(key, entry.clone());
-            Reply::Integer((alone.memory() - Keyspace::default().memory()).cast_signed())
+            alone.insert_string(key, b"");
+            Reply::Integer(
+                (alone.memory() - Keyspace::default().memory() + entry.value.bytes()).cast_signed(),
+            )
         }))
     }
 

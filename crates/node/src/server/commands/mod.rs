@@ -255,7 +255,7 @@ impl Server {
         parts: &mut LowerParts<'_>,
         cx: &mut Context<'_>,
     ) {
-        if !self.monitored.is_empty() {
+        if self.monitored_bytes > 0 {
             self.feed_monitors(cx);
         }
         let counts_once = self.keeps(Rule::AskingIsForOneCommand);

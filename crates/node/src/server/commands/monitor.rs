@@ -20,6 +20,12 @@ impl Server {
     /// Queues an executed command for the MONITOR clients, if there are any. Admin commands are not shown.
     pub(super) fn queue_for_monitors(&mut self, sent: SentCommand<'_>, clock: Clock) {
         if !self.clients.monitors().is_empty() && !sent.declaration.flags.any(Flags::ADMIN) {
+            // A byte may be printed as four.
+            self.monitored_bytes += 4 * sent.command.resp_len();
+            if self.monitored_bytes > self.most_monitored_bytes() {
+                let monitors = self.clients.monitors().to_vec();
+                return monitors.into_iter().for_each(|monitor| self.overflow_output(monitor));
+            }
             let session = self.clients.session(sent.connection);
             let client =
                 session.map(|session| format!("{} {}", session.database, session.remote)).unwrap_or_default();
@@ -29,9 +35,12 @@ impl Server {
 
     /// Sends the queued command lines to the clients in MONITOR mode.
     pub(crate) fn feed_monitors(&mut self, cx: &mut Context<'_>) {
-        for line in std::mem::take(&mut self.monitored) {
+        self.monitored_bytes = 0;
+        for line in std::mem::take(&mut self.monitored).into_iter().map(Reply::simple) {
             for monitor in self.clients.monitors().to_vec() {
-                self.send_reply(monitor, Reply::simple(line.clone()), cx);
+                if self.take_message_room(monitor, &line, cx) {
+                    self.send_reply(monitor, line.clone(), cx);
+                }
             }
         }
     }

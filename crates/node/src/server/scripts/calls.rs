@@ -13,8 +13,6 @@ use crate::server::scripts::running::RunningScript;
 use crate::server::scripts::wording;
 use crate::server::{LowerParts, SentCommand, Server};
 
-/// The writes of one script may take this many bytes, as data and as commands that wait for propagation.
-const MAX_WRITTEN: u64 = 512 << 20;
 /// The memory that a write uses in addition to its own bytes: the command, its event and its MONITOR lines.
 const WRITE_OVERHEAD: u64 = 200;
 /// The script of a simulated client ends after this much computation, so that a run ends in reasonable time.
@@ -44,7 +42,7 @@ impl RunningScript {
             return Answer::Wait;
         }
         let bytes = reply.resp_len(RespVersion::Resp2);
-        self.record.add_reply(&reply, bytes);
+        self.record.add_reply(&reply);
         match request {
             Request::Run { command, .. } | Request::Check(command) if !command.is(0, "time") => {
                 self.clock.count_command(command.resp_len() + bytes);
@@ -115,10 +113,10 @@ impl Server {
             return Some(wording::KILLED.of(self.version()).replace('@', script.kind()));
         }
         let growth = data.keyspace().memory().saturating_sub(script.memory_before);
-        if growth + script.unpropagated > MAX_WRITTEN {
+        if growth + script.unpropagated > script.memory.output() as u64 {
             return Some(format!(
                 "rcsim ends a script whose writes take more than {} MiB",
-                MAX_WRITTEN >> 20
+                script.memory.output() >> 20
             ));
         }
         if script.record.is_full() {

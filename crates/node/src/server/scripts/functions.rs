@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use rcsim_protocol::{Command, Model, Reply};
 
+use super::memory::ScriptMemory;
 use super::run::Compiled;
 use super::running::{Code, RunningScript};
 use super::shebang::Shebang;
@@ -56,14 +57,19 @@ pub(super) struct KnownFunctions {
 impl KnownFunctions {
     /// Compiles these libraries, reusing unchanged ones. A library that fails to load is skipped, and the first error
     /// is returned.
-    fn recompile(&self, functions: &Functions, version: Model) -> (KnownFunctions, Result<(), Reply>) {
+    fn recompile(
+        &self,
+        functions: &Functions,
+        version: Model,
+        memory: ScriptMemory,
+    ) -> (KnownFunctions, Result<(), Reply>) {
         let mut known = KnownFunctions { of: functions.clone(), ..KnownFunctions::default() };
         let mut all_right = Ok(());
         for (name, text) in functions.libraries() {
             let before = self.libraries.get(name).filter(|library| library.text == *text);
             let library = before.map_or_else(
                 || {
-                    let (code, functions) = library::read(text, version)?;
+                    let (code, functions) = library::read(text, version, memory)?;
                     Ok(Arc::new(KnownLibrary { text: Bytes::clone(text), code, functions }))
                 },
                 |library| Ok(Arc::clone(library)),
@@ -111,7 +117,7 @@ impl Server {
         if known.of.is_clone_of(functions) {
             return Ok(());
         }
-        let (known, result) = known.recompile(functions, self.version());
+        let (known, result) = known.recompile(functions, self.version(), self.scripts.memory);
         self.scripts.functions = known;
         result
     }
@@ -124,7 +130,8 @@ impl Server {
         clock: Clock,
     ) -> ReplyResult {
         let (functions, reply) = compute_function_change(data.keyspace(), self.behaviour.version, command)?;
-        let (known, result) = self.scripts.functions.recompile(&functions, self.version());
+        let (known, result) =
+            self.scripts.functions.recompile(&functions, self.version(), self.scripts.memory);
         result?;
         self.scripts.functions = known;
         store_functions(&mut data.keys(clock), functions, command);

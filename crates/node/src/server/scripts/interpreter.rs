@@ -16,14 +16,10 @@ use rcsim_protocol::{Change, Model, Reply};
 
 use super::clock::PORTION;
 use super::libraries::{self, SharedJsonSettings};
+use super::memory::ScriptMemory;
 use super::reuse;
 use super::values::one_line;
 
-/// A script may use this much memory, in bytes.
-pub(super) const MEMORY: usize = 1 << 30;
-/// The maximum size in bytes of a reply, command or encoded text that a script builds. Lua's memory limit does not
-/// cover these, and a table that contains itself twice would make them endless.
-pub(super) const MAX_OUTPUT: usize = 512 << 20;
 const TOO_LARGE: &str = "rcsim does not build";
 /// The maximum number of Lua instructions for loading a library: the 500 ms that a real server allows.
 const LOAD_STEPS: u64 = 50_000_000;
@@ -80,12 +76,20 @@ fn unwrap_rethrown(failure: Value) -> Value {
     rethrown.map(|Rethrown(value)| value.clone()).unwrap_or(failure)
 }
 
-/// The error for output above [`MAX_OUTPUT`].
-pub(super) fn too_large(what: &str) -> Error {
-    Error::runtime(format!("{TOO_LARGE} {what} of more than {} MiB", MAX_OUTPUT >> 20))
+/// The limits of the running call.
+pub(super) fn memory_of(lua: &Lua) -> ScriptMemory {
+    lua.app_data_ref::<ScriptMemory>().map(|memory| *memory).unwrap_or_default()
 }
 
-/// Whether an error comes from [`too_large`].
+/// Fails for more bytes than [`ScriptMemory::output`].
+pub(super) fn check_output(what: &str, bytes: usize, memory: ScriptMemory) -> Result<()> {
+    match bytes > memory.output() {
+        true => Err(Error::runtime(format!("{TOO_LARGE} {what} of more than {} MiB", memory.output() >> 20))),
+        false => Ok(()),
+    }
+}
+
+/// Whether an error comes from [`check_output`].
 pub(super) fn is_too_large(error: &Error) -> bool {
     matches!(error, Error::RuntimeError(text) if text.starts_with(TOO_LARGE))
 }
@@ -191,7 +195,7 @@ impl Interpreter {
         // Lua 5.1 has coroutines in its base library, which is always loaded.
         let standard = StdLib::TABLE | StdLib::STRING | StdLib::MATH;
         let lua = Lua::new_with(standard, LuaOptions::new().catch_rust_panics(false))?;
-        lua.set_memory_limit(MEMORY)?;
+        lua.set_memory_limit(ScriptMemory::default().values())?;
         // A step multiplier of 0 makes each garbage collection run to its end. Where an incremental step stops depends
         // on memory addresses, and a weak table would reveal that.
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().step_multiplier(0)));
@@ -216,17 +220,19 @@ impl Interpreter {
     }
 
     /// Stops the garbage collector; [`check_memory_limit`] then fails above `room` bytes.
-    pub(super) fn without_collector(self, room: usize) -> Result<Interpreter> {
+    pub(super) fn without_collector(self, room: usize) -> Interpreter {
         self.lua.gc_stop();
         self.lua.set_app_data(MemoryWatch { room, is_exceeded: AtomicBool::new(false) });
-        // An allocation that fails here fails in a new interpreter too, whatever garbage is here.
-        self.lua.set_memory_limit(MEMORY + room)?;
-        Ok(self)
+        self
     }
 
     /// Resets the state that an earlier call may have changed: the `cjson` settings and the instruction count. See
     /// [`CallClock`].
-    pub(super) fn begin_call(&self, clock: Function) -> Result<()> {
+    pub(super) fn begin_call(&self, clock: Function, memory: ScriptMemory) -> Result<()> {
+        // An allocation that fails in a reused interpreter fails in a new one too, whatever garbage is here.
+        let garbage = self.lua.app_data_ref::<MemoryWatch>().map_or(0, |watch| watch.room);
+        self.lua.set_memory_limit(memory.values() + garbage)?;
+        self.lua.set_app_data(memory);
         self.json.reset();
         self.lua.remove_app_data::<Stopped>();
         self.lua.set_app_data(CallClock { callback: clock, steps: AtomicU64::new(0) });
@@ -237,13 +243,14 @@ impl Interpreter {
     }
 
     /// Limits the number of instructions that a library may run while it loads in this new interpreter.
-    pub(super) fn begin_load(&self) -> Result<()> {
+    pub(super) fn begin_load(&self, memory: ScriptMemory) -> Result<()> {
         let steps = AtomicU64::new(0);
-        self.begin_call(self.lua.create_function(move |lua, batches: Option<u64>| {
+        let clock = self.lua.create_function(move |lua, batches: Option<u64>| {
             let more = batches.unwrap_or(0) * u64::from(PORTION);
             let taken = steps.fetch_add(more, Ordering::Relaxed) + more;
             if taken < LOAD_STEPS { Ok(0.0) } else { Err(stop(lua, "FUNCTION LOAD timeout")) }
-        })?)
+        })?;
+        self.begin_call(clock, memory)
     }
 
     /// Returns the globals for a library, and a function to call once the library has loaded. Until then the only

@@ -14,6 +14,7 @@ use super::interpreter::{
     CodeKind, Compiled, Interpreter, LIBRARY, ScriptFailure, create_string_array, text_of,
 };
 use super::libraries::error_reply;
+use super::memory::ScriptMemory;
 use super::run::outcome_to_reply;
 use super::shebang::Shebang;
 use super::wording::TABLE;
@@ -45,14 +46,18 @@ pub(super) fn unknown_function() -> Reply {
 }
 
 /// Compiles a library, and runs it to learn which functions it registers.
-pub(super) fn read(text: &[u8], version: Model) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
+pub(super) fn read(
+    text: &[u8],
+    version: Model,
+    memory: ScriptMemory,
+) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
     // Strip the shebang line but keep its newline, so that line numbers stay the same.
     let code = &text[text.iter().position(|byte| *byte == b'\n').unwrap_or(0)..];
     let compiled = Compiled::new(code, LIBRARY)
         .map_err(|error| Reply::err(format_args!("Error compiling function: {}", text_of(&error))))?;
     let failed = |error| Reply::err(text_of(&error));
     let interpreter = Interpreter::new(CodeKind::Library, version).map_err(failed)?;
-    interpreter.begin_load().map_err(failed)?;
+    interpreter.begin_load(memory).map_err(failed)?;
     let registrations = Registrations::default();
     let loaded = interpreter.lua.scope(|scope| load(&interpreter, &compiled, scope, &registrations));
     let functions = loaded.map_err(failed)??.into_iter().map(|(name, (registered, _))| (name, registered));
@@ -76,7 +81,7 @@ pub(super) fn call(
         let (keys, others) =
             (create_string_array(lua, words.keys())?, create_string_array(lua, words.argv())?);
         let outcome = interpreter.run((function, keys, others))?;
-        Ok(outcome_to_reply(outcome, (name, LIBRARY), interpreter.version))
+        Ok(outcome_to_reply(outcome, (name, LIBRARY), interpreter))
     })
 }
 

@@ -15,6 +15,7 @@
 //! | `reuse` | which calls share an interpreter, and why they cannot notice it |
 //! | `sandbox.lua` | replacements for standard Lua functions |
 //! | `values` | converts between replies and Lua values |
+//! | `memory` | the memory limits of a script |
 //! | `libraries` | the extra Lua libraries: `redis`, `cjson`, `cmsgpack`, `struct`, `bit`, and the numbers of `math` |
 //!
 //! Rules: CM-32, CM-33, CM-39. Texts were compared with a running 7.0.15. A script's behaviour depends only on
@@ -26,6 +27,7 @@ mod calls;
 mod clock;
 pub(crate) mod functions;
 pub(crate) mod help;
+mod memory;
 #[cfg_attr(target_family = "wasm", expect(dead_code, reason = "a web page runs no scripts"))]
 mod requests;
 mod running;
@@ -87,7 +89,11 @@ mod library {
         Reply::err(REFUSAL)
     }
 
-    pub(super) fn read(_: &[u8], _: Model) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
+    pub(super) fn read(
+        _: &[u8],
+        _: Model,
+        _: super::memory::ScriptMemory,
+    ) -> Result<(Compiled, LiteMap<String, Registered>), Reply> {
         Err(unknown_function())
     }
 }
@@ -170,6 +176,7 @@ pub(crate) struct Scripts {
     /// The suspended script: it waits for virtual time to pass, or for the target of a MIGRATE.
     waiting: Option<Box<RunningScript>>,
     stacks: Option<StackStore>,
+    memory: memory::ScriptMemory,
     /// While a script runs: the RESP version of the replies that it gets.
     protocol: Option<i64>,
     lua: LuaState,

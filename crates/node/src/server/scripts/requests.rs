@@ -6,13 +6,14 @@
 use rcsim_protocol::{Command, Reply};
 
 use crate::data::execution::Reach;
+use crate::data::room::reply_footprint;
 
 /// A script whose stack is kept drops its recorded replies above this many bytes.
 const MAX_RECORD: u64 = 64 << 20;
 /// A script that has to be replayed ends when its replies take more bytes than this.
 const MAX_NEEDED_RECORD: u64 = 1 << 30;
-/// The memory that a recorded reply uses in addition to its own bytes.
-const REPLY_OVERHEAD: u64 = 64;
+/// The spare capacity of the record for each reply, in bytes.
+const REPLY_OVERHEAD: u64 = 32;
 
 /// A request from Lua code to the node.
 #[derive(Clone, Debug)]
@@ -93,10 +94,10 @@ impl AnswerRecord {
         self.portions_taken += 1;
     }
 
-    /// Records the reply to a new request, which has this many bytes.
-    pub(super) fn add_reply(&mut self, reply: &Reply, bytes: u64) {
+    /// Records the reply to a new request.
+    pub(super) fn add_reply(&mut self, reply: &Reply) {
         self.replies_given += 1;
-        self.bytes = self.bytes.saturating_add(bytes + REPLY_OVERHEAD);
+        self.bytes = self.bytes.saturating_add(reply_footprint(reply) + REPLY_OVERHEAD);
         if !self.is_dropped {
             self.replies.push(reply.clone());
         }

@@ -49,7 +49,7 @@ impl KeptInterpreters {
     pub(super) fn take(&mut self, kind: CodeKind, version: Model) -> Result<Box<Interpreter>> {
         match self.entry_mut(kind).take().filter(|kept| kept.version == version) {
             Some(kept) => Ok(kept),
-            None => Interpreter::new(kind, version)?.without_collector(ROOM).map(Box::new),
+            None => Ok(Box::new(Interpreter::new(kind, version)?.without_collector(ROOM))),
         }
     }
 

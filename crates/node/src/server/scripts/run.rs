@@ -7,10 +7,11 @@ use rcsim_protocol::{Change, Command, Model, Reply};
 
 pub(crate) use super::interpreter::Compiled;
 use super::interpreter::{
-    CodeKind, CommandErrorReply, Interpreter, MAX_OUTPUT, SCRIPT, ScriptFailure, check_memory_limit,
-    create_string_array, text_of, too_large,
+    CodeKind, CommandErrorReply, Interpreter, SCRIPT, ScriptFailure, check_memory_limit, check_output,
+    create_string_array, memory_of, text_of,
 };
 use super::libraries::Random;
+use super::memory::ScriptMemory;
 use super::node_link::NodeLink;
 use super::own_stack::{ScriptResult, StackedScript};
 use super::requests::{Answer, Request};
@@ -29,11 +30,11 @@ pub(super) fn compile(code: &[u8]) -> Result<Compiled, Reply> {
 /// Starts a script on the caller's stack, where nearly all scripts finish. Returns `None` if it has to wait: the
 /// attempt is then abandoned, and [`resume`] replays it.
 pub(super) fn start(run: &mut ScriptRun<'_>) -> Option<Reply> {
-    let (version, random) = (run.script.version, run.lua.random);
+    let (version, random, memory) = (run.script.version, run.lua.random, run.script.memory);
     let (code, arguments) = (run.script.code.clone(), run.script.arguments.clone());
     let attempt = |interpreter: &Interpreter, run: &mut ScriptRun<'_>| {
         let mut waits = false;
-        let result = execute(interpreter, (&code, &arguments), random, &mut |request| {
+        let result = execute(interpreter, (&code, &arguments), random, memory, &mut |request| {
             let answer = (run.ask)(run.script, &request);
             waits = matches!(answer, Answer::Wait);
             answer
@@ -88,10 +89,10 @@ fn start_on_new_stack(run: &mut ScriptRun<'_>) -> Result<StackedScript, Reply> {
             "rcsim cannot continue a script in a copy of the gateway after 64 MiB of replies",
         ));
     }
-    let (version, random) = (run.script.version, run.lua.random);
+    let (version, random, memory) = (run.script.version, run.lua.random, run.script.memory);
     let (code, arguments) = (run.script.code.clone(), run.script.arguments.clone());
     let script = StackedScript::new(move |ask| match Interpreter::new(code.kind(), version) {
-        Ok(interpreter) => execute(&interpreter, (&code, &arguments), random, ask),
+        Ok(interpreter) => execute(&interpreter, (&code, &arguments), random, memory, ask),
         Err(error) => (lua_error_to_reply(&error), random),
     });
     script.map_err(|error| {
@@ -129,6 +130,7 @@ fn execute(
     interpreter: &Interpreter,
     (code, arguments): (&Code, &ScriptArguments),
     random: Random,
+    memory: ScriptMemory,
     ask: &mut dyn FnMut(Request) -> Answer,
 ) -> ScriptResult {
     let Interpreter { lua, globals, redis, math, version, .. } = interpreter;
@@ -139,7 +141,7 @@ fn execute(
             let reply = link.borrow_mut().ask(lua, request)?;
             Ok(if let Reply::Integer(micros) = reply { micros as f64 / 1e6 } else { 0.0 })
         })?;
-        interpreter.begin_call(clock)?;
+        interpreter.begin_call(clock, memory)?;
         add_calls(scope, redis, &link)?;
         libraries::add_settings(scope, redis, &link)?;
         libraries::add_random(scope, math, &link)?;
@@ -149,7 +151,7 @@ fn execute(
                 globals.raw_set("KEYS", create_string_array(lua, arguments.keys())?)?;
                 globals.raw_set("ARGV", create_string_array(lua, arguments.argv())?)?;
                 let outcome = interpreter.run(script.compiled.load(lua)?)?;
-                Ok(outcome_to_reply(outcome, (&script.digest, SCRIPT), *version))
+                Ok(outcome_to_reply(outcome, (&script.digest, SCRIPT), interpreter))
             }
         }
     });
@@ -160,11 +162,11 @@ fn execute(
 pub(super) fn outcome_to_reply(
     outcome: Result<Value, ScriptFailure>,
     (called, code): (&str, &str),
-    version: Model,
+    interpreter: &Interpreter,
 ) -> Reply {
     match outcome {
-        Ok(value) => to_reply(&value, version),
-        Err(failure) => failure.reply((called, code), version),
+        Ok(value) => to_reply(&value, interpreter.version, memory_of(&interpreter.lua)),
+        Err(failure) => failure.reply((called, code), interpreter.version),
     }
 }
 
@@ -194,10 +196,8 @@ fn call_or_error(lua: &Lua, link: &RefCell<NodeLink<'_>>, words: &MultiValue) ->
         return Ok(Reply::err(wording::NO_ARGUMENT.of(version)));
     }
     // Check the size first: the same Lua string can be passed thousands of times.
-    if words.iter().filter_map(Value::as_string).map(|text| text.as_bytes().len()).sum::<usize>() > MAX_OUTPUT
-    {
-        return Err(too_large("a command"));
-    }
+    let bytes = words.iter().filter_map(Value::as_string).map(|text| text.as_bytes().len()).sum();
+    check_output("a command", bytes, memory_of(lua))?;
     match words.iter().map(|word| to_command_argument(word, version)).collect::<Option<Vec<_>>>() {
         Some(words) => link.borrow_mut().run(lua, Command::new(words)),
         None => Ok(Reply::err(wording::WRONG_ARGUMENT.of(version))),

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use rcsim_protocol::{Model, Reply, Slot, key_slot};
 
 use super::clock::ScriptClock;
+use super::memory::ScriptMemory;
 use super::requests::{Answer, AnswerRecord, Request};
 use super::run::{self, Compiled};
 use super::shebang::Shebang;
@@ -38,6 +39,7 @@ pub(crate) struct RunningScript {
     /// The client that called the script.
     pub(crate) connection: ConnectionId,
     pub(super) version: Model,
+    pub(super) memory: ScriptMemory,
     /// Keeps the script's stack while it waits; `None`: the script is replayed after each wait.
     pub(super) stacks: Option<StackStore>,
     /// The first slice has ended without a reply.
@@ -108,6 +110,7 @@ impl Server {
         Ok(RunningScript {
             connection,
             version: self.version(),
+            memory: self.scripts.memory,
             stacks: self.scripts.stacks,
             has_waited: false,
             code,

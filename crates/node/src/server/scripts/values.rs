@@ -5,7 +5,8 @@ use std::cell::Cell;
 use mlua::{Lua, Result, Table, Value};
 use rcsim_protocol::{Change, Model, Reply};
 
-use super::interpreter::{MAX_OUTPUT, text_of, too_large};
+use super::interpreter::{check_output, text_of};
+use super::memory::ScriptMemory;
 use crate::text::numbers::{float_text, format_17g};
 
 /// The maximum nesting depth of tables in a reply. Deeper nesting, or a table that contains itself, is an error.
@@ -71,18 +72,25 @@ pub(super) fn from_reply(lua: &Lua, reply: Reply, speaks_resp3: bool) -> Result<
 }
 
 /// Converts a script's return value to the client's reply.
-pub(super) fn to_reply(value: &Value, version: Model) -> Reply {
-    let size = Cell::new(0);
+pub(super) fn to_reply(value: &Value, version: Model, memory: ScriptMemory) -> Reply {
+    let size = Size { bytes: Cell::new(0), most: memory.output() };
     let reply = value_to_reply(value, 0, version, &size);
-    if size.get() > MAX_OUTPUT { Reply::err(text_of(&too_large("a reply"))) } else { reply }
+    check_output("a reply", size.bytes.get(), memory)
+        .map_or_else(|error| Reply::err(text_of(&error)), |()| reply)
+}
+
+/// The size of a reply so far, and its limit.
+struct Size {
+    bytes: Cell<usize>,
+    most: usize,
 }
 
 /// Converts a Lua value to a reply, adding its bytes to `size`. Stops once `size` is over the limit.
-fn value_to_reply(value: &Value, depth: usize, version: Model, size: &Cell<usize>) -> Reply {
-    if size.get() > MAX_OUTPUT {
+fn value_to_reply(value: &Value, depth: usize, version: Model, size: &Size) -> Reply {
+    if size.bytes.get() > size.most {
         return Reply::Null;
     }
-    size.set(size.get() + VALUE_OVERHEAD + value.as_string().map_or(0, |text| text.as_bytes().len()));
+    size.bytes.update(|it| it + VALUE_OVERHEAD + value.as_string().map_or(0, |text| text.as_bytes().len()));
     match value {
         Value::String(text) => Reply::Bulk(text.as_bytes().to_vec()),
         Value::Integer(number) => Reply::Integer(*number),
@@ -102,12 +110,12 @@ fn truncate_to_integer(number: f64) -> i64 {
 }
 
 /// Converts a table by its special field (`err`, `ok`, `map` …), or else as an array up to the first nil.
-fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Cell<usize>) -> Reply {
-    size.set(size.get() + TABLE_OVERHEAD);
+fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Size) -> Reply {
+    size.bytes.update(|it| it + TABLE_OVERHEAD);
     let inner = |value: &Value| value_to_reply(value, depth, version, size);
     let field = |name: &str| {
         let value = table.raw_get::<Value>(name).unwrap_or(Value::Nil);
-        size.set(size.get() + value.as_string().map_or(0, |text| text.as_bytes().len()));
+        size.bytes.update(|it| it + value.as_string().map_or(0, |text| text.as_bytes().len()));
         value
     };
     if let Value::String(error) = field("err") {
@@ -122,11 +130,13 @@ fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Cell<usize
         _ => {}
     }
     if let Value::Table(map) = field("map") {
-        let pairs = map.pairs::<Value, Value>().filter_map(Result::ok);
+        let pairs =
+            map.pairs::<Value, Value>().filter_map(Result::ok).take_while(|_| size.bytes.get() <= size.most);
         return Reply::Map(pairs.map(|(key, value)| (inner(&key), inner(&value))).collect());
     }
     if let Value::Table(set) = field("set") {
-        let items = set.pairs::<Value, Value>().filter_map(Result::ok);
+        let items =
+            set.pairs::<Value, Value>().filter_map(Result::ok).take_while(|_| size.bytes.get() <= size.most);
         return Reply::Set(items.map(|(item, _)| inner(&item)).collect());
     }
     if let Value::String(number) = field("big_number") {
@@ -137,7 +147,8 @@ fn table_to_reply(table: &Table, depth: usize, version: Model, size: &Cell<usize
     {
         return Reply::verbatim(text.to_string_lossy().clone());
     }
-    let items = table.sequence_values::<Value>().filter_map(Result::ok);
+    let items =
+        table.sequence_values::<Value>().filter_map(Result::ok).take_while(|_| size.bytes.get() <= size.most);
     Reply::Array(items.map(|item| inner(&item)).collect())
 }
 

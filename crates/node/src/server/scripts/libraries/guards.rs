@@ -6,7 +6,7 @@
 
 use mlua::{Error, Function, Lua, MultiValue, Result, Table, Value};
 
-use crate::server::scripts::interpreter::{MEMORY, count_steps, error_at_script_line, rethrow, stop};
+use crate::server::scripts::interpreter::{count_steps, error_at_script_line, memory_of, rethrow, stop};
 
 /// The most steps of one call: two seconds of a script's time. No other node runs during a call.
 pub(super) const MOST_STEPS: u64 = 200_000_000;
@@ -155,7 +155,7 @@ impl LuaFunction {
         let failure = results.pop_front().unwrap_or(Value::Nil);
         if failure.as_string().is_some_and(|text| *text.as_bytes() == *b"not enough memory") {
             // The function may have filled all of it.
-            count_steps(lua, MEMORY as u64 / BYTES_PER_STEP)?;
+            count_steps(lua, memory_of(lua).values() as u64 / BYTES_PER_STEP)?;
         }
         Err(as_direct_error(lua, failure))
     }

@@ -6,7 +6,8 @@ use mlua::{Lua, Result, Table, Value};
 
 use super::arguments::{LuaArguments, array_index, as_number, kind};
 use super::{add, json_reader::read};
-use crate::server::scripts::interpreter::{MAX_OUTPUT, count_steps, too_large};
+use crate::server::scripts::interpreter::{check_output, count_steps, memory_of};
+use crate::server::scripts::memory::ScriptMemory;
 use crate::text::numbers::format_general;
 
 /// The encoding of NaN and the infinities, which JSON lacks.
@@ -77,7 +78,8 @@ pub(super) fn library(lua: &Lua, settings: &SharedJsonSettings) -> Result<Table>
     let shared = settings.clone();
     add(lua, &json, "encode", move |given| {
         require_one_argument(given)?;
-        let mut encoder = Encoder { given, settings: *shared.lock(), bytes: Vec::new() };
+        let mut encoder =
+            Encoder { given, settings: *shared.lock(), bytes: Vec::new(), memory: memory_of(given.lua) };
         if let Some(Err(error)) = given.get(1).map(|value| encoder.write(value, 0)) {
             count_steps(given.lua, encoder.bytes.len() as u64 / super::CODED_BYTES_PER_STEP)?;
             return Err(error);
@@ -189,18 +191,17 @@ struct Encoder<'a> {
     given: &'a LuaArguments<'a>,
     settings: JsonSettings,
     bytes: Vec<u8>,
+    memory: ScriptMemory,
 }
 
 impl Encoder<'_> {
     fn write(&mut self, value: &Value, depth: usize) -> Result<()> {
-        if self.bytes.len() > MAX_OUTPUT {
-            return Err(too_large("JSON"));
-        }
+        check_output("JSON", self.bytes.len(), self.memory)?;
         match value {
             Value::Nil => self.bytes.extend(b"null"),
             Value::LightUserData(address) if address.0.is_null() => self.bytes.extend(b"null"),
             Value::Boolean(truth) => self.bytes.extend(truth.to_string().as_bytes()),
-            Value::String(text) => self.write_text(&text.as_bytes()),
+            Value::String(text) => self.write_text(&text.as_bytes())?,
             Value::Integer(number) => self.write_number(*number as f64)?,
             Value::Number(number) => self.write_number(*number)?,
             Value::Table(table) => self.write_table(table, depth + 1)?,
@@ -216,7 +217,7 @@ impl Encoder<'_> {
         self.given.error(format_args!("Cannot serialise {text}"))
     }
 
-    fn write_text(&mut self, text: &[u8]) {
+    fn write_text(&mut self, text: &[u8]) -> Result<()> {
         self.bytes.push(b'"');
         for &byte in text {
             match byte {
@@ -226,11 +227,15 @@ impl Encoder<'_> {
                 b'\n' => self.bytes.extend(b"\\n"),
                 0x0c => self.bytes.extend(b"\\f"),
                 b'\r' => self.bytes.extend(b"\\r"),
-                0..=0x1f | 0x7f => self.bytes.extend(format!("\\u{byte:04x}").as_bytes()),
+                0..=0x1f | 0x7f => {
+                    check_output("JSON", self.bytes.len(), self.memory)?;
+                    self.bytes.extend(format!("\\u{byte:04x}").as_bytes());
+                }
                 _ => self.bytes.push(byte),
             }
         }
         self.bytes.push(b'"');
+        Ok(())
     }
 
     fn write_number(&mut self, number: f64) -> Result<()> {
@@ -278,7 +283,7 @@ impl Encoder<'_> {
 
     fn write_key(&mut self, key: &Value) -> Result<()> {
         match (key, as_number(key)) {
-            (Value::String(text), _) => self.write_text(&text.as_bytes()),
+            (Value::String(text), _) => self.write_text(&text.as_bytes())?,
             (_, Some(number)) => {
                 self.bytes.push(b'"');
                 self.write_number(number)?;

@@ -5,7 +5,8 @@ use rcsim_protocol::{Change, Model};
 
 use super::add;
 use super::arguments::{LuaArguments, array_index, as_number, truncate};
-use crate::server::scripts::interpreter::{MAX_OUTPUT, too_large};
+use crate::server::scripts::interpreter::{check_output, memory_of};
+use crate::server::scripts::memory::ScriptMemory;
 
 /// Tables nested deeper than this are packed as nil.
 const DEEPEST: usize = 16;
@@ -18,7 +19,7 @@ pub(super) fn library(lua: &Lua, version: Model) -> Result<Table> {
         }
         let mut bytes = Vec::new();
         for number in 1..=given.len() {
-            given.get(number).map_or(Ok(()), |value| write(&mut bytes, value, 0))?;
+            given.get(number).map_or(Ok(()), |value| write(&mut bytes, value, 0, memory_of(given.lua)))?;
         }
         given.lua.create_string(bytes)
     })?;
@@ -95,10 +96,8 @@ fn write_number(bytes: &mut Vec<u8>, number: f64) {
     }
 }
 
-fn write(bytes: &mut Vec<u8>, value: &Value, depth: usize) -> Result<()> {
-    if bytes.len() > MAX_OUTPUT {
-        return Err(too_large("MessagePack"));
-    }
+fn write(bytes: &mut Vec<u8>, value: &Value, depth: usize, memory: ScriptMemory) -> Result<()> {
+    check_output("MessagePack", bytes.len(), memory)?;
     match value {
         Value::Boolean(truth) => bytes.push(0xc2 | u8::from(*truth)),
         Value::Integer(number) => write_integer(bytes, *number),
@@ -107,23 +106,23 @@ fn write(bytes: &mut Vec<u8>, value: &Value, depth: usize) -> Result<()> {
             write_length(bytes, text.as_bytes().len(), (0xa0, 32), [Some(0xd9), Some(0xda), Some(0xdb)]);
             bytes.extend(&*text.as_bytes());
         }
-        Value::Table(table) if depth < DEEPEST => write_table(bytes, table, depth + 1)?,
+        Value::Table(table) if depth < DEEPEST => write_table(bytes, table, depth + 1, memory)?,
         _ => bytes.push(0xc0),
     }
     Ok(())
 }
 
-fn write_table(bytes: &mut Vec<u8>, table: &Table, depth: usize) -> Result<()> {
+fn write_table(bytes: &mut Vec<u8>, table: &Table, depth: usize, memory: ScriptMemory) -> Result<()> {
     let pairs: Vec<(Value, Value)> = table.pairs().collect::<Result<_>>()?;
     let is_list = pairs.iter().all(|(key, _)| array_index(key).is_some_and(|place| place <= pairs.len()));
     if is_list {
         write_length(bytes, pairs.len(), (0x90, 16), [None, Some(0xdc), Some(0xdd)]);
-        return (1..=pairs.len()).try_for_each(|place| write(bytes, &table.raw_get(place)?, depth));
+        return (1..=pairs.len()).try_for_each(|place| write(bytes, &table.raw_get(place)?, depth, memory));
     }
     write_length(bytes, pairs.len(), (0x80, 16), [None, Some(0xde), Some(0xdf)]);
     pairs.iter().try_for_each(|(key, value)| {
-        write(bytes, key, depth)?;
-        write(bytes, value, depth)
+        write(bytes, key, depth, memory)?;
+        write(bytes, value, depth, memory)
     })
 }
 

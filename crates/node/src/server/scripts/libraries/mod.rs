@@ -28,7 +28,7 @@ mod structures;
 use mlua::{Lua, MultiValue, Result, Table};
 use rcsim_protocol::{Change, Model};
 
-use super::interpreter::{MAX_OUTPUT, count_steps, is_too_large, read_clock};
+use super::interpreter::{count_steps, is_too_large, memory_of, read_clock};
 use arguments::LuaArguments;
 pub(super) use arguments::error_reply;
 pub(super) use guards::{count_insertion, guard_long_functions};
@@ -68,7 +68,7 @@ fn add<R: mlua::IntoLuaMulti>(
             run(&LuaArguments::new(lua, name, values)).and_then(|results| results.into_lua_multi(lua));
         let written = match &results {
             Ok(results) => guards::string_bytes(results),
-            Err(error) if is_too_large(error) => MAX_OUTPUT as u64,
+            Err(error) if is_too_large(error) => memory_of(lua).output() as u64,
             Err(_) => 0,
         };
         count_steps(lua, (read + written) / CODED_BYTES_PER_STEP)?;

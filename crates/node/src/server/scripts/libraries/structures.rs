@@ -4,7 +4,7 @@ use mlua::{Lua, MultiValue, Result, Table, Value};
 
 use super::add;
 use super::arguments::{LuaArguments, kind, truncate};
-use crate::server::scripts::interpreter::{MAX_OUTPUT, too_large};
+use crate::server::scripts::interpreter::{check_output, memory_of};
 
 /// The maximum size of an integer field, in bytes.
 const LARGEST: usize = 32;
@@ -148,9 +148,7 @@ fn pack(given: &LuaArguments<'_>) -> Result<mlua::LuaString> {
     let format = format.as_bytes();
     let (mut layout, mut bytes, mut at) = (Layout::new(given, &format), Vec::new(), 2);
     while let Some((field, zeros)) = layout.next(bytes.len())? {
-        if bytes.len() > MAX_OUTPUT {
-            return Err(too_large("a struct"));
-        }
+        check_output("a struct", bytes.len(), memory_of(given.lua))?;
         bytes.resize(bytes.len() + zeros, 0);
         let number = || {
             let number = given.get(at).and_then(|value| given.lua.coerce_number(value.clone()).ok()?);
