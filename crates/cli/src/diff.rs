@@ -51,6 +51,7 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
     let difference = Difference {
         runs: [(&one_command, &parted.runs[0]), (&other_command, &parted.runs[1])],
         common: parted.common,
+        divergences: &parted.divergences,
         states: states.each_ref().map(Option::as_ref),
     };
     match arguments.format {

@@ -190,6 +190,7 @@ fn prepare(
         method: if arguments.swarm { Method::Swarm } else { Method::Plain },
         known_weaknesses: arguments.known_weaknesses.into(),
         requires_judged: arguments.require_judged,
+        requires_same: arguments.require_same,
         binaries: records,
         baseline,
     };
@@ -252,6 +253,7 @@ fn check_same_sweep(
         (stored.method != given.method, "--swarm or --guided"),
         (stored.known_weaknesses != given.known_weaknesses, "--known-weaknesses"),
         (stored.requires_judged != given.requires_judged, "--require-judged"),
+        (stored.requires_same != given.requires_same, "--require-same"),
     ];
     let different: Vec<&str> = parts.iter().filter(|(differs, _)| *differs).map(|(_, name)| *name).collect();
     if different.is_empty() {

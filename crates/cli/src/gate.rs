@@ -38,7 +38,7 @@ pub(crate) fn run(
             ));
         }
         GateProgress::Shrinking(count) => {
-            meter.note(&format!("shrinking {}; --shrink-runs 0 skips this", counted(count, "regression")));
+            meter.note(&format!("shrinking {}; --shrink-runs 0 skips this", counted(count, "scenario")));
         }
     };
     let gated = gate.run(builds, control, folder, &mut show).map_err(|error| match &error {
@@ -67,7 +67,8 @@ pub(crate) fn finish(
         let is_shrunk = change.reproducer.as_ref().is_some_and(|it| it.runs > 0);
         let file = path.as_deref().map(|path| Folder::change_path(path, change));
         let file = file.or_else(|| is_shrunk.then(|| change.file_name().into()));
-        if change.mark.needs_a_gate() {
+        // Only a gate can cut the plan again.
+        if change.mark.needs_a_gate() || change.is_cut && file.is_none() {
             let seeds = (change.seed, change.run_seed);
             return reproduction::of_pair(definition, builds, seeds, change.scenario(), file.as_deref());
         }
@@ -90,7 +91,7 @@ pub(crate) fn finish(
     let has_files = folder.is_some();
     let report = GateReport { definition, gated, of_change: &of_change, of_seed: &of_seed, has_files, again };
     if let Some(folder) = &mut folder {
-        folder.keep_changes(&gated.conclusion.changes).map_err(because)?;
+        folder.keep_changes(&gated.conclusion, &report.markdown()).map_err(because)?;
         folder.finish(&sweep, patched, &report.to_json().to_string()).map_err(because)?;
         terminal.note(&format!("results and scenarios are in {}", folder.path().display()));
     }

@@ -233,6 +233,7 @@ pub(crate) fn of_file(
 pub(crate) fn of_sweep(description: &SweepDefinition, binaries: &[String]) -> String {
     let mut words = with_options(&description.command, binaries);
     words[1] = "explore".to_owned();
+    words.extend(description.requires_same.then(|| "--require-same".to_owned()));
     let seeds = description.seeds;
     let range =
         ["--seed".to_owned(), seeds.first().to_string(), "--seeds".to_owned(), seeds.count().to_string()];
@@ -346,6 +347,7 @@ mod tests {
             method: Method::Plain,
             known_weaknesses: KnownWeaknesses::Allow,
             requires_judged: false,
+            requires_same: false,
             binaries: Vec::new(),
             baseline: Vec::new(),
         };

@@ -1,8 +1,20 @@
-//! Runs two scenarios and finds the first difference.
+//! Runs two scenarios and finds their first real difference, for `rcsim diff` and for the gate.
+
+mod comparison;
+mod counters;
+mod item;
+mod replies;
+
+pub(crate) use comparison::{Comparison, Recording};
+pub use replies::ChangedReply;
+pub(crate) use replies::ReplyComparison;
 
 use rcsim_observe::{Summary, WorldSnapshot};
 use rcsim_report::common_events;
-use rcsim_runner::{Keep, Options, ServerError, Servers, run_with_servers, snapshot_at_with_servers};
+use rcsim_report::difference::Divergence;
+use rcsim_runner::{
+    Keep, Options, ServerError, Servers, Transcript, run_with_transcript, snapshot_at_with_servers,
+};
 use rcsim_scenario::Scenario;
 
 /// A scenario, its seed, and its servers.
@@ -15,6 +27,11 @@ pub struct RunPair {
     pub runs: [Summary; 2],
     /// The number of events that are the same at the start.
     pub common: usize,
+    /// The first differences.
+    pub divergences: Vec<Divergence>,
+    diverges_ns: Option<u64>,
+    /// That of the first run.
+    transcript: Transcript,
 }
 
 /// Runs both scenarios.
@@ -22,26 +39,40 @@ pub struct RunPair {
 /// # Errors
 /// The server binaries cannot run a scenario.
 pub fn part(sides: [SeededScenario<'_>; 2]) -> Result<RunPair, ServerError> {
-    let [one, other] = sides.map(|(scenario, seed, servers)| {
-        run_with_servers(scenario, &options(seed), servers, &|| true, &mut ())
-    });
-    let runs = [one?.0, other?.0];
-    let common = common_events(&runs[0], &runs[1]);
-    Ok(RunPair { runs, common })
+    let record = |(scenario, seed, servers): SeededScenario<'_>, other: &Transcript| {
+        let servers = servers.clone().keeping_transcript(other);
+        let run = run_with_transcript(scenario, &options(seed), &servers, &|| true, &mut ());
+        run.map(|((summary, report), transcript)| Recording { summary, report, transcript })
+    };
+    let one = record(sides[0], &Transcript::default())?;
+    let other = record(sides[1], &one.transcript)?;
+    let Comparison { differences: divergences, diverges_ns, .. } = Comparison::of([&one, &other]);
+    let common = common_events(&one.summary, &other.summary);
+    Ok(RunPair {
+        runs: [one.summary, other.summary],
+        common,
+        divergences,
+        diverges_ns,
+        transcript: one.transcript,
+    })
 }
 
 impl RunPair {
-    /// The states after the first event that differs; `None` for a run without such an event. This repeats both runs
-    /// up to that point.
+    /// The states after the first event that differs from the divergence on. This repeats both runs up to that point.
     pub fn states(&self, sides: [SeededScenario<'_>; 2]) -> [Option<WorldSnapshot>; 2] {
-        match self.runs[0].fingerprint == self.runs[1].fingerprint {
-            true => [None, None],
-            false => [0, 1].map(|side| {
-                let (scenario, seed, servers) = sides[side];
-                let last = self.runs[side].event_records().len().checked_sub(1)?;
-                snapshot_at_with_servers(scenario, &options(seed), servers, self.common.min(last)).ok()?
-            }),
-        }
+        [0, 1].map(|side| {
+            let ((scenario, seed, servers), records, at_ns) =
+                (sides[side], &self.runs[side].records, self.diverges_ns?);
+            let next = self.common.max(records.partition_point(|record| record.at_ns < at_ns));
+            let servers = servers.clone().keeping_transcript(&self.transcript);
+            snapshot_at_with_servers(
+                scenario,
+                &options(seed),
+                &servers,
+                next.min(records.len().checked_sub(1)?),
+            )
+            .ok()?
+        })
     }
 }
 

@@ -7,6 +7,7 @@
 //! | `results.jsonl` | a line per completed seed; sorted by seed once the sweep is complete |
 //! | `failures/seed-N.json` | the scenario of a seed that did not pass, for `rcsim run` |
 //! | `summary.json` | the output of `--format json` |
+//! | `summary.md` | the report of a gate, for the summary of a CI job |
 //! | `gate.json`, `changes/` | of a gate: its trials, and the scenario of each change |
 //! | `rcsim-VERSION/` | results of an earlier version of rcsim, which started the sweep |
 //! | `patch.json` | with `--patch`: the lines of the patch, and which of them have run |
@@ -25,7 +26,7 @@ use rcsim_report::shell;
 use thiserror::Error;
 
 use crate::earlier_results::EarlierResults;
-use crate::gate::{Change, ChangeKind, EVIDENCE_FILE};
+use crate::gate::{Change, ChangeKind, Conclusion, EVIDENCE_FILE};
 use crate::limited::{read_line, read_results, read_text};
 use crate::lock::{LOCK, Lock};
 use crate::outcome::SeedResult;
@@ -41,6 +42,7 @@ pub(crate) const SWEEP: &str = "sweep.json";
 pub(crate) const SCENARIO: &str = "scenario.json";
 pub(crate) const RESULTS: &str = "results.jsonl";
 pub(crate) const SUMMARY: &str = "summary.json";
+pub(crate) const MARKDOWN: &str = "summary.md";
 pub(crate) const FAILURES: &str = "failures";
 pub(crate) const CHANGES: &str = "changes";
 
@@ -154,7 +156,7 @@ pub struct Folder {
 impl Folder {
     /// The files and folders that a sweep may write in the folder at `path`.
     pub fn own_paths(path: &Path) -> impl Iterator<Item = PathBuf> {
-        [SWEEP, SCENARIO, RESULTS, SUMMARY, FAILURES, CHANGES, EVIDENCE_FILE, PATCH_FILE, LOCK]
+        [SWEEP, SCENARIO, RESULTS, SUMMARY, MARKDOWN, FAILURES, CHANGES, EVIDENCE_FILE, PATCH_FILE, LOCK]
             .into_iter()
             .map(|name| path.join(name))
     }
@@ -332,21 +334,23 @@ impl Folder {
         write(&self.path.join(SUMMARY), summary)
     }
 
-    /// Writes the scenarios of a gate's changes, in place of the earlier ones.
+    /// Writes a gate's report in Markdown and the scenarios of its changes, in place of the earlier ones.
     ///
     /// # Errors
     /// A file cannot be written.
-    pub fn keep_changes(&self, changes: &[Change]) -> Result<(), FolderError> {
+    pub fn keep_changes(&self, conclusion: &Conclusion, markdown: &str) -> Result<(), FolderError> {
+        self.write_file(MARKDOWN, markdown)?;
         let folder = self.path.join(CHANGES);
         let mut current = Vec::new();
-        for change in changes {
+        for change in conclusion.changes.iter().chain(conclusion.shown_differences()) {
             let Some(scenario) = change.scenario() else { continue };
             let path = Folder::change_path(&self.path, change);
             make(&folder)?;
             write(&path, &scenario.to_json())?;
             current.push(path);
         }
-        let kinds = [ChangeKind::Regression, ChangeKind::Unconfirmed, ChangeKind::Cure];
+        let kinds =
+            [ChangeKind::Regression, ChangeKind::Unconfirmed, ChangeKind::Cure, ChangeKind::Difference];
         remove_outdated(&folder, &kinds.map(ChangeKind::word), &current)
     }
 

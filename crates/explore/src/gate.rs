@@ -5,10 +5,8 @@
 //! |---|---|
 //! | `mark` | what a run shows |
 //! | `pair` | how the two runs of a pair differ |
-//! | `builds` | makes one run on one of the two builds |
-//! | `replies` | the first reply in which the two runs of a pair differ |
-//! | `counters` | the fields of INFO that are compared |
-//! | `timeouts` | blocking commands that were never answered |
+//! | `builds` | makes runs and pairs, which [`difference`](crate::difference) compares |
+//! | `cut` | a plan without the random faults after its divergence |
 //! | `setbacks` | what is compared by its number, such as full syncs |
 //! | `suspects` | which differences get a trial |
 //! | `trial` | the sequential test with further seeds of one plan |
@@ -24,21 +22,19 @@
 
 mod builds;
 mod conclusion;
-mod counters;
+mod cut;
 mod evidence;
 pub(crate) mod frequency;
 mod human;
 mod json;
 mod mark;
 mod pair;
-mod replies;
 mod reproducer;
 mod schedule;
 mod setbacks;
 mod suspects;
 #[cfg(test)]
 mod tests;
-mod timeouts;
 mod trial;
 
 use std::time::Duration;
@@ -51,7 +47,6 @@ pub(crate) use evidence::FILE as EVIDENCE_FILE;
 pub use human::GateReport;
 pub use mark::{Mark, Side};
 pub use pair::{Counts, Pair};
-pub use replies::ChangedReply;
 pub use reproducer::{Reproducer, Unshrinkable};
 
 use crate::folder::{Folder, FolderError};
@@ -83,7 +78,7 @@ pub enum GateProgress<'a> {
     },
     /// A trial has confirmed this regression.
     Confirmed(&'a Mark),
-    /// The search has ended, and this many regressions are shrunk.
+    /// The search has ended, and this many scenarios are shrunk.
     Shrinking(usize),
 }
 

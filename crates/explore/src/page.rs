@@ -119,7 +119,8 @@ fn repeated(
 ) -> Option<String> {
     let scenario = description.sweep().ok()?.resolved(seed, servers).ok()?;
     let (options, mut rows) = (Options { keep: Keep::Nothing, ..Options::seeded(seed) }, Vec::new());
-    let outcome = outcome_and_summary(&scenario, &options, servers, &|| true, &mut |run, _| {
+    let outcome = outcome_and_summary(&scenario, &options, servers, &|| true, &mut |run| {
+        let run = &run.summary;
         rows = rcsim_report::answer::rows(run, false);
     });
     let is_same = (figure.of_run)(outcome.ok()??.damage) == Some(value);

@@ -9,12 +9,13 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use rcsim_observe::{BinaryReport, Summary, Verdict};
+use rcsim_observe::Verdict;
 use rcsim_runner::{Keep, KnownWeaknesses, Options, ServerError, Servers};
 use rcsim_scenario::Scenario;
 use thiserror::Error;
 
 use crate::coverage::Coverage;
+use crate::difference::Recording;
 use crate::failed_run::{FailedRun, FirstFailure};
 use crate::folder::{Folder, FolderError};
 use crate::outcome::{RunConclusion, SeedResult, Weight};
@@ -40,6 +41,8 @@ pub struct Sweep {
     pub known_weaknesses: KnownWeaknesses,
     /// Whether a run that did not judge every invariant is inconclusive.
     pub requires_judged: bool,
+    /// Whether any difference fails a [gate](crate::gate).
+    pub requires_same: bool,
 }
 
 /// How the faults of each run are generated.
@@ -311,7 +314,7 @@ pub(crate) fn outcome_with_servers(
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
 ) -> RunResult {
-    outcome_and_summary(scenario, options, servers, go_on, &mut |_, _| ())
+    outcome_and_summary(scenario, options, servers, go_on, &mut drop)
 }
 
 /// The same, but if a scenario with a user's program fails, it runs again. That program may not be deterministic.
@@ -332,20 +335,21 @@ fn confirmed_outcome(
     Ok(Some(first))
 }
 
-/// Like [`outcome_with_servers`]; `look` sees the summary of a run that came to its end.
+/// Like [`outcome_with_servers`]; `look` gets a run that came to its end.
 pub(crate) fn outcome_and_summary(
     scenario: &Scenario,
     options: &Options,
     servers: &Servers,
     go_on: &dyn Fn() -> bool,
-    look: &mut dyn FnMut(&Summary, &mut BinaryReport),
+    look: &mut dyn FnMut(Recording),
 ) -> RunResult {
     let run = threads::guarded(|| {
         let mut coverage = Coverage::default();
-        let (summary, mut report) =
-            rcsim_runner::run_with_servers(scenario, options, servers, go_on, &mut coverage)?;
-        look(&summary, &mut report);
-        Ok(SeedResult::of(scenario, options, &summary, coverage).with_limits(report))
+        let ((summary, report), transcript) =
+            rcsim_runner::run_with_transcript(scenario, options, servers, go_on, &mut coverage)?;
+        let result = SeedResult::of(scenario, options, &summary, coverage).with_limits(report.clone());
+        look(Recording { summary, report, transcript });
+        Ok(result)
     });
     let outcome = run.unwrap_or_else(|message| Ok(SeedResult::of_bug(options.seed, &message)));
     go_on().then_some(outcome).transpose()

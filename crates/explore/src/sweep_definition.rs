@@ -21,6 +21,8 @@ const FORMAT_WITH_BINARIES: u64 = 2;
 const FORMAT_REQUIRING_JUDGED: u64 = 3;
 /// The version for a gate, which earlier releases would resume without its base.
 const FORMAT_OF_GATE: u64 = 4;
+/// The version for a gate with `--require-same`.
+const FORMAT_REQUIRING_SAME: u64 = 5;
 
 /// The definition of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub struct SweepDefinition {
     pub known_weaknesses: KnownWeaknesses,
     /// Whether a run that did not judge every invariant is inconclusive.
     pub requires_judged: bool,
+    /// Whether any difference fails a gate.
+    pub requires_same: bool,
     /// The server binaries that make the runs; empty for the model.
     pub binaries: Vec<BinaryRecord>,
     /// The binaries of the base, if the sweep is a [gate](crate::gate); otherwise empty.
@@ -68,6 +72,7 @@ impl SweepDefinition {
             method: self.method,
             known_weaknesses: self.known_weaknesses,
             requires_judged: self.requires_judged,
+            requires_same: self.requires_same,
         })
     }
 
@@ -121,6 +126,10 @@ impl SweepDefinition {
             value["format"] = FORMAT_OF_GATE.into();
             value["baseline"] = BinaryRecord::list_to_json(&self.baseline);
         }
+        if self.requires_same {
+            value["format"] = FORMAT_REQUIRING_SAME.into();
+            value["require-same"] = true.into();
+        }
         format!("{value:#}")
     }
 
@@ -129,7 +138,7 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED, FORMAT_OF_GATE]
+        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED, FORMAT_OF_GATE, FORMAT_REQUIRING_SAME]
             .iter()
             .any(|known| value["format"] == *known)
         {
@@ -155,6 +164,7 @@ impl SweepDefinition {
                 method: from_method_word(value["method"].as_str()?)?,
                 known_weaknesses: from_word(value["known-weaknesses"].as_str()?)?,
                 requires_judged: value["require-judged"] == true,
+                requires_same: value["require-same"] == true,
                 binaries: BinaryRecord::list_from_json(&value["binaries"])?,
                 baseline: BinaryRecord::list_from_json(&value["baseline"])?,
             })

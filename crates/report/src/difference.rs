@@ -1,4 +1,4 @@
-//! Compares two runs: the first event that differs, the differences in state after it, and the different results.
+//! Shows how two runs differ: the first real difference, the differences in state after it, and the different results.
 
 use std::collections::BTreeSet;
 
@@ -8,15 +8,11 @@ use serde_json::{Value, json};
 
 use crate::aspect::process_word;
 use crate::escape::in_line;
-use crate::narration::{aligned, narrate};
 use crate::ndjson::record_to_json;
 use crate::paint::{Paint, Style};
-use crate::sentence::Interest;
 use crate::table::{Align, table};
-use crate::time::{second_digits, stamp};
+use crate::time::stamp;
 
-/// Number of events that are shown for each run, from the first difference on.
-const EVENTS_SHOWN: usize = 3;
 /// Number of state differences that are shown without details.
 const FACTS_SHOWN: usize = 20;
 
@@ -27,8 +23,61 @@ pub struct Difference<'a> {
     pub runs: [(&'a str, &'a Summary); 2],
     /// The number of events that are the same at the start.
     pub common: usize,
+    /// The first differences; empty if the runs are the same.
+    pub divergences: &'a [Divergence],
     /// The states after the first event that differs.
     pub states: [Option<&'a WorldSnapshot>; 2],
+}
+
+/// A moment at which two runs do different things.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Divergence {
+    /// What differs first, without the details of a run: `event full-resync`.
+    pub subject: String,
+    /// The index of the run that has it, unless both have it in different forms.
+    pub only_in: Option<usize>,
+    /// The virtual time in ns; negative during the warm-up.
+    pub at_ns: i64,
+    /// For each run, what only it does then.
+    pub lines: [Vec<String>; 2],
+}
+
+impl Divergence {
+    /// The subject, and how the first run differs from the second in it: `new event full-resync`.
+    pub fn kind(&self) -> String {
+        format!("{} {}", self.only_in.map_or("changed", |run| ["new", "missing"][run]), self.subject)
+    }
+
+    /// The lines of both runs, each after the label of its run.
+    pub fn sides(&self, labels: [&str; 2]) -> Vec<String> {
+        let nothing = ["does none of this".to_owned()];
+        let sides = self.lines.iter().map(|own| if own.is_empty() { &nothing[..] } else { own }).zip(labels);
+        let lines =
+            sides.flat_map(|(own, label)| own.iter().map(move |line| format!("{label}  {}", in_line(line))));
+        if self.lines.iter().all(Vec::is_empty) { Vec::new() } else { lines.collect() }
+    }
+
+    /// An object with each run's lines under its key.
+    pub fn to_json(&self, keys: [&str; 2]) -> Value {
+        let only_in = self.only_in.map(|run| keys[run]);
+        json!({ "subject": self.subject, "only_in": only_in, "at_ns": self.at_ns, keys[0]: self.lines[0], keys[1]: self.lines[1] })
+    }
+
+    /// Reads that object.
+    pub fn from_json(value: &Value, keys: [&str; 2]) -> Option<Divergence> {
+        let [one, other] = keys.map(|key| serde_json::from_value(value[key].clone()).ok());
+        Some(Divergence {
+            subject: value["subject"].as_str()?.to_owned(),
+            only_in: keys.iter().position(|key| value["only_in"] == *key),
+            at_ns: value["at_ns"].as_i64()?,
+            lines: [one?, other?],
+        })
+    }
+}
+
+/// A time that may lie in the warm-up: `T-01.500s`.
+pub fn signed_stamp(at_ns: i64) -> String {
+    stamp(at_ns.unsigned_abs(), 2).replace('+', if at_ns < 0 { "-" } else { "+" })
 }
 
 /// A difference in state: subject, property, and both values.
@@ -44,7 +93,7 @@ pub fn common_events(one: &Summary, other: &Summary) -> usize {
 impl Difference<'_> {
     /// Whether the runs are identical.
     pub fn is_none(&self) -> bool {
-        self.runs[0].1.fingerprint == self.runs[1].1.fingerprint
+        self.divergences.is_empty()
     }
 
     /// Formats the difference, with a line feed after every line. `details` shows everything.
@@ -53,35 +102,28 @@ impl Difference<'_> {
         let mut lines =
             vec![format!("A  {}", self.runs[0].0), format!("B  {}", self.runs[1].0), String::new()];
         if self.is_none() {
-            lines.push(format!("both runs are the same, with the fingerprint {}", one.fingerprint));
+            lines.push(match one.fingerprint == other.fingerprint {
+                true => format!("both runs are the same, with the fingerprint {}", one.fingerprint),
+                false => {
+                    "both runs are the same in events, packets, replies, file operations and logs".to_owned()
+                }
+            });
             return joined(&lines);
         }
-        let parting = [one, other]
-            .into_iter()
-            .filter_map(|run| run.event_records().get(self.common))
-            .map(|it| it.at_ns)
-            .min();
-        let digits = second_digits(one).max(second_digits(other));
-        let same = format!("the runs have the same {} events", self.common);
-        let (heading, below) = match (parting, self.first_differing_finding()) {
-            (Some(at_ns), _) => (
-                format!(
-                    "the runs diverge at {}, after {} identical events",
-                    stamp(at_ns, digits),
-                    self.common
-                ),
-                self.events(digits, paint),
-            ),
-            (None, Some((letter, Finding { id, at_ns, text, .. }))) => (
-                format!("{same}, but their findings differ, first in this one"),
-                vec![format!("  {letter}  {} {id}: {text}", stamp(*at_ns, digits))],
-            ),
-            (None, None) => {
-                (format!("{same}, and differ only in details such as packets or their timing"), Vec::new())
-            }
-        };
-        lines.push(paint.paint(Style::Heading, &heading));
-        lines.extend(below);
+        for it in self.divergences {
+            let sides = it.sides(["  A", "  B"]);
+            let when =
+                if sides.is_empty() { String::new() } else { format!(" at {}", signed_stamp(it.at_ns)) };
+            lines.push(paint.paint(Style::Heading, &format!("the runs diverge{when}: {}", it.subject)));
+            lines.extend(sides);
+        }
+        let has_same_events = self.common == one.records.len().max(other.records.len());
+        if let Some((letter, Finding { id, at_ns, text, .. })) =
+            self.first_differing_finding().filter(|_| has_same_events)
+        {
+            lines.push(paint.paint(Style::Heading, "their findings differ, first in this one"));
+            lines.push(format!("  {letter}  {} {id}: {text}", stamp(*at_ns, 2)));
+        }
         let facts = self.facts();
         if !facts.is_empty() {
             lines.extend([
@@ -105,19 +147,6 @@ impl Difference<'_> {
             alone.extend(own.map(|finding| (letter, finding)));
         }
         alone.into_iter().min_by_key(|(_, finding)| finding.at_ns)
-    }
-
-    /// The next events of each run.
-    fn events(&self, digits: usize, paint: &dyn Paint) -> Vec<String> {
-        let of_run = |(letter, (_, run)): (&str, (&str, &Summary))| -> Vec<String> {
-            let from = self.common.min(run.records.len());
-            let to = (from + EVENTS_SHOWN).min(run.records.len());
-            let told = narrate(&run.records[from..to], &run.names, &run.faults, Interest::Trace);
-            let lines = aligned(&told, digits, paint);
-            let none = lines.is_empty().then(|| format!("  {letter}  nothing more happens"));
-            lines.into_iter().map(|line| format!("  {letter} {line}")).chain(none).collect()
-        };
-        ["A", "B"].into_iter().zip(self.runs).flat_map(of_run).collect()
     }
 
     /// The differences between the states.
@@ -180,6 +209,7 @@ impl Difference<'_> {
             "common_events": self.common,
             "first_a": next(one),
             "first_b": next(other),
+            "differences": self.divergences.iter().map(|it| it.to_json(["a", "b"])).collect::<Value>(),
             "state": facts(self.facts()),
             "end": facts(self.ends()),
         })
@@ -263,6 +293,11 @@ mod tests {
         WorldSnapshot { at_ns: 0, processes: vec![(Process::Running, Some(node))] }
     }
 
+    fn vote() -> Divergence {
+        let lines = [vec!["T+26.042s n2 votes for n4".to_owned()], Vec::new()];
+        Divergence { subject: "event vote".to_owned(), only_in: Some(0), at_ns: 26_042_000_000, lines }
+    }
+
     #[test]
     fn two_runs_are_told_from_where_they_part() {
         let (one, mut other) = (example::summary(), example::summary());
@@ -275,6 +310,7 @@ mod tests {
         let difference = Difference {
             runs: [("x.json, seed 7", &one), ("x.json, seed 7, without data-age", &other)],
             common,
+            divergences: &[vote()],
             states: [Some(&states[0]), Some(&states[1])],
         };
         example::check("difference.txt", &difference.human(false, &Plain));
@@ -287,9 +323,9 @@ mod tests {
         let mut other = Summary { fingerprint: "ff".repeat(16), ..example::summary() };
         let told = |other: &Summary| {
             let (runs, common) = ([("a", other), ("b", &one)], common_events(&one, other));
-            Difference { runs, common, states: [None, None] }.human(false, &Plain)
+            Difference { runs, common, divergences: &[vote()], states: [None, None] }.human(false, &Plain)
         };
-        assert!(told(&other).contains("or their timing\n\nresults"), "{}", told(&other));
+        assert!(told(&other).contains("none of this\n\nresults"), "{}", told(&other));
         other.findings.clear();
         let expected =
             "first in this one\n  B  T+26.044s S3: n4 and n5 were both elected in epoch 7\n\nresults";
@@ -300,7 +336,8 @@ mod tests {
     fn the_same_run_has_no_difference() {
         let run = example::summary();
         let runs = [("a", &run), ("b", &run)];
-        let difference = Difference { runs, common: run.records.len(), states: [None, None] };
+        let difference =
+            Difference { runs, common: run.records.len(), divergences: &[], states: [None, None] };
         assert!(difference.human(false, &Plain).contains("both runs are the same"));
     }
 }

@@ -60,9 +60,12 @@ pub use rcsim_check::{
     Bug, Demonstration, Detector, EXPECTED_RESULTS, InvariantInfo, Observed, Presence, bug, bugs, describe,
     detectors, invariants, is_unlocated,
 };
-pub use rcsim_world::{Binary, Identity, RunningBinary, ServerError, Servers, closest_version, holds};
+pub use rcsim_world::{
+    Act, Binary, Identity, RunningBinary, ServerError, ServerOutput, Servers, Transcript, closest_version,
+    holds,
+};
 pub use replay::RunReplay;
-pub use run::{run, run_observed, run_with_repairs, run_with_servers};
+pub use run::{run, run_observed, run_with_repairs, run_with_servers, run_with_transcript};
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use verdict::{Excuse, excuse, require_judged};
 

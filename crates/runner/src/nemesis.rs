@@ -14,7 +14,7 @@ use rcsim_scenario::{
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
-use crate::everything::{CommandTable, draw_everything, draw_with_commands};
+use crate::everything::{CommandTable, draw_everything, draw_with_commands, drop_unknown_settings};
 use crate::random_fault::FaultGenerator;
 
 /// The ids of the nemesis' timeline entries begin with this text. It is only a name: ask for the [`Origin`].
@@ -44,7 +44,9 @@ pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Sce
     }
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
     let release = Release::closest_to_server(product, release);
-    Ok(draw_with_commands(&template, &mut choices, release, &table, &mut own))
+    let mut plan = draw_with_commands(&template, &mut choices, release, &table, &mut own);
+    drop_unknown_settings(&mut plan, &template, binary);
+    Ok(plan)
 }
 
 /// Returns the scenario with the faults of its nemesis in the timeline; a scenario without a nemesis is unchanged. A

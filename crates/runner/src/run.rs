@@ -9,7 +9,7 @@ use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::summary::{Summary, Verdict};
 use rcsim_observe::{Impact, Observer};
 use rcsim_scenario::{RunEnd, Scenario};
-use rcsim_world::{ServerError, Servers, World};
+use rcsim_world::{ServerError, Servers, Transcript, World};
 
 use crate::judged_run::JudgedRun;
 use crate::options::Options;
@@ -59,6 +59,21 @@ pub fn run_with_servers(
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
     Ok(finish(&mut run, is_complete))
+}
+
+/// Like [`run_with_servers`], with the transcript of [`Servers::keeping_transcript`].
+///
+/// # Errors
+/// The scenario needs the model, or a binary cannot be simulated.
+pub fn run_with_transcript(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+    observer: &mut dyn Observer,
+) -> Result<((Summary, BinaryReport), Transcript), ServerError> {
+    let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
+    Ok((finish(&mut run, is_complete), run.world().binaries().transcript().clone()))
 }
 
 /// Like [`run_with_servers`]. If the cluster is broken at the end, the summary also has the repairs that worked on forks

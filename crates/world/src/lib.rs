@@ -48,7 +48,7 @@ pub use quantities::{longest_latency_ns, longest_time_ns};
 pub use rcsim_binary::{Binary, Identity, Launcher};
 pub use rcsim_devices::WallClock;
 pub use rcsim_node::{StackStore, keys_of, may_change_keys};
-pub use servers::{RunningBinary, ServerError, Servers, closest_version};
+pub use servers::{Act, RunningBinary, ServerError, ServerOutput, Servers, Transcript, closest_version};
 pub use terminals::{
     ApplicationsHandle, ApplicationsView, ConnectOutcome, ConnectionStatus, ExternalClient,
     ExternalClientHandle, ProgramFacts, Tally,

@@ -158,7 +158,10 @@ pub(crate) struct ExploreArguments {
     /// With --baseline: stop at the first confirmed regression
     #[arg(long, requires = "baseline")]
     pub(crate) fail_fast: bool,
-    /// With --baseline: the number of smaller scenarios to try for a regression; 0 switches shrinking off
+    /// With --baseline: fail on any difference between the two builds, as for a refactoring
+    #[arg(long, requires = "baseline", conflicts_with_all = ["resume", "exhaustive", "guided", "known_weaknesses", "words", "allow_exec"])]
+    pub(crate) require_same: bool,
+    /// With --baseline: the number of smaller scenarios to try for each result; 0 switches shrinking off
     #[arg(long, value_name = "N", default_value_t = SHRINK_RUNS, requires = "baseline")]
     pub(crate) shrink_runs: u64,
     /// The number of seeds, starting with --seed; with PROGRAM the default is 20

@@ -306,23 +306,32 @@ fn binary_gate_fails_on_a_reply_without_a_command_but_not_on_published_messages(
     fs::write(place.0.join("ping.json"), scenario).expect("a scratch file");
     let ended =
         place.run("rcsim explore ping.json --server ./patched --baseline SERVER --seeds 1 --shrink-runs 0");
-    let expected = "replies without a command: 1 with the patch, 0 with the base; at T+00.500s, n1 sent";
+    let expected = "replies without a command: 1 with the patch, 0 with the base";
     let text = Vec::from_iter(ended.stdout.split_whitespace()).join(" ");
     assert!(ended.code == 1 && text.contains(expected), "{ended:?}");
 }
 
-/// Both commands lose their connection in a crash. Each is the first of its process, and has the same socket number.
+/// The "patch" rewords an error, which no event and no fingerprint shows.
 #[test]
 #[ignore = "needs server binaries"]
-fn binary_gate_counts_an_unanswered_command_even_after_one_of_an_earlier_process() {
-    let place = Workplace::new("unanswered");
-    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "10s", "timeline": [
-        { "at": "100ms", "command": { "node": "n1", "argv": ["session:a", "BLPOP k 0"] } },
-        { "at": "200ms", "crash": "n1", "for": "10ms" },
-        { "at": "4s", "command": { "node": "n1", "argv": ["session:b", "BLPOP k 2"] } },
-        { "at": "5s", "crash": "n1", "for": "10ms" }] }"#;
-    fs::write(place.0.join("wait.json"), scenario).expect("a scratch file");
-    let ended = place.run("rcsim explore wait.json --server SERVER --baseline SERVER --seeds 1 --out found");
-    let count = r#""blocking commands with a timeout that got no reply":1"#;
-    assert!(ended.code == 0 && place.read("found/results.jsonl").contains(count), "{ended:?}");
+fn binary_gate_and_diff_show_a_changed_reply_which_fails_only_a_refactoring() {
+    let place = Workplace::new("changed-reply");
+    place.patch(b"unknown command '", b"unheard command '");
+    let scenario = r#"{ "name": "x", "cluster": { "masters": 1, "replicas": 0 }, "until": "1s", "timeline": [
+        { "at": "100ms", "command": { "node": "n1", "argv": ["PING"] } },
+        { "at": "200ms", "command": { "node": "n1", "argv": ["NO"] } }] }"#;
+    fs::write(place.0.join("no.json"), scenario).expect("a scratch file");
+    let diff = place.json("rcsim diff no.json --server ./patched --other-server SERVER");
+    assert!(diff["same"] == false && diff["differences"][0]["subject"] == "reply to NO", "{diff}");
+    let gate = "rcsim explore no.json --server ./patched --baseline SERVER --seeds 1 --shrink-runs 4";
+    assert_eq!(place.run(&format!("{gate} --require-same --out found")).code, 1);
+    assert!(!place.read("found/changes/difference-1.json").contains("PING"));
+    assert!(place.read("found/summary.md").contains("n1 replies to NO: -ERR unheard"));
+    let merged = place.json("rcsim merge found --out whole");
+    assert!(
+        merged["exit"] == 1 && merged["gate"]["differences"][0]["kind"] == "changed reply to NO",
+        "{merged}"
+    );
+    let ended = place.run(gate);
+    assert!(ended.code == 0 && ended.stdout.starts_with("what this patch changes"), "{ended:?}");
 }

@@ -1,21 +1,26 @@
 //! Draws the regressions, the cures and the verdict from the evidence of a gate.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
+use rcsim_report::difference::Divergence;
 use rcsim_scenario::Scenario;
 
 use super::evidence::Evidence;
 use super::frequency::{self, is_more_frequent};
-use super::mark::{Mark, Shown, Side};
+use super::mark::{Kind, Mark, Shown, Side};
 use super::pair::{Counts, Pair};
-use super::replies::ChangedReply;
 use super::reproducer::Reproducer;
 use super::trial::{Test, Trial};
 use crate::coverage::Runs;
+use crate::difference::ChangedReply;
 use crate::outcome::RunConclusion;
 use crate::sweep::Swept;
+
+/// The number of kinds of difference that the report shows, and that get a scenario.
+pub(super) const SHOWN_DIFFERENCES: usize = 5;
 
 /// How two builds differ.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,7 +29,7 @@ pub struct Conclusion {
     pub ended: RunConclusion,
     /// The number of pairs in which both runs have a result.
     pub compared: u64,
-    /// The number of those with equal fingerprints, marks and setbacks, and no changed reply.
+    /// The number of those without any difference.
     pub identical: u64,
     /// The number of those that neither build passed.
     pub failing_on_both: u64,
@@ -38,6 +43,8 @@ pub struct Conclusion {
     pub risk_ppm: u64,
     /// Regressions, then what could not be confirmed, then cures; of each kind the gravest first.
     pub changes: Vec<Change>,
+    /// The kinds of first difference, the most frequent first, each with its pairs and its first example.
+    pub differences: Vec<(Change, Runs, Divergence)>,
     /// The number of commands that `command` entries sent to the patched build.
     pub commands: u64,
     /// The number of those whose replies were compared.
@@ -59,6 +66,8 @@ pub enum ChangeKind {
     Unconfirmed,
     /// The patch removes the mark.
     Cure,
+    /// The builds act differently, for better or worse.
+    Difference,
 }
 
 /// The evidence for a change.
@@ -87,6 +96,8 @@ pub struct Change {
     pub run_seed: u64,
     /// The evidence.
     pub basis: Basis,
+    /// Whether the plan is cut after the divergence.
+    pub is_cut: bool,
     /// The plan, with `run_seed`. A merge has no binaries to draw it for, so it lacks those that no part has stored.
     pub plan: Option<Scenario>,
     /// The shrunk scenario, and where its runs diverge.
@@ -100,6 +111,7 @@ impl ChangeKind {
             ChangeKind::Regression => "regression",
             ChangeKind::Unconfirmed => "unconfirmed",
             ChangeKind::Cure => "cure",
+            ChangeKind::Difference => "difference",
         }
     }
 
@@ -127,6 +139,17 @@ impl Change {
         self.reproducer.as_ref().filter(|it| it.runs > 0).map_or(&self.example, |it| &it.example)
     }
 
+    /// Adds its number, its plan and its reproducer.
+    fn complete(&mut self, number: usize, evidence: &Evidence) {
+        let cut = evidence.pairs[&self.seed].cut.as_deref().filter(|_| self.is_cut);
+        let plan = evidence
+            .plans
+            .get(&self.seed)
+            .map(|plan| cut.map_or_else(|| plan.clone(), |(cut, _)| cut.apply(plan)));
+        (self.number, self.plan) = (number, plan.map(|plan| Scenario { seed: Some(self.run_seed), ..plan }));
+        self.reproducer = evidence.reproducers.get(&(self.seed, self.mark.clone())).cloned();
+    }
+
     fn of_test(kind: ChangeKind, seed: u64, test: &Test) -> Change {
         let (mark, example, basis) = (test.mark.clone(), test.example.clone(), Basis::Plan(test.counts));
         Change {
@@ -137,6 +160,7 @@ impl Change {
             seed,
             run_seed: test.run_seed,
             basis,
+            is_cut: test.is_cut,
             plan: None,
             reproducer: None,
         }
@@ -145,7 +169,19 @@ impl Change {
     fn of_pair(kind: ChangeKind, (seed, pair): (u64, &Pair), mark: &Mark, counts: Counts) -> Change {
         let side = if kind == ChangeKind::Cure { Side::Base } else { Side::Patched };
         let (mark, example, basis) = (mark.clone(), pair.example(side, mark), Basis::Sweep(counts));
-        Change { kind, number: 0, mark, example, seed, run_seed: seed, basis, plan: None, reproducer: None }
+        let is_cut = pair.cut_for(&mark).is_some();
+        Change {
+            kind,
+            number: 0,
+            mark,
+            example,
+            seed,
+            run_seed: seed,
+            basis,
+            is_cut,
+            plan: None,
+            reproducer: None,
+        }
     }
 }
 
@@ -153,6 +189,15 @@ impl Conclusion {
     /// The changes of one kind.
     pub fn of_kind(&self, kind: ChangeKind) -> impl Iterator<Item = &Change> {
         self.changes.iter().filter(move |change| change.kind == kind)
+    }
+
+    pub(crate) fn shown_differences(&self) -> impl Iterator<Item = &Change> {
+        self.differences.iter().take(SHOWN_DIFFERENCES).map(|(change, ..)| change)
+    }
+
+    /// Whether runs were compared, and the patch changed none.
+    pub const fn is_unchanged(&self) -> bool {
+        self.compared > 0 && self.identical == self.compared
     }
 
     pub(super) fn of(evidence: &Evidence, swept: &Swept) -> Conclusion {
@@ -177,6 +222,7 @@ impl Conclusion {
             is_settled: evidence.is_settled,
             risk_ppm: risk_ppm + frequency::RISK_PPM,
             changes: numbered(finder.changes, evidence),
+            differences: differences(evidence),
             commands: compared().map(|pair| pair.replies.sent).sum(),
             compared_replies: compared().map(|pair| pair.replies.compared).sum(),
             changed_replies: changed_replies(evidence),
@@ -202,9 +248,11 @@ impl Conclusion {
         }
     }
 
-    /// Makes a gate that would pass inconclusive if `is_required` and a patched run did not judge every invariant.
-    pub(super) fn requiring_judged(mut self, is_required: bool, swept: &Swept) -> Conclusion {
-        if is_required && !swept.tally.judgements.clauses().is_empty() {
+    /// Applies `--require-judged` and `--require-same`. With the latter, a patch is meant to change no run.
+    pub(super) fn requiring(mut self, judged: bool, same: bool, swept: &Swept) -> Conclusion {
+        if same && self.identical < self.compared {
+            self.ended = self.ended.max(RunConclusion::Judged(Verdict::Violated));
+        } else if judged && (self.is_unchanged() && !same || !swept.tally.judgements.clauses().is_empty()) {
             self.ended = self.ended.max(RunConclusion::Judged(Verdict::Vacuous));
         }
         self
@@ -246,7 +294,7 @@ impl Finder<'_> {
     /// Adds the patched build's alarming marks that the base has shown neither in that plan nor in any other.
     fn add_unconfirmed(&mut self) {
         let (kind, pairs) = (ChangeKind::Unconfirmed, &self.evidence.pairs);
-        let of_pairs = pairs.values().flat_map(|pair| pair.base.alarming_marks());
+        let of_pairs = pairs.values().flat_map(|pair| pair.runs(Side::Base)).flat_map(Shown::alarming_marks);
         let of_base: BTreeSet<&Mark> =
             of_pairs.chain(self.trials.iter().flat_map(|(_, it)| &it.of_base)).collect();
         let mut doubts = Vec::new();
@@ -256,17 +304,17 @@ impl Finder<'_> {
                 trial.tests.iter().filter(|test| test.side == Side::Patched && test.mark.is_alarming())
             {
                 tested.insert((*seed, &test.mark));
-                let is_in_plan = test.counts.base > 0 || pairs[seed].base.has_same(&test.mark);
+                let is_in_plan =
+                    test.counts.base > 0 || pairs[seed].runs(Side::Base).any(|run| run.has_same(&test.mark));
                 doubts.extend((!is_in_plan).then(|| Change::of_test(kind, *seed, test)));
             }
         }
         for (seed, pair) in pairs {
             let is_untested = |mark: &&Mark| {
                 !tested.contains(&(*seed, *mark))
-                    && !pair.base.has_same(mark)
-                    && !pair.base.lacks_first_of(mark)
+                    && !pair.runs(Side::Base).any(|run| run.has_same(mark) || run.lacks_first_of(mark))
             };
-            for mark in pair.patched.alarming_marks().filter(is_untested) {
+            for mark in pair.runs(Side::Patched).flat_map(Shown::alarming_marks).filter(is_untested) {
                 let counts = self.marks.get(mark).copied().unwrap_or_default();
                 doubts.push(Change::of_pair(kind, (*seed, pair), mark, counts));
             }
@@ -306,21 +354,40 @@ fn count_marks(evidence: &Evidence) -> BTreeMap<Mark, Counts> {
     for (mark, counts) in &mut marks {
         compared().for_each(|pair| counts.add(pair, mark));
     }
+    marks.retain(|_, counts| counts.patched + counts.base > 0);
     marks
 }
 
 /// Sorts and numbers the changes, and adds their reproducers.
 fn numbered(mut changes: Vec<Change>, evidence: &Evidence) -> Vec<Change> {
-    changes.shared_sort_by_key(|it| (it.kind, matches!(it.basis, Basis::Sweep(_)), it.mark.tier(), it.seed));
+    changes.shared_sort_by_key(|it| {
+        (it.kind, matches!(it.basis, Basis::Sweep(_)), it.mark.tier().min(2), it.seed)
+    });
     for same in changes.chunk_by_mut(|one, other| one.kind == other.kind) {
-        for (number, change) in (1..).zip(same) {
-            change.number = number;
-            let plan = evidence.plans.get(&change.seed).cloned();
-            change.plan = plan.map(|plan| Scenario { seed: Some(change.run_seed), ..plan });
-            change.reproducer = evidence.reproducers.get(&(change.seed, change.mark.clone())).cloned();
-        }
+        (1..).zip(same).for_each(|(number, change)| change.complete(number, evidence));
     }
     changes
+}
+
+fn differences(evidence: &Evidence) -> Vec<(Change, Runs, Divergence)> {
+    let mut kinds: BTreeMap<String, (Change, Runs, Divergence)> = BTreeMap::new();
+    for (&seed, pair) in evidence.pairs.iter().filter(|(_, pair)| pair.is_compared()) {
+        for (kind, first) in BTreeMap::from_iter(pair.differences.iter().map(|it| (it.kind(), it))) {
+            let mark = Mark::new(Kind::Difference, &kind);
+            let change = Change::of_pair(ChangeKind::Difference, (seed, pair), &mark, Counts::default());
+            kinds.entry(kind).and_modify(|it| it.1.add(seed)).or_insert((
+                change,
+                Runs::one(seed),
+                first.clone(),
+            ));
+        }
+    }
+    let mut kinds = Vec::from_iter(kinds.into_values());
+    kinds.shared_sort_by_key(|(_, runs, _)| Reverse(runs.count));
+    (1..=SHOWN_DIFFERENCES)
+        .zip(&mut kinds)
+        .for_each(|(number, (change, ..))| change.complete(number, evidence));
+    kinds
 }
 
 fn changed_replies(evidence: &Evidence) -> BTreeMap<String, (Runs, ChangedReply)> {

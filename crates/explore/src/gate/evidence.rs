@@ -30,7 +30,7 @@ pub(super) struct Evidence {
     pub(super) reproducers: BTreeMap<(u64, Mark), Reproducer>,
     /// The plans of the changes, by seed.
     pub(super) plans: BTreeMap<u64, Scenario>,
-    /// Whether the last execution came to its end, and left no difference without its trial.
+    /// Whether the last execution came to its end, and left no possible regression without its trial.
     pub(super) is_settled: bool,
 }
 
@@ -68,11 +68,12 @@ impl Evidence {
         (counted, confirmed)
     }
 
-    /// The cases that still need their trial.
-    pub(super) fn open<'a>(&self, cases: &'a [Case]) -> Vec<&'a Case> {
+    /// The cases against this side that still need their trial.
+    pub(super) fn open<'a>(&self, cases: &'a [Case], side: Side) -> Vec<&'a Case> {
         let (_, confirmed) = self.counted_trials();
         let is_open = |case: &&Case| {
-            !self.trials.contains_key(&(case.seed, case.side))
+            case.side == side
+                && !self.trials.contains_key(&(case.seed, case.side))
                 && !confirmed.explains(case.seed, &self.pairs[&case.seed], case.side, &case.marks[0])
         };
         cases.iter().filter(is_open).collect()
@@ -159,6 +160,10 @@ pub(super) fn merge(parts: &[PathBuf], whole: &mut Folder, mut swept: Swept) -> 
         swept.stop = SweepStop::Budget;
     }
     evidence.write(whole)?;
-    let conclusion = Conclusion::of(&evidence, &swept).requiring_judged(definition.requires_judged, &swept);
+    let conclusion = Conclusion::of(&evidence, &swept).requiring(
+        definition.requires_judged,
+        definition.requires_same,
+        &swept,
+    );
     Ok(Gated { swept, conclusion })
 }

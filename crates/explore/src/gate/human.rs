@@ -1,19 +1,15 @@
-//! The report of a gate for users. It ends with the answer, and with the command that repeats the first regression or
-//! the gate.
-
-use std::cmp::Reverse;
+//! The report of a gate for users. It opens with what the patch changes, and ends with the answer and the command that
+//! repeats the first regression or the gate.
 
 use rcsim_observe::Verdict;
-use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted, counted_with_commas, with_commas};
 use rcsim_report::checks::{Check, FailedCheck};
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
-use rcsim_report::time::stamp;
 use rcsim_report::{Interest, Paint, Plain, Style};
 
 use super::Gated;
-use super::conclusion::{Basis, Change, ChangeKind};
+use super::conclusion::{Basis, Change, ChangeKind, SHOWN_DIFFERENCES};
 use super::mark::{Kind, Mark, Side};
 use super::pair::Counts;
 use super::reproducer::Reproducer;
@@ -28,8 +24,7 @@ use crate::sweep_definition::SweepDefinition;
 /// The longest text of a finding that the report shows, in characters.
 const EXAMPLE: usize = 400;
 
-/// The number of commands whose changed replies the report shows.
-const CHANGED_REPLIES: usize = 5;
+const LABELS: [&str; 2] = ["patched", "base   "];
 
 /// A finished gate, with what its report needs besides.
 pub struct GateReport<'a> {
@@ -55,24 +50,23 @@ impl GateReport<'_> {
             let title = (!lines.is_empty()).then(|| paint.paint(Style::Heading, title));
             title.into_iter().chain(lines.iter().map(|line| indented(2, line))).collect::<Vec<_>>()
         };
-        let mut sections = Vec::new();
+        let mut sections = vec![section("what this patch changes", self.differences(self.has_files))];
         if level.is_some() {
             sections.push(self.head());
         }
         for change in &self.gated.conclusion.changes {
             let style = match change.kind {
                 ChangeKind::Regression => Style::Bad,
-                ChangeKind::Unconfirmed => Style::Doubt,
+                ChangeKind::Unconfirmed | ChangeKind::Difference => Style::Doubt,
                 ChangeKind::Cure => Style::Good,
             };
             let details = self.details(change, level.is_some()).into_iter().map(|line| indented(2, &line));
             sections.push([paint.paint(style, &title(change))].into_iter().chain(details).collect());
         }
-        sections.push(section("changed replies (check that the patch means them)", self.changed_replies()));
         sections.push(section("runs that ended in an error", self.errors()));
         if level.is_some() {
             let tally = &self.gated.swept.tally;
-            sections.push(section("runs with each mark", self.frequencies(level > Some(Interest::Story))));
+            sections.push(section("results of both builds", self.frequencies(level > Some(Interest::Story))));
             sections.push(section("invariants of the patched build", tally.judgements.lines()));
             sections.push(section("limits of these runs", tally.notes.keys().cloned().collect()));
             sections.push(section(AVOIDED_BUGS, avoided_bugs(self.definition, usize::MAX)));
@@ -83,7 +77,21 @@ impl GateReport<'_> {
         joined(sections)
     }
 
-    /// A check for each change, each changed reply and what was not judged, and one for the whole gate unless a change has
+    /// The report for the summary of a CI job. All that a server or a user wrote is in indented code, where it stays text.
+    pub fn markdown(&self) -> String {
+        let section = |title: &str, lines: Vec<String>| {
+            let code: String =
+                lines.join("\n").split(['\n', '\r']).map(|line| format!("    {line}\n")).collect();
+            format!("## {title}\n\n{code}\n")
+        };
+        let changes = self.gated.conclusion.changes.iter();
+        let details =
+            changes.flat_map(|it| [vec![String::new(), title(it)], self.details(it, false)].concat());
+        section("What this patch changes", self.differences(false))
+            + &section("Verdict", [self.verdict_line(&Plain)].into_iter().chain(details).collect())
+    }
+
+    /// A check for each change, each kind of difference and what was not judged, and one for the whole gate unless a change has
     /// failed it.
     pub fn checks(&self, file: Option<&str>) -> Vec<Check> {
         let conclusion = &self.gated.conclusion;
@@ -122,14 +130,16 @@ impl GateReport<'_> {
                 (counted_with_commas(conclusion.compared, "pair"), self.verdict_line(&Plain));
             let (kind, details) = (conclusion.ended.name().to_owned(), self.human(None, &Plain));
             checks.push(match self.exit_code() {
-                0 => Check { warning: (!self.concerns().is_empty()).then_some(message), ..check(name) },
+                0 => Check {
+                    warning: (self.is_unexercised() || !self.concerns().is_empty()).then_some(message),
+                    ..check(name)
+                },
                 _ => Check { failure: Some(FailedCheck { kind, message, details }), ..check(name) },
             });
         }
-        checks.extend(conclusion.changed_replies.iter().map(|(name, (runs, first))| {
-            let (patched, base, seeds) = (&first.patched, &first.base, in_seeds(*runs));
-            let warning = format!("{name} {seeds}: {patched} with the patch, {base} with the base");
-            Check { warning: Some(warning), ..check(format!("changed reply: {name}")) }
+        checks.extend(conclusion.differences.iter().take(SHOWN_DIFFERENCES).map(|(_, runs, first)| {
+            let warning = format!("{} {}\n{}", first.kind(), in_seeds(*runs), first.sides(LABELS).join("\n"));
+            Check { warning: Some(warning), ..check(first.kind()) }
         }));
         let unjudged = self.gated.swept.tally.judgements.unjudged().into_iter();
         checks.extend(
@@ -177,44 +187,43 @@ impl GateReport<'_> {
 
     /// The lines below the title of a change.
     fn details(&self, change: &Change, has_divergence: bool) -> Vec<String> {
-        let seed = change.seed;
+        let (seed, cut) = (change.seed, if change.is_cut { ", cut after the divergence" } else { "" });
         let mut lines = Vec::from_iter(first_line(change.text()).filter(|_| !change.mark.is_grave()));
         lines.push(match change.basis {
-            Basis::Plan(counts) => format!("the plan of seed {seed}, with further seeds: {counts}"),
+            Basis::Plan(counts) => format!("the plan of seed {seed}{cut}, with further seeds: {counts}"),
             Basis::Sweep(counts) => format!("over all seeds: {counts}; first in seed {seed}"),
         });
+        lines.extend(self.reproduction(change, self.has_files));
+        let divergence = change.reproducer.iter().filter(|_| has_divergence).flat_map(|it| &it.divergence);
+        lines.extend(divergence.filter(|line| !line.is_empty()).map(|line| format!("│ {line}")));
+        lines
+    }
+
+    fn reproduction(&self, change: &Change, has_file: bool) -> Vec<String> {
         let shrunk = change.reproducer.as_ref().filter(|it| it.runs > 0);
-        lines.extend(shrunk.into_iter().flat_map(shrinking));
-        if let Some(shrunk) = shrunk.filter(|_| !self.has_files) {
+        let mut lines = shrunk.map(shrinking).unwrap_or_default();
+        if let Some(shrunk) = shrunk.filter(|_| !has_file) {
             lines.push(format!("save this as {}:", change.file_name()));
             lines.extend(shrunk.scenario.to_json().lines().map(|line| indented(2, line)));
         }
         let mut commands = Side::BOTH.map(|side| (self.of_change)(change, side)).to_vec();
         // A command that runs the gate serves both sides.
         commands.dedup();
-        lines.extend(commands);
-        let divergence = change.reproducer.iter().filter(|_| has_divergence).flat_map(|it| &it.divergence);
-        lines.extend(divergence.filter(|line| !line.is_empty()).map(|line| format!("│ {line}")));
-        lines
+        [lines, commands].concat()
     }
 
-    /// The most frequent ones.
-    fn changed_replies(&self) -> Vec<String> {
-        let mut changes = Vec::from_iter(self.gated.conclusion.changed_replies.values());
-        changes.shared_sort_by_key(|(runs, _)| Reverse(runs.count));
-        let mut lines = Vec::new();
-        for (runs, first) in changes.iter().take(CHANGED_REPLIES) {
-            lines.push(format!("{} {}:", first.name, in_seeds(*runs)));
-            let details = [
-                format!("{} {} gets {}", stamp(first.at_ns, 2), first.node, first.command),
-                format!("patched  {}", first.patched),
-                format!("base     {}", first.base),
-                (self.of_seed)(runs.first_seed, Side::Patched),
-            ];
+    fn differences(&self, has_files: bool) -> Vec<String> {
+        let conclusion = &self.gated.conclusion;
+        let (changed, runs) =
+            (conclusion.compared - conclusion.identical, counted_with_commas(conclusion.compared, "run"));
+        let mut lines = vec![format!("{} of {runs} changed", with_commas(changed))];
+        for (change, runs, first) in conclusion.differences.iter().take(SHOWN_DIFFERENCES) {
+            lines.push(format!("{} {}:", change.mark, in_seeds(*runs)));
+            let details = [first.sides(LABELS), self.reproduction(change, has_files)].concat();
             lines.extend(details.iter().map(|line| indented(2, line)));
         }
-        if let Some(others @ [_, ..]) = changes.get(CHANGED_REPLIES..) {
-            lines.push(format!("and {}; `--format json` has all", counted(others.len(), "other command")));
+        if let Some(others @ [_, ..]) = conclusion.differences.get(SHOWN_DIFFERENCES..) {
+            lines.push(format!("and {}; `--format json` has all", counted(others.len(), "other kind")));
         }
         lines
     }
@@ -243,12 +252,7 @@ impl GateReport<'_> {
         let rows: Vec<Vec<String>> = [head].into_iter().chain(marks.iter().map(row)).collect();
         match (marks.len(), in_full) {
             (0, _) => Vec::new(),
-            (count, false) => {
-                vec![format!(
-                    "-v compares {}: findings, weaknesses, losses, outages, setbacks",
-                    counted(count, "mark")
-                )]
-            }
+            (_, false) => vec!["-v compares their findings, weaknesses, losses and outages".to_owned()],
             (_, true) => table(&rows, &[Align::Right, Align::Right, Align::Left]),
         }
     }
@@ -269,13 +273,23 @@ impl GateReport<'_> {
     pub(super) fn verdict_line(&self, paint: &dyn Paint) -> String {
         let (ended, concerns) = (self.gated.conclusion.ended, self.concerns());
         let style = match ended {
-            RunConclusion::Judged(Verdict::Passed) if concerns.is_empty() => Style::Good,
+            RunConclusion::Judged(Verdict::Passed) if concerns.is_empty() && !self.is_unexercised() => {
+                Style::Good
+            }
             RunConclusion::Judged(Verdict::Violated) | RunConclusion::Bug => Style::Bad,
             RunConclusion::Judged(_) => Style::Doubt,
         };
-        let word = paint.paint(style, &format!("verdict: {}", ended.name()));
+        let name = if self.is_unexercised() { "not exercised" } else { ended.name() };
+        let word = paint.paint(style, &format!("verdict: {name}"));
         let clauses = [vec![self.meaning()], concerns].concat().join("; ");
         format!("{word} (exit code {}): {clauses}", self.exit_code())
+    }
+
+    fn is_unexercised(&self) -> bool {
+        let conclusion = &self.gated.conclusion;
+        conclusion.is_unchanged()
+            && !self.definition.requires_same
+            && conclusion.ended <= RunConclusion::Judged(Verdict::Vacuous)
     }
 
     fn meaning(&self) -> String {
@@ -289,6 +303,11 @@ impl GateReport<'_> {
             "rcsim panicked in a run, which is a bug in rcsim; please report it".to_owned()
         } else if conclusion.compared == 0 {
             "no seed ran on both builds".to_owned()
+        } else if self.definition.requires_same && !conclusion.is_unchanged() {
+            format!(
+                "{} of {pairs} differed, which --require-same forbids",
+                conclusion.compared - conclusion.identical
+            )
         } else if let unconfirmed @ 1.. = count(ChangeKind::Unconfirmed) {
             let failures = counted(unconfirmed, "failure");
             format!("{none} the patched build had {failures} that the base never had: read its run")
@@ -298,6 +317,10 @@ impl GateReport<'_> {
             format!("{none} most seeds ended in an error or without a verdict; see one with `rcsim run`")
         } else if !conclusion.is_settled {
             format!("{none} {}", self.why_unfinished())
+        } else if self.is_unexercised() {
+            format!("the patch changed nothing in {pairs}, so write a scenario that reaches it")
+        } else if self.definition.requires_same {
+            format!("no difference in {pairs}")
         } else {
             format!("no regression in {pairs}")
         }
@@ -322,11 +345,9 @@ impl GateReport<'_> {
         let mut clauses = Vec::new();
         if self.definition.binaries == self.definition.baseline {
             clauses.push("both builds are the same file".to_owned());
-        } else if conclusion.compared > 0 && conclusion.identical == conclusion.compared {
-            clauses.push("the patch changed no run, so these seeds may not reach it".to_owned());
         }
-        if let count @ 1.. = conclusion.changed_replies.len() {
-            clauses.push(format!("the patch changes replies to {}", counted(count, "command")));
+        if let count @ 1.. = conclusion.differences.len() {
+            clauses.push(format!("check that the patch means its {} of difference", counted(count, "kind")));
         }
         let is_other_release = |patched: &BinaryRecord| {
             self.definition

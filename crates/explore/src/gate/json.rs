@@ -27,6 +27,14 @@ impl GateReport<'_> {
             object["first"] = first.to_json();
             object
         });
+        let differences = conclusion.differences.iter().map(|(change, runs, first)| {
+            let (mut object, mut details) = (seen(*runs), self.change(change));
+            object["kind"] = first.kind().into();
+            object["first"] = first.to_json(Side::BOTH.map(Side::word));
+            object["command"] = details["commands"]["patched"].take();
+            object["scenario"] = details["shrunk"]["scenario"].take();
+            object
+        });
         let mut object =
             to_json(self.definition, &self.gated.swept, &|seed| (self.of_seed)(seed, Side::Patched));
         object["verdict"] = conclusion.ended.name().into();
@@ -40,6 +48,7 @@ impl GateReport<'_> {
             "trials": conclusion.trials,
             "settled": conclusion.is_settled,
             "risk_ppm": conclusion.risk_ppm,
+            "differences": differences.collect::<Value>(),
             "regressions": changes(ChangeKind::Regression),
             "unconfirmed": changes(ChangeKind::Unconfirmed),
             "cures": changes(ChangeKind::Cure),
@@ -69,6 +78,7 @@ impl GateReport<'_> {
             "seed": change.seed.to_string(),
             "run_seed": change.run_seed.to_string(),
             "basis": basis,
+            "cut": change.is_cut,
             "counts": counts.to_json(),
             "commands": Map::from_iter(commands),
             "shrunk": change.reproducer.as_ref().filter(|it| it.runs > 0).map(shrunk),

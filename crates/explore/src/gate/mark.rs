@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
-use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{BinaryReport, Finding, FindingFacts, FindingKind, Summary, Verdict};
 use rcsim_report::crash_in;
 use rcsim_runner::REPLY_ID;
@@ -79,10 +78,12 @@ pub(super) enum Kind {
     Exemption,
     Unjudged,
     Inconclusive,
+    /// A kind of first difference. It belongs to a pair, and is neither good nor bad.
+    Difference,
 }
 
 impl Kind {
-    const WORDS: [(Kind, &str); 12] = [
+    const WORDS: [(Kind, &str); 13] = [
         (Kind::Crash, "crash"),
         (Kind::Finding, "finding"),
         (Kind::Expectation, "expectation"),
@@ -95,6 +96,7 @@ impl Kind {
         (Kind::Exemption, "exemption"),
         (Kind::Unjudged, "unjudged"),
         (Kind::Inconclusive, "inconclusive"),
+        (Kind::Difference, "difference"),
     ];
 }
 
@@ -124,9 +126,14 @@ impl Mark {
         }
     }
 
-    /// Whether the report of a single run does not show it: a missing or surplus reply, or an omission.
+    /// Whether the report of a single run does not show it.
     pub fn needs_a_gate(&self) -> bool {
-        setbacks::is_lapse(&self.name)
+        self.kind == Kind::Difference || self.name == setbacks::SURPLUS_REPLIES
+    }
+
+    /// Whether faults can cause it in a correct server. It then says little about a patch, except in a cut plan.
+    pub(super) fn is_cost(&self) -> bool {
+        self.tier() > 1 && self.kind != Kind::Inconclusive
     }
 
     /// Whether it is a finding that cannot say where the data differ.
@@ -164,6 +171,7 @@ impl Mark {
         match self.kind {
             Kind::Crash | Kind::Finding | Kind::Expectation | Kind::Repeat => 0,
             Kind::Weakness => 1,
+            Kind::Setback => 3 + u8::from(setbacks::is_minor(&self.name)),
             _ => 2,
         }
     }
@@ -241,6 +249,7 @@ impl fmt::Display for Mark {
             | Kind::Expectation
             | Kind::Repeat
             | Kind::Weakness
+            | Kind::Difference
             | Kind::Damage => f.write_str(name),
             Kind::Loss => write!(f, "lost writes ({name})"),
             Kind::Outage => f.write_str("a much longer outage after the loss of a master"),
@@ -283,17 +292,13 @@ pub(super) struct Shown {
     pub(super) outage_us: u64,
     /// The number of each setback that it has had.
     pub(super) setbacks: BTreeMap<String, u64>,
-    /// The missing saves and broadcasts among them, and the missing and surplus replies. A pair drops those that both runs have.
-    pub(super) omissions: Vec<setbacks::Described>,
     /// Why the run has no result: a binary cannot be simulated, or rcsim panicked.
     pub(super) error: Option<String>,
-    /// Its commands and replies, until [`Pair::new`](super::Pair::new) has compared them.
-    pub(super) exchanges: Vec<Exchange>,
 }
 
 impl Shown {
-    /// The marks that only the summary has. The report's exchanges move to the result.
-    pub(super) fn of_summary(run: &Summary, report: &mut BinaryReport, plan: &Scenario) -> Shown {
+    /// The marks that only the summary has.
+    pub(super) fn of_summary(run: &Summary, report: &BinaryReport, plan: &Scenario) -> Shown {
         let figures = RunFigures::of(run, report);
         let losses = run.losses.iter().map(|loss| Mark::new(Kind::Loss, loss.cause.word()));
         let unjudged = figures.unjudged.iter().map(|id| Mark::new(Kind::Unjudged, id_across_plans(id, plan)));
@@ -305,8 +310,6 @@ impl Shown {
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             setbacks: setbacks::count(run, &figures, report),
-            omissions: setbacks::describe_lapses(run, report),
-            exchanges: std::mem::take(&mut report.exchanges),
             ..Shown::default()
         }
     }
@@ -363,10 +366,10 @@ impl Shown {
         self.setbacks.get(&setback.name).copied().unwrap_or(0)
     }
 
-    /// The outage, and the setbacks that it has had.
-    pub(super) fn relative_marks(&self) -> impl Iterator<Item = Mark> {
+    /// Its marks, its outage and its setbacks.
+    pub(super) fn candidates(&self) -> impl Iterator<Item = Mark> {
         let setbacks = self.setbacks.keys().map(|name| Mark::new(Kind::Setback, name));
-        [Mark::new(Kind::Outage, "")].into_iter().chain(setbacks)
+        self.marks.keys().cloned().chain([Mark::new(Kind::Outage, "")]).chain(setbacks)
     }
 
     /// Like [`Shown::has_like`], but two crashes in different places are different bugs.
@@ -390,7 +393,7 @@ impl Shown {
 
     pub(super) fn to_json(&self) -> Value {
         let marks: Vec<Value> = self.marks.iter().map(|(mark, text)| json!([mark.to_json(), text])).collect();
-        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "setbacks": self.setbacks, "omissions": self.omissions, "error": self.error })
+        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "setbacks": self.setbacks, "error": self.error })
     }
 
     pub(super) fn from_json(value: &Value) -> Option<Shown> {
@@ -407,9 +410,7 @@ impl Shown {
                 .flatten()
                 .map(count)
                 .collect::<Option<_>>()?,
-            omissions: serde_json::from_value(value["omissions"].clone()).unwrap_or_default(),
             error: value["error"].as_str().map(str::to_owned),
-            exchanges: Vec::new(),
         })
     }
 }

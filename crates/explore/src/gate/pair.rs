@@ -4,12 +4,13 @@ use std::fmt;
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
-use rcsim_report::time::stamp;
+use rcsim_report::difference::Divergence;
 use serde_json::{Value, json};
 
+use super::cut::Cut;
 use super::mark::{Kind, Mark, Shown, Side};
-use super::replies::ReplyComparison;
-use super::setbacks::{self, DOWNTIME};
+use super::setbacks::DOWNTIME;
+use crate::difference::ReplyComparison;
 
 /// The runs of both builds with one plan and one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,17 +18,34 @@ pub struct Pair {
     pub(super) patched: Shown,
     pub(super) base: Shown,
     pub(super) replies: ReplyComparison,
+    pub(super) differences: Vec<Divergence>,
+    /// The plan as cut after the divergence, and its runs; `None` if no random entry comes later.
+    pub(super) cut: Option<Box<(Cut, Pair)>>,
 }
 
 impl Pair {
     pub(super) fn new(mut patched: Shown, mut base: Shown) -> Pair {
-        let [of_patched, of_base] = [&mut patched, &mut base].map(|run| std::mem::take(&mut run.exchanges));
-        setbacks::drop_shared(&mut patched.omissions, &mut base.omissions);
         if [&patched, &base].iter().any(|run| !run.setbacks.contains_key(DOWNTIME)) {
             patched.setbacks.remove(DOWNTIME);
             base.setbacks.remove(DOWNTIME);
         }
-        Pair { patched, base, replies: ReplyComparison::of(&of_patched, &of_base) }
+        Pair { patched, base, replies: ReplyComparison::default(), differences: Vec::new(), cut: None }
+    }
+
+    /// The runs of the whole plan, and those of the cut one.
+    pub(super) fn runs(&self, side: Side) -> impl Iterator<Item = &Shown> {
+        [self.of(side)].into_iter().chain(self.cut.as_ref().map(|cut| cut.1.of(side)))
+    }
+
+    /// The cut, if it decides about this mark: about every cost, and about whatever only one of its runs shows.
+    pub(super) fn cut_for(&self, mark: &Mark) -> Option<&(Cut, Pair)> {
+        let differs = |pair: &Pair| Side::BOTH.iter().any(|side| pair.has_alone(*side, mark));
+        self.cut.as_deref().filter(|(_, pair)| mark.is_cost() || differs(pair))
+    }
+
+    /// The pair that decides about this mark.
+    pub(super) fn judging(&self, mark: &Mark) -> &Pair {
+        self.cut_for(mark).map_or(self, |(_, pair)| pair)
     }
 
     pub(super) const fn of(&self, side: Side) -> &Shown {
@@ -42,11 +60,9 @@ impl Pair {
         self.patched.error.is_none() && self.base.error.is_none()
     }
 
-    /// A fingerprint leaves out the replies to `command` entries, from which some marks and setbacks come.
     pub(super) fn is_identical(&self) -> bool {
-        let Pair { patched, base, replies } = self;
-        patched.fingerprint == base.fingerprint
-            && replies.changed.is_none()
+        let Pair { patched, base, differences, .. } = self;
+        differences.is_empty()
             && patched.setbacks == base.setbacks
             && patched.marks.keys().eq(base.marks.keys())
     }
@@ -60,7 +76,7 @@ impl Pair {
 
     /// Whether only this side has the mark.
     pub(super) fn has_alone(&self, side: Side, mark: &Mark) -> bool {
-        let (this, other) = (self.of(side), self.of(side.other()));
+        let (this, other) = (self.judging(mark).of(side), self.judging(mark).of(side.other()));
         let is_alone = match mark.kind {
             Kind::Outage | Kind::Setback => this.exceeds(other, mark),
             _ if other.lacks_first_of(mark) => false,
@@ -71,57 +87,47 @@ impl Pair {
     }
 
     /// Whether the pair is evidence against this side: it has the mark alone, and the other run had its chance to show
-    /// it. A run that crashed early loses no writes later, and a run that did not judge an invariant has no finding.
+    /// it. A run that crashed early loses no writes later, one whose failover failed needs no sync, and one that did not
+    /// judge an invariant has no finding.
     pub(super) fn accuses(&self, side: Side, mark: &Mark) -> bool {
-        let other = side.other();
+        let (pair, other) = (self.judging(mark), side.other());
         let is_blind_to = |one: &Mark, finding: &Mark| {
             one.kind == Kind::Unjudged && finding.tier() < one.tier() && one.name == finding.id()
         };
-        let hides = |own: &Mark| {
-            let is_in_the_way =
-                is_blind_to(own, mark) || (own.tier() < mark.tier() && !is_blind_to(mark, own));
-            is_in_the_way && !self.of(side).has_like(own)
+        let hides = |own: Mark| match own.kind {
+            Kind::Unjudged | Kind::Exemption => is_blind_to(&own, mark) && !pair.of(side).has_like(&own),
+            _ if own.tier() >= mark.tier() || is_blind_to(mark, &own) => false,
+            Kind::Outage | Kind::Setback => pair.has_alone(other, &own),
+            _ => !pair.of(side).has_like(&own),
         };
-        self.has_alone(side, mark) && !self.of(other).marks.keys().any(hides) && !self.is_trade(side, mark)
+        pair.has_alone(side, mark) && !pair.of(other).candidates().any(hides)
     }
 
-    /// Whether the mark is a setback that may be the price of something that only the other build suffers, as the full sync
-    /// after a failover that the other build did not manage. A run that was cut short had no time for setbacks either.
-    fn is_trade(&self, side: Side, mark: &Mark) -> bool {
-        let other = self.of(side.other());
-        let is_harm = |own: &&Mark| matches!(own.kind, Kind::Loss | Kind::Damage | Kind::Inconclusive);
-        let relative = other.relative_marks().filter(|own| setbacks::may_cost(&own.name, &mark.name));
-        let mut harms = other.marks.keys().filter(is_harm).cloned().chain(relative);
-        mark.kind == Kind::Setback && harms.any(|own| self.has_alone(side.other(), &own))
-    }
-
-    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence. A setback may be meant, so it
-    /// must not hide a loss or an outage.
+    /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
     pub(super) fn may_follow(&self, side: Side, cause: &Mark, mark: &Mark) -> bool {
-        let is_in_reach = if cause.kind == Kind::Setback {
-            mark.kind == Kind::Setback
-        } else {
-            cause.tier() <= mark.tier()
-        };
-        is_in_reach && self.of(side).has_same(cause) && self.has_alone(side, cause)
+        cause.tier() <= mark.tier()
+            && self.judging(cause).of(side).has_same(cause)
+            && self.has_alone(side, cause)
     }
 
     /// The marks of which the pair accuses this side, the gravest first. The first that a trial confirms is reported, so a
     /// finding that says where the data differ comes before one that cannot.
     pub(super) fn suspects(&self, side: Side) -> Vec<Mark> {
         let run = self.of(side);
-        let mut marks: Vec<Mark> = run.marks.keys().cloned().chain(run.relative_marks()).collect();
+        let mut marks: Vec<Mark> = self.runs(side).flat_map(Shown::candidates).collect();
         let has_better = |mark: &Mark| {
             mark.is_unlocated() && run.marks.keys().any(|own| own.resembles(mark) && !own.is_unlocated())
         };
         marks.shared_sort_by_key(|mark| (mark.kind, has_better(mark), mark.clone()));
+        marks.dedup();
         marks.retain(|mark| self.accuses(side, mark));
         marks
     }
 
     /// The text of this side's finding, or both sides' outages or setbacks.
     pub(super) fn example(&self, side: Side, mark: &Mark) -> String {
-        let length = |side| match self.of(side).outage_us {
+        let pair = self.judging(mark);
+        let length = |side| match pair.of(side).outage_us {
             u64::MAX => "never".to_owned(),
             micros => format!("after {} ms", micros / 1_000),
         };
@@ -132,26 +138,43 @@ impl Pair {
                 length(Side::Base)
             ),
             Kind::Setback => {
-                let [patched, base] = Side::BOTH.map(|side| self.of(side).count_of(mark));
-                let first = self.of(side).omissions.iter().find(|(name, ..)| *name == mark.name);
-                let first = first.map(|(_, text, at_ns)| format!("; at {}, {text}", stamp(*at_ns, 2)));
-                let first = first.unwrap_or_default();
-                format!("{}: {patched} with the patch, {base} with the base{first}", mark.name)
+                let [patched, base] = Side::BOTH.map(|side| pair.of(side).count_of(mark));
+                format!("{}: {patched} with the patch, {base} with the base", mark.name)
             }
-            _ => self.of(side).marks.get(mark).cloned().unwrap_or_default(),
+            _ => pair.of(side).marks.get(mark).cloned().unwrap_or_default(),
         }
     }
 
     pub(crate) fn to_json(&self) -> Value {
-        json!({ "patched": self.patched.to_json(), "base": self.base.to_json(), "replies": self.replies.to_json() })
+        let differences: Value =
+            self.differences.iter().map(|it| it.to_json(Side::BOTH.map(Side::word))).collect();
+        let cut = self.cut.as_deref().map(|(cut, pair)| json!([cut.kept, cut.until_ns, pair.to_json()]));
+        json!({ "patched": self.patched.to_json(), "base": self.base.to_json(), "replies": self.replies.to_json(), "differences": differences, "cut": cut })
     }
 
     pub(crate) fn from_json(value: &Value) -> Option<Pair> {
-        Some(Pair {
-            patched: Shown::from_json(&value["patched"])?,
-            base: Shown::from_json(&value["base"])?,
-            replies: ReplyComparison::from_json(&value["replies"])?,
-        })
+        let mut pair = Pair::new(Shown::from_json(&value["patched"])?, Shown::from_json(&value["base"])?);
+        pair.replies = ReplyComparison::from_json(&value["replies"])?;
+        if let Some([kept, until_ns, runs]) = value["cut"].as_array().map(Vec::as_slice) {
+            let cut = Cut { kept: serde_json::from_value(kept.clone()).ok()?, until_ns: until_ns.as_u64()? };
+            pair.cut = Some(Box::new((cut, Pair::from_json(runs)?)));
+        }
+        pair.differences = match (value["differences"].as_array(), &pair.replies.changed) {
+            (Some(all), _) => all
+                .iter()
+                .map(|it| Divergence::from_json(it, Side::BOTH.map(Side::word)))
+                .collect::<Option<_>>()?,
+            // Earlier releases stored only replies and fingerprints.
+            (None, Some(reply)) => vec![reply.to_divergence()],
+            (None, None) if pair.patched.fingerprint == pair.base.fingerprint => Vec::new(),
+            (None, None) => vec![Divergence {
+                subject: "fingerprint".to_owned(),
+                only_in: None,
+                at_ns: 0,
+                lines: Default::default(),
+            }],
+        };
+        Some(pair)
     }
 }
 
@@ -169,7 +192,7 @@ pub struct Counts {
 impl Counts {
     pub(super) fn add(&mut self, pair: &Pair, mark: &Mark) {
         let shows = |side| {
-            let has_it = !mark.is_relative() && pair.of(side).has_same(mark);
+            let has_it = !mark.is_relative() && pair.judging(mark).of(side).has_same(mark);
             u64::from(has_it || pair.has_alone(side, mark))
         };
         self.pairs += 1;
@@ -206,52 +229,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_setback_of_the_base_excuses_only_what_can_be_the_price_of_avoiding_it() {
-        let with = |name: &str| Shown { setbacks: [(name.to_owned(), 1)].into(), ..Shown::default() };
-        for (of_patched, of_base, is_accused) in [
-            ("full syncs", "late or missing fsyncs of the AOF", true),
-            ("full syncs", "changes of slots that nodes.conf missed", true),
-            ("full syncs", "blocking commands with a timeout that got no reply", true),
-            ("full syncs", "replies without a command", true),
-            ("full syncs", "exits of a server", false),
-            ("broken replication links", "full syncs", false),
-            ("broken replication links", "manual failovers that timed out", false),
-            ("manual failovers that timed out", "broken replication links", true),
-        ] {
-            let (pair, mark) =
-                (Pair::new(with(of_patched), with(of_base)), Mark::new(Kind::Setback, of_patched));
-            assert_eq!(pair.accuses(Side::Patched, &mark), is_accused, "{of_patched}, {of_base}");
-        }
-    }
-
-    #[test]
-    fn downtime_and_failures_of_the_base_excuse_a_setback_but_no_loss_and_no_finding() {
-        let with = |counts: [(&str, u64); 2]| Shown {
-            setbacks: counts.map(|(name, count)| (name.to_owned(), count)).into(),
-            ..Shown::default()
+    fn only_the_cut_plan_decides_about_costs_but_either_about_crashes() {
+        let with = |crash: &str, setback: &str| {
+            let marks = [(Mark::new(Kind::Crash, crash), String::new())].into();
+            Pair::new(
+                Shown { marks, setbacks: [(setback.to_owned(), 1)].into(), ..Shown::default() },
+                Shown::default(),
+            )
         };
-        let harms = [Mark::new(Kind::Loss, "unknown"), Mark::new(Kind::Finding, "S14: a")];
-        for name in [DOWNTIME, "failed migrations", "full syncs that failed"] {
-            let (patched, base) =
-                (with([(DOWNTIME, 0), ("full syncs", 1)]), with([(DOWNTIME, 0), (name, 5_000)]));
-            let marks = harms.clone().map(|mark| (mark, String::new())).into();
-            let pair = Pair::new(Shown { marks, ..patched }, base);
-            assert!(!pair.accuses(Side::Patched, &Mark::new(Kind::Setback, "full syncs")), "{name}");
-            assert!(harms.iter().all(|harm| pair.accuses(Side::Patched, harm)), "{name}");
-        }
-    }
-
-    #[test]
-    fn the_example_of_an_omission_is_the_first_that_the_other_run_lacks_even_after_a_resume() {
-        let name = "changes of role without a broadcast";
-        let with = |texts: &[&str], at_ns| Shown {
-            setbacks: [(name.to_owned(), texts.len() as u64)].into(),
-            omissions: texts.iter().map(|text| (name.to_owned(), (*text).to_owned(), at_ns)).collect(),
-            ..Shown::default()
-        };
-        let pair = Pair::new(with(&["shared", "new", "later"], 0), with(&["shared"], 7));
-        let example = pair.example(Side::Patched, &Mark::new(Kind::Setback, name));
-        assert_eq!(example, format!("{name}: 3 with the patch, 1 with the base; at T+00.000s, new"));
+        let cut = Some(Box::new((Cut { kept: vec![2], until_ns: 7 }, with("early", "failed migrations"))));
+        let pair = Pair { cut, ..with("late", "full syncs") };
+        let suspects = Vec::from_iter(pair.suspects(Side::Patched).into_iter().map(|it| it.name));
+        assert_eq!(suspects, ["early", "late", "failed migrations"]);
         assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
     }
 

@@ -1,12 +1,12 @@
 //! Shrinks a regression while the patched build shows it and the base passes, and finds where the two runs diverge.
 
 use rcsim_report::{Difference, Plain};
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{RunEnd, Scenario, Span};
 use serde_json::{Value, json};
 use thiserror::Error;
 
 use super::builds::{Bench, Builds};
-use super::mark::{Mark, Shown, Side};
+use super::mark::{Kind, Mark, Shown, Side};
 use super::pair::{Counts, Pair};
 use crate::difference::part;
 use crate::shrink::{ScenarioSize, ShrinkStop, shrink_against_base};
@@ -64,7 +64,7 @@ pub enum Unshrinkable {
 }
 
 impl Builds {
-    /// Shrinks a scenario with a seed, keeping the named mark or the gravest that the patch adds.
+    /// Shrinks a scenario with a seed, keeping the named mark, the gravest that the patch adds, or else the divergence.
     ///
     /// # Errors
     /// The scenario shows no such difference.
@@ -79,11 +79,13 @@ impl Builds {
         let plan = rcsim_runner::plan_for(scenario, seed, &self.patched);
         let plan = plan.map_err(|error| Unshrinkable::CannotRun(Side::Patched, error.to_string()))?;
         let plan = Scenario { seed: Some(seed), ..plan };
-        let pair = self.pair(&plan, seed, go_on).ok_or(Unshrinkable::Interrupted)?;
+        let pair =
+            self.examine(&plan, seed, go_on).and_then(|it| it.pair).ok_or(Unshrinkable::Interrupted)?;
         for side in Side::BOTH {
             pair.of(side).error.clone().map_or(Ok(()), |error| Err(Unshrinkable::CannotRun(side, error)))?;
         }
-        let added = pair.suspects(Side::Patched);
+        let mut added = pair.suspects(Side::Patched);
+        added.extend(pair.differences.iter().rev().map(|it| Mark::new(Kind::Difference, it.kind())));
         let Some(mark) = added.iter().find(|mark| wanted.is_none_or(|name| mark.is_named(name))) else {
             let added: Vec<String> = added.iter().map(ToString::to_string).collect();
             return Err(match wanted.filter(|_| !added.is_empty()) {
@@ -91,6 +93,7 @@ impl Builds {
                 None => Unshrinkable::NoDifference(seed),
             });
         };
+        let plan = pair.cut_for(mark).map(|(cut, _)| cut.apply(&plan)).unwrap_or(plan);
         Reproducer::shrunk(self, plan, (mark, runs), go_on, progress).ok_or(Unshrinkable::Interrupted)
     }
 }
@@ -109,7 +112,9 @@ impl Reproducer {
         let (mark, before, counts) = (mark.clone(), ScenarioSize::of(&plan), Counts::default());
         let (example, divergence, stop) = (String::new(), Vec::new(), ShrinkStop::Budget);
         let mut it = Reproducer { mark, scenario: plan, example, before, runs: 0, stop, counts, divergence };
-        if runs > 0 {
+        if runs > 0 && it.mark.kind == Kind::Difference {
+            it.shrink_difference(bench, runs, go_on, progress)?;
+        } else if runs > 0 {
             it.shrink(bench, runs, go_on, progress)?;
             if it.measure(bench, go_on).is_none() {
                 it.stop = ShrinkStop::Interrupted;
@@ -148,6 +153,28 @@ impl Reproducer {
         Some(())
     }
 
+    /// One seed is enough, because both runs are the same until their first difference.
+    fn shrink_difference(
+        &mut self,
+        bench: &dyn Bench,
+        runs: u64,
+        go_on: &dyn Fn() -> bool,
+        progress: &mut dyn FnMut(ScenarioSize, u64),
+    ) -> Option<()> {
+        let find = |plan: &Scenario| {
+            let (pair, ..) = bench.compare(plan, seed_of(plan, 0), go_on)?;
+            Some(pair.differences.into_iter().find(|it| it.kind() == self.mark.name))
+        };
+        let at_ms = find(&self.scenario)??.at_ns.max(0) as u64 / 1_000_000;
+        let mut short = Scenario { until: Span::from_millis(at_ms + 500), ..self.scenario.clone() };
+        short.set_end(RunEnd::Until);
+        let is_valid = rcsim_scenario::parse(&short.to_json(), "short", &rcsim_runner::vocabulary()).is_ok();
+        let start = if is_valid && find(&short)?.is_some() { short } else { self.scenario.clone() };
+        (self.scenario, self.runs, self.stop) =
+            shrink_against_base(start, runs, &mut |plan| Some(find(plan)?.is_some()), progress);
+        Some(())
+    }
+
     fn measure(&mut self, bench: &dyn Bench, go_on: &dyn Fn() -> bool) -> Option<()> {
         for further in STEADY_SEEDS..STEADY_SEEDS + MEASURED_SEEDS {
             self.counts
@@ -166,7 +193,10 @@ impl Reproducer {
             let states = parted.states(sides);
             let runs = [("the patched build", &parted.runs[0]), ("the base", &parted.runs[1])];
             let states = states.each_ref().map(Option::as_ref);
-            Some(Difference { runs, common: parted.common, states }.human(false, &Plain))
+            Some(
+                Difference { runs, common: parted.common, divergences: &parted.divergences, states }
+                    .human(false, &Plain),
+            )
         });
         let divergence = text.ok().flatten().unwrap_or_default().lines().map(str::to_owned).collect();
         Reproducer { divergence, ..self }

@@ -1,4 +1,5 @@
-//! Executes a gate: hands pairs and trials to the threads, stores their results, and then shrinks the regressions.
+//! Executes a gate: hands pairs and trials to the threads, and stores their results. Regressions come first, then
+//! shrinking, and cures get the time that is left.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -57,6 +58,7 @@ pub(super) fn run(
         begun: 0,
         examined: 0,
         suspects: Suspects::default(),
+        accused: Side::Patched,
         on_trial: Vec::new(),
         unwritten: Vec::new(),
         has_compared: false,
@@ -66,7 +68,7 @@ pub(super) fn run(
     search.has_compared = search.evidence.pairs.values().any(Pair::is_compared);
     search.store_evidence();
     search.examine();
-    threads::dispatch(control.jobs, &|job: Job| job.run(gate, bench, &|| clock.may_search()), &mut search);
+    search.dispatch(bench, Side::Patched);
     search.finish(bench)
 }
 
@@ -121,10 +123,7 @@ impl Job {
     fn run(self, gate: &Gate, bench: &dyn Bench, go_on: &dyn Fn() -> bool) -> Option<Done> {
         match self {
             Job::Pair(seed) => {
-                let plan = plan(gate, bench, seed);
-                let (result, patched) = bench.run(Side::Patched, &plan, seed, go_on)?;
-                let pair = Pair::new(patched, bench.shown(Side::Base, &plan, seed, go_on)?);
-                Some(Done::Pair(Box::new(SeedResult { pair: Some(Box::new(pair)), ..result })))
+                Some(Done::Pair(Box::new(bench.examine(&plan(gate, bench, seed), seed, go_on)?)))
             }
             Job::Trial(case, pair) => {
                 let trial = Trial::run(bench, &plan(gate, bench, case.seed), (&case, &pair), go_on)?;
@@ -147,6 +146,8 @@ struct Search<'a, 'f, 'p> {
     begun: usize,
     examined: usize,
     suspects: Suspects,
+    /// The side whose cases are tried now.
+    accused: Side,
     on_trial: Vec<Case>,
     /// Results are stored only once a pair has run on both builds. Before that, an error is probably the machine's.
     unwritten: Vec<SeedResult>,
@@ -176,14 +177,24 @@ impl Dispatcher<Job, Option<Done>> for Search<'_, '_, '_> {
 }
 
 impl Search<'_, '_, '_> {
+    fn dispatch(&mut self, bench: &dyn Bench, accused: Side) {
+        let (gate, clock) = (self.gate, self.clock);
+        self.accused = accused;
+        threads::dispatch(clock.control.jobs, &|job: Job| job.run(gate, bench, &|| clock.may_search()), self);
+    }
+
     /// The first open case that no trial in progress could make needless.
     fn next_trial(&mut self) -> Option<Job> {
         let must_wait = |case: &Case| {
             let shares_mark = |other: &Case| other.marks.iter().any(|mark| case.marks.contains(mark));
             self.on_trial.iter().any(|other| other.side == case.side && shares_mark(other))
         };
-        let case =
-            self.evidence.open(&self.suspects.cases).into_iter().find(|case| !must_wait(case))?.clone();
+        let case = self
+            .evidence
+            .open(&self.suspects.cases, self.accused)
+            .into_iter()
+            .find(|case| !must_wait(case))?
+            .clone();
         self.on_trial.push(case.clone());
         let pair = Box::new(self.evidence.pairs[&case.seed].clone());
         Some(Job::Trial(case, pair))
@@ -262,9 +273,9 @@ impl Search<'_, '_, '_> {
             (true, false) => SweepStop::Complete,
             (false, false) => SweepStop::Budget,
         };
-        let (tally, wall) = (std::mem::take(&mut self.tally), self.clock.timer.elapsed());
+        let (tally, wall) = (self.tally.clone(), self.clock.timer.elapsed());
         let mut swept = Swept { tally, stop, fresh: self.fresh, wall };
-        let has_open_cases = !self.evidence.open(&self.suspects.cases).is_empty();
+        let has_open_cases = !self.evidence.open(&self.suspects.cases, Side::Patched).is_empty();
         // Pairs after a missing one are not examined, and a pair that was aborted may have been a hang.
         let has_gap = self.examined < self.begun.max(self.evidence.pairs.len());
         self.evidence.is_settled = stop != SweepStop::Interrupted && !has_open_cases && !has_gap;
@@ -275,37 +286,53 @@ impl Search<'_, '_, '_> {
         {
             return Err(GateError::CannotRun { seed: runs.first_seed, side: *side, error: error.clone() });
         }
-        let seeds = conclusion.changes.iter().map(|change| change.seed);
-        self.evidence.plans = seeds.map(|seed| (seed, plan(self.gate, bench, seed))).gather();
-        self.reproduce(bench, &conclusion);
+        self.reproduce(bench, &swept);
+        self.dispatch(bench, Side::Base);
+        // The trial of a cure can come across a regression.
+        self.reproduce(bench, &swept);
         self.store_evidence();
         self.failure.map_or(Ok(()), Err)?;
         if self.clock.is_interrupted() {
             swept.stop = SweepStop::Interrupted;
         }
-        let conclusion =
-            Conclusion::of(&self.evidence, &swept).requiring_judged(self.gate.sweep.requires_judged, &swept);
+        let conclusion = Conclusion::of(&self.evidence, &swept).requiring(
+            self.gate.sweep.requires_judged,
+            self.gate.sweep.requires_same,
+            &swept,
+        );
         Ok(Gated { swept, conclusion })
     }
 
-    fn reproduce(&mut self, bench: &dyn Bench, conclusion: &Conclusion) {
-        let (gate, clock) = (self.gate, self.clock);
+    fn reproduce(&mut self, bench: &dyn Bench, swept: &Swept) {
+        let (gate, clock, found) = (self.gate, self.clock, Conclusion::of(&self.evidence, swept));
+        let seeds = found.changes.iter().chain(found.shown_differences()).map(|change| change.seed);
+        self.evidence.plans = seeds.map(|seed| (seed, plan(gate, bench, seed))).gather();
+        let conclusion = Conclusion::of(&self.evidence, swept);
         // If only the whole sweep shows a change, the difference in one of its plans may be luck.
-        let runs =
-            |change: &Change| if matches!(change.basis, Basis::Plan(_)) { gate.shrink_runs } else { 0 };
+        let runs = |change: &Change| match (change.kind, change.basis) {
+            (ChangeKind::Regression, Basis::Sweep(_)) => 0,
+            _ => gate.shrink_runs,
+        };
         let is_due =
             |change: &&Change| !change.reproducer.as_ref().is_some_and(|it| it.is_enough_for(runs(change)));
-        let due: Vec<&Change> =
-            conclusion.of_kind(ChangeKind::Regression).take(REPRODUCED).filter(is_due).collect();
+        let due: Vec<&Change> = conclusion
+            .of_kind(ChangeKind::Regression)
+            .take(REPRODUCED)
+            .chain(conclusion.shown_differences())
+            .filter(is_due)
+            .collect();
         let shrunk = due.iter().filter(|change| runs(change) > 0).count();
         if shrunk > 0 && clock.may_run() {
             (self.progress)(GateProgress::Shrinking(shrunk), clock.timer.elapsed());
         }
         let reproduce = |change: &&Change| {
-            let plan = Scenario { seed: Some(change.run_seed), ..plan(gate, bench, change.seed) };
-            let goal = (&change.mark, runs(change));
+            let (plan, goal) = (change.plan.clone()?, (&change.mark, runs(change)));
             let it = Reproducer::shrunk(bench, plan, goal, &|| clock.may_run(), &mut |_, _| ())?;
-            Some(if clock.is_interrupted() { it } else { it.with_divergence(bench) })
+            Some(if clock.is_interrupted() || change.kind == ChangeKind::Difference {
+                it
+            } else {
+                it.with_divergence(bench)
+            })
         };
         let mut take = |index: usize, it: Reproducer| {
             self.evidence.reproducers.insert((due[index].seed, it.mark.clone()), it);

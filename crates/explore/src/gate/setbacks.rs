@@ -5,16 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::binaries::{Exchange, Omission, OmissionKind};
+use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{BinaryReport, Impact, Summary};
 use rcsim_protocol::Reply;
 
-use super::timeouts::missed_timeouts;
 use crate::compare::RunFigures;
 
-const MISSED_FSYNCS: &str = "late or missing fsyncs of the AOF";
-const MISSED_TIMEOUTS: &str = "blocking commands with a timeout that got no reply";
-const SURPLUS_REPLIES: &str = "replies without a command";
+pub(super) const SURPLUS_REPLIES: &str = "replies without a command";
 const FULL_SYNCS: &str = "full syncs";
 const FAILED_SYNCS: &str = "full syncs that failed";
 const BROKEN_LINKS: &str = "broken replication links";
@@ -28,17 +25,6 @@ const UNSERVED: &str = "requests that were not served";
 const BULK_MARGIN: u64 = 10;
 /// The same for the downtime, in ms. Election delays alone vary by half a second.
 const DOWNTIME_MARGIN_MS: u64 = 1_000;
-
-/// Each kind counts by itself, so that one which unchanged servers often have does not hide the others.
-const OMISSIONS: [(OmissionKind, &str); 7] = [
-    (OmissionKind::UnsavedMember, "changes of members that nodes.conf missed"),
-    (OmissionKind::UnsavedAddress, "changes of addresses that nodes.conf missed"),
-    (OmissionKind::UnsavedRole, "changes of roles or flags that nodes.conf missed"),
-    (OmissionKind::UnsavedEpoch, "changes of epochs that nodes.conf missed"),
-    (OmissionKind::UnsavedSlots, "changes of slots that nodes.conf missed"),
-    (OmissionKind::UnannouncedRole, "changes of role without a broadcast"),
-    (OmissionKind::UnannouncedEpoch, "changes of epoch without a broadcast"),
-];
 
 /// The setbacks that a run has had, by their keys.
 pub(super) fn count(run: &Summary, figures: &RunFigures, report: &BinaryReport) -> BTreeMap<String, u64> {
@@ -62,54 +48,14 @@ pub(super) fn counts(run: &Summary, figures: &RunFigures, report: &BinaryReport)
         ("exits of a server", events("exited")),
         ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
         ("failed migrations", events("migrate-failed") + events("slot-migration-failed")),
-        (MISSED_FSYNCS, report.missed_fsyncs),
         ("MISCONF errors", commands(has_met_disk_error)),
         ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
-        (MISSED_TIMEOUTS, missed_timeouts(&report.exchanges, run.sim_ns).len() as u64),
         (SURPLUS_REPLIES, report.surplus_replies.len() as u64),
         (LOST_WRITES, figures.lost),
         (UNSERVED, run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum()),
     ];
-    let omissions = OMISSIONS
-        .map(|(kind, name)| (name, report.omissions.iter().filter(|it| it.kind == kind).count() as u64));
     let downtime = Impact::of(run).down_ns().map(|ns| (DOWNTIME, ns / 1_000_000));
-    counts.into_iter().chain(omissions).chain(downtime).collect()
-}
-
-/// A [lapse](is_lapse), as the name of its setback, a sentence, and its time in ns.
-pub(super) type Described = (String, String, u64);
-
-pub(super) fn describe_lapses(run: &Summary, report: &BinaryReport) -> Vec<Described> {
-    let describe = |it: &Omission| {
-        let (_, name) = OMISSIONS.iter().find(|(kind, _)| *kind == it.kind)?;
-        Some(((*name).to_owned(), format!("{} {}", it.node, it.text), it.at_ns))
-    };
-    let timeouts = missed_timeouts(&report.exchanges, run.sim_ns).into_iter().map(|it| {
-        let name = it.command.name().to_ascii_uppercase();
-        (MISSED_TIMEOUTS.to_owned(), format!("{} got the {}", it.node, name.escape_ascii()), it.sent_ns)
-    });
-    let surplus = report.surplus_replies.iter().map(|(node, at_ns)| {
-        (
-            SURPLUS_REPLIES.to_owned(),
-            format!("{node} sent a reply although it had answered every command"),
-            *at_ns,
-        )
-    });
-    report.omissions.iter().filter_map(describe).chain(timeouts).chain(surplus).collect()
-}
-
-/// Removes the lapses that both runs have, at whatever time.
-pub(super) fn drop_shared(one: &mut Vec<Described>, other: &mut Vec<Described>) {
-    one.retain(|(name, text, _)| {
-        let twin = other.iter().position(|it| (&it.0, &it.1) == (name, text));
-        twin.map(|index| other.remove(index)).is_none()
-    });
-}
-
-/// Whether the setback is a missing fsync, save, broadcast or reply, or a surplus reply. Only a gate looks for these.
-pub(super) fn is_lapse(name: &str) -> bool {
-    [MISSED_FSYNCS, MISSED_TIMEOUTS, SURPLUS_REPLIES].contains(&name)
-        || OMISSIONS.iter().any(|(_, it)| *it == name)
+    counts.into_iter().chain(downtime).collect()
 }
 
 /// Whether `own` setbacks of this name are clearly more than `other`.
@@ -121,13 +67,9 @@ pub(super) fn are_more(name: &str, own: u64, other: u64) -> bool {
     }
 }
 
-/// Whether a build may rightly have more of `price` because it has less of `avoided`.
-///
-/// A failover that succeeds costs links and syncs, so to have fewer of those justifies no other kind of setback. Fewer
-/// lapses justify none at all: unchanged servers have them too, and no setback is the price of a save or a reply.
-pub(super) fn may_cost(avoided: &str, price: &str) -> bool {
-    let is_of_replication = |name| [FULL_SYNCS, FAILED_SYNCS, BROKEN_LINKS].contains(&name);
-    !is_lapse(avoided) && (is_of_replication(price) || !is_of_replication(avoided))
+/// Whether even a recovery that succeeds can cause it. Such a setback ranks below those that are failures.
+pub(super) fn is_minor(name: &str) -> bool {
+    [FULL_SYNCS, FAILED_SYNCS, BROKEN_LINKS, LOST_WRITES, UNSERVED].contains(&name)
 }
 
 fn has_met_disk_error(exchange: &Exchange) -> bool {

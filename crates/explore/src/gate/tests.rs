@@ -7,16 +7,15 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use rcsim_engine::Streams;
-use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{FindingKind, Verdict};
-use rcsim_protocol::{Command, Reply, Rule, RuleSet};
+use rcsim_protocol::{Rule, RuleSet};
 use rcsim_report::checks::{annotations, junit};
 use rcsim_report::{Interest, Plain};
-use rcsim_runner::Servers;
+use rcsim_runner::{Servers, Transcript};
 
 use rcsim_scenario::Scenario;
 
-use super::builds::Bench;
+use super::builds::{Bench, Run};
 use super::mark::{Kind, Shown};
 use super::*;
 use crate::ablation::without;
@@ -42,13 +41,13 @@ impl Bench for Invented<'_> {
     fn run(
         &self,
         side: Side,
-        plan: &Scenario,
-        seed: u64,
+        (plan, seed): (&Scenario, u64),
+        _: Option<&Transcript>,
         _: &dyn Fn() -> bool,
-    ) -> Option<(SeedResult, Shown)> {
+    ) -> Option<Run> {
         self.runs.fetch_add(1, Ordering::Relaxed);
         let result = SeedResult::empty(seed, RunConclusion::Judged(Verdict::Passed));
-        Some((result, (self.shows)(side, plan.seed?, seed)))
+        Some(((self.shows)(side, plan.seed?, seed), result, None))
     }
 }
 
@@ -225,11 +224,11 @@ impl Bench for Aborting<'_> {
     fn run(
         &self,
         side: Side,
-        plan: &Scenario,
-        seed: u64,
+        run: (&Scenario, u64),
+        _: Option<&Transcript>,
         go_on: &dyn Fn() -> bool,
-    ) -> Option<(SeedResult, Shown)> {
-        self.1.run(side, plan, seed, go_on).filter(|_| plan.seed != Some(self.0))
+    ) -> Option<Run> {
+        self.1.run(side, run, None, go_on).filter(|_| run.0.seed != Some(self.0))
     }
 }
 
@@ -353,20 +352,17 @@ fn setbacks_that_vary_by_chance_pass_and_cost_few_trials() {
 }
 
 #[test]
-fn a_changed_reply_passes_but_is_reported_and_makes_the_runs_differ() {
-    let shows = |side, _, _| {
-        let mut exchange = Exchange::new("n1".to_owned(), 1, 0, 0, Command::new(["GET", "k"]));
-        exchange.reply = Some((0, if side == Side::Patched { Reply::Null } else { Reply::bulk("v") }));
-        Shown { exchanges: vec![exchange], ..Shown::default() }
-    };
-    let definition = definition(2);
-    let (gated, _) = try_run(&gate_of(&definition), &ONE_JOB, None, &shows).expect("it runs");
-    let report = report_of(&definition, &gated);
-    let verdict = "verdict: passed (exit code 0): no regression in 2 pairs of runs; the patch changes replies to 1 command";
-    assert!(report.verdict_line(&Plain).starts_with(verdict), "{}", report.verdict_line(&Plain));
-    assert!(report.human(None, &Plain).contains("GET in 2 runs"));
-    assert!(report.checks(None).iter().any(|check| check.name == "changed reply: GET"));
-    assert_eq!(report.to_json()["gate"]["changed_replies"][0]["first"]["patched"], "(nil)");
+fn a_patch_that_changes_no_run_is_not_exercised_unless_that_is_required() {
+    for (requires_judged, requires_same, verdict) in [
+        (false, false, "verdict: not exercised (exit code 0)"),
+        (true, false, "verdict: not exercised (exit code 5)"),
+        (true, true, "verdict: passed (exit code 0): no difference"),
+    ] {
+        let definition = SweepDefinition { requires_judged, requires_same, ..definition(2) };
+        let gated = try_run(&gate_of(&definition), &ONE_JOB, None, &|_, _, _| Shown::default());
+        let line = report_of(&definition, &gated.expect("it runs").0).verdict_line(&Plain);
+        assert!(line.starts_with(verdict), "{line}");
+    }
 }
 
 #[test]
@@ -449,7 +445,10 @@ fn a_gate_without_a_pair_does_not_pass_and_one_can_stop_at_its_first_regression(
     assert_eq!(told(&try_run(&gate, &no_time, None, &mixed).expect("it runs").0.conclusion), "unknown");
     let (gated, _) =
         try_run(&Gate { stops_at_first: true, ..gate }, &ONE_JOB, None, &mixed).expect("it runs");
-    assert_eq!((told(&gated.conclusion).as_str(), gated.conclusion.compared), (MIXED, 20));
+    assert_eq!(
+        (told(&gated.conclusion).as_str(), gated.conclusion.compared),
+        ("violated; regression S21: crash in 20", 20)
+    );
 }
 
 #[test]

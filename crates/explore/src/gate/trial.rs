@@ -12,7 +12,7 @@ use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
 use super::builds::Bench;
-use super::mark::{Mark, Shown, Side};
+use super::mark::{Kind, Mark, Shown, Side};
 use super::pair::{Counts, Pair};
 use super::suspects::Case;
 
@@ -51,6 +51,8 @@ pub(super) struct Test {
     /// The other build may have fewer runs than pairs if the test gave up.
     pub(super) counts: Counts,
     pub(super) is_confirmed: bool,
+    /// Whether it ran the cut plan.
+    pub(super) is_cut: bool,
 }
 
 impl Trial {
@@ -61,20 +63,25 @@ impl Trial {
         (case, first): (&Case, &Pair),
         go_on: &dyn Fn() -> bool,
     ) -> Option<Trial> {
-        let known = vec![[Some(first.patched.clone()), Some(first.base.clone())]];
-        let mut runs = Runs { bench, plan, seed: case.seed, go_on, known };
+        let runs_of = |plan: Scenario, pair: &Pair, is_cut| {
+            let known = vec![[Some(pair.patched.clone()), Some(pair.base.clone())]];
+            Runs { bench, plan, is_cut, seed: case.seed, go_on, known }
+        };
+        let mut plans = vec![runs_of(plan.clone(), first, false)];
+        plans.extend(first.cut.as_deref().map(|(cut, pair)| runs_of(cut.apply(plan), pair, true)));
         let mut tests: Vec<Test> = Vec::new();
         let is_decided = |tests: &[Test]| tests.last().is_some_and(|test| test.is_confirmed);
         for mark in &case.marks {
             if !is_decided(&tests) {
-                tests.push(runs.test(case.side, mark, 0, 1)?);
+                tests.push(plans[usize::from(first.cut_for(mark).is_some())].test(case.side, mark, 0, 1)?);
             }
         }
         for _ in 0..MOST_STRAYS {
-            let Some((index, mark)) = runs.stray(&tests).filter(|_| !is_decided(&tests)) else { break };
+            let stray = plans.iter_mut().find_map(|runs| Some((runs.stray(&tests)?, runs)));
+            let Some(((index, mark), runs)) = stray.filter(|_| !is_decided(&tests)) else { break };
             tests.push(runs.test(Side::Patched, &mark, index, runs.known.len())?);
         }
-        let of_base = runs.known.iter().filter_map(|[_, base]| base.as_ref());
+        let of_base = plans.iter().flat_map(|runs| &runs.known).filter_map(|[_, base]| base.as_ref());
         Some(Trial { tests, of_base: of_base.flat_map(Shown::grave_marks).cloned().collect() })
     }
 
@@ -91,6 +98,7 @@ impl Trial {
                 "example": test.example,
                 "counts": test.counts.to_json(),
                 "confirmed": test.is_confirmed,
+                "cut": test.is_cut,
             })
         };
         json!({
@@ -108,6 +116,7 @@ impl Trial {
                 example: value["example"].as_str()?.to_owned(),
                 counts: Counts::from_json(&value["counts"])?,
                 is_confirmed: value["confirmed"].as_bool()?,
+                is_cut: value["cut"] == true,
             })
         };
         let tests: Vec<Test> = value["tests"].as_array()?.iter().map(test).collect::<Option<_>>()?;
@@ -130,7 +139,8 @@ fn threshold(mark: &Mark) -> (i64, u64) {
 /// The runs of one plan. Each is made when a test first needs it.
 struct Runs<'a> {
     bench: &'a dyn Bench,
-    plan: &'a Scenario,
+    plan: Scenario,
+    is_cut: bool,
     seed: u64,
     go_on: &'a dyn Fn() -> bool,
     /// By the distance of their seed from `seed`, and by side.
@@ -168,6 +178,7 @@ impl Runs<'_> {
             example: self.pair(witness)?.example(side, mark),
             counts: Counts { pairs: tried, ..counts },
             is_confirmed: score >= threshold(mark).0,
+            is_cut: self.is_cut,
         })
     }
 
@@ -176,7 +187,9 @@ impl Runs<'_> {
         let is_new = |mark: &&Mark| {
             let mut of_base = self.known.iter().filter_map(|[_, base]| base.as_ref());
             let is_new_to = |base: &Shown| !base.has_same(mark) && !base.lacks_first_of(mark);
-            !tests.iter().any(|test| test.mark.resembles(mark)) && of_base.all(is_new_to)
+            !(self.is_cut && mark.kind == Kind::Expectation)
+                && !tests.iter().any(|test| test.mark.resembles(mark))
+                && of_base.all(is_new_to)
         };
         let mut further = self.known.iter().enumerate().skip(1);
         further.find_map(|(index, [patched, _])| {
@@ -194,9 +207,7 @@ impl Runs<'_> {
         }
         let known = &mut self.known[index][side as usize];
         if known.is_none() {
-            let shown = self.bench.shown(side, self.plan, self.seed.wrapping_add(index as u64), self.go_on);
-            // A trial compares marks, not replies.
-            *known = shown.map(|shown| Shown { exchanges: Vec::new(), ..shown });
+            *known = self.bench.shown(side, &self.plan, self.seed.wrapping_add(index as u64), self.go_on);
         }
         known.as_ref()
     }

@@ -37,6 +37,7 @@ pub struct Gate {
     jobs: usize,
     budget: Option<Duration>,
     stops_at_first: bool,
+    requires_same: bool,
     shrink_runs: u64,
 }
 
@@ -57,6 +58,8 @@ pub struct GateOutcome {
     pub cures: Vec<Change>,
     /// The names of the commands to which the patched build replies differently. They do not affect the verdict.
     pub changed_replies: Vec<String>,
+    /// The kinds of first difference, such as `new event full-resync`, the most frequent first.
+    pub differences: Vec<String>,
     report: String,
 }
 
@@ -83,6 +86,7 @@ impl Gate {
             jobs: rcsim_explore::cores(),
             budget: None,
             stops_at_first: false,
+            requires_same: false,
             shrink_runs: gate::SHRINK_RUNS,
         }
     }
@@ -105,6 +109,11 @@ impl Gate {
     /// Stops at the first confirmed regression.
     pub fn fail_fast(self) -> Gate {
         Gate { stops_at_first: true, ..self }
+    }
+
+    /// Makes any difference between the builds a violation, as for a refactoring.
+    pub fn require_same(self) -> Gate {
+        Gate { requires_same: true, ..self }
     }
 
     /// Sets the number of smaller scenarios to try for a regression; 0 switches shrinking off.
@@ -146,6 +155,7 @@ impl Gate {
             unconfirmed: changes(ChangeKind::Unconfirmed),
             cures: changes(ChangeKind::Cure),
             changed_replies: gated.conclusion.changed_replies.keys().cloned().collect(),
+            differences: gated.conclusion.differences.iter().map(|(.., first)| first.kind()).collect(),
             report,
         })
     }
@@ -162,6 +172,7 @@ impl Gate {
             method: Method::Plain,
             known_weaknesses: KnownWeaknesses::Allow,
             requires_judged: false,
+            requires_same: self.requires_same,
             binaries: self.patched.records.clone(),
             baseline: self.base.records.clone(),
         })

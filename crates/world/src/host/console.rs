@@ -8,6 +8,7 @@ use rcsim_protocol::Reply;
 
 use super::{HostContext, Machine};
 use crate::io::{CommandResult, Io, host_of};
+use crate::servers::{Act, Transcript};
 
 /// The IDs of console connections start here, far above the IDs of network connections.
 const FIRST_CONSOLE_CONNECTION: u32 = 1 << 31;
@@ -80,8 +81,20 @@ impl HostContext<'_> {
             return true;
         }
         let Some(command) = self.machine.console_commands.remove(&connection) else { return false };
+        if self.io.binaries.binary_of(self.place()).is_none() {
+            self.transcribe(|_| Act::Reply(reply.clone()));
+        }
         command.report_result(Some(reply), self.place(), self.io);
         true
+    }
+
+    /// Adds an output of this host's server to the transcript, if the run keeps one.
+    pub(super) fn transcribe(&mut self, act: impl FnOnce(&mut Transcript) -> Act) {
+        let (place, now) = (self.place(), self.now());
+        if let Some(transcript) = self.io.binaries.transcript_mut() {
+            let act = act(transcript);
+            transcript.add(place, now, act);
+        }
     }
 
     /// Reports a console command as unanswered.

@@ -128,6 +128,9 @@ impl Io {
     pub(crate) fn forget_warm_up(&mut self, duration: Span) {
         self.network.shift_time_back(duration);
         self.node_ids.forget_first_starts();
+        if let Some(transcript) = self.binaries.transcript_mut() {
+            transcript.shift_time_back(duration);
+        }
         self.journal = Journal::default();
     }
 

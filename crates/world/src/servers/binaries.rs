@@ -12,7 +12,7 @@ use rcsim_scenario::{ConfigFile, Scenario};
 
 use super::configuration::{CONFIG_FILE, Configuration, settings_of_node};
 use super::refusals::{check_model_is_not_needed, check_node, initial_version};
-use super::{ServerError, Servers, closest_version};
+use super::{ServerError, Servers, Transcript, closest_version};
 
 /// The number of log bytes that are kept at least.
 const KEPT_LOG_BYTES: usize = 4 * 1024;
@@ -36,6 +36,7 @@ pub(crate) struct Binaries {
     surplus_replies: Vec<(String, u64)>,
     missed_fsyncs: u64,
     omissions: Vec<Omission>,
+    transcript: Transcript,
     /// The first fatal error.
     error: Option<ServerError>,
 }
@@ -188,6 +189,26 @@ impl Binaries {
 
     pub(crate) fn exchanges_mut(&mut self) -> &mut Vec<Exchange> {
         &mut self.exchanges
+    }
+
+    pub(crate) fn transcript(&self) -> &Transcript {
+        &self.transcript
+    }
+
+    /// `None` if the run keeps none.
+    pub(crate) fn transcript_mut(&mut self) -> Option<&mut Transcript> {
+        self.servers.forks_of_other_run.is_some().then_some(&mut self.transcript)
+    }
+
+    /// Notes a fork, and returns the memory that decides its duration; see [`Servers::keeping_transcript`].
+    pub(crate) fn note_fork(&mut self, place: Place, now: Nanos, memory: u64) -> u64 {
+        let Some(forks) = &self.servers.forks_of_other_run else { return memory };
+        self.transcript.add_fork(place, now, memory);
+        forks
+            .get(&(place, now))
+            .copied()
+            .filter(|other| other.abs_diff(memory) <= memory / 2)
+            .unwrap_or(memory)
     }
 
     /// Adds to [`BinaryReport::surplus_replies`].

@@ -7,6 +7,7 @@
 //! | `mixed` | what a cluster of models and binaries leaves out |
 //! | `configuration` | turns the settings of a scenario into a command line or a redis.conf |
 //! | `binaries` | [`Binaries`], the binaries during one run: starts, logs and the fatal error |
+//! | `transcript` | all outputs of the servers, for the comparison of two runs |
 //! | `error` | [`ServerError`] |
 
 mod binaries;
@@ -17,9 +18,11 @@ mod refusals;
 mod selection;
 #[cfg(test)]
 mod tests;
+mod transcript;
 
 pub(crate) use binaries::Binaries;
 pub(crate) use configuration::CONFIG_FILE;
 pub use error::ServerError;
 pub(crate) use mixed::without_optional_migrations;
 pub use selection::{RunningBinary, Servers, closest_version};
+pub use transcript::{Act, ServerOutput, Transcript};

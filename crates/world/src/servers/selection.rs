@@ -7,6 +7,7 @@ use rcsim_binary::{Binary, Launcher};
 use rcsim_protocol::Version;
 use rcsim_scenario::Scenario;
 
+use super::transcript::{Forks, Transcript};
 use super::{ServerError, refusals};
 
 /// The server that each node runs. By default all nodes run the model. Clones are cheap.
@@ -20,6 +21,8 @@ pub struct Servers {
     pub(super) keeps_files: bool,
     pub(super) keeps_inputs: bool,
     pub(super) keeps_exchanges: bool,
+    /// `None` if the run keeps no transcript.
+    pub(super) forks_of_other_run: Option<Arc<Forks>>,
     pub(super) launcher: Option<Arc<dyn Launcher>>,
     breakpoint: Option<Breakpoint>,
 }
@@ -95,6 +98,13 @@ impl Servers {
     #[must_use]
     pub fn keeping_exchanges(self) -> Servers {
         Servers { keeps_exchanges: true, ..self }
+    }
+
+    /// Keeps the exchanges and a [`Transcript`]. A fork that the `other` run made too, with about the same memory, takes
+    /// as long as there: a new field in a struct would otherwise shift all later times.
+    #[must_use]
+    pub fn keeping_transcript(self, other: &Transcript) -> Servers {
+        Servers { forks_of_other_run: Some(Arc::new(other.forks().clone())), ..self.keeping_exchanges() }
     }
 
     /// Calls `on_stop` at this virtual time, in ns. The run continues when the call returns.

@@ -6,7 +6,7 @@ use rcsim_observe::binaries::Exchange;
 
 use crate::host::Hosts;
 use crate::io::{Io, host_of};
-use crate::servers::{RunningBinary, ServerError};
+use crate::servers::{RunningBinary, ServerError, Transcript};
 
 /// The server binaries of a run, as they are now.
 #[derive(Clone, Copy, Debug)]
@@ -43,6 +43,11 @@ impl<'a> BinariesView<'a> {
     /// The commands that binaries got from `command` entries, with their replies, in the order of sending.
     pub fn exchanges(self) -> &'a [Exchange] {
         self.io.binaries.exchanges()
+    }
+
+    /// The outputs of the servers, if the run keeps them.
+    pub fn transcript(self) -> &'a Transcript {
+        self.io.binaries.transcript()
     }
 
     /// The binaries that nodes have run so far, with notes and kept files.

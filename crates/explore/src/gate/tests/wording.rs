@@ -28,7 +28,7 @@ fn run(name: &str, set: &[(&str, &str)]) -> (Scenario, Summary) {
 /// The groups, marks, verdict and explanations of a run, without the texts that they quote.
 fn conclusions(scenario: &Scenario, run: &Summary) -> Vec<String> {
     let result = SeedResult::of(scenario, &Options::seeded(run.seed), run, Coverage::default());
-    let shown = Shown::of_summary(run, &mut BinaryReport::default(), scenario).with_result(&result, scenario);
+    let shown = Shown::of_summary(run, &BinaryReport::default(), scenario).with_result(&result, scenario);
     let mut all = vec![format!("{:?}", VerdictText::of(run)), format!("{:?}", shown.marks.keys())];
     all.extend(result.findings.iter().map(|it| format!("{} {:?} {}", it.signature, it.weight, it.times)));
     for finding in &run.findings {

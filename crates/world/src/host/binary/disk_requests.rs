@@ -17,7 +17,7 @@ use super::files::{self, Files};
 use super::quirks::Quirks;
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::host::HostContext;
-use crate::servers::CONFIG_FILE;
+use crate::servers::{Act, CONFIG_FILE};
 
 /// The open files of one process, and its file requests that have not been answered yet.
 #[derive(Clone, Debug, Default)]
@@ -68,6 +68,25 @@ impl DiskRequests {
             Some(path) if path.contains(&settings.appendfilename) => ServerFile::Aof,
             _ => ServerFile::Other,
         }
+    }
+
+    /// Adds a request to the transcript if it changes the disk.
+    pub(super) fn transcribe(&self, request: &FileRequest, cx: &mut HostContext<'_>) {
+        let path_of = |file: &FileId| self.files.path(*file).unwrap_or("a directory or a removed file");
+        let (call, path) = match request {
+            FileRequest::Write { file, bytes, .. } => {
+                return cx.transcribe(|_| Act::Write(path_of(file).to_owned(), bytes.clone()));
+            }
+            FileRequest::Sync { file } => ("fsync", path_of(file)),
+            FileRequest::Truncate { file, .. } => ("truncate", path_of(file)),
+            FileRequest::Open { path, mode } if mode.writes => ("open", path.as_str()),
+            FileRequest::Rename { to, .. } => ("rename", to.as_str()),
+            FileRequest::Unlink { path } => ("unlink", path.as_str()),
+            FileRequest::MakeDirectory { path } => ("mkdir", path.as_str()),
+            FileRequest::RemoveDirectory { path } => ("rmdir", path.as_str()),
+            _ => return,
+        };
+        cx.transcribe(|_| Act::File(call, path.to_owned()));
     }
 
     /// Follows the AOF through a request that has yet to start. Counts it if the file is closed without its fsync.

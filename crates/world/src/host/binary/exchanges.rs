@@ -8,6 +8,7 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::host::HostContext;
 use crate::io::host_of;
+use crate::servers::Act;
 
 /// The commands of one process that wait for their reply.
 #[derive(Clone, Debug, Default)]
@@ -40,15 +41,24 @@ impl OpenExchanges {
 
     pub(super) fn note_reply(&mut self, socket: SocketId, reply: &Reply, cx: &mut HostContext<'_>) {
         let Some(waiting) = self.0.get_mut(&socket).filter(|_| !matches!(reply, Reply::Push(_))) else {
-            return;
+            return cx.transcribe(|_| Act::Reply(reply.clone()));
         };
         let (place, now) = (cx.place(), cx.now());
         match waiting.indexes.pop_front() {
             Some(index) => cx.io.binaries.exchanges_mut()[index].reply = Some((now.0, reply.clone())),
+            None if waiting.is_unpaired && is_message(reply) => cx.transcribe(|_| Act::Reply(reply.clone())),
             None if waiting.is_unpaired => {}
-            None => cx.io.binaries.note_surplus_reply(place, now),
+            None => {
+                cx.transcribe(|_| Act::Reply(reply.clone()));
+                cx.io.binaries.note_surplus_reply(place, now);
+            }
         }
     }
+}
+
+/// Whether it is a published message in RESP2.
+fn is_message(reply: &Reply) -> bool {
+    matches!(reply, Reply::Array(items) if matches!(items.first(), Some(Reply::Bulk(kind)) if kind.ends_with(b"message")))
 }
 
 /// Whether the connection may not get exactly one reply for each command from this one on.

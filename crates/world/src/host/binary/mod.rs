@@ -14,7 +14,7 @@
 //! | `replies` | decodes the replies to a client, and recognises invalid RESP |
 //! | `files` | paths, directories and open files on the host's disk |
 //! | `disk_requests` | the time that file requests take, disk faults, fsync |
-//! | `aof_syncs` | the fsyncs of the AOF that come late or never, for a gate |
+//! | `aof_syncs` | the fsyncs of the AOF that come late or never |
 //! | `data_costs` | the time that saving and loading keys takes |
 //! | `timer` | the clocks, and the wakeups at which the binary's timeouts expire |
 
@@ -50,6 +50,7 @@ use super::{HostContext, ServerProcess, Socket};
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::io::host_of;
 use crate::payload::Payload;
+use crate::servers::Act;
 use connections::Connections;
 use disk_requests::{DiskProgress, DiskRequests};
 use quirks::{Quirk, Quirks};
@@ -320,6 +321,7 @@ impl HostedBinary {
             }
             Output::Reset(socket) => self.connections.announce_reset(socket, cx),
             Output::Close(socket) => {
+                cx.transcribe(|_| Act::Close);
                 self.send_buffers.forget(socket);
                 self.connections.close(socket, cx);
             }
@@ -331,6 +333,7 @@ impl HostedBinary {
                         cx.machine.long_blocks.begin(BlockCause::Fsync(file));
                     }
                 }
+                self.disk_requests.transcribe(&operation, cx);
                 self.disk_requests.follow_aof(&operation, self.server.current_settings(), cx);
                 let progress = self.disk_requests.start(request, task, operation, &mut self.quirks, cx);
                 return Ok(self.answer_of_disk(progress, cx));
@@ -340,10 +343,14 @@ impl HostedBinary {
             }
             Output::Fork { request, memory } => {
                 cx.machine.long_blocks.begin(BlockCause::Fork);
+                let memory = cx.io.binaries.note_fork(cx.place(), cx.now(), memory);
                 let duration = fork_duration(memory, &cx.io.scenario.process);
                 cx.wake_after(duration, Wakeup::Binary(BinaryWakeup::Forked(request)));
             }
-            Output::Log(bytes) => cx.io.binaries.append_log(cx.place(), &bytes),
+            Output::Log(bytes) => {
+                cx.io.binaries.append_log(cx.place(), &bytes);
+                cx.transcribe(|_| Act::Log(bytes));
+            }
             Output::Exit(exit) => {
                 if matches!(exit, Exit::Status(0)) {
                     self.disk_requests.check_aof_at_shutdown(cx);

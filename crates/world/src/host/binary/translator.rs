@@ -18,8 +18,9 @@ use rcsim_scenario::Traffic;
 
 use super::replies::{Replies, Unreadable};
 use crate::host::{Host, HostContext, Socket};
-use crate::io::{Decoded, Decoder, SocketUse, take_packet};
+use crate::io::{Decoded, Decoder, SocketUse, ephemeral_port, take_packet};
 use crate::payload::{Payload, message_class};
+use crate::servers::Act;
 
 /// Longer writes are split, so that a receiver on a slow link sees progress.
 const MAX_MESSAGE_BYTES: usize = 64 * 1024;
@@ -113,6 +114,10 @@ impl Translator {
         end: End,
         cx: &mut HostContext<'_>,
     ) -> Result<Option<Event>, BinaryError> {
+        let peer = cx.io.binaries.transcript_mut().is_some().then(|| name_of_peer(conn, end, cx).to_owned());
+        if let (Some(peer), Translator::Bytes(_) | Translator::Messages(_)) = (&peer, &*self) {
+            cx.transcribe(|_| Act::Send(peer.clone(), ephemeral_port(conn), bytes.clone()));
+        }
         match self {
             Translator::Bus { unsent, is_to_binary } => {
                 if unsent.is_empty() {
@@ -121,6 +126,10 @@ impl Translator {
                     unsent.extend(bytes);
                 }
                 while let Some(packet) = take_packet(unsent).map_err(|why| unreadable(why, conn, end, cx))? {
+                    if let Some(peer) = peer.clone() {
+                        let place = cx.place();
+                        cx.transcribe(|it| it.describe_packet(place, peer, kind_of_packet(&packet), &packet));
+                    }
                     send_packet(packet, *is_to_binary, conn, end, cx)?;
                 }
             }
@@ -150,6 +159,7 @@ impl Translator {
 
 fn send_replies(replies: &mut Replies, conn: ConnId, cx: &mut HostContext<'_>) -> Result<(), Unreadable> {
     while let Some(reply) = replies.decode()? {
+        cx.transcribe(|_| Act::Reply(reply.clone()));
         cx.io.send_reply(conn, reply, cx.schedule);
     }
     Ok(())

@@ -1,12 +1,10 @@
-//! Compares the replies that the two builds give to the same `command` entries.
-//!
-//! Runs are deterministic, so up to the first effect of the patch both builds have the same history. Another reply to a
-//! command with that history is the patch's doing, without any trial. Whether the patch means it, only its author knows.
+//! Compares the contents of the replies to `command` entries, for as long as two runs have the same history.
 
 use std::mem::discriminant;
 
 use rcsim_observe::binaries::Exchange;
 use rcsim_protocol::{Command, Reply};
+use rcsim_report::difference::{Divergence, signed_stamp};
 use rcsim_report::escape::in_line;
 use serde_json::{Value, json};
 
@@ -29,9 +27,6 @@ const PRIVATE: &str =
 /// The subcommands of CLIENT, CLUSTER and FUNCTION of that kind.
 const PRIVATE_SUBCOMMANDS: &str = "info links list slot-stats stats";
 
-/// The commands whose result is random. A patch that only takes one more random number changes it.
-const RANDOM: &str = "hrandfield randomkey spop srandmember zrandmember";
-
 /// The commands that may call others.
 const SCRIPTING: &str = "eval eval_ro evalsha evalsha_ro fcall fcall_ro";
 
@@ -40,14 +35,14 @@ const CONTAINERS: &str = "acl client cluster command config debug function laten
 
 /// How the replies of a pair of runs compare.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct ReplyComparison {
+pub(crate) struct ReplyComparison {
     /// The number of commands that the patched build got.
-    pub(super) sent: u64,
+    pub(crate) sent: u64,
     /// The number of those whose replies were compared.
-    pub(super) compared: u64,
+    pub(crate) compared: u64,
     /// The first difference, because later ones may only be its consequences. A changed counter of INFO is kept only if
     /// no other reply differs.
-    pub(super) changed: Option<ChangedReply>,
+    pub(crate) changed: Option<ChangedReply>,
 }
 
 /// A command to which the builds reply differently.
@@ -68,24 +63,22 @@ pub struct ChangedReply {
 }
 
 impl ReplyComparison {
-    pub(super) fn of(patched: &[Exchange], base: &[Exchange]) -> ReplyComparison {
+    /// The histories are the same until `deviation_ns`.
+    pub(super) fn of([patched, base]: [&[Exchange]; 2], deviation_ns: i64) -> ReplyComparison {
         let mut comparison = ReplyComparison { sent: patched.len() as u64, ..ReplyComparison::default() };
         let is_same_request = |(one, other): &(&Exchange, &Exchange)| {
-            (one.history, &one.node, &one.command) == (other.history, &other.node, &other.command)
+            one.sent_ns as i64 <= deviation_ns
+                && (one.sent_ns, &one.node, &one.command) == (other.sent_ns, &other.node, &other.command)
         };
         for (index, (one, other)) in patched.iter().zip(base).take_while(is_same_request).enumerate() {
-            if !is_prompt(one) && !is_prompt(other) {
+            if !is_prompt(one, deviation_ns) && !is_prompt(other, deviation_ns) {
                 continue;
             }
             comparison.compared += 1;
             let executed = executed_commands(&patched[..=index]);
             let is_private = executed.iter().any(|command| is_private(command));
             if let Some(replies) = difference([one, other].map(reply_of), is_private) {
-                let is_luck = executed.iter().any(|command| is_random(command))
-                    && [one, other].iter().all(|it| reply_of(it).is_some_and(|reply| !reply.is_error()));
-                if !is_luck {
-                    comparison.changed = Some(ChangedReply::new(one, replies));
-                }
+                comparison.changed = Some(ChangedReply::new(one, replies));
                 break;
             }
             if comparison.changed.is_none() {
@@ -95,13 +88,13 @@ impl ReplyComparison {
         comparison
     }
 
-    pub(super) fn to_json(&self) -> Value {
+    pub(crate) fn to_json(&self) -> Value {
         let changed = self.changed.as_ref().map(ChangedReply::to_json);
         json!({ "sent": self.sent, "compared": self.compared, "changed": changed })
     }
 
     /// `null`, as in the folders of earlier releases, is a pair without commands.
-    pub(super) fn from_json(value: &Value) -> Option<ReplyComparison> {
+    pub(crate) fn from_json(value: &Value) -> Option<ReplyComparison> {
         if value.is_null() {
             return Some(ReplyComparison::default());
         }
@@ -120,8 +113,7 @@ impl ReplyComparison {
 impl ChangedReply {
     fn new(exchange: &Exchange, [patched, base]: [String; 2]) -> ChangedReply {
         let command = &exchange.command;
-        let length = if is_among(command.name(), CONTAINERS) { 2 } else { 1 };
-        let name = shortened(&Command::new(command.words().take(length)).to_string().to_ascii_uppercase());
+        let name = name_of(command);
         ChangedReply {
             command: if is_private(command) { name.clone() } else { shortened(&command.to_string()) },
             name,
@@ -132,7 +124,20 @@ impl ChangedReply {
         }
     }
 
-    pub(super) fn to_json(&self) -> Value {
+    pub(crate) fn to_divergence(&self) -> Divergence {
+        let at_ns = self.at_ns as i64;
+        let line = |reply| {
+            vec![format!("{} {} replies to {}: {reply}", signed_stamp(at_ns), self.node, self.command)]
+        };
+        Divergence {
+            subject: format!("reply to {}", self.name),
+            only_in: None,
+            at_ns,
+            lines: [&self.patched, &self.base].map(line),
+        }
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
         let ChangedReply { name, command, node, at_ns, patched, base } = self;
         json!({ "name": name, "command": command, "node": node, "at_ns": at_ns, "patched": patched, "base": base })
     }
@@ -150,15 +155,21 @@ impl ChangedReply {
     }
 }
 
-fn is_prompt(exchange: &Exchange) -> bool {
-    exchange.reply.as_ref().is_some_and(|(at_ns, _)| at_ns.saturating_sub(exchange.sent_ns) <= PROMPT_NS)
+pub(super) fn name_of(command: &Command) -> String {
+    let length = if is_among(command.name(), CONTAINERS) { 2 } else { 1 };
+    shortened(&Command::new(command.words().take(length)).to_string().to_ascii_uppercase())
 }
 
-pub(super) fn reply_of(exchange: &Exchange) -> Option<&Reply> {
+fn is_prompt(exchange: &Exchange, deviation_ns: i64) -> bool {
+    let limit_ns = deviation_ns.max((exchange.sent_ns + PROMPT_NS) as i64);
+    exchange.reply.as_ref().is_some_and(|(at_ns, _)| *at_ns as i64 <= limit_ns)
+}
+
+fn reply_of(exchange: &Exchange) -> Option<&Reply> {
     exchange.reply.as_ref().map(|(_, reply)| reply)
 }
 
-pub(super) fn is_among(word: &[u8], words: &str) -> bool {
+fn is_among(word: &[u8], words: &str) -> bool {
     words.split(' ').any(|known| known.as_bytes().eq_ignore_ascii_case(word))
 }
 
@@ -176,10 +187,6 @@ fn is_private(command: &Command) -> bool {
     calls(command, PRIVATE) || (calls(command, "client cluster function") && has_private_subcommand())
 }
 
-fn is_random(command: &Command) -> bool {
-    calls(command, RANDOM)
-}
-
 /// The last command, and if that is EXEC, those of its transaction.
 fn executed_commands(exchanges: &[Exchange]) -> Vec<&Command> {
     let Some((last, earlier)) = exchanges.split_last() else { return Vec::new() };
@@ -194,14 +201,10 @@ fn executed_commands(exchanges: &[Exchange]) -> Vec<&Command> {
     commands
 }
 
-/// The two replies, or their first items that differ, as texts; `None` if a client would treat them alike.
+/// The two replies, or their first items that differ, as texts; `None` if they are alike.
 fn difference(replies: [Option<&Reply>; 2], is_private: bool) -> Option<[String; 2]> {
     if let [Some(one), Some(other)] = replies {
-        let is_alike = match (gist_of_error(one), gist_of_error(other)) {
-            (None, None) => is_private || one == other,
-            (one, other) => one == other,
-        };
-        if is_alike {
+        if one == other || is_private && gist(one) == gist(other) {
             return None;
         }
         let (items, others) = (items_of(one), items_of(other));
@@ -215,9 +218,7 @@ fn difference(replies: [Option<&Reply>; 2], is_private: bool) -> Option<[String;
     }
     Some(excerpts(replies.map(|reply| match reply {
         None => "no reply".to_owned(),
-        Some(reply) if is_private => {
-            gist_of_error(reply).map_or("a result".to_owned(), |gist| format!("-{gist}"))
-        }
+        Some(reply) if is_private => gist(reply),
         Some(reply) => with_type(reply),
     })))
 }
@@ -232,12 +233,10 @@ fn changed_counter(patched: &Exchange, base: &Exchange) -> Option<[String; 2]> {
     Some(texts.map(|text| shortened(&text)))
 }
 
-/// The part of an error that clients act on: all of a redirection, and the code of any other.
-pub(super) fn gist_of_error(reply: &Reply) -> Option<&str> {
-    let Reply::Error(text) = reply else { return None };
-    text.split(' ')
-        .next()
-        .map(|code| if ["MOVED", "ASK", "REDIRECT"].contains(&code) { &**text } else { code })
+/// Whether it is an error, and with which code.
+pub(super) fn gist(reply: &Reply) -> String {
+    let Reply::Error(text) = reply else { return "a result".to_owned() };
+    format!("-{}", text.split(' ').next().unwrap_or_default())
 }
 
 fn items_of(reply: &Reply) -> Vec<&Reply> {
@@ -263,16 +262,18 @@ fn with_type(reply: &Reply) -> String {
     format!("({name}) {reply}")
 }
 
-/// Both texts, from shortly before their first difference.
-fn excerpts(texts: [String; 2]) -> [String; 2] {
+/// Both texts, from shortly before their first difference if that would be cut off.
+pub(super) fn excerpts(texts: [String; 2]) -> [String; 2] {
     let common = texts[0].chars().zip(texts[1].chars()).take_while(|(one, other)| one == other).count();
     texts.map(|text| match common.checked_sub(LEAD) {
-        Some(skipped @ 1..) => format!("…{}", shortened(&String::from_iter(text.chars().skip(skipped)))),
+        Some(skipped) if common + LEAD > SHOWN => {
+            format!("…{}", shortened(&String::from_iter(text.chars().skip(skipped))))
+        }
         _ => shortened(&text),
     })
 }
 
-fn shortened(text: &str) -> String {
+pub(super) fn shortened(text: &str) -> String {
     let beginning: String = text.chars().take(SHOWN).collect();
     format!("{}{}", in_line(&beginning), if beginning.len() < text.len() { "…" } else { "" })
 }
@@ -292,7 +293,7 @@ mod tests {
     }
 
     fn told(patched: &[Exchange], base: &[Exchange]) -> Option<String> {
-        let changed = ReplyComparison::of(patched, base).changed?;
+        let changed = ReplyComparison::of([patched, base], 0).changed?;
         Some(format!("{} / {} / {}", changed.command, changed.patched, changed.base))
     }
 
@@ -301,23 +302,13 @@ mod tests {
     }
 
     #[test]
-    fn another_value_or_error_code_is_a_change_but_another_wording_is_none() {
+    fn another_value_or_error_is_a_change() {
         let changed = told_of_one("GET k", Reply::error("MOVED 1 a:1"), Reply::bulk("v"));
         assert_eq!(changed.as_deref(), Some(r#"GET k / -MOVED 1 a:1 / "v""#));
-        assert!(told_of_one("GET k", Reply::error("ASK 1 a:1"), Reply::error("MOVED 1 a:1")).is_some());
-        assert!(told_of_one("GET k", Reply::error("MOVED 1 a:1"), Reply::error("MOVED 1 a:2")).is_some());
-        assert_eq!(told_of_one("GET", Reply::err("too few"), Reply::err("not enough")), None);
-        let results = |error, count| Reply::Array(vec![Reply::err(error), Reply::Integer(count)]);
-        assert_eq!(told_of_one("EXEC", results("a", 1), results("b", 1)), None);
-        let changed = told_of_one("EXEC", results("a", 1), results("b", 2));
+        assert!(told_of_one("GET", Reply::err("too few"), Reply::err("not enough")).is_some());
+        let results = |count| Reply::Array(vec![Reply::ok(), Reply::Integer(count)]);
+        let changed = told_of_one("EXEC", results(1), results(2));
         assert_eq!(changed.as_deref(), Some("EXEC / item 2: (integer) 1 / item 2: (integer) 2"));
-    }
-
-    #[test]
-    fn another_random_member_ends_the_comparison_but_an_error_in_its_place_is_a_change() {
-        let popped = |member| run(&[("SPOP k", Reply::bulk(member)), ("SISMEMBER k a", Reply::bulk(member))]);
-        assert_eq!(told(&popped("a"), &popped("b")), None);
-        assert!(told_of_one("SPOP k", Reply::error("READONLY"), Reply::bulk("a")).is_some());
     }
 
     #[test]
@@ -330,12 +321,11 @@ mod tests {
     #[test]
     fn nothing_is_compared_after_the_histories_differ() {
         let patched = run(&[("PING", Reply::ok()), ("GET k", Reply::Null)]);
-        let mut base = run(&[("PING", Reply::ok()), ("GET k", Reply::bulk("v"))]);
+        let base = run(&[("PING", Reply::ok()), ("GET k", Reply::bulk("v"))]);
         assert!(told(&patched, &base).is_some());
-        base[1].history += 1;
         assert_eq!(
-            ReplyComparison::of(&patched, &base),
-            ReplyComparison { sent: 2, compared: 1, changed: None }
+            ReplyComparison::of([&patched, &base], -1),
+            ReplyComparison { sent: 2, compared: 0, changed: None }
         );
     }
 
@@ -382,15 +372,16 @@ mod tests {
             told(&patched, &base)
         };
         assert_eq!(told_with("LLEN k").as_deref(), Some("LLEN k / (integer) 1 / (integer) 2"));
-        for last in ["MEMORY USAGE k", "SPOP k"] {
-            assert_eq!(told_with(last).as_deref(), Some("INFO / blocked_clients:1 / blocked_clients:2"));
-        }
+        assert_eq!(
+            told_with("MEMORY USAGE k").as_deref(),
+            Some("INFO / blocked_clients:1 / blocked_clients:2")
+        );
     }
 
     #[test]
     fn a_comparison_is_read_as_it_was_written_and_may_be_missing() {
         let comparison =
-            ReplyComparison::of(&run(&[("GET k", Reply::Null)]), &run(&[("GET k", Reply::ok())]));
+            ReplyComparison::of([&run(&[("GET k", Reply::Null)]), &run(&[("GET k", Reply::ok())])], 0);
         assert_eq!(ReplyComparison::from_json(&comparison.to_json()), Some(comparison));
         assert_eq!(ReplyComparison::from_json(&Value::Null), Some(ReplyComparison::default()));
     }

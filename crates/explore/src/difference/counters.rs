@@ -12,9 +12,10 @@ const SECTIONS: [&str; 7] =
     ["Clients", "Persistence", "Stats", "Replication", "Commandstats", "Errorstats", "Keyspace"];
 
 /// A field or a part of one is left out if its name contains one of these.
-const LEFT_OUT: [&str; 15] = [
+const LEFT_OUT: [&str; 16] = [
     // They depend on the allocator.
     "mem_",
+    "used_mem",
     "memory",
     "cow",
     "buffer",
