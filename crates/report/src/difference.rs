@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rcsim_observe::{Finding, Names, NodeState, Place, Summary, WorldSnapshot};
+use rcsim_observe::{Finding, Names, NodeState, Place, Summary, Verdict, WorldSnapshot};
 use rcsim_protocol::Gather;
 use serde_json::{Value, json};
 
@@ -133,7 +133,7 @@ impl Difference<'_> {
             lines.extend(rows(&facts, if details { usize::MAX } else { FACTS_SHOWN }));
         }
         lines.extend([String::new(), paint.paint(Style::Heading, "results")]);
-        lines.extend(rows(&self.ends(), usize::MAX));
+        lines.extend(rows(&self.ends(crate::verdict_word), usize::MAX));
         joined(&lines)
     }
 
@@ -173,7 +173,7 @@ impl Difference<'_> {
         facts
     }
 
-    fn ends(&self) -> Vec<Fact> {
+    fn ends(&self, word: fn(Verdict) -> &'static str) -> Vec<Fact> {
         let each = |tell: &dyn Fn(&Summary) -> String| self.runs.map(|(_, run)| tell(run));
         let findings = |run: &Summary| {
             let ids: BTreeSet<&str> = run.findings.iter().map(|finding| finding.id.as_str()).gather();
@@ -185,7 +185,7 @@ impl Difference<'_> {
         };
         let fact = |name: &str, values| ("run".to_owned(), name.to_owned(), values);
         vec![
-            fact("verdict", each(&|run| run.verdict.name().to_owned())),
+            fact("verdict", each(&|run| word(run.verdict).to_owned())),
             fact("findings", each(&findings)),
             fact("lost acknowledged writes", each(&|run| run.clients.lost_acknowledged.to_string())),
             fact("slots", each(&masters)),
@@ -211,7 +211,7 @@ impl Difference<'_> {
             "first_b": next(other),
             "differences": self.divergences.iter().map(|it| it.to_json(["a", "b"])).collect::<Value>(),
             "state": facts(self.facts()),
-            "end": facts(self.ends()),
+            "end": facts(self.ends(Verdict::name)),
         })
     }
 }

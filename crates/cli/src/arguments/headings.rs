@@ -15,7 +15,7 @@ const HEADINGS: [(&str, &[&str]); 11] = [
     ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
     ("Your program", &["env", "allow-exec"]),
     ("Server binaries", &["server", "other-server", "logs", "debug-at", "include-bug"]),
-    ("Testing a patch", &["baseline", "fail-fast", "shrink-runs", "patch"]),
+    ("Testing a patch", &["baseline", "require-same", "fail-fast", "shrink-runs", "patch"]),
     ("Long sweeps", &["resume", "resume-if-same", "shard"]),
     ("Exhaustive search", &["exhaustive", "depth", "runs"]),
     (COMPOSE, &["file", "profile", "create", "cluster", "keep-passwords"]),

@@ -279,7 +279,7 @@ impl GateReport<'_> {
             RunConclusion::Judged(Verdict::Violated) | RunConclusion::Bug => Style::Bad,
             RunConclusion::Judged(_) => Style::Doubt,
         };
-        let name = if self.is_unexercised() { "not exercised" } else { ended.name() };
+        let name = if self.is_unexercised() { "not exercised" } else { ended.word() };
         let word = paint.paint(style, &format!("verdict: {name}"));
         let clauses = [vec![self.meaning()], concerns].concat().join("; ");
         format!("{word} (exit code {}): {clauses}", self.exit_code())
