@@ -46,7 +46,8 @@ impl Bench for Invented<'_> {
         _: &dyn Fn() -> bool,
     ) -> Option<Run> {
         self.runs.fetch_add(1, Ordering::Relaxed);
-        let result = SeedResult::empty(seed, RunConclusion::Judged(Verdict::Passed));
+        let mut result = SeedResult::empty(seed, RunConclusion::Judged(Verdict::Passed));
+        result.judgement = Some(Default::default());
         Some(((self.shows)(side, plan.seed?, seed), result, None))
     }
 }
