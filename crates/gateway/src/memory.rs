@@ -15,6 +15,8 @@ const SHORT_INPUT: usize = 4096;
 const SHORT_OUTPUT: u64 = 64 << 10;
 /// The memory that each word of a command may cause, as an element or in the reply.
 const WORD_OVERHEAD: u64 = 100;
+/// An allocation of this many bytes gets pages of its own.
+const LARGE_BLOCK: usize = 16 << 20;
 
 const NO_ROOM_FOR_INPUT: &str =
     "OOM rcsim has no memory for this request on this machine; connect again, and send less at once";
@@ -88,6 +90,13 @@ impl MemoryLimits {
     }
 
     fn look_at_process(&mut self) {
+        if self.resident > self.process / 2 {
+            // mimalloc returns old free memory to the system only when it frees more. A process that refuses all
+            // writes would look full for ever.
+            let mut block = Vec::<u8>::new();
+            _ = block.try_reserve_exact(LARGE_BLOCK);
+            drop(std::hint::black_box(block));
+        }
         self.resident = number_after("/proc/self/status", "VmRSS:").unwrap_or(0) * 1024;
         self.input = 0;
     }
