@@ -81,7 +81,7 @@ const HOUSE: &[Arrows] = &[
         ],
         &["litemap", "petgraph"],
     ),
-    arrows("check", &["protocol", "observe"], &["indexmap", "litemap", "petgraph"]),
+    arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["litemap", "petgraph", "serde_json", "textwrap"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),

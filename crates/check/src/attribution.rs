@@ -31,6 +31,8 @@ pub(crate) struct Attributor {
     attributions: Vec<Attribution>,
     reported: BTreeSet<FindingKey>,
     waiting: Vec<Waiting>,
+    /// The earliest deadline among them, in ns.
+    due_ns: Option<u64>,
     known_crashes: Vec<KnownCrash>,
     received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
@@ -119,13 +121,14 @@ impl Attributor {
 
     /// The next end of a mark, in ns.
     pub(crate) fn due_ns(&self) -> Option<u64> {
-        self.waiting.iter().map(|waiting| waiting.due_ns).min()
+        self.due_ns
     }
 
     /// Checks the states whose marks have ended. One that persists needs another explanation, unless a new fault may have
     /// prolonged it.
     pub(crate) fn check_ended_marks(&mut self, scene: Scene<'_>) {
         let ended: Vec<Waiting> = self.waiting.extract_if(.., |it| it.due_ns <= scene.now_ns).collect();
+        self.due_ns = self.waiting.iter().map(|waiting| waiting.due_ns).min();
         for Waiting { mut violation, explanation, mark, noticed_ns, .. } in ended {
             let disturbances = &scene.facts.disturbances;
             let is_undisturbed = disturbances.is_quiet() && disturbances.disturbed_ns() <= noticed_ns;
@@ -142,6 +145,7 @@ impl Attributor {
     /// Ends the run: the marks that have not ended explain their violations. An exemption would hide its violation, so
     /// that invariant is not judged.
     pub(crate) fn finish(&mut self, scene: Scene<'_>) {
+        self.due_ns = None;
         for Waiting { violation, explanation, mark, noticed_ns, .. } in std::mem::take(&mut self.waiting) {
             if let Explanation::Exemption(name) = explanation {
                 self.not_judged(violation.invariant, format!("the run ended during an extra wait ({name})"));
@@ -189,6 +193,7 @@ impl Attributor {
         let due_ns = found.as_ref().and_then(|(_, mark)| end_ns(mark, &violation, scene.now_ns));
         match (found, due_ns) {
             (Some((explanation, mark)), Some(due_ns)) if due_ns - scene.now_ns <= LONGEST_WAIT_NS => {
+                self.due_ns = Some(self.due_ns.map_or(due_ns, |it| it.min(due_ns)));
                 self.waiting.push(Waiting { violation, explanation, mark, noticed_ns: scene.now_ns, due_ns });
             }
             (found, due_ns) => {

@@ -15,6 +15,7 @@ use rcsim_observe::{
 use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::InvariantInfo;
+use crate::deadlines::Deadlines;
 use crate::expected::{Dependence, violation_of_audit, violation_of_drill};
 use crate::facts::Facts;
 use crate::facts::time_limits::{SECOND_NS, TimeLimits};
@@ -42,6 +43,7 @@ pub struct Checks {
     /// For each kind of event, the indexes of the checkers that need it.
     listeners: Vec<Vec<usize>>,
     attributor: Attributor,
+    deadlines: Deadlines,
     next_deadline_ns: Option<u64>,
     /// The invariants that were still open at the end, each with its next deadline in ns.
     open: Vec<(&'static str, Option<u64>)>,
@@ -65,6 +67,7 @@ impl Checks {
             invariants,
             listeners,
             attributor: Attributor::default(),
+            deadlines: Deadlines::default(),
             next_deadline_ns: None,
             open: Vec::new(),
         };
@@ -92,6 +95,30 @@ impl Checks {
         }
     }
 
+    /// A shortcut for a record that only counts failure reports, between two others of the same node. Returns `false`, and
+    /// does nothing, if the record needs [`Checks::observe`].
+    ///
+    /// The number of these records grows with the cube of the cluster's size. The state of the world and the deadlines are
+    /// read at their neighbours, and they concern neither writes nor service.
+    #[inline]
+    pub fn observe_report_count(&mut self, step: &[Record], index: usize, world: &dyn WorldView) -> bool {
+        let Some([before, record, after]) = step.get(index.wrapping_sub(1)..index + 2) else { return false };
+        let kind = record.event.kind();
+        if !matches!(
+            kind,
+            EventKind::FailureReport | EventKind::FailureReportWithdrawn | EventKind::FailQuorumMissing
+        ) || [before.place, after.place] != [record.place; 2]
+        {
+            return false;
+        }
+        self.facts.journal.observe(record);
+        let scene = Scene { facts: &self.facts, world, now_ns: record.at_ns, turn: Turn::at(step, index) };
+        for listener in &self.listeners[kind as usize] {
+            self.invariants[*listener].observe(record, scene, &mut self.attributor);
+        }
+        true
+    }
+
     fn pass_on(&mut self, record: &Record, turn: Turn<'_>, world: &dyn WorldView) {
         let is_first = self.facts.places().next().is_none();
         let quiet_since = |facts: &Facts| facts.disturbances.is_quiet().then(|| settling(facts));
@@ -99,7 +126,7 @@ impl Checks {
         self.facts.observe(record, world);
         let listeners = &self.listeners[record.event.kind() as usize];
         if listeners.is_empty() && !is_first && quiet_since(&self.facts) == before {
-            return;
+            return self.deadlines.skip_event(record.event.kind());
         }
         let scene = Scene { facts: &self.facts, world, now_ns: record.at_ns, turn };
         if is_first {
@@ -108,9 +135,11 @@ impl Checks {
         for index in listeners {
             self.invariants[*index].observe(record, scene, &mut self.attributor);
         }
-        self.find_deadline();
+        let due_ns =
+            self.deadlines.after_event(record.event.kind(), listeners, &self.invariants, &self.facts);
         // A deadline that is already over when it is set is handled immediately after this moment.
-        self.next_deadline_ns = self.next_deadline_ns.map(|due| due.max(record.at_ns + 1));
+        self.next_deadline_ns =
+            due_ns.into_iter().chain(self.attributor.due_ns()).min().map(|due| due.max(record.at_ns + 1));
     }
 
     /// Shares a log that was just packed. All its operations must have passed [`Checks::observe_operations`].
@@ -124,6 +153,7 @@ impl Checks {
         for invariant in &mut self.invariants {
             invariant.observe_operations(operations, scene, &mut self.attributor);
         }
+        self.deadlines.outdate();
     }
 
     /// Handles an application's CONFIG SET or CLIENT PAUSE. Unlike those of the timeline, it has no record.
@@ -303,8 +333,8 @@ impl Checks {
     }
 
     fn find_deadline(&mut self) {
-        let deadlines = self.invariants.iter().filter_map(|invariant| invariant.due_ns(&self.facts));
-        self.next_deadline_ns = deadlines.chain(self.attributor.due_ns()).min();
+        let due_ns = self.deadlines.ask_all(&self.invariants, &self.facts);
+        self.next_deadline_ns = due_ns.into_iter().chain(self.attributor.due_ns()).min();
     }
 }
 

@@ -41,6 +41,7 @@ pub mod ledger;
 pub mod service;
 pub mod stale_reads;
 
+mod deadlines;
 mod expected;
 mod facts;
 mod invariant;

@@ -34,6 +34,22 @@ impl<'a> Turn<'a> {
         self.of_this_node(self.records.get(self.index + 1..).unwrap_or_default())
     }
 
+    /// The present record and the later ones that change a role or a slot's owner. A turn of these answers many questions
+    /// about roles faster: one heartbeat can bring hundreds of failure reports.
+    pub(crate) fn with_later_role_changes(self) -> Vec<Record> {
+        let is_change = |record: &&Record| {
+            matches!(
+                record.event,
+                Event::SlotsMoved { .. }
+                    | Event::Reconfigured { .. }
+                    | Event::Promoted { .. }
+                    | Event::RoleSeen { .. }
+            )
+        };
+        let mut records = self.records.iter().skip(self.index);
+        records.next().into_iter().chain(records.filter(is_change)).cloned().collect()
+    }
+
     /// The owner of a slot just after the present event. `view` is that of the event's node.
     pub(crate) fn owner(self, view: &dyn NodeView, slot: Slot) -> Option<NodeIx> {
         let undone = self.later().find_map(|event| match event {

@@ -58,6 +58,7 @@ pub(crate) fn may_be_evidence(kind: EventKind, invariant: &str) -> bool {
     let is_read_by = |families: &[&[Detector]]| families.iter().copied().flatten().any(explains_it);
     match kind {
         EventKind::ProgramAsked => false,
+        EventKind::FailureReport | EventKind::FailureReportWithdrawn => is_read_by(&[detection::DETECTORS]),
         EventKind::LinkUp | EventKind::LinkDown => is_read_by(&[detection::DETECTORS, membership::DETECTORS]),
         EventKind::KeyEvicted | EventKind::KeyArrived | EventKind::KeysMigrated | EventKind::KeysChanged => {
             is_read_by(&[data_files::DETECTORS, losses::DETECTORS, replication::DETECTORS])

@@ -82,6 +82,7 @@ macro_rules! declare {
             }
 
             /// Which event it is, without its fields.
+            #[inline]
             pub const fn kind(&self) -> EventKind {
                 match self {
                     $($(Event::$variant { .. } => EventKind::$variant,)+)+

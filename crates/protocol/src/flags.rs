@@ -53,6 +53,7 @@ impl NodeFlags {
     ];
 
     /// Whether at least one of `flags` is set.
+    #[inline]
     pub const fn any(self, flags: NodeFlags) -> bool {
         self.0 & flags.0 != 0
     }
@@ -73,6 +74,7 @@ impl NodeFlags {
 
 impl BitOr for NodeFlags {
     type Output = NodeFlags;
+    #[inline]
     fn bitor(self, other: NodeFlags) -> NodeFlags {
         NodeFlags(self.0 | other.0)
     }
@@ -86,6 +88,7 @@ impl BitOrAssign for NodeFlags {
 
 impl BitAnd for NodeFlags {
     type Output = NodeFlags;
+    #[inline]
     fn bitand(self, other: NodeFlags) -> NodeFlags {
         NodeFlags(self.0 & other.0)
     }

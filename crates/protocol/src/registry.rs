@@ -21,6 +21,7 @@ pub struct NodeIx(pub u32);
 
 impl NodeIx {
     /// As an index into tables by node.
+    #[inline]
     pub const fn index(self) -> usize {
         self.0 as usize
     }
@@ -207,6 +208,7 @@ impl Registry {
     }
 
     /// The IP address for an address or a host name; `None` for an unknown name.
+    #[inline]
     pub fn resolve(&self, host: NodeHost) -> Option<IpAddr> {
         host.ip().or_else(|| self.ip_of_name(&host.to_string()))
     }

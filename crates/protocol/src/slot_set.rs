@@ -2,9 +2,11 @@
 //!
 //! Every heartbeat carries the complete slot set of its sender, which rarely changes. So a set is a reference to
 //! immutable bits: cloning only increments a reference count, comparing a set with its clone is a pointer comparison,
-//! and a change copies the bits only if they are shared.
+//! and a change copies the bits only if they are shared. In a large cluster a master's slots fill one or two of the 256
+//! words, so a set also knows which words it uses.
 
 use std::fmt;
+use std::ops::Range;
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use crate::slot::{SLOT_COUNT, Slot};
@@ -15,18 +17,36 @@ const WORDS: usize = SLOT_COUNT as usize / 64;
 pub const WIRE_LEN: usize = SLOT_COUNT as usize / 8;
 
 /// The count is next to the reference count, because both are accessed for every message.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone)]
 #[repr(C)]
 struct Bits {
     count: u16,
+    /// All words outside of this range are zero.
+    used: Range<u16>,
     words: [u64; WORDS],
 }
 
+impl Bits {
+    const NONE: Bits = Bits { count: 0, used: 0..0, words: [0; WORDS] };
+
+    /// Adds the slots of a mask to one word.
+    #[inline]
+    fn add(&mut self, index: usize, mask: u64) {
+        let (added, at) = (mask & !self.words[index], index as u16);
+        if added != 0 {
+            let others = if self.count == 0 { at..at } else { self.used.clone() };
+            self.used = others.start.min(at)..others.end.max(at + 1);
+            self.words[index] |= added;
+            self.count += if added == u64::MAX { 64 } else { added.count_ones() as u16 };
+        }
+    }
+}
+
 /// A set of hash slots.
-#[derive(Clone, Eq)]
+#[derive(Clone)]
 pub struct SlotSet(Arc<Bits>);
 
-static EMPTY: LazyLock<SlotSet> = LazyLock::new(|| SlotSet(Arc::new(Bits { words: [0; WORDS], count: 0 })));
+static EMPTY: LazyLock<SlotSet> = LazyLock::new(|| SlotSet(Arc::new(Bits::NONE)));
 
 /// For each slot the set that has only this slot, made on first use.
 static SINGLE: [OnceLock<SlotSet>; SLOT_COUNT as usize] = [const { OnceLock::new() }; SLOT_COUNT as usize];
@@ -67,9 +87,7 @@ impl SlotSet {
         if self.contains(slot) {
             return false;
         }
-        let bits = Arc::make_mut(&mut self.0);
-        bits.words[slot.index() / 64] |= 1 << (slot.index() % 64);
-        bits.count += 1;
+        Arc::make_mut(&mut self.0).add(slot.index() / 64, 1 << (slot.index() % 64));
         true
     }
 
@@ -83,9 +101,7 @@ impl SlotSet {
         for index in begin..=end {
             let from = if index == begin { u64::MAX << (first.index() % 64) } else { u64::MAX };
             let to = if index == end { u64::MAX >> (63 - last.index() % 64) } else { u64::MAX };
-            let added = from & to & !bits.words[index];
-            bits.words[index] |= added;
-            bits.count += added.count_ones() as u16;
+            bits.add(index, from & to);
         }
     }
 
@@ -112,44 +128,76 @@ impl SlotSet {
 
     /// The slots in at least one of the two sets.
     pub fn union(&self, other: &SlotSet) -> SlotSet {
-        self.joined(other, |mine, theirs| mine | theirs)
+        if other.is_subset(self) {
+            return self.clone();
+        }
+        if self.is_subset(other) {
+            return other.clone();
+        }
+        let mut union = self.clone();
+        let bits = Arc::make_mut(&mut union.0);
+        other.used().for_each(|index| bits.add(index, other.0.words[index]));
+        union
     }
 
     /// The slots in this set that are not in the other.
     pub fn without(&self, other: &SlotSet) -> SlotSet {
-        if self.is_empty() || other.is_empty() {
-            return self.clone();
+        if self.is_disjoint(other) {
+            self.clone()
+        } else if self.is_subset(other) {
+            SlotSet::empty()
+        } else {
+            SlotSet::from_fn(self.used(), |index| self.0.words[index] & !other.0.words[index])
         }
-        self.joined(other, |mine, theirs| mine & !theirs)
     }
 
     /// The slots in both sets.
     pub fn intersection(&self, other: &SlotSet) -> SlotSet {
-        if self.is_empty() || other.is_empty() {
-            return SlotSet::empty();
+        if self.is_disjoint(other) {
+            SlotSet::empty()
+        } else if self.is_subset(other) {
+            self.clone()
+        } else {
+            SlotSet::from_fn(self.used_by_both(other), |index| self.0.words[index] & other.0.words[index])
         }
-        self.joined(other, |mine, theirs| mine & theirs)
     }
 
-    fn joined(&self, other: &SlotSet, join: impl Fn(u64, u64) -> u64) -> SlotSet {
-        let mut words = self.0.words;
-        words.iter_mut().zip(&other.0.words).for_each(|(mine, theirs)| *mine = join(*mine, *theirs));
-        SlotSet::from_words(words)
+    /// Whether no slot is in both sets.
+    pub fn is_disjoint(&self, other: &SlotSet) -> bool {
+        self.used_by_both(other).all(|index| self.0.words[index] & other.0.words[index] == 0)
     }
 
-    fn from_words(words: [u64; WORDS]) -> SlotSet {
-        let count = words.iter().map(|word| word.count_ones() as u16).sum();
-        if count == 0 { SlotSet::empty() } else { SlotSet(Arc::new(Bits { words, count })) }
+    fn is_subset(&self, other: &SlotSet) -> bool {
+        self.shares_bits_with(other)
+            || self.len() <= other.len()
+                && self.used().all(|index| self.0.words[index] & !other.0.words[index] == 0)
+    }
+
+    #[inline]
+    fn used(&self) -> Range<usize> {
+        self.0.used.start.into()..self.0.used.end.into()
+    }
+
+    fn used_by_both(&self, other: &SlotSet) -> Range<usize> {
+        let (mine, theirs) = (self.used(), other.used());
+        mine.start.max(theirs.start)..mine.end.min(theirs.end)
+    }
+
+    fn from_fn(indexes: Range<usize>, word: impl Fn(usize) -> u64) -> SlotSet {
+        let mut bits = Bits::NONE;
+        indexes.for_each(|index| bits.add(index, word(index)));
+        if bits.count == 0 { SlotSet::empty() } else { SlotSet(Arc::new(bits)) }
     }
 
     /// Whether both share the same memory, and so are equal. `false` does not mean that they differ.
+    #[inline]
     pub fn shares_bits_with(&self, other: &SlotSet) -> bool {
         Arc::ptr_eq(&self.0, &other.0)
     }
 
     /// The slots in it, ascending.
     pub fn iter(&self) -> impl Iterator<Item = Slot> + '_ {
-        self.0.words.iter().enumerate().flat_map(|(index, &word)| ones(index, word))
+        self.used().flat_map(|index| ones(index, self.0.words[index]))
     }
 
     /// The slots in exactly one of the two sets, ascending.
@@ -164,7 +212,7 @@ impl SlotSet {
             return Vec::new();
         }
         let (mut runs, mut begun, mut last_bit) = (Vec::new(), None, 0);
-        let mut index = 0;
+        let mut index = self.used().start;
         while let Some((next, word)) = self.next_word_but(0u64.wrapping_sub(last_bit), index) {
             index = next + 1;
             // A bit is set where a run begins and behind its end. This is faster than looking at each slot: nodes.conf is
@@ -189,8 +237,10 @@ impl SlotSet {
     fn next_word_but(&self, usual: u64, from: usize) -> Option<(usize, u64)> {
         // Without a branch for each word, the comparison takes many at once.
         let is_usual = |chunk: &&[u64; 8]| chunk.iter().fold(0, |differ, word| differ | (word ^ usual)) == 0;
-        let from = from + 8 * self.0.words[from..].as_chunks().0.iter().take_while(is_usual).count();
-        (from..).zip(self.0.words[from..].iter().copied()).find(|(_, word)| *word != usual)
+        // The word behind the used ones ends the last run.
+        let words = &self.0.words[..WORDS.min(self.used().end + 1)];
+        let from = from + 8 * words[from..].as_chunks().0.iter().take_while(is_usual).count();
+        (from..).zip(words[from..].iter().copied()).find(|(_, word)| *word != usual)
     }
 
     /// Encodes the set for a header: slot s is bit s % 8 of byte s / 8 (rule WR-2).
@@ -204,11 +254,7 @@ impl SlotSet {
 
     /// Decodes the set of a header (rule WR-2).
     pub fn from_wire(bytes: &[u8; WIRE_LEN]) -> SlotSet {
-        let mut words = [0; WORDS];
-        for (word, chunk) in words.iter_mut().zip(bytes.as_chunks::<8>().0) {
-            *word = u64::from_le_bytes(*chunk);
-        }
-        SlotSet::from_words(words)
+        SlotSet::from_fn(0..WORDS, |index| u64::from_le_bytes(bytes.as_chunks().0[index]))
     }
 }
 
@@ -236,10 +282,13 @@ impl Default for SlotSet {
 }
 
 impl PartialEq for SlotSet {
+    #[inline]
     fn eq(&self, other: &SlotSet) -> bool {
-        self.shares_bits_with(other) || self.0 == other.0
+        self.shares_bits_with(other) || self.len() == other.len() && self.is_subset(other)
     }
 }
+
+impl Eq for SlotSet {}
 
 /// The set of one slot. All such sets of a slot share their bits: a reshard moves slots one by one, and every node
 /// records each move.
@@ -255,7 +304,7 @@ impl FromIterator<Slot> for SlotSet {
         for slot in slots {
             words[slot.index() / 64] |= 1 << (slot.index() % 64);
         }
-        SlotSet::from_words(words)
+        SlotSet::from_fn(0..WORDS, |index| words[index])
     }
 }
 
@@ -326,6 +375,16 @@ mod tests {
             let (mine, theirs): (SlotSet, SlotSet) =
                 (mine.into_iter().collect(), theirs.into_iter().collect());
             prop_assert_eq!((mine.union(&theirs), mine.without(&theirs)), (union, rest));
+        }
+
+        #[test]
+        fn ranges_may_be_apart_nested_or_overlapping(ends in [slot(), slot(), slot(), slot()]) {
+            let (mine, theirs) = (SlotSet::range(ends[0], ends[1]), SlotSet::range(ends[2], ends[3]));
+            let both = SlotSet::range(ends[0].max(ends[2]), ends[1].min(ends[3]));
+            prop_assert_eq!(mine.intersection(&theirs).runs(), both.runs());
+            prop_assert_eq!(mine.is_disjoint(&theirs), both.is_empty());
+            prop_assert_eq!(mine.union(&theirs).len(), mine.len() + theirs.len() - both.len());
+            prop_assert_eq!(mine.without(&theirs).len(), mine.len() - both.len());
         }
 
         #[test]

@@ -19,6 +19,32 @@ struct Stages {
     began_ns: u64,
     winner: Option<Place>,
     told: Failover,
+    fail_known: Poll,
+    slots_agreed: Poll,
+    cluster_ok: Poll,
+}
+
+/// A question that is put to all running nodes after many events. The node that last said no is asked first, so an answer
+/// rarely costs a pass over the cluster.
+#[derive(Clone, Copy, Debug, Default)]
+struct Poll {
+    first: u32,
+}
+
+impl Poll {
+    fn all_but(
+        &mut self,
+        master: NodeIx,
+        view: &dyn WorldView,
+        agrees: &dyn Fn(&dyn NodeView) -> bool,
+    ) -> bool {
+        let objector = (self.first..view.place_count()).chain(0..self.first).map(Place).find(|place| {
+            view.process(*place) == Process::Running
+                && view.node(*place).is_some_and(|it| it.me() != master && !agrees(it))
+        });
+        self.first = objector.map_or(0, |place| place.0);
+        objector.is_none()
+    }
 }
 
 /// The last steps of a replica towards an election.
@@ -141,7 +167,18 @@ impl Failovers {
             self.undecided.push(self.stages.len());
             self.last_of.insert(master, self.stages.len());
             let told = Failover { down_at_ms: Some(Millis::from_ns(at)), ..Failover::default() };
-            self.stages.push(Stages { master, place, cause, began_ns: at, winner: None, told });
+            let [fail_known, slots_agreed, cluster_ok] = [Poll::default(); 3];
+            self.stages.push(Stages {
+                master,
+                place,
+                cause,
+                began_ns: at,
+                winner: None,
+                told,
+                fail_known,
+                slots_agreed,
+                cluster_ok,
+            });
         }
     }
 
@@ -157,7 +194,8 @@ impl Failovers {
     fn note_fail_known(&mut self, master: NodeIx, at: u64, view: &dyn WorldView) {
         let failed =
             |node: &dyn NodeView| node.peer(master).is_none_or(|peer| peer.flags.any(NodeFlags::FAIL));
-        if running_others(master, view).all(failed) {
+        let Some(index) = self.last_of.get(&master) else { return };
+        if self.stages[*index].fail_known.all_but(master, view, &failed) {
             self.first(master, at, |told| &mut told.fail_known_by_all_ms);
         }
     }
@@ -212,14 +250,18 @@ impl Failovers {
             let Some(winner) = stages.winner else { continue };
             let since = Millis::from_ns(at - stages.began_ns);
             let Some(new_master) = view.node(winner) else { continue };
-            let slots = new_master.peer(new_master.me()).map(|me| me.slots).unwrap_or_default();
-            let agrees =
-                |node: &dyn NodeView| node.peer(new_master.me()).is_some_and(|peer| peer.slots == slots);
-            if !slots.is_empty() && running_others(stages.master, view).all(agrees) {
-                stages.told.slots_agreed_ms.get_or_insert(since);
+            if stages.told.slots_agreed_ms.is_none() {
+                let slots = new_master.peer(new_master.me()).map(|me| me.slots).unwrap_or_default();
+                let agrees =
+                    |node: &dyn NodeView| node.peer(new_master.me()).is_some_and(|peer| peer.slots == slots);
+                let is_agreed =
+                    !slots.is_empty() && stages.slots_agreed.all_but(stages.master, view, &agrees);
+                stages.told.slots_agreed_ms = is_agreed.then_some(since);
             }
-            if running_others(stages.master, view).all(|node| node.state_ok()) {
-                stages.told.cluster_ok_ms.get_or_insert(since);
+            if stages.told.cluster_ok_ms.is_none()
+                && stages.cluster_ok.all_but(stages.master, view, &|it| it.state_ok())
+            {
+                stages.told.cluster_ok_ms = Some(since);
             }
         }
     }
@@ -228,7 +270,10 @@ impl Failovers {
     fn note_returns(&mut self, at: u64, view: &dyn WorldView) {
         self.undecided.retain(|index| {
             let stages = &mut self.stages[*index];
-            if stages.place.is_some_and(|place| is_serving(stages.master, place, view)) {
+            if stages
+                .place
+                .is_some_and(|place| is_serving(stages.master, place, &mut stages.cluster_ok, view))
+            {
                 stages.told.back_ms = Some(Millis::from_ns(at - stages.began_ns));
             }
             stages.told.back_ms.is_none()
@@ -254,16 +299,17 @@ impl Failovers {
 fn serving_master(place: Place, view: &dyn WorldView) -> Option<NodeIx> {
     let places = (0..view.place_count()).map(Place);
     let mut witnesses = places.filter(|witness| *witness != place).filter_map(|witness| view.node(witness));
-    let here = |node: NodeIx| view.place_of(node) == Some(place);
+    let ids: Vec<NodeIx> =
+        (0..view.node_count()).map(NodeIx).filter(|it| view.place_of(*it) == Some(place)).collect();
     let serves = |witness: &dyn NodeView, node: NodeIx| {
         witness.peer(node).is_some_and(|peer| peer.flags.any(NodeFlags::MASTER) && !peer.slots.is_empty())
     };
-    witnesses
-        .find_map(|witness| witness.table().into_iter().find(|node| here(*node) && serves(witness, *node)))
+    let witness = witnesses.find(|witness| ids.iter().any(|node| serves(*witness, *node)))?;
+    witness.table().into_iter().find(|node| ids.contains(node) && serves(witness, *node))
 }
 
 /// Whether a master runs, reaches the majority of the nodes, and all of them have state ok with it.
-fn is_serving(master: NodeIx, place: Place, view: &dyn WorldView) -> bool {
+fn is_serving(master: NodeIx, place: Place, poll: &mut Poll, view: &dyn WorldView) -> bool {
     let is_up = view.process(place) == Process::Running
         && view.node(place).is_some_and(|node| node.me() == master && node.state_ok());
     let places = (0..view.place_count()).map(Place).filter(|other| view.process(*other) == Process::Running);
@@ -271,16 +317,7 @@ fn is_serving(master: NodeIx, place: Place, view: &dyn WorldView) -> bool {
     let accepts = |node: &dyn NodeView| {
         node.state_ok() && node.peer(master).is_some_and(|peer| !peer.flags.any(NodeFlags::FAIL))
     };
-    is_up
-        && places.clone().filter(meets).count() * 2 > places.count()
-        && running_others(master, view).all(accepts)
-}
-
-/// All running nodes except this one.
-fn running_others(master: NodeIx, view: &dyn WorldView) -> impl Iterator<Item = &dyn NodeView> {
-    let places = (0..view.place_count()).map(Place);
-    let running = places.filter(|place| view.process(*place) == Process::Running);
-    running.filter_map(|place| view.node(place)).filter(move |node| node.me() != master)
+    is_up && poll.all_but(master, view, &accepts) && places.clone().filter(meets).count() * 2 > places.count()
 }
 
 #[cfg(test)]

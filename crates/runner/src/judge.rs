@@ -83,6 +83,17 @@ impl Judge {
         self.checks.observe_packed_log(operations);
     }
 
+    /// See [`Checks::observe_report_count`].
+    #[inline]
+    pub(crate) fn observe_report_count(
+        &mut self,
+        step: &[Record],
+        index: usize,
+        view: &dyn WorldView,
+    ) -> bool {
+        self.checks.observe_report_count(step, index, view)
+    }
+
     fn check_new_operations(&mut self, operations: &OperationLog, view: &dyn WorldView) {
         if self.operations_checked < operations.len() {
             let (unpacked, new) = (operations.unpacked(), operations.len() - self.operations_checked);

@@ -372,9 +372,11 @@ impl JudgedRun {
             while let Some((_, write)) = writes.next_if(|(earlier_records, _)| *earlier_records <= index) {
                 self.judge.note_write(write, is_followed, &view);
             }
-            self.judge.observe(&records, index, world.plan(), &self.operations, &view);
-            self.failovers.observe(record, &view);
-            self.impact.observe(record, world.plan(), &view);
+            if !self.judge.observe_report_count(&records, index, &view) {
+                self.judge.observe(&records, index, world.plan(), &self.operations, &view);
+                self.failovers.observe(record, &view);
+                self.impact.observe(record, world.plan(), &view);
+            }
             if let Some(expectations) = &mut self.expectations {
                 expectations.observe(record, world);
             }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::{Event, Place, WorldView};
-use rcsim_protocol::{Epoch, NodeFlags, NodeIx, SharedSort, Slot, SlotSet};
+use rcsim_protocol::{Epoch, NodeFlags, NodeIx, Slot, SlotSet};
 
 /// What a node claims for itself.
 #[derive(Clone, Debug)]
@@ -96,9 +96,7 @@ impl Claims {
     fn find_overlaps(&mut self, place: Place) {
         self.overlaps.retain(|(a, b)| *a != place && *b != place);
         let Some(claim) = self.of(place).filter(|claim| claim.owns_slots()) else { return };
-        let meets = |other: &(Place, &Claim)| {
-            other.0 != place && !other.1.slots.intersection(&claim.slots).is_empty()
-        };
+        let meets = |other: &(Place, &Claim)| other.0 != place && !other.1.slots.is_disjoint(&claim.slots);
         let others: Vec<Place> = self.owning().filter(meets).map(|(other, _)| other).collect();
         self.overlaps.extend(others.into_iter().map(|other| (place.min(other), place.max(other))));
     }
@@ -122,17 +120,17 @@ impl Claims {
 
     /// The places that own at least one slot that no other node claims with a greater epoch.
     pub(crate) fn true_owners(&self) -> Vec<Place> {
-        let mut claims: Vec<(Place, &Claim)> = self.owning().collect();
-        claims.shared_sort_by_key(|(place, claim)| (std::cmp::Reverse(claim.epoch), *place));
-        let mut taken = SlotSet::empty();
-        let mut owners = Vec::new();
-        for same_epoch in claims.chunk_by(|(_, a), (_, b)| a.epoch == b.epoch) {
-            let winners = same_epoch.iter().filter(|(_, claim)| claim.exceeds(&taken));
-            owners.extend(winners.map(|(place, _)| *place));
-            taken = same_epoch.iter().fold(taken, |all, (_, claim)| all.union(&claim.slots));
+        let mut left: Vec<Option<SlotSet>> = vec![None; self.by_place.len()];
+        for (place, rival) in self.overlaps().flat_map(|(a, b)| [(a, b), (b, a)]) {
+            if let Some((claim, rival)) =
+                self.of(place).zip(self.of(rival)).filter(|(a, b)| a.epoch < b.epoch)
+            {
+                let left = &mut left[place.index()];
+                *left = Some(left.as_ref().unwrap_or(&claim.slots).without(&rival.slots));
+            }
         }
-        owners.shared_sort();
-        owners
+        let places = self.owning().map(|(place, _)| place);
+        places.filter(|place| left[place.index()].as_ref().is_none_or(|it| !it.is_empty())).collect()
     }
 
     /// The number of true owners for which `counts` holds. If several nodes claim the same slots with the same epoch

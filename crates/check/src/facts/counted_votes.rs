@@ -114,7 +114,7 @@ fn uncounted(
     let is_counted = |it: &Record| {
         matches!(it.event, Event::ConfigSaved { .. } | Event::ElectionStarted { .. } | Event::Started { .. })
     };
-    let fresh = journal.at(place).take_while(|it| !is_counted(it)).count();
+    let fresh: Vec<&Record> = journal.at(place).take_while(|it| !is_counted(it)).collect();
     let former_owner = |record: &Record, slot| match &record.event {
         Event::SlotsMoved { from, slots, .. } if slots.contains(slot) => Some(*from),
         _ => None,
@@ -123,20 +123,21 @@ fn uncounted(
     for claim in claims.true_owners().into_iter().filter_map(|it| claims.of(it)).filter(|it| counts(it)) {
         let seen = scene.turn.slots(view, claim.node).intersection(&claim.slots);
         let Some(slot) = seen.iter().chain(claim.slots.iter()).next() else { continue };
-        let undone = journal.at(place).take(fresh).filter_map(|it| former_owner(it, slot)).last();
+        let undone = fresh.iter().rev().find_map(|it| former_owner(it, slot));
         masters.push((claim.node, slot, undone.unwrap_or_else(|| scene.turn.owner(view, slot))));
     }
     // A predecessor stands in for one master, unless it counts itself.
     masters.shared_sort_by_key(|(master, _, listed)| *listed != Some(*master));
     let mut used = BTreeSet::new();
     let is_new_role = |master| {
-        let mut events = journal.at(place).take(fresh).map(|it| &it.event);
+        let mut events = fresh.iter().map(|it| &it.event);
         events.any(|it| matches!(it, Event::RoleSeen { node, was_master: false, .. } if *node == master))
     };
     let was_counted = |master| scene.turn.is_master(view, master) && !is_new_role(master);
     masters.retain(|(.., listed)| !listed.is_some_and(|it| was_counted(it) && used.insert(it)));
     let describe = |(master, slot, listed)| {
-        let last_move = journal.at(place).skip(fresh).find(|it| former_owner(it, slot).is_some()).cloned();
+        let last_move =
+            journal.at(place).skip(fresh.len()).find(|it| former_owner(it, slot).is_some()).cloned();
         Uncounted { master, slot, listed, last_move }
     };
     masters.into_iter().map(describe).collect()

@@ -37,7 +37,7 @@ pub(crate) fn groups_by_membership(scene: Scene<'_>) -> Vec<ClusterGroup<'_>> {
     groups_where(scene, |_, _| true)
 }
 
-/// The places in the same cluster as this one, including itself.
+/// The places in the same cluster as this one, including itself, in ascending order.
 pub(crate) fn in_contact_with(place: Place, scene: Scene<'_>) -> Vec<Place> {
     let group = groups(scene).into_iter().find(|group| group.contains(place));
     group.map_or(vec![place], |group| group.members.iter().map(|(member, _)| *member).collect())
@@ -46,7 +46,11 @@ pub(crate) fn in_contact_with(place: Place, scene: Scene<'_>) -> Vec<Place> {
 fn groups_where(scene: Scene<'_>, in_contact: impl Fn(Place, Place) -> bool) -> Vec<ClusterGroup<'_>> {
     let running: Vec<(Place, &dyn NodeView)> = scene.all_running().collect();
     let mut sets: UnionFind<u32> = UnionFind::new(scene.facts.places().count());
+    let mut apart = running.len();
     for (place, node) in &running {
+        if apart == 1 {
+            break;
+        }
         for known in node.table() {
             let Some(other) = scene.world.place_of(known) else { continue };
             if !sets.equiv(place.0, other.0)
@@ -54,6 +58,7 @@ fn groups_where(scene: Scene<'_>, in_contact: impl Fn(Place, Place) -> bool) -> 
                 && in_contact(*place, other)
             {
                 sets.union(place.0, other.0);
+                apart -= 1;
             }
         }
     }

@@ -13,6 +13,12 @@ pub(crate) fn master_of(node: &dyn NodeView) -> Option<NodeIx> {
     node.peer(node.me())?.master
 }
 
+/// Whether the master of a node has at least two replicas without the FAIL flag in that node's table.
+pub(crate) fn has_spare_replica(node: &dyn NodeView) -> bool {
+    let works = |it: &&NodeIx| node.peer(**it).is_some_and(|seen| !seen.flags.any(NodeFlags::FAIL));
+    master_of(node).is_some_and(|master| node.replicas_of(master).iter().filter(works).count() >= 2)
+}
+
 /// Whether a node has the replica flag.
 pub(crate) fn is_replica(node: &dyn NodeView) -> bool {
     node.peer(node.me()).is_some_and(|myself| myself.flags.any(NodeFlags::SLAVE))

@@ -38,7 +38,7 @@ pub(crate) fn reaches_own_majority(
     let Some(view) = scene.running(place) else { return false };
     let running = listed_masters(view).filter_map(|master| scene.find_running(master));
     let allies = running.filter(|(other, node)| scene.connected(place, *other) && counts(*node));
-    allies.count() > listed_masters(view).count() / 2
+    allies.count() > view.slot_owner_flags().len() / 2
 }
 
 fn listed_masters(view: &dyn NodeView) -> impl Iterator<Item = NodeIx> {
@@ -58,8 +58,8 @@ fn reaches_majority_with(
             view.peer(it.me()).is_some() && it.peer(view.me()).is_some() && it.peer(subject).is_some()
         })
     };
-    let reached = masters
-        .iter()
-        .filter(|master| cluster.contains(master) && scene.connected(place, **master) && is_known(**master));
-    reached.filter(|master| counts(**master)).count() > masters.len().max(listed_masters(view).count()) / 2
+    let reached = masters.iter().filter(|master| {
+        cluster.binary_search(master).is_ok() && scene.connected(place, **master) && is_known(**master)
+    });
+    reached.filter(|master| counts(**master)).count() > masters.len().max(view.slot_owner_flags().len()) / 2
 }

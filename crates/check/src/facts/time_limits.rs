@@ -20,7 +20,7 @@ const DIALS_PER_TIMEOUT: i64 = 20;
 /// Longer timeouts count as about two weeks, so that sums and multiples of them do not overflow.
 const LONGEST_NS: i128 = 1 << 50;
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TimeLimits {
     pub(crate) node_timeout_ns: u64,
     /// How long a node may be silent before it is pinged, in ns.

@@ -15,7 +15,7 @@ use rcsim_protocol::{NodeFlags, NodeIx};
 use crate::facts::Facts;
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
 use crate::facts::group::{ClusterGroup, groups};
-use crate::facts::own_role::{is_master_with_slots, master_of};
+use crate::facts::own_role::{has_spare_replica, is_master_with_slots, master_of};
 use crate::invariant::once::{settling, state_ok_bound};
 use crate::invariant::{Cost, Evidence, Findings, InvariantInfo, Scene, Scope, SettledState, Violation};
 
@@ -200,12 +200,17 @@ impl MigrationView {
     /// `None` if the node does not migrate.
     fn of(node: &dyn NodeView, is_target: impl Fn(NodeIx) -> bool) -> Option<MigrationView> {
         let my_master = node.peer(node.me()).filter(|me| me.flags.any(NodeFlags::SLAVE))?.master?;
-        if !node.settings().cluster_allow_replica_migration || !node.state_ok() || node.is_loading() {
+        if !node.settings().cluster_allow_replica_migration
+            || !node.state_ok()
+            || node.is_loading()
+            || !has_spare_replica(node)
+        {
             return None;
         }
         let peers: Vec<(NodeIx, PeerView)> =
             node.table().into_iter().filter_map(|it| Some((it, node.peer(it)?))).collect();
-        let replicas = |master: NodeIx| peers.iter().filter(move |(_, peer)| peer.master == Some(master));
+        let replicas =
+            |master: NodeIx| node.replicas_of(master).into_iter().filter_map(|it| Some((it, node.peer(it)?)));
         let alive = |master| replicas(master).filter(|(_, peer)| !peer.flags.any(NodeFlags::FAIL)).count();
         let masters: Vec<(NodeIx, &PeerView, usize)> = peers
             .iter()
@@ -218,7 +223,7 @@ impl MigrationView {
             *alive == 0 && !peer.flags.any(NodeFlags::FAIL) && !peer.slots.is_empty() && is_target(*master)
         };
         let fullest = masters.iter().filter(|(_, _, alive)| *alive == most);
-        let candidates = fullest.flat_map(|(master, ..)| replicas(*master)).map(|(replica, _)| *replica);
+        let candidates = fullest.flat_map(|(master, ..)| replicas(*master)).map(|(replica, _)| replica);
         Some(MigrationView {
             target: masters.iter().find(is_orphaned).map(|(master, ..)| *master),
             candidates: candidates.collect(),

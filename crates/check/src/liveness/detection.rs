@@ -60,10 +60,13 @@ pub(crate) enum ExpectedFlag {
     Failure,
 }
 
+/// The start of a quiet period, and the next expected flag with the start of its time, in ns.
+type Stage = (u64, Option<(ExpectedFlag, u64)>);
+
 #[derive(Clone, Default)]
 pub(crate) struct Detection {
-    /// For each silent place: the start of the quiet period, and the next expected flag with the start of its time, in ns.
-    stages: LiteMap<Place, (u64, Option<(ExpectedFlag, u64)>)>,
+    /// By silent place.
+    stages: LiteMap<Place, Stage>,
     /// For an observer and a dead node: the earliest start of its time, in ns.
     heard: BTreeMap<(Place, NodeIx), u64>,
 }
@@ -98,12 +101,17 @@ impl Invariant for Detection {
         if !facts.disturbances.is_quiet() {
             return None;
         }
-        facts
-            .silent
-            .iter()
-            .filter_map(|(place, silence)| self.next(*place, *silence, facts))
-            .map(|(flag, since_ns)| since_ns + flag.limit_ns(facts))
-            .min()
+        // This is asked for each pair of a live and a silent node. Both maps are sorted, which saves the lookups.
+        let mut stages = self.stages.iter().peekable();
+        let [suspicion_ns, failure_ns] =
+            [ExpectedFlag::Suspicion, ExpectedFlag::Failure].map(|it| it.limit_ns(facts));
+        let due_ns = |(place, silence): (&Place, &SilentProcess)| {
+            while stages.next_if(|(at, _)| *at < place).is_some() {}
+            let stage = stages.next_if(|(at, _)| *at == place).map(|(_, stage)| stage);
+            let (flag, since_ns) = next_flag(stage, start(*silence, facts))?;
+            Some(since_ns + if flag == ExpectedFlag::Suspicion { suspicion_ns } else { failure_ns })
+        };
+        facts.silent.iter().filter_map(due_ns).min()
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
@@ -131,9 +139,7 @@ impl Detection {
 
     /// The next expected flag for a silent place, and the start of its time.
     fn next(&self, place: Place, silence: SilentProcess, facts: &Facts) -> Option<(ExpectedFlag, u64)> {
-        let start_ns = start(silence, facts);
-        let stage = self.stages.get(&place).filter(|(judged_ns, _)| *judged_ns == start_ns);
-        stage.map_or(Some((ExpectedFlag::Suspicion, start_ns)), |(_, next)| *next)
+        next_flag(self.stages.get(&place), start(silence, facts))
     }
 
     /// Checks the expected flag, and returns the next one.
@@ -186,6 +192,12 @@ impl ExpectedFlag {
         let flags = flags | NodeFlags::HANDSHAKE | NodeFlags::NOADDR | NodeFlags::MYSELF;
         scene.running(place).and_then(|view| view.peer(dead)).is_some_and(|seen| !seen.flags.any(flags))
     }
+}
+
+#[inline]
+fn next_flag(stage: Option<&Stage>, start_ns: u64) -> Option<(ExpectedFlag, u64)> {
+    let stage = stage.filter(|(judged_ns, _)| *judged_ns == start_ns);
+    stage.map_or(Some((ExpectedFlag::Suspicion, start_ns)), |(_, next)| *next)
 }
 
 fn start(silence: SilentProcess, facts: &Facts) -> u64 {

@@ -290,7 +290,9 @@ impl Candidate {
 fn untaken(master: NodeIx, epoch: Epoch, slots: &SlotSet, scene: Scene<'_>) -> SlotSet {
     let rivals =
         scene.facts.claims.owning().filter(|(_, claim)| claim.node != master && claim.epoch >= epoch);
-    rivals.fold(slots.clone(), |left, (_, claim)| left.without(&claim.slots))
+    rivals
+        .filter(|(_, claim)| !claim.slots.is_disjoint(slots))
+        .fold(slots.clone(), |left, (_, claim)| left.without(&claim.slots))
 }
 
 /// The running replicas of a master that may start an election.

@@ -177,10 +177,13 @@ impl DoubleService {
     fn find_isolated(&mut self, scene: Scene<'_>) {
         let (owners, now_ns) = (scene.facts.claims.true_owners(), scene.now_ns);
         let all_before = std::mem::take(&mut self.isolated);
+        let running: Vec<Place> =
+            owners.iter().copied().filter(|owner| scene.running(*owner).is_some()).collect();
         for (place, _) in scene.facts.claims.owning().filter(|(place, _)| scene.running(*place).is_some()) {
             // A master that was replaced is no true owner, and so does not count itself.
-            let running = owners.iter().copied().filter(|owner| scene.running(*owner).is_some());
-            if running.clone().filter(|owner| scene.connected(place, *owner)).count() > owners.len() / 2 {
+            let running = running.iter().copied();
+            if running.clone().filter(|owner| scene.connected(place, *owner)).nth(owners.len() / 2).is_some()
+            {
                 continue;
             }
             let before = all_before.get(&place);
@@ -259,6 +262,7 @@ fn both_serve((a, b): (Place, Place), scene: Scene<'_>) -> bool {
     let claims = scene.facts.claims.of(a).zip(scene.facts.claims.of(b));
     let serves = |place, slot| scene.running(place).is_some_and(|node| node.accepts_write(slot));
     claims
+        .filter(|_| scene.running(a).is_some() && scene.running(b).is_some())
         .and_then(|(a, b)| a.slots.intersection(&b.slots).iter().next())
         .is_some_and(|slot| serves(a, slot) && serves(b, slot))
 }

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fixedbitset::FixedBitSet;
 use litemap::LiteMap;
 use rcsim_observe::reason::Arrival;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, Place, Record};
@@ -14,6 +15,7 @@ use rcsim_protocol::{Change, Gather, NodeFlags, NodeIx};
 use crate::facts::failure_flags::SILENT;
 use crate::facts::own_role::{is_master, is_master_with_slots};
 use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+use crate::turn::Turn;
 
 pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S19",
@@ -77,8 +79,8 @@ struct Suspicions {
     own: BTreeSet<NodeIx>,
     /// Nodes that were added by gossip together with their failure flags (GS-12).
     copied: BTreeSet<NodeIx>,
-    /// Pairs of a subject and a node that reported it.
-    reports: BTreeSet<(NodeIx, NodeIx)>,
+    /// The subjects that each node has reported, all by node index.
+    reports: Vec<FixedBitSet>,
 }
 
 #[derive(Clone, Default)]
@@ -105,17 +107,16 @@ impl Invariant for FoundedFail {
             Event::Started { .. } => *view = node.map(Suspicions::of_file).unwrap_or_default(),
             Event::Pfail { subject } => _ = view.own.insert(subject),
             Event::PfailCleared { subject } => _ = view.clear(subject),
-            Event::FailureReport { subject, reporter } => _ = view.reports.insert((subject, reporter)),
-            Event::FailureReportWithdrawn { subject, reporter } => {
-                view.reports.remove(&(subject, reporter));
-            }
+            Event::FailureReport { subject, reporter } => view.set_report(subject, reporter, true),
+            Event::FailureReportWithdrawn { subject, reporter } => view.set_report(subject, reporter, false),
             Event::NodeAdded { node: added, how: Arrival::Gossip } => {
                 let seen = node.and_then(|node| node.peer(added));
                 view.copied.extend(seen.filter(|seen| seen.flags.any(SILENT)).map(|_| added));
             }
             Event::NodeRemoved { node: removed, .. } => {
                 view.clear(removed);
-                view.reports.retain(|(subject, reporter)| *subject != removed && *reporter != removed);
+                view.reporters(removed).into_iter().for_each(|it| view.set_report(removed, it, false));
+                view.reports.get_mut(removed.index()).into_iter().for_each(FixedBitSet::clear);
             }
             // Later versions take that node for dead, and say so (DV-34).
             Event::IdMismatch { expected, .. }
@@ -163,6 +164,24 @@ impl Suspicions {
         Suspicions { own: node.table().into_iter().filter(suspected).gather(), ..Suspicions::default() }
     }
 
+    fn set_report(&mut self, subject: NodeIx, reporter: NodeIx, exists: bool) {
+        if self.reports.len() <= reporter.index() {
+            self.reports.resize(reporter.index() + 1, FixedBitSet::new());
+        }
+        let subjects = &mut self.reports[reporter.index()];
+        subjects.grow((subject.index() + 1).next_multiple_of(256));
+        subjects.set(subject.index(), exists);
+    }
+
+    fn reporters(&self, subject: NodeIx) -> Vec<NodeIx> {
+        (0..)
+            .map(NodeIx)
+            .zip(&self.reports)
+            .filter(|(_, it)| it.contains(subject.index()))
+            .map(|it| it.0)
+            .collect()
+    }
+
     /// Ends a PFAIL, and returns whether it was the node's own, and whether it was copied.
     fn clear(&mut self, subject: NodeIx) -> (bool, bool) {
         (self.own.remove(&subject), self.copied.remove(&subject))
@@ -183,7 +202,8 @@ impl Suspicions {
         (reports, own_vote, needed_there): (u32, bool, u32),
         scene: Scene<'_>,
     ) -> Option<(Clause, Unfounded)> {
-        let (me, turn) = (view.me(), scene.turn);
+        let changes = scene.turn.with_later_role_changes();
+        let (me, turn) = (view.me(), Turn::at(&changes, 0));
         let is_demotion = |event: &Event| matches!(event, Event::Reconfigured { was_master: true, .. });
         let leads = |node: NodeIx| match node == me {
             true => is_master(view) || turn.later().any(is_demotion),
@@ -197,7 +217,7 @@ impl Suspicions {
         let is_counted = |node: &NodeIx| votes_now(*node) && (!is_unordered || votes_later(*node));
         let size = view.table().into_iter().filter(is_counted).count() as u32;
         let (needed, counted) = (needed_there.max(size / 2 + 1), reports + u32::from(own_vote));
-        let reporters = self.reports.range((subject, NodeIx(0))..=(subject, NodeIx(u32::MAX))).map(|it| it.1);
+        let reporters = self.reporters(subject).into_iter();
         let (voters, others): (Vec<_>, Vec<_>) = reporters.chain(own_vote.then_some(me)).partition(is_voter);
         let own = u32::from(voters.contains(&me));
         let strict = own + reports.min(voters.len() as u32 - own);

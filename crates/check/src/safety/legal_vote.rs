@@ -106,7 +106,8 @@ impl LegalVote {
     /// Reports the requested slots that another node owns and claims with a greater epoch.
     fn judge_slots(&self, vote: Vote<'_>, scene: Scene<'_>, findings: &mut dyn Findings) {
         let Some(Some(request)) = self.requests.get(&(vote.candidate, vote.epoch)) else { return };
-        for (_, claim) in scene.facts.claims.owning() {
+        for (_, claim) in scene.facts.claims.owning().filter(|(_, it)| !it.slots.is_disjoint(&request.slots))
+        {
             let (owner, asked) = (claim.node, request.config_epoch);
             let Some(theirs) = vote.known_epoch(owner, scene).filter(|theirs| *theirs > asked) else {
                 continue;

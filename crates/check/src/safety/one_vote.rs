@@ -3,6 +3,8 @@
 //! Votes are counted by node id: CLUSTER RESET HARD creates a new id, and the count starts again. The voter is the
 //! first place of a violation.
 
+use std::collections::BTreeMap;
+
 use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
@@ -38,7 +40,7 @@ pub(crate) struct OneVote {
     /// For each place, the last vote that was granted: candidate and epoch.
     promised: LiteMap<Place, (NodeIx, Epoch)>,
     /// For a voter and epoch, the candidate and the time of the vote that was sent.
-    sent: LiteMap<(NodeIx, Epoch), (Option<NodeIx>, u64)>,
+    sent: BTreeMap<(NodeIx, Epoch), (Option<NodeIx>, u64)>,
 }
 
 impl Invariant for OneVote {

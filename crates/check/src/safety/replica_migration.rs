@@ -13,7 +13,7 @@ use rcsim_observe::{Event, EventKind, Fact, FindingKind, NodeView, Observable, P
 use rcsim_protocol::{NodeFlags, NodeIx, SharedSort};
 
 use crate::facts::failure_flags::{ORPHANED_FOR_NS, SILENT};
-use crate::facts::own_role::master_of;
+use crate::facts::own_role::{has_spare_replica, master_of};
 use crate::facts::time_limits::CRON_NS;
 use crate::invariant::{Clause, Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
 
@@ -112,13 +112,12 @@ impl Invariant for ReplicaMigration {
 
 impl TableHistory {
     fn note_orphans(&mut self, node: &dyn NodeView, local_ns: i64) {
-        let Some(own_master) = master_of(node) else { return };
+        if !has_spare_replica(node) {
+            return;
+        }
         let peers = || node.table().into_iter().filter_map(|peer| Some((peer, node.peer(peer)?)));
         let working = peers().filter(|(_, seen)| !seen.flags.any(NodeFlags::FAIL));
         let mut followed: Vec<NodeIx> = working.filter_map(|(_, seen)| seen.master).collect();
-        if followed.iter().filter(|master| **master == own_master).count() < 2 {
-            return;
-        }
         followed.shared_sort();
         for (master, _) in peers().filter(|(_, seen)| seen.flags.any(NodeFlags::MASTER)) {
             if followed.binary_search(&master).is_err() {

@@ -109,6 +109,7 @@ impl Gossip {
     }
 
     /// Appends an entry.
+    #[inline]
     pub fn push(&mut self, entry: GossipEntry) {
         self.room(4).copy_from_slice(&[LONG, entry.card.number(), entry.ping_sent, entry.pong_received]);
         self.used += 4;

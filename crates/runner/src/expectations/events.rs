@@ -40,6 +40,8 @@ pub(super) struct Sightings {
     /// The names of events for which a check needs the subject or the reason. For others, only name and place are
     /// stored.
     in_detail: Vec<String>,
+    /// By kind, whether any check counts it.
+    is_wanted: Vec<bool>,
 }
 
 impl Sightings {
@@ -50,11 +52,16 @@ impl Sightings {
             _ => None,
         });
         let wanted = checks.flatten().filter_map(Expectation::events).map(|(wanted, _)| wanted);
+        let names: Vec<String> = wanted.clone().map(|wanted| wanted.name).collect();
+        let is_wanted = EventKind::ALL.iter().map(|kind| names.iter().any(|it| it == kind.name())).collect();
         let in_detail = wanted.filter(|wanted| !wanted.is_plain()).map(|wanted| wanted.name).collect();
-        Sightings { times: BTreeMap::new(), in_detail }
+        Sightings { times: BTreeMap::new(), in_detail, is_wanted }
     }
 
     pub(super) fn add(&mut self, record: &Record, world: &World) {
+        if self.is_wanted.get(record.event.kind() as usize) != Some(&true) {
+            return;
+        }
         let name = record.event.name();
         let mut sighting =
             Sighting { kind: record.event.kind(), place: record.place, about: None, reason: None };

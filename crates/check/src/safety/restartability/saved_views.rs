@@ -7,7 +7,7 @@ use litemap::LiteMap;
 use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
-use crate::facts::own_role::{is_master, is_master_with_slots};
+use crate::facts::own_role::is_master;
 use crate::scene::Scene;
 use crate::violation::Clause;
 
@@ -18,13 +18,38 @@ struct SavedView {
     at_ns: u64,
     /// The number of times that the disk had been emptied.
     emptied: u32,
+    /// Whether the file may have another view by now.
+    is_outdated: bool,
     is_master: bool,
-    /// The masters with slots.
-    owners: Vec<(NodeIx, Epoch, SlotSet)>,
+    owners: Owners,
     open_slots: Vec<(Slot, NodeIx)>,
 }
 
-/// The last saved view of each place, unless the save may be incomplete.
+/// The masters with slots. Each save updates them in place, because copying a set of slots takes an atomic operation.
+#[derive(Clone, Default)]
+struct Owners {
+    /// In the order in which they were read.
+    nodes: Vec<(NodeIx, Epoch)>,
+    /// By node index, also for former owners.
+    slots: Vec<SlotSet>,
+}
+
+impl Owners {
+    fn read(&mut self, view: &dyn NodeView) {
+        self.nodes.clear();
+        view.visit_masters_with_slots(&mut |node, epoch, slots| {
+            self.nodes.push((node, epoch));
+            if self.slots.len() <= node.index() {
+                self.slots.resize_with(node.index() + 1, SlotSet::empty);
+            }
+            if !self.slots[node.index()].shares_bits_with(slots) {
+                self.slots[node.index()] = slots.clone();
+            }
+        });
+    }
+}
+
+/// The last saved view of each place.
 #[derive(Clone, Default)]
 pub(super) struct SavedViews {
     views: LiteMap<Place, SavedView>,
@@ -39,8 +64,9 @@ impl SavedViews {
         match event {
             // A server binary may have read packets before it shows its start.
             Event::ConfigSaved { .. } => {
-                let node = node.filter(|node| !node.is_binary());
-                node.and_then(|node| self.views.insert(place, SavedView::of(place, node, scene)));
+                let node = node.filter(|node| !node.is_binary())?;
+                let owners = self.views.get_mut(&place).map(|it| std::mem::take(&mut it.owners));
+                self.views.insert(place, SavedView::of(place, node, owners.unwrap_or_default(), scene));
             }
             Event::Paused => self.drop_incomplete(place, scene),
             Event::Crashed => {
@@ -54,7 +80,8 @@ impl SavedViews {
             }
             Event::Started { .. } => {
                 let (saved, node) = (self.left_behind.remove(&place)?, node?);
-                let is_comparable = saved.me == node.me()
+                let is_comparable = !saved.is_outdated
+                    && saved.me == node.me()
                     && saved.emptied == scene.world.disk_emptied(place)
                     && !node.is_binary();
                 return is_comparable.then(|| saved.lost_in(node, scene)).flatten();
@@ -66,7 +93,7 @@ impl SavedViews {
             | Event::Promoted { .. }
             | Event::Reconfigured { .. }
             | Event::ConfigEpochChanged { .. }
-            | Event::NodeRemoved { .. } => _ = self.views.remove(&place),
+            | Event::NodeRemoved { .. } => self.views.get_mut(&place)?.is_outdated = true,
             _ => (),
         }
         None
@@ -79,17 +106,15 @@ impl SavedViews {
 }
 
 impl SavedView {
-    fn of(place: Place, node: &dyn NodeView, scene: Scene<'_>) -> SavedView {
-        let owner = |peer| {
-            let seen = node.peer(peer).filter(is_master_with_slots)?;
-            Some((peer, seen.config_epoch, seen.slots))
-        };
+    fn of(place: Place, node: &dyn NodeView, mut owners: Owners, scene: Scene<'_>) -> SavedView {
+        owners.read(node);
         SavedView {
             me: node.me(),
             at_ns: scene.now_ns,
             emptied: scene.world.disk_emptied(place),
             is_master: is_master(node),
-            owners: node.table().into_iter().filter_map(owner).collect(),
+            is_outdated: false,
+            owners,
             open_slots: open_slots(node),
         }
     }
@@ -112,7 +137,8 @@ impl SavedView {
                 "that slot # is migrating or importing",
             ));
         }
-        self.owners.iter().find_map(|(owner, epoch, slots)| match node.stray_slot(slots, *owner) {
+        let Owners { nodes, slots } = &self.owners;
+        nodes.iter().find_map(|(owner, epoch)| match node.stray_slot(&slots[owner.index()], *owner) {
             Some(slot) => {
                 Some((format!("that {} owns slot {slot}", scene.name(*owner)), "that N owns slot #"))
             }

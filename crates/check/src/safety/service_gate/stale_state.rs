@@ -8,7 +8,6 @@ use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::NodeFlags;
 
 use crate::facts::failure_flags::SILENT;
-use crate::facts::own_role::is_master_with_slots;
 use crate::scene::Scene;
 use crate::violation::Clause;
 
@@ -67,12 +66,10 @@ pub(super) fn lacks_majority(node: &dyn NodeView) -> bool {
 
 fn reason_to_be_down(node: &dyn NodeView) -> Option<Down> {
     let (mut owners, mut reachable, mut has_failed_owner) = (0, 0, false);
-    for seen in node.table().into_iter().filter_map(|peer| node.peer(peer)) {
-        if is_master_with_slots(&seen) {
-            owners += 1;
-            reachable += u32::from(!seen.flags.any(SILENT));
-            has_failed_owner |= seen.flags.any(NodeFlags::FAIL);
-        }
+    for flags in node.slot_owner_flags().into_iter().filter(|flags| flags.any(NodeFlags::MASTER)) {
+        owners += 1;
+        reachable += u32::from(!flags.any(SILENT));
+        has_failed_owner |= flags.any(NodeFlags::FAIL);
     }
     if reachable <= owners / 2 {
         return Some(Down::NoMajority);
