@@ -132,3 +132,18 @@ fn a_plan_from_before_the_key_origin_gets_the_same_origins() {
     }
     assert!(origins.contains(&json!("nemesis")) && origins.iter().any(Value::is_object));
 }
+
+#[test]
+#[ignore = "slow"]
+fn many_dead_nodes_are_dialled_in_bursts_and_found_again() {
+    let text = r#"{
+        "name": "x", "cluster": { "masters": 18, "replicas": 1, "settings": { "cluster-node-timeout": "2s" } },
+        "timeline": [{ "at": "1s", "crash": "replicas" }, { "at": "11s", "restart": "targets-of:crash-1" }],
+        "expect": [{ "event": "fail" }, { "eventually": "converged", "within": "1s", "of": "restart" }],
+        "until": "13s"
+    }"#;
+    let run = rcsim_runner::run(&parse(text, "x.json"), &Options::seeded(1));
+    assert_eq!(run.verdict, Verdict::Passed, "{:?}", run.findings);
+    let dials = 18 * 18 * 99;
+    assert!(run.events - run.messages < dials, "{} events for {} messages", run.events, run.messages);
+}

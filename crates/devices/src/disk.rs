@@ -27,12 +27,15 @@ mod fault;
 mod file;
 mod names;
 
+use std::any::Any;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use litemap::LiteMap;
 use rcsim_engine::{DurationSampler, Nanos, Oracle, Span, Streams};
 use thiserror::Error;
 
+pub use self::content::Document;
 use self::content::FileContent;
 use self::fault::DiskFaults;
 pub use self::fault::{DiskFault, DiskFaultId};
@@ -164,12 +167,8 @@ impl Disk {
     }
 
     /// The same with contents that are made when they are needed first.
-    pub fn install_lazily(
-        &mut self,
-        name: &str,
-        content: impl Fn() -> Vec<u8> + Send + std::marker::Sync + 'static,
-    ) {
-        self.install_file(name, FileContent::made_by(content));
+    pub fn install_lazily(&mut self, name: &str, document: impl Document) {
+        self.install_file(name, FileContent::padded(Arc::new(document), 0));
     }
 
     fn install_file(&mut self, name: &str, content: FileContent) {
@@ -225,6 +224,12 @@ impl Disk {
         self.names.durable.get(name).map(|file| self.files[file].durable_part())
     }
 
+    /// The document that [`Disk::durable`] would return undamaged, if there is one of this type.
+    pub fn durable_document<T: Document>(&self, name: &str) -> Option<&T> {
+        let document: &dyn Any = self.files[self.names.durable.get(name)?].durable_document()?;
+        document.downcast_ref()
+    }
+
     /// The file names as seen by a process, in ascending order.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.names.seen.keys().map(String::as_str)
@@ -273,6 +278,24 @@ impl Disk {
             return Err(FileError::NoSpace);
         }
         self.file_mut(name, now).write(now, offset, bytes);
+        Ok(self.write_done(now))
+    }
+
+    /// Like [`Disk::write_at`] at offset 0, with line feeds up to the old length of the file.
+    ///
+    /// # Errors
+    /// [`FileError::NoSpace`] if the disk is full and the file would grow; nothing is written then.
+    pub fn write_over(
+        &mut self,
+        now: Nanos,
+        name: &str,
+        document: impl Document,
+    ) -> Result<Nanos, FileError> {
+        let length = self.names.seen.get(name).map_or(0, |file| self.files[file].size());
+        if document.size() > length && self.faults.affects(|fault| *fault == DiskFault::Full) {
+            return Err(FileError::NoSpace);
+        }
+        self.file_mut(name, now).write_all(now, FileContent::padded(Arc::new(document), length));
         Ok(self.write_done(now))
     }
 

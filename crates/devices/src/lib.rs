@@ -22,7 +22,8 @@ pub mod reachability;
 
 pub use clock::WallClock;
 pub use disk::{
-    Disk, DiskFault, DiskFaultId, DiskSettings, FileError, FsyncAnswer, FsyncOp, FsyncOutcome, PowerLoss,
+    Disk, DiskFault, DiskFaultId, DiskSettings, Document, FileError, FsyncAnswer, FsyncOp, FsyncOutcome,
+    PowerLoss,
 };
 pub use hosts::{HostIx, HostSet};
 pub use network::{

@@ -22,6 +22,7 @@
 //!
 //! Not simulated: receive windows (a paused process receives without limit), routes, reordering within a stream.
 
+mod burst;
 mod capture;
 mod connection;
 mod ends;
@@ -35,6 +36,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rcsim_engine::{Nanos, Oracle, Schedule, Span, Streams};
 
+pub use self::burst::Burst;
 pub use self::capture::{TcpAction, TcpEvent};
 pub use self::connection::{ConnId, End, Label};
 use self::connection::{ConnectionState, Connections, Phase};
@@ -363,13 +365,8 @@ impl<P: Clone> Network<P> {
     pub fn power_off<E: From<NetworkEvent<P>>>(&mut self, host: HostIx, schedule: &mut Schedule<E>) -> u32 {
         let boot = self.hosts[host.index()].boot.wrapping_add(1);
         self.hosts[host.index()] = NetworkHost { up: false, listening: Vec::new(), boot };
-        let mine = |connection: &ConnectionState, end| connection.host(end) == host;
-        let touched: Vec<ConnId> = (self.connections.iter())
-            .filter(|(_, it)| mine(it, End::Opener) || mine(it, End::Acceptor))
-            .map(|(conn, _)| conn)
-            .collect();
         let mut open = 0;
-        for conn in touched {
+        for conn in self.connections.of_host(host) {
             for end in [End::Opener, End::Acceptor] {
                 open += u32::from(self.lose_end(conn, end, host, schedule));
             }

@@ -1,4 +1,5 @@
-//! Reusable buffers for building heartbeats. All nodes of a simulation share them, so they stay in the CPU cache.
+//! Reusable buffers for building heartbeats and nodes.conf. All nodes of a simulation share them, so they stay in the
+//! CPU cache.
 //!
 //! No information passes through these buffers from one heartbeat to the next.
 
@@ -7,6 +8,7 @@ use std::sync::Arc;
 use rcsim_protocol::NodeIx;
 use rcsim_protocol::bus::{Body, Header, Message};
 
+use crate::cluster::nodes_conf::LineTexts;
 use crate::prefetch::prefetch_value;
 
 /// The maximum number of pooled messages. Messages beyond it, after a burst, are freed.
@@ -22,6 +24,8 @@ pub(crate) struct Drafts {
     pub(crate) drawn: Vec<u32>,
     /// Scratch space for the nodes that the cron may have to ping.
     pub(crate) due: Vec<NodeIx>,
+    /// Formatted lines of nodes.conf. They belong to one registry.
+    pub(crate) lines: LineTexts,
 }
 
 impl Drafts {

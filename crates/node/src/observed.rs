@@ -176,6 +176,18 @@ impl NodeView for Observed {
         self.0.cluster.peer_view(node)
     }
 
+    fn slot_owner_flags(&self) -> Vec<NodeFlags> {
+        self.0.cluster.slot_owner_flags()
+    }
+
+    fn visit_masters_with_slots(&self, visit: &mut dyn FnMut(NodeIx, Epoch, &SlotSet)) {
+        self.0.cluster.visit_masters_with_slots(visit);
+    }
+
+    fn replicas_of(&self, master: NodeIx) -> Vec<NodeIx> {
+        self.0.cluster.nodes_following(master)
+    }
+
     fn ping_sent_ms(&self, node: NodeIx) -> Option<i64> {
         self.0.cluster.ping_sent_ms(node)
     }

@@ -35,6 +35,11 @@ impl Node {
         self.run_turn(cx, |node, cx| node.receive_message(link, message, cx));
     }
 
+    /// Runs one turn with a [`BusInput::Closed`] for each of these links.
+    pub fn handle_closed_links(&mut self, links: &[LinkId], cx: &mut Context<'_>) {
+        self.run_turn(cx, |node, cx| links.iter().for_each(|link| node.cluster.link_lost(*link, cx)));
+    }
+
     /// A faster form of [`Node::handle`] for [`ClientInput::Command`].
     pub fn handle_command(&mut self, connection: ConnectionId, command: Command, cx: &mut Context<'_>) {
         self.run_turn(cx, |node, cx| {
@@ -96,8 +101,8 @@ impl Node {
     /// Hands an input to the part that it concerns.
     #[inline(never)]
     fn dispatch(&mut self, input: Input, cx: &mut Context<'_>) {
-        // Cron ticks and bus messages wake a resting node only if they affect the data or the clients.
-        if !matches!(input, Input::Cron | Input::Bus(_, BusInput::Received(_))) {
+        // Cron ticks, bus messages and lost links wake a resting node only if they affect the data or the clients.
+        if !matches!(input, Input::Cron | Input::Bus(_, BusInput::Received(_) | BusInput::Closed)) {
             self.wake();
         }
         match input {

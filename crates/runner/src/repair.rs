@@ -7,7 +7,7 @@
 mod steps;
 
 use rcsim_observe::impact::{Impact, Repair};
-use rcsim_observe::{OperationKind, Place, WorldView};
+use rcsim_observe::{OperationKind, Place, Process, WorldView};
 use rcsim_protocol::SharedSort;
 
 use crate::impact::open_slots;
@@ -35,6 +35,18 @@ const LOOK_NS: u64 = SECOND_NS / 4;
 const SYNC_NS: u64 = 10 * SECOND_NS;
 /// The most events in a trial, which bounds the cost for a large cluster.
 const EVENT_BUDGET: u64 = 3_000_000;
+/// The most nodes, and the most pairs of a live and a dead node, for which repairs are tried.
+const MOST_NODES: usize = 1_000;
+const MOST_DIALS: usize = 5_000;
+
+/// Whether the cluster is small enough for trials. Its forks triple the memory, and the event budget does not bound the
+/// time for dials to dead nodes, which come in bursts.
+pub(crate) fn is_affordable(run: &JudgedRun) -> bool {
+    let view = run.world().at(run.now_ns());
+    let nodes = view.place_count() as usize;
+    let dead = (0..view.place_count()).filter(|place| view.process(Place(*place)) == Process::Down).count();
+    nodes <= MOST_NODES && dead * (nodes - dead) <= MOST_DIALS
+}
 
 /// Whether the cluster has slots that take no writes, or that are open although no program moves them.
 pub(crate) fn is_broken(run: &JudgedRun) -> bool {

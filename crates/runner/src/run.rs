@@ -90,8 +90,11 @@ pub fn run_with_repairs(
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
     // A fork would run the user's programs again.
-    let needs_repair =
-        is_complete && !scenario.runs_programs() && servers.breakpoint().is_none() && repair::is_broken(&run);
+    let needs_repair = is_complete
+        && !scenario.runs_programs()
+        && servers.breakpoint().is_none()
+        && repair::is_broken(&run)
+        && repair::is_affordable(&run);
     let has_writes = needs_repair && repair::has_writes(&run);
     let copy = (needs_repair && servers.is_empty()).then(|| run.clone());
     let (mut summary, binaries) = finish(&mut run, is_complete);

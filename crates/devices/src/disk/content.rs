@@ -3,12 +3,18 @@
 //! Each of the thousand nodes of a large cluster has a file with a thousand lines. Together they would take more memory
 //! than all else, and most are never read.
 
+use std::any::Any;
 use std::fmt;
 use std::ops::Deref;
 use std::sync::{Arc, OnceLock};
 
-/// Makes the bytes.
-type Maker = dyn Fn() -> Vec<u8> + Send + Sync;
+/// A text whose bytes are made only when they are read.
+pub trait Document: Any + Send + Sync {
+    /// Its length in bytes.
+    fn size(&self) -> usize;
+    /// Makes the bytes.
+    fn bytes(&self) -> Vec<u8>;
+}
 
 /// The bytes of a file.
 #[derive(Clone, Default)]
@@ -17,26 +23,53 @@ pub(super) struct FileContent(Arc<ContentBytes>);
 #[derive(Clone, Default)]
 struct ContentBytes {
     made: OnceLock<Vec<u8>>,
-    maker: Option<Arc<Maker>>,
+    /// Until the bytes are edited: their document, and their length with the line feeds behind it.
+    source: Option<(Arc<dyn Document>, usize)>,
 }
 
 impl FileContent {
-    /// Bytes that are made when they are needed first.
-    pub(super) fn made_by(maker: impl Fn() -> Vec<u8> + Send + Sync + 'static) -> FileContent {
-        FileContent(Arc::new(ContentBytes { made: OnceLock::new(), maker: Some(Arc::new(maker)) }))
+    /// A document, padded with line feeds if it is shorter than `length`.
+    pub(super) fn padded(document: Arc<dyn Document>, length: usize) -> FileContent {
+        let length = length.max(document.size());
+        FileContent(Arc::new(ContentBytes { made: OnceLock::new(), source: Some((document, length)) }))
+    }
+
+    /// The document, if the bytes are all of it and nothing else but line feeds.
+    pub(super) fn document(&self) -> Option<&Arc<dyn Document>> {
+        self.0.source.as_ref().map(|(document, _)| document)
+    }
+
+    /// The number of bytes, which are not made for this.
+    pub(super) fn len(&self) -> usize {
+        self.0.source.as_ref().map_or_else(|| self.0.get().len(), |(_, length)| *length)
+    }
+
+    /// Cuts the bytes, or adds zeros.
+    pub(super) fn resize(&mut self, length: usize) {
+        match self.document().filter(|it| (it.size()..=self.len()).contains(&length)) {
+            Some(document) => *self = FileContent::padded(Arc::clone(document), length),
+            None => self.edit().resize(length, 0),
+        }
     }
 
     /// The bytes, to change them. They are copied if they are shared.
     pub(super) fn edit(&mut self) -> &mut Vec<u8> {
         let bytes = Arc::make_mut(&mut self.0);
         bytes.get();
+        bytes.source = None;
         bytes.made.get_mut().expect("they were made just now")
     }
 }
 
 impl ContentBytes {
     fn get(&self) -> &Vec<u8> {
-        self.made.get_or_init(|| self.maker.as_ref().map_or_else(Vec::new, |maker| maker()))
+        self.made.get_or_init(|| {
+            let Some((document, length)) = &self.source else { return Vec::new() };
+            let mut bytes = document.bytes();
+            debug_assert_eq!(bytes.len(), document.size());
+            bytes.resize(*length, b'\n');
+            bytes
+        })
     }
 }
 
@@ -50,7 +83,7 @@ impl Deref for FileContent {
 
 impl From<Vec<u8>> for FileContent {
     fn from(bytes: Vec<u8>) -> FileContent {
-        FileContent(Arc::new(ContentBytes { made: OnceLock::from(bytes), maker: None }))
+        FileContent(Arc::new(ContentBytes { made: OnceLock::from(bytes), source: None }))
     }
 }
 

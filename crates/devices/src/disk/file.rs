@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rcsim_engine::{Nanos, Span};
 
-use super::content::FileContent;
+use super::content::{Document, FileContent};
 
 const PAGE: usize = 4096;
 const SECTOR: usize = 512;
@@ -96,12 +96,29 @@ impl CachedFile {
         self.soil(now, start, end);
     }
 
+    pub(super) fn size(&self) -> usize {
+        self.cached.len()
+    }
+
+    pub(super) fn durable_document(&self) -> Option<&dyn Document> {
+        self.durable.document().map(|it| &**it)
+    }
+
+    /// Writes over the whole file. The content is at least as long.
+    pub(super) fn write_all(&mut self, now: Nanos, content: FileContent) {
+        if content.len() > self.cached.len() {
+            self.length_since.get_or_insert(now);
+        }
+        self.soil(now, 0, content.len());
+        self.cached = content;
+    }
+
     pub(super) fn truncate(&mut self, now: Nanos, length: usize) {
         let before = self.cached.len();
         if length == before {
             return;
         }
-        self.cached.edit().resize(length, 0);
+        self.cached.resize(length);
         self.length_since.get_or_insert(now);
         self.shortest = Some(self.shortest().min(length));
         self.dirty.retain(|page, _| *page as usize * PAGE < length);
@@ -129,6 +146,13 @@ impl CachedFile {
     /// Completes an fsync. Pages that were written again meanwhile are stored with their present contents.
     pub(super) fn finish_sync(&mut self, sync: Sync) {
         let grew = sync.length_since.is_some();
+        if self.cached.document().is_some() {
+            let (length, pages) = (self.cached.len(), self.cached.len().div_ceil(PAGE));
+            let has_length = length == if grew { sync.length } else { self.durable.len() };
+            if has_length && sync.pages.range(..pages as u32).count() == pages {
+                return self.durable.clone_from(&self.cached);
+            }
+        }
         if grew {
             self.set_durable_length(sync.length, sync.shortest);
         }
@@ -209,7 +233,7 @@ impl CachedFile {
             length.into_iter().for_each(|length| self.set_durable_length(length, self.shortest()));
         }
         self.shortest = Some(self.durable.len());
-        let lost = differing(&self.cached, &self.durable);
+        let lost = if self.cached == self.durable { 0 } else { differing(&self.cached, &self.durable) };
         self.cached.clone_from(&self.durable);
         (lost, torn)
     }

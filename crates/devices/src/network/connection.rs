@@ -108,6 +108,7 @@ impl ConnectionState {
         self.ends >> (end as u32 * 4) & 0b111 == Phase::Open as u8
     }
 
+    #[inline]
     pub(super) fn set_phase(&mut self, end: End, phase: Phase) {
         let shift = end as u32 * 4;
         self.ends = self.ends & !(0b111 << shift) | (phase as u8) << shift;
@@ -129,6 +130,7 @@ impl ConnectionState {
         self.labels[end as usize]
     }
 
+    #[inline]
     pub(super) fn set_label(&mut self, end: End, label: Label) {
         self.labels[end as usize] = label;
     }
@@ -159,6 +161,7 @@ pub(super) struct Connections {
 }
 
 impl Connections {
+    #[inline]
     pub(super) fn open(&mut self, opener: HostIx, acceptor: HostIx, port: u16, phases: [Phase; 2]) -> ConnId {
         let mut connection = ConnectionState {
             hosts: [opener, acceptor],
@@ -212,6 +215,7 @@ impl Connections {
         self.places.reserve_exact(connections);
     }
 
+    #[inline]
     pub(super) fn free(&mut self, conn: ConnId) {
         if let Some(connection) = self.get_mut(conn) {
             connection.generation = connection.generation.wrapping_add(1);
@@ -223,6 +227,14 @@ impl Connections {
 
     pub(super) fn len(&self) -> usize {
         self.places.len() - self.free.len()
+    }
+
+    /// The existing connections with an end at this host, by slot.
+    pub(super) fn of_host(&self, host: HostIx) -> Vec<ConnId> {
+        let own = (0..)
+            .zip(&self.places)
+            .filter(|(_, it)| (it.hosts[0] == host || it.hosts[1] == host) && !it.is_over());
+        own.map(|(place, it)| ConnId { place, generation: it.generation }).collect()
     }
 
     /// All existing connections, by slot. (Both ends of a free slot are closed; this is never the case for an

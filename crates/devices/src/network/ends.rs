@@ -17,7 +17,8 @@ impl<P: Clone> Network<P> {
                 .map(|end| (it.host(end) == host && in_use(end)).then_some((conn, end)));
             opener.into_iter().chain(acceptor)
         };
-        self.connections.iter().flat_map(ends).collect()
+        let own = self.connections.of_host(host).into_iter();
+        own.filter_map(|conn| Some((conn, self.connections.get(conn)?))).flat_map(ends).collect()
     }
 
     /// Handles the power loss of `host` for one end, if it belongs to that host. Returns whether the end was open.

@@ -61,6 +61,7 @@ impl<P: Clone> Network<P> {
         None
     }
 
+    #[inline]
     pub(super) fn syn_answer_arrives<E: From<NetworkEvent<P>>>(
         &mut self,
         conn: ConnId,

@@ -2,6 +2,7 @@
 
 use rcsim_engine::Nanos;
 
+use super::burst::Burst;
 use super::connection::{ConnId, End, Label};
 use super::rules::RuleId;
 use crate::hosts::HostIx;
@@ -16,7 +17,7 @@ impl MessageClass {
 }
 
 /// A future network event. It passes through the engine's queue and must be returned to [`super::Network::pass`]
-/// unchanged.
+/// unchanged, unless it has [`NetworkEvent::refusals`].
 #[derive(Clone, Debug)]
 pub struct NetworkEvent<P>(pub(super) Signal<P>);
 
@@ -37,6 +38,12 @@ impl<P> NetworkEvent<P> {
         if let Signal::Spent(rule) = self.0 { Some(rule) } else { None }
     }
 
+    /// The burst of connection requests whose refusals arrive with this event.
+    #[inline]
+    pub fn refusals(&self) -> Option<&Burst> {
+        if let Signal::Refusals(burst) = &self.0 { Some(burst) } else { None }
+    }
+
     /// Takes the message out.
     #[inline(always)]
     pub fn into_message(self) -> Option<P> {
@@ -51,6 +58,10 @@ impl<P> NetworkEvent<P> {
 pub(super) enum Signal<P> {
     /// A connection request arrives.
     Syn { conn: ConnId, attempt: u8 },
+    /// A burst of connection requests arrives.
+    Syns(Box<Burst>),
+    /// Its refusals arrive at the opener.
+    Refusals(Box<Burst>),
     /// The timeout of a connection request.
     SynTimer { conn: ConnId, attempt: u8 },
     /// The answer to a connection request arrives at the opener. If it accepts, it has the `boot` of the acceptor's host.

@@ -27,6 +27,11 @@ impl<P: Clone> Network<P> {
                 self.arrive(conn, from, Parcel { class, bytes, packet }, schedule)
             }
             Signal::Syn { conn, attempt } => self.syn_arrives(conn, attempt, schedule),
+            Signal::Syns(burst) => {
+                self.syns_arrive(burst, schedule);
+                None
+            }
+            Signal::Refusals(_) => unreachable!("they have many deliveries, and need `pass_refusals`"),
             Signal::SynTimer { conn, attempt } => self.syn_timer(conn, attempt, schedule),
             Signal::SynAnswer { conn, attempt, accepted } => {
                 self.syn_answer_arrives(conn, attempt, accepted, schedule)

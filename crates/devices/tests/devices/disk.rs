@@ -1,7 +1,7 @@
 //! Tests of the contents of files after a process crash, a failed fsync, a power loss and a false fsync.
 
 use proptest::prelude::*;
-use rcsim_devices::{Disk, DiskFault, DiskSettings, FileError, FsyncAnswer, FsyncOutcome};
+use rcsim_devices::{Disk, DiskFault, DiskSettings, Document, FileError, FsyncAnswer, FsyncOutcome};
 use rcsim_engine::{DurationSampler, Nanos, Span, Streams};
 
 const FILE: &str = "appendonly.aof";
@@ -330,4 +330,48 @@ fn while_writes_stall_each_refusal_is_counted() {
     disk.lift(at(1), stall);
     assert!(!disk.write_stalls());
     assert_eq!(disk.effect(stall), 2);
+}
+
+struct Text(Vec<u8>);
+
+impl Document for Text {
+    fn size(&self) -> usize {
+        self.0.len()
+    }
+
+    fn bytes(&self) -> Vec<u8> {
+        self.0.clone()
+    }
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn a_document_suffers_like_its_bytes(steps in prop::collection::vec((0..8, 0..5_usize), 0..30)) {
+        let (mut lazy, mut plain, mut fsyncs) = (disk(1), disk(1), Vec::new());
+        for (number, (step, length)) in (0..).zip(steps) {
+            let (now, length) = (at(number), length * 2_500);
+            match step {
+                0 | 1 => {
+                    let mut bytes = vec![b'A' + number as u8; length];
+                    lazy.write_over(now, FILE, Text(bytes.clone())).unwrap();
+                    bytes.resize(length.max(plain.read(FILE).map_or(0, <[u8]>::len)), b'\n');
+                    plain.write_at(now, FILE, 0, &bytes).unwrap();
+                }
+                2 => prop_assert_eq!(lazy.truncate(now, FILE, length), plain.truncate(now, FILE, length)),
+                3 | 4 => fsyncs.extend(lazy.fsync(now, FILE).and(plain.fsync(now, FILE))),
+                5 | 6 => {
+                    if let Some(FsyncAnswer::At(op, _)) = fsyncs.pop() {
+                        prop_assert_eq!(lazy.complete(op), plain.complete(op));
+                    }
+                }
+                _ => prop_assert_eq!(lazy.power_loss(now), plain.power_loss(now)),
+            }
+            prop_assert!((lazy.read(FILE), lazy.durable(FILE)) == (plain.read(FILE), plain.durable(FILE)));
+            if let Some(Text(whole)) = lazy.durable_document(FILE) {
+                prop_assert!(plain.durable(FILE).unwrap().trim_ascii_end() == whole);
+            }
+        }
+    }
 }

@@ -23,7 +23,9 @@ impl EventHandler for NetworkBench {
     type Event = NetworkOnly;
 
     fn handle(&mut self, now: Nanos, event: NetworkOnly, schedule: &mut Schedule<NetworkOnly>) {
-        if let Some(delivery) = self.network.pass(event.0, schedule) {
+        if let Some(burst) = event.0.refusals() {
+            self.log.extend(self.network.pass_refusals(burst, schedule).into_iter().map(|it| (now, it)));
+        } else if let Some(delivery) = self.network.pass(event.0, schedule) {
             self.log.push((now, delivery));
         }
     }

@@ -346,3 +346,30 @@ fn an_aimed_reset_follows_the_skipped_bytes_in_order_and_spares_other_connection
     assert_eq!(lab.log(), [message(1), message(2), (1, 1, reset.clone()), message(5), (2, 0, reset)]);
     assert_eq!(lab.act(|network, _| network.effect(rule)).reset, 1);
 }
+
+#[test]
+fn a_burst_ends_like_single_requests_whatever_happens_on_its_way() {
+    for change_us in [500, 1_500] {
+        let [single, burst] = [false, true].map(|is_burst| {
+            let (mut lab, targets) = (lab(7), (1..7).map(|host| (HostIx(host), PORT + 1)));
+            let conns: Vec<_> = lab.act(|network, schedule| match is_burst {
+                true => network.connect_in_burst(HostIx(0), targets, schedule),
+                false => targets.map(|(to, port)| network.connect(HostIx(0), to, port, schedule)).collect(),
+            });
+            lab.wait(Span::from_micros(change_us));
+            lab.act(|network, schedule| {
+                network.set_listening(HostIx(1), PORT + 1, true);
+                network.cut(&[HostIx(0)], &[HostIx(2)]);
+                network.cut(&[HostIx(3)], &[HostIx(0)]);
+                network.power_off(HostIx(4), schedule);
+                network.close(conns[4], End::Opener, schedule);
+            });
+            lab.wait(Span::from_secs(200));
+            let mut log = lab.world().log.clone();
+            log.sort_by_key(|(at, it)| (*at, it.conn));
+            log
+        });
+        assert!(single.len() >= 5, "{single:?}");
+        assert_eq!(burst, single);
+    }
+}

@@ -79,17 +79,20 @@ impl Cluster {
         // A healthy node without any link is in the list already.
         nodes.extend(unmet.iter().filter(|node| self.view.has_link(**node)));
         cx.chance.order_nodes(&mut nodes);
+        self.view.prefetch_records(&nodes);
         for node in nodes {
             let flags = self.view.flags(node);
             if flags.any(NodeFlags::MYSELF | NodeFlags::NOADDR) {
                 continue;
             }
             self.pfail_count += u32::from(flags.any(NodeFlags::PFAIL));
-            let age = cx.now_ms - self.view.peer(node).details().ctime;
-            let too_old = age > self.handshake_timeout() && self.keeps(Rule::HandshakesEnd);
-            if flags.any(NodeFlags::HANDSHAKE) && too_old {
+            let age = || cx.now_ms - self.view.peer(node).details().ctime;
+            if flags.any(NodeFlags::HANDSHAKE)
+                && age() > self.handshake_timeout()
+                && self.keeps(Rule::HandshakesEnd)
+            {
                 self.delete_node(node, Departure::HandshakeTimeout, cx);
-            } else if self.view.peer(node).link().is_none() {
+            } else if !self.view.has_link(node) {
                 self.connect_to_node(node, &mut attempts_left, cx);
             } else if unmet.binary_search(&node).is_ok() {
                 self.resend_meet_if_due(node, data, cx);
@@ -174,7 +177,13 @@ impl Cluster {
         }
         if nodes.len() > 2 {
             self.view.prefetch_records(&nodes);
-            cx.effects.drafts.prefetch(nodes.len());
+            // A silent node gets no further PING, but the age of its link is read.
+            let mut pings = nodes.len();
+            for node in nodes.iter().filter(|node| self.view.flags(**node).any(SILENT)) {
+                pings -= 1;
+                self.view.outbound_link(*node).into_iter().for_each(|link| self.links.prefetch(link));
+            }
+            cx.effects.drafts.prefetch(pings);
         }
         let mut newly_silent = false;
         for node in nodes.drain(..) {
@@ -188,6 +197,11 @@ impl Cluster {
 
     fn ping_or_mark_pfail(&mut self, node: NodeIx, data: &impl DataView, cx: &mut Context<'_>) -> bool {
         self.close_link_if_stale(node, cx);
+        // A dead node comes here in every run, with nothing left to do.
+        let is_given_up = self.view.flags(node).any(SILENT) && self.view.peer(node).ping_sent() != 0;
+        if is_given_up && self.manual_failover.replica != Some(node) {
+            return false;
+        }
         let (now, timeout) = (cx.now_ms, self.node_timeout());
         let peer = self.view.peer(node);
         let (has_link, pending) = (peer.link().is_some(), peer.ping_sent() != 0);

@@ -144,16 +144,15 @@ impl Cluster {
         };
         let factor = i64::from(self.settings.cluster_replica_validity_factor);
         let oldest = clock.now_ms - self.node_timeout() * factor;
-        let goes_first = |node: &&NodeIx| {
-            let rest = self.view.peer(**node).details();
-            self.is_master(**node)
-                && self.has_failed(**node)
-                && self.view.has_slots(**node)
-                && !rest.replicas.is_empty()
-                && (factor == 0 || rest.fail_time >= oldest)
-                && self.shards.of(**node).is_some_and(|shard| shard < mine)
+        let goes_first = |(node, flags): &(NodeIx, NodeFlags)| {
+            let rest = || self.view.peer(*node).details();
+            flags.any(NodeFlags::MASTER)
+                && flags.any(NodeFlags::FAIL)
+                && self.shards.of(*node).is_some_and(|shard| shard < mine)
+                && !rest().replicas.is_empty()
+                && (factor == 0 || rest().fail_time >= oldest)
         };
-        self.view.order().iter().filter(goes_first).count() as u32
+        self.view.slot_owners().filter(goes_first).count() as u32
     }
 
     /// Whether the election may start without delay: I have data and the best rank, and all replicas report the master

@@ -8,7 +8,6 @@ use rcsim_observe::reason::{FailCleared, Ignored};
 use rcsim_protocol::bus::Body;
 use rcsim_protocol::{Change, NodeFlags, NodeIx, Rule};
 
-use super::view::Report;
 use crate::cluster::{Cluster, DataView};
 use crate::context::{Clock, Context};
 
@@ -39,19 +38,7 @@ impl Cluster {
         {
             return self.mark_failing_if_needed(subject, data, cx);
         }
-        let new = self.view.edit_reports(subject, |reports| {
-            match reports.iter_mut().find(|report| report.reporter == reporter) {
-                Some(report) => {
-                    report.time = time;
-                    false
-                }
-                None => {
-                    reports.push(Report { reporter, time });
-                    true
-                }
-            }
-        });
-        if new {
+        if self.view.add_report(subject, reporter, time) {
             cx.emit(Event::FailureReport { subject, reporter });
         }
         self.mark_failing_if_needed(subject, data, cx);
@@ -59,9 +46,7 @@ impl Cluster {
 
     /// Removes a master's failure report, because its gossip no longer flags `subject` (GS-8, FD-4).
     pub(super) fn remove_failure_report(&mut self, subject: NodeIx, reporter: NodeIx, cx: &mut Context<'_>) {
-        let reported = self.view.peer(subject).reports().iter().any(|report| report.reporter == reporter);
-        if reported && self.keeps(Rule::ReportsAreWithdrawn) {
-            self.view.edit_reports(subject, |reports| reports.retain(|report| report.reporter != reporter));
+        if self.keeps(Rule::ReportsAreWithdrawn) && self.view.remove_report(subject, reporter) {
             self.count_failure_reports(subject, cx.clock);
             cx.emit(Event::FailureReportWithdrawn { subject, reporter });
         }
@@ -72,20 +57,13 @@ impl Cluster {
     pub(super) fn count_failure_reports(&mut self, subject: NodeIx, clock: Clock) -> u32 {
         // Versions that round the time of a report drop it already when it has exactly the maximum age (DV-33).
         let max_age = VALIDITY * self.node_timeout() - i64::from(self.has(Change::ReportsEndOnSeconds));
-        let oldest = clock.now_ms - max_age;
-        let (expire, only_voters) = (
-            self.keeps(Rule::ReportsExpire),
-            self.has(Change::DemotedReportersAreDropped) && self.keeps(Rule::MastersReport),
-        );
-        let is_dead = |report: &Report| {
-            (expire && report.time < oldest) || (only_voters && !self.counts_as_reporter(report.reporter))
-        };
-        let dead: Vec<NodeIx> =
-            self.view.peer(subject).reports().iter().filter(|it| is_dead(it)).map(|it| it.reporter).collect();
-        if !dead.is_empty() {
-            self.view.edit_reports(subject, |reports| reports.retain(|it| !dead.contains(&it.reporter)));
+        if self.keeps(Rule::ReportsExpire) {
+            self.view.expire_reports(subject, clock.now_ms - max_age);
         }
-        self.view.peer(subject).reports().len() as u32
+        if self.has(Change::DemotedReportersAreDropped) && self.keeps(Rule::MastersReport) {
+            self.view.remove_reports_of_demoted(subject);
+        }
+        self.view.reports().count(subject)
     }
 
     /// Whether a node's failure reports count: it must be a master, and in some versions own slots (DV-5).

@@ -45,7 +45,7 @@ impl Cluster {
             let batch = &mut drawn[..draws.min(wanted - gossip.len())];
             cx.chance.pick_gossip_candidates(&self.view, link, draws == 3 * wanted, batch);
             draws -= batch.len();
-            let mut left = &*batch;
+            let (mut left, mut is_prefetched) = (&*batch, false);
             while fresh > 0 && !left.is_empty() {
                 // Each pick uses up at most one candidate, so taking `fresh` picks at once cannot overshoot.
                 let (next, before) = (&left[..left.len().min(fresh)], gossip.len());
@@ -53,6 +53,9 @@ impl Cluster {
                 fresh -= gossip.len() - before;
                 left = &left[taken..];
                 if let Some(&node) = next.get(taken) {
+                    if !std::mem::replace(&mut is_prefetched, true) {
+                        self.view.prefetch_slow_picks(left);
+                    }
                     fresh -=
                         usize::from(self.add_gossip_entry_slow(NodeIx(node), gossip, mentions, cx.registry));
                     left = &left[1..];
@@ -60,7 +63,7 @@ impl Cluster {
             }
         }
         if self.pfail_count > 0 && self.keeps(Rule::PfailIsGossiped) {
-            self.append_pfail(gossip, cx.registry);
+            self.append_pfail(gossip, drawn, cx.registry);
         }
     }
 
@@ -93,16 +96,23 @@ impl Cluster {
         is_new
     }
 
-    /// Appends gossip entries for PFAIL nodes, at most as many as the last cron run counted (GS-4).
+    /// Appends gossip entries for PFAIL nodes, at most as many as the last cron run counted (GS-4). `nodes` is
+    /// scratch space.
     #[inline(never)]
-    fn append_pfail(&mut self, gossip: &mut Gossip, registry: &mut Registry) {
-        let mut left = self.pfail_count;
+    fn append_pfail(&mut self, gossip: &mut Gossip, nodes: &mut Vec<u32>, registry: &mut Registry) {
+        // Listing the nodes first takes no branch for each, and lets their records load together.
+        nodes.resize(nodes.len().max(self.view.order().len()), 0);
+        let mut count = 0;
         for &node in self.view.order() {
-            let flags = self.view.flags(node);
-            if left > 0 && flags.any(NodeFlags::PFAIL) && !flags.any(UNSPEAKABLE) {
-                gossip.push(self.view.entry(node, registry.card(self.view.card(node))));
-                left -= 1;
-            }
+            nodes[count] = node.0;
+            count +=
+                usize::from(self.view.flags(node) & (NodeFlags::PFAIL | UNSPEAKABLE) == NodeFlags::PFAIL);
+        }
+        let suspected = nodes[..count.min(self.pfail_count as usize)].iter().copied().map(NodeIx);
+        suspected.clone().for_each(|node| self.view.prefetch_peer(node));
+        for node in suspected {
+            let card = self.view.cached_card(node, registry);
+            gossip.push(self.view.entry(node, card));
         }
     }
 
@@ -137,6 +147,7 @@ impl Cluster {
     ) {
         let all_are_heard = self.has(Change::ReportsComeFromVoters) || !self.keeps(Rule::MastersReport);
         let reporter = sender.filter(|sender| all_are_heard || self.counts_as_reporter(*sender));
+        self.view.prefetch_subjects(reporter, entries.clone(), cx.registry);
         while let Some(entry) = entries.next() {
             let card = cx.registry.card_of(entry.card);
             let pong_received = i64::from(entry.pong_received) * 1000;

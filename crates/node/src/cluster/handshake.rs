@@ -232,9 +232,7 @@ impl Cluster {
         self.close_slots(|other| other == node, rcsim_observe::reason::CloseCause::Forgotten, cx);
         self.unassign_all(node, rcsim_observe::reason::BindCause::OwnerForgotten, cx);
         for other in self.view.others() {
-            if !self.view.peer(other).reports().is_empty() {
-                self.view.edit_reports(other, |reports| reports.retain(|report| report.reporter != node));
-            }
+            self.view.remove_report(other, node);
         }
         for replica in std::mem::take(&mut self.view.peer_mut(node).details_mut().replicas) {
             self.view.peer_mut(replica).master = None;

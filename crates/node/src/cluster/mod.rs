@@ -136,6 +136,10 @@ pub(crate) struct Cluster {
     told_hold: Option<StateHold>,
     /// Cached counts of orphaned masters, valid until the topology changes.
     orphans: Orphans,
+    /// Cached counts for the cluster state, valid until the topology changes.
+    coverage: state::Coverage,
+    /// The lines of the last nodes.conf, from which the next one is made.
+    saved_lines: nodes_conf::SavedLines,
     /// Slots that my shard has lost in this turn. Clients are unsubscribed from the shard channels in these slots.
     lost_slots: Option<SlotSet>,
     /// The shard of each node, for versions that know shard ids (DV-1).
@@ -181,6 +185,8 @@ impl Cluster {
             told_hold: None,
             announced: None,
             orphans: Orphans::default(),
+            coverage: state::Coverage::default(),
+            saved_lines: nodes_conf::SavedLines::default(),
             lost_slots: None,
             shards: Shards::default(),
             secret: None,
@@ -276,6 +282,29 @@ impl Cluster {
         })
     }
 
+    /// The flags of each node with slots.
+    pub(crate) fn slot_owner_flags(&self) -> Vec<NodeFlags> {
+        let mut all = Vec::with_capacity(self.size as usize);
+        all.extend(self.view.slot_owners().map(|(_, flags)| flags));
+        all
+    }
+
+    pub(crate) fn visit_masters_with_slots(&self, visit: &mut dyn FnMut(NodeIx, Epoch, &SlotSet)) {
+        for (node, _) in self.view.slot_owners().filter(|(_, flags)| flags.any(NodeFlags::MASTER)) {
+            let peer = self.view.peer(node);
+            visit(node, peer.config_epoch, &peer.slots);
+        }
+    }
+
+    /// The nodes whose records name this master. Its own list may have a stale one too.
+    pub(crate) fn nodes_following(&self, master: NodeIx) -> Vec<NodeIx> {
+        let listed = self.view.get(master).into_iter().flat_map(|peer| &peer.details().replicas);
+        listed
+            .copied()
+            .filter(|node| self.view.get(*node).is_some_and(|it| it.master == Some(master)))
+            .collect()
+    }
+
     /// When the oldest unanswered PING to a node was sent, in Unix ms (ND-8).
     pub(crate) fn ping_sent_ms(&self, node: NodeIx) -> Option<i64> {
         self.view.get(node).map(|peer| peer.ping_sent()).filter(|sent| *sent != 0)
@@ -288,8 +317,7 @@ impl Cluster {
 
     /// The masters that have sent a failure report about a node (ND-19).
     pub(crate) fn reporters(&self, node: NodeIx) -> Vec<NodeIx> {
-        let reports = self.view.get(node).map(|peer| peer.reports());
-        reports.into_iter().flatten().map(|report| report.reporter).collect()
+        self.view.reports().about(node).map(|(reporter, _)| reporter).collect()
     }
 
     /// The state of my current or last election, for observers (CS-9, CS-10).
@@ -363,6 +391,7 @@ impl Cluster {
         self.links.assert_bookkeeping(&self.view);
         self.shards.assert_bookkeeping();
         self.assert_cached_orphans();
+        self.assert_cached_coverage();
         self.assert_cached_settings(registry);
         // Each node has a record and two links.
         3 * self.view.order().len() + self.slots.assert_bookkeeping(&self.view)

@@ -6,6 +6,7 @@
 mod fields;
 mod formed;
 mod restore;
+mod saved_lines;
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Write as _};
@@ -13,13 +14,15 @@ use std::fmt::{self, Write as _};
 use rcsim_protocol::nodes_conf::{CorruptConfig, Damage, SavedConfig, parse};
 use rcsim_protocol::{Behaviour, Change, Epoch, Gather, NodeFlags, NodeIx, Registry, Rule, Slot};
 
+pub use crate::text::config_file::ConfigFile;
 pub use formed::{FormedFile, FormedLines};
+pub(crate) use saved_lines::{LineTexts, SavedLines};
 
 use crate::cluster::Cluster;
 use crate::context::Context;
 use crate::data::disk::{DiskJob, DiskRequest, DiskStep, DiskWaiter};
-use crate::data::keyspace::Bytes;
 use crate::effect::Effect;
+use crate::text::config_file::link_state;
 
 /// The typical length of a line in bytes, used to reserve capacity.
 const LINE_LEN: usize = 160;
@@ -69,10 +72,16 @@ impl Cluster {
     }
 
     /// The config epoch that CLUSTER NODES shows for a node; a replica shows its master's epoch (EP-8).
+    #[inline]
     pub(super) fn displayed_config_epoch(&self, node: NodeIx) -> Epoch {
         let peer = self.view.peer(node);
         let shown = peer.master.filter(|_| self.view.flags(node).any(NodeFlags::SLAVE)).unwrap_or(node);
         self.view.peer(shown).config_epoch
+    }
+
+    #[inline]
+    fn shows_as_connected(&self, node: NodeIx) -> bool {
+        self.view.has_link(node) || self.view.flags(node).any(NodeFlags::MYSELF)
     }
 
     /// Writes nodes.conf now; a failure ends the process (BS-4).
@@ -83,16 +92,16 @@ impl Cluster {
     }
 
     /// Returns the disk steps that write nodes.conf as it is now.
-    pub(crate) fn begin_save(&mut self, fsync: bool, cx: &Context<'_>) -> Vec<DiskStep> {
+    pub(crate) fn begin_save(&mut self, fsync: bool, cx: &mut Context<'_>) -> Vec<DiskStep> {
         // This write replaces a deferred write. If it has no fsync, a deferred fsync flag stays set for the next write.
         self.deferred.save = false;
         self.deferred.fsync &= !fsync;
         let fsync = fsync && self.keeps(Rule::ConfigIsSynced);
         let file = self.settings.cluster_config_file.clone();
-        let text = self.nodes_conf(cx.registry);
+        let content = self.config_file(cx);
         match self.has(Change::ConfigIsReplaced) {
-            true => replace_file_steps(file, text, fsync, cx.now_ms),
-            false => overwrite_file_steps(file, text, fsync, self.keeps(Rule::CutAfterSync)),
+            true => replace_file_steps(file, content, fsync, cx.now_ms),
+            false => overwrite_file_steps(file, content, fsync, self.keeps(Rule::CutAfterSync)),
         }
     }
 
@@ -103,9 +112,14 @@ impl Cluster {
 }
 
 /// The disk steps that overwrite nodes.conf in place, and truncate it only after the fsync (NC-4).
-fn overwrite_file_steps(file: String, text: String, fsync: bool, cut_after_sync: bool) -> Vec<DiskStep> {
-    let length = text.len();
-    let mut steps = vec![DiskStep::WriteOver { file: file.clone(), content: Bytes::from(text.into_bytes()) }];
+fn overwrite_file_steps(
+    file: String,
+    content: ConfigFile,
+    fsync: bool,
+    cut_after_sync: bool,
+) -> Vec<DiskStep> {
+    let length = content.size();
+    let mut steps = vec![DiskStep::WriteOver { file: file.clone(), content }];
     if !cut_after_sync {
         steps.insert(0, DiskStep::Create { file: file.clone() });
     }
@@ -117,11 +131,10 @@ fn overwrite_file_steps(file: String, text: String, fsync: bool, cut_after_sync:
 }
 
 /// The disk steps that write a temporary file and rename it to nodes.conf (DV-4).
-fn replace_file_steps(file: String, text: String, fsync: bool, now_ms: i64) -> Vec<DiskStep> {
+fn replace_file_steps(file: String, content: ConfigFile, fsync: bool, now_ms: i64) -> Vec<DiskStep> {
     let new = format!("{file}.tmp-1-{now_ms}");
-    let bytes = Bytes::from(text.into_bytes());
     let mut steps =
-        vec![DiskStep::Create { file: new.clone() }, DiskStep::Append { file: new.clone(), bytes }];
+        vec![DiskStep::Create { file: new.clone() }, DiskStep::WriteOver { file: new.clone(), content }];
     if fsync {
         steps.push(DiskStep::Fsync { file: new.clone() });
     }
@@ -132,7 +145,7 @@ fn replace_file_steps(file: String, text: String, fsync: bool, now_ms: i64) -> V
     steps
 }
 
-/// One line of nodes.conf.
+/// One line of nodes.conf. Whatever it reads about another node must also be compared in `saved_lines`.
 struct NodesConfLine<'a> {
     cluster: &'a Cluster,
     subject: NodeIx,
@@ -142,12 +155,26 @@ struct NodesConfLine<'a> {
 
 impl fmt::Display for NodesConfLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let NodesConfLine { cluster, subject, .. } = *self;
+        let (ping_sent, pong_received) =
+            (cluster.view.peer(subject).ping_sent(), cluster.view.pong_received(subject));
+        let (epoch, state) =
+            (cluster.displayed_config_epoch(subject), link_state(cluster.shows_as_connected(subject)));
+        self.write_head(f)?;
+        write!(f, " {ping_sent} {pong_received} {epoch} {state}")?;
+        self.write_tail(f)
+    }
+}
+
+impl NodesConfLine<'_> {
+    /// Writes the ID, the address, the flags and the master.
+    fn write_head(&self, f: &mut dyn fmt::Write) -> fmt::Result {
         let (view, subject) = (&self.cluster.view, self.subject);
         let (peer, flags) = (view.peer(subject), view.flags(subject));
         let address = self.registry.address_of(view.address(subject));
         write!(f, "{} ", self.registry.id(subject))?;
         match self.is_saved {
-            true => address.ip.iter().try_for_each(|ip| ip.fmt(f))?,
+            true => address.ip.iter().try_for_each(|ip| write!(f, "{ip}"))?,
             false => f.write_str(&self.cluster.client_ip(subject, self.registry))?,
         }
         let port =
@@ -162,21 +189,20 @@ impl fmt::Display for NodesConfLine<'_> {
         }
         let master = peer.master.map(|master| self.registry.id(master));
         let master: &dyn fmt::Display = master.as_ref().map_or(&"-", |master| master);
-        let (ping_sent, pong_received) = (peer.ping_sent(), view.pong_received(subject));
-        let epoch = self.cluster.displayed_config_epoch(subject);
-        let reachable = peer.link().is_some() || flags.any(NodeFlags::MYSELF);
-        let state = if reachable { "connected" } else { "disconnected" };
-        write!(f, " {flags} {master} {ping_sent} {pong_received} {epoch} {state}")?;
+        write!(f, " {flags} {master}")
+    }
+
+    /// Writes the slots.
+    fn write_tail(&self, f: &mut dyn fmt::Write) -> fmt::Result {
+        let (peer, flags) = (self.cluster.view.peer(self.subject), self.cluster.view.flags(self.subject));
         if !peer.slots.is_empty() {
             write!(f, " {}", peer.slots)?;
         }
         if flags.any(NodeFlags::MYSELF) { self.open_slots(f) } else { Ok(()) }
     }
-}
 
-impl NodesConfLine<'_> {
     /// Writes the `name=value` fields after the hostname, without those that have no value (DV-63).
-    fn write_fields(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn write_fields(&self, f: &mut dyn fmt::Write) -> fmt::Result {
         let (cluster, subject) = (self.cluster, self.subject);
         let names = cluster.names_of(subject);
         let port = |port: u16| if port == 0 { String::new() } else { port.to_string() };
@@ -199,7 +225,7 @@ impl NodesConfLine<'_> {
     }
 
     /// Writes the migrating and importing slots in ascending order. A slot in both states is shown as migrating (NC-3).
-    fn open_slots(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    fn open_slots(&self, f: &mut dyn fmt::Write) -> fmt::Result {
         let (migrating, importing) = (&self.cluster.slots.migrating, &self.cluster.slots.importing);
         let open: BTreeSet<&Slot> = migrating.keys().chain(importing.keys()).gather();
         open.into_iter().try_for_each(|slot| match (migrating.get(slot), importing.get(slot)) {

@@ -14,15 +14,17 @@ use crate::context::{Context, IdPurpose};
 /// The shard ids of the nodes in the table.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shards {
-    ids: Arc<LiteMap<NodeIx, NodeId>>,
+    /// By node index.
+    ids: Arc<Vec<Option<NodeId>>>,
     /// The nodes of each shard, in the order in which I learned of them.
     members: Arc<LiteMap<NodeId, Vec<NodeIx>>>,
 }
 
 impl Shards {
     /// The id of the shard of a node.
+    #[inline]
     pub(crate) fn of(&self, node: NodeIx) -> Option<NodeId> {
-        self.ids.get(&node).copied()
+        *self.ids.get(node.index())?
     }
 
     /// The nodes of a shard, in the order in which I learned of them.
@@ -39,7 +41,9 @@ impl Shards {
     pub(crate) fn set(&mut self, node: NodeIx, shard: NodeId) -> bool {
         self.of(node) != Some(shard) && {
             self.forget(node);
-            Arc::make_mut(&mut self.ids).insert(node, shard);
+            let ids = Arc::make_mut(&mut self.ids);
+            ids.resize(ids.len().max(node.index() + 1), None);
+            ids[node.index()] = Some(shard);
             Arc::make_mut(&mut self.members).entry(shard).or_default().push(node);
             true
         }
@@ -56,7 +60,7 @@ impl Shards {
     /// Removes a node from its shard.
     pub(crate) fn forget(&mut self, node: NodeIx) {
         let Some(shard) = self.of(node) else { return };
-        Arc::make_mut(&mut self.ids).remove(&node);
+        Arc::make_mut(&mut self.ids)[node.index()] = None;
         let members = Arc::make_mut(&mut self.members);
         let left = members.get_mut(&shard).expect("it is in the list of its shard");
         left.retain(|member| *member != node);
@@ -71,9 +75,12 @@ impl Shards {
             assert!(!members.is_empty(), "the empty shard {shard:?} is listed");
             listed += members.len();
         }
-        assert_eq!(listed, self.ids.len(), "the number of shard members");
-        for (node, shard) in self.ids.iter() {
-            assert!(self.members(*shard).contains(node), "{node:?} is missing from its shard");
+        assert_eq!(listed, self.ids.iter().flatten().count(), "the number of shard members");
+        for (node, shard) in (0..).map(NodeIx).zip(self.ids.iter()) {
+            assert!(
+                shard.is_none_or(|it| self.members(it).contains(&node)),
+                "{node:?} is missing from its shard"
+            );
         }
     }
 }

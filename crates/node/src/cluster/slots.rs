@@ -365,7 +365,7 @@ impl Cluster {
         for (_, slots) in moves.iter_mut().filter(|(_, slots)| *slots == claimed) {
             *slots = claimed.clone();
         }
-        self.set_slot_owner(won, Some(claimant));
+        self.set_slot_owner(if won == claimed { claimed } else { won }, Some(claimant));
         self.slots.abandoned = self.slots.abandoned.without(won);
         self.emit_slot_moves(moves, Some(claimant), epoch, cause, cx);
         self.defer_durable_save_and_state_update();

@@ -15,6 +15,18 @@ const WRITABLE_DELAY_MS: i64 = 2000;
 /// The rejoin delay is the node timeout within these bounds, in ms (ST-7).
 const REJOIN_DELAY_MS: (i64, i64) = (500, 5000);
 
+/// What the node table says about the cluster state. A cluster that is down asks for it in every cron run.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Coverage {
+    /// The topology version.
+    counted_at: u64,
+    /// The number of masters with slots, and of the reachable ones among them (ST-4).
+    masters: u32,
+    reachable: u32,
+    /// The first slot that is unassigned, or else the first whose owner has failed (ST-3).
+    uncovered: Option<StateCause>,
+}
+
 impl Cluster {
     /// Evaluates the cluster state.
     pub(super) fn update_state(&mut self, cx: &mut Context<'_>) {
@@ -24,9 +36,12 @@ impl Cluster {
         if self.am_master() && self.is_starting(now) {
             return self.emit_cluster_up_delayed(StateHold::Boot, cx);
         }
-        let reachable = self.count_masters();
-        let uncovered =
-            self.settings.cluster_require_full_coverage.then(|| self.find_uncovered_slot()).flatten();
+        if self.coverage.counted_at != self.view.topology_version() {
+            self.coverage = self.count_coverage();
+        }
+        let Coverage { masters, reachable, uncovered, .. } = self.coverage;
+        self.size = if self.keeps(Rule::SilentMastersCount) { masters } else { reachable };
+        let uncovered = uncovered.filter(|_| self.settings.cluster_require_full_coverage);
         let needed = self.quorum(Rule::MajorityServes);
         let is_minority = reachable < needed && self.keeps(Rule::MinorityStops);
         let minority = is_minority.then_some(StateCause::Minority { reachable, needed });
@@ -57,32 +72,22 @@ impl Cluster {
         !self.state_ok && now - since < WRITABLE_DELAY_MS && self.keeps(Rule::BootDelay)
     }
 
-    /// Updates the cluster size, and returns the number of reachable masters with slots (ST-4).
-    fn count_masters(&mut self) -> u32 {
-        let silent = NodeFlags::PFAIL | NodeFlags::FAIL;
-        let all_count = self.keeps(Rule::SilentMastersCount);
-        let mut reachable = 0;
-        self.size = 0;
-        for &node in self.view.order() {
-            let flags = self.view.flags(node);
-            if flags.any(NodeFlags::MASTER) && self.view.has_slots(node) {
-                let answers = !flags.any(silent);
-                self.size += u32::from(answers || all_count);
-                reachable += u32::from(answers);
-            }
+    fn count_coverage(&self) -> Coverage {
+        let (mut masters, mut reachable) = (0, 0);
+        for (_, flags) in self.view.slot_owners().filter(|(_, flags)| flags.any(NodeFlags::MASTER)) {
+            masters += 1;
+            reachable += u32::from(!flags.any(NodeFlags::PFAIL | NodeFlags::FAIL));
         }
-        reachable
+        let failed =
+            || self.slots.first_owned_by(|owner| self.has_failed(owner)).map(StateCause::SlotOwnerFailed);
+        let uncovered = self.slots.first_unassigned().map(StateCause::SlotUnassigned).or_else(failed);
+        Coverage { counted_at: self.view.topology_version(), masters, reachable, uncovered }
     }
 
-    /// The first slot that is unassigned, or else the first whose owner has failed, as a cause for the state fail
-    /// (ST-3).
-    fn find_uncovered_slot(&self) -> Option<StateCause> {
-        if let Some(slot) = self.slots.first_unassigned() {
-            return Some(StateCause::SlotUnassigned(slot));
+    pub(super) fn assert_cached_coverage(&self) {
+        if self.coverage.counted_at == self.view.topology_version() {
+            assert_eq!(self.coverage, self.count_coverage(), "the cached counts for the cluster state");
         }
-        let failed = self.view.order().iter().filter(|node| self.has_failed(**node));
-        let first = failed.filter_map(|node| self.view.peer(*node).slots.iter().next()).min();
-        first.map(StateCause::SlotOwnerFailed)
     }
 
     /// How long a master that was in a minority waits before it serves again, in ms (ST-7).

@@ -264,9 +264,7 @@ impl Stepwise {
             }
             Effect::Disk(request) => {
                 let text = request.steps.iter().find_map(|step| match step {
-                    DiskStep::WriteOver { content: text, .. } | DiskStep::Append { bytes: text, .. } => {
-                        Some(text)
-                    }
+                    DiskStep::WriteOver { content: text, .. } => Some(text),
                     _ => None,
                 });
                 let is_synced = request.steps.iter().any(|step| matches!(step, DiskStep::Fsync { .. }));

@@ -11,6 +11,7 @@ mod gossiped;
 mod key;
 mod peer;
 mod pulses;
+mod reports;
 
 use std::sync::Arc;
 
@@ -18,9 +19,9 @@ use prefetch_index::prefetch_index;
 use rcsim_protocol::{AddressIx, CardIx, NodeFlags, NodeIx, SlotSet};
 
 use super::link::LinkId;
-pub(crate) use peer::Report;
 pub use peer::{Peer, PeerDetails};
 use pulses::Pulses;
+use reports::Reports;
 
 /// The address and flags of a node in the table.
 #[derive(Clone, Copy, Debug)]
@@ -76,6 +77,9 @@ pub struct View {
     topology: u64,
     /// The number of nodes that have the mark `UNSETTLED`.
     unsettled: u32,
+    reports: Reports,
+    /// The nodes that have lost the master flag or their last slot at some time after a report of theirs.
+    demoted_reporters: Vec<NodeIx>,
 }
 
 impl View {
@@ -91,6 +95,8 @@ impl View {
             topology: 0,
             has_hostnames: false,
             unsettled: 0,
+            reports: Reports::default(),
+            demoted_reporters: Vec::new(),
         };
         view.insert(me, flags, address, now_ms);
         view
@@ -133,9 +139,12 @@ impl View {
     /// The nodes that lack a link or an address, are in handshake, or are PFAIL (CR-3). Ordered by index, starting
     /// after my own.
     pub(crate) fn nodes_needing_cron(&self) -> Vec<NodeIx> {
-        let mine = self.me.index();
-        let places = (mine + 1..self.rows.len()).chain(0..mine);
-        places.filter(|place| self.rows[*place].is(UNSETTLED)).map(|place| NodeIx(place as u32)).collect()
+        let mut nodes = Vec::with_capacity(self.unsettled as usize);
+        let unsettled = (0..).map(NodeIx).zip(&self.rows).filter(|(_, row)| row.is(UNSETTLED));
+        nodes.extend(unsettled.map(|(node, _)| node).take(self.unsettled as usize));
+        let ahead = nodes.partition_point(|node| *node < self.me);
+        nodes.rotate_left(ahead);
+        nodes
     }
 
     /// A quick check whether [`View::find_due_nodes`] could find any node.
@@ -185,8 +194,9 @@ impl View {
     }
 
     /// Whether the node is in the table.
+    #[inline]
     pub fn knows(&self, node: NodeIx) -> bool {
-        self.get(node).is_some()
+        self.pulses.knows(node)
     }
 
     /// The record of a node, if it is in the table.
@@ -214,6 +224,21 @@ impl View {
     /// Whether a node in the table owns slots.
     pub(crate) fn has_slots(&self, node: NodeIx) -> bool {
         self.rows[node.index()].is(SLOTS)
+    }
+
+    /// The nodes with slots and their flags, ordered by index.
+    #[inline]
+    pub(crate) fn slot_owners(&self) -> impl Iterator<Item = (NodeIx, NodeFlags)> {
+        (0..)
+            .map(NodeIx)
+            .zip(&self.rows)
+            .filter(|(_, row)| row.is(SLOTS))
+            .map(|(node, row)| (node, row.flags))
+    }
+
+    /// One more than the highest node index that was ever in the table.
+    pub(crate) fn index_limit(&self) -> usize {
+        self.rows.len()
     }
 
     /// Prefetches a node's row and its `Peer` into the CPU cache.
@@ -257,6 +282,9 @@ impl View {
         let before = row.flags;
         row.flags.set(flags, on);
         if row.flags != before {
+            if !on && flags.any(NodeFlags::MASTER) {
+                self.note_demotion(node);
+            }
             self.invalidate_cached_gossip_entry(node);
             self.increment_topology_version();
             self.refresh_cached_node_bits(node);
@@ -330,6 +358,9 @@ impl View {
 
     /// Replaces the slots of a node.
     pub(crate) fn set_slots(&mut self, node: NodeIx, slots: SlotSet) {
+        if slots.is_empty() {
+            self.note_demotion(node);
+        }
         self.rows[node.index()].mark(SLOTS, !slots.is_empty());
         self.peer_mut(node).slots = slots;
         self.increment_topology_version();
@@ -352,10 +383,53 @@ impl View {
         is_new
     }
 
-    /// Lets `change` edit the failure reports about a node.
-    pub(crate) fn edit_reports<T>(&mut self, node: NodeIx, change: impl FnOnce(&mut Vec<Report>) -> T) -> T {
-        let result = change(&mut self.peer_mut(node).details_mut().reports);
-        self.refresh_cached_node_bits(node);
+    /// The failure reports about all nodes.
+    #[inline]
+    pub(crate) fn reports(&self) -> &Reports {
+        &self.reports
+    }
+
+    /// Adds or refreshes a failure report with this time in Unix ms; returns whether it is new.
+    #[inline]
+    pub(crate) fn add_report(&mut self, subject: NodeIx, reporter: NodeIx, time: i64) -> bool {
+        self.edit_reports(subject, |reports| reports.insert(subject, reporter, time))
+    }
+
+    /// Removes a failure report; returns whether it existed.
+    #[inline]
+    pub(crate) fn remove_report(&mut self, subject: NodeIx, reporter: NodeIx) -> bool {
+        self.edit_reports(subject, |reports| reports.remove(subject, reporter))
+    }
+
+    /// Removes the reports about a node from before this time, in Unix ms.
+    #[inline]
+    pub(crate) fn expire_reports(&mut self, subject: NodeIx, before_ms: i64) {
+        self.edit_reports(subject, |reports| reports.expire(subject, before_ms));
+    }
+
+    /// Removes the reports about a node from reporters that are no longer masters with slots.
+    pub(crate) fn remove_reports_of_demoted(&mut self, subject: NodeIx) {
+        for index in 0..self.demoted_reporters.len() {
+            let reporter = self.demoted_reporters[index];
+            if !(self.flags(reporter).any(NodeFlags::MASTER) && self.has_slots(reporter)) {
+                self.remove_report(subject, reporter);
+            }
+        }
+    }
+
+    fn note_demotion(&mut self, node: NodeIx) {
+        if self.reports.has_reported(node) && !self.demoted_reporters.contains(&node) {
+            self.demoted_reporters.push(node);
+        }
+    }
+
+    #[inline]
+    fn edit_reports<T>(&mut self, subject: NodeIx, change: impl FnOnce(&mut Reports) -> T) -> T {
+        let was_reported = self.reports.count(subject) > 0;
+        let result = change(&mut self.reports);
+        if was_reported != (self.reports.count(subject) > 0) {
+            self.refresh_cached_node_bits(subject);
+        }
         result
     }
 
@@ -399,6 +473,9 @@ impl View {
         self.inbound.swap(from.index(), to.index());
         self.set_pong_received(to, pong_received);
         self.rows[to.index()] = row;
+        for (reporter, time) in self.reports.take(from) {
+            self.reports.insert(to, reporter, time);
+        }
         self.clear_entry(from);
         for node in self.order.iter_mut().filter(|node| **node == from) {
             *node = to;
@@ -420,8 +497,10 @@ impl View {
         self.refresh_cached_node_bits(to);
     }
 
-    /// Resets the row, pulse and inbound link of a node that has left the table.
+    /// Resets the row, pulse, inbound link and reports of a node that has left the table.
     fn clear_entry(&mut self, node: NodeIx) {
+        self.reports.take(node);
+        self.note_demotion(node);
         self.pulses.remove_node(node);
         self.rows[node.index()] = NodeRow::UNKNOWN;
         self.inbound[node.index()] = None;
@@ -429,17 +508,17 @@ impl View {
 
     /// Recomputes a node's marks and pulse after its flags, link, slots or failure reports have changed.
     fn refresh_cached_node_bits(&mut self, node: NodeIx) {
-        let (peer, row) = (self.peer(node), &self.rows[node.index()]);
+        let row = &self.rows[node.index()];
         let (flags, other, has_link) = (row.flags, node != self.me, row.is(LINK));
-        let (ping_sent, reported) = (peer.ping_sent, !peer.reports().is_empty());
         let care = NodeFlags::PFAIL | NodeFlags::HANDSHAKE | NodeFlags::NOADDR;
         let unsettled = other && (flags.any(care) || !has_link);
-        let watched = reported || unsettled || flags.any(care | NodeFlags::FAIL | NodeFlags::MEET);
+        let watched =
+            unsettled || flags.any(care | NodeFlags::FAIL | NodeFlags::MEET) || self.reports.count(node) > 0;
         let plain = other && !flags.any(care) && (has_link || row.is(SLOTS));
         if row.is(PLAIN) != plain {
-            self.invalidate_cached_gossip_entry(node);
+            self.pulses.mark_slow_path(node);
         }
-        self.pulses.mark_watched(node, watched, ping_sent);
+        self.pulses.mark_watched(node, watched, self.peer(node).ping_sent);
         let row = &mut self.rows[node.index()];
         self.unsettled = self.unsettled + u32::from(unsettled) - u32::from(row.is(UNSETTLED));
         row.mark(UNSETTLED, unsettled);

@@ -10,6 +10,7 @@ use rcsim_protocol::bulk::Weight;
 use std::fmt;
 
 use super::keyspace::Bytes;
+use crate::text::config_file::ConfigFile;
 
 /// A series of file operations that the process asks its disk to do.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -45,7 +46,7 @@ pub enum DiskStep {
         /// The path of the file.
         file: String,
         /// The new content of the file.
-        content: Bytes,
+        content: ConfigFile,
     },
     /// Opens a file for writing: creates it if it is missing, and otherwise truncates it to zero length.
     Create {

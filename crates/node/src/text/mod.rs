@@ -3,6 +3,7 @@
 //! This module depends on no other part of the node.
 
 pub(crate) mod arguments;
+pub(crate) mod config_file;
 pub(crate) mod long_double;
 pub(crate) mod pattern;
 pub(crate) mod wording;

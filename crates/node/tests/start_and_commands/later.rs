@@ -171,7 +171,7 @@ fn dv_4_nodes_conf_is_replaced_by_a_synced_new_file_but_in_7_0() {
             }
             [
                 DiskStep::Create { .. },
-                DiskStep::Append { .. },
+                DiskStep::WriteOver { .. },
                 DiskStep::Fsync { file },
                 DiskStep::Rename { from, to },
                 DiskStep::FsyncDirectory,

@@ -64,6 +64,14 @@ impl<'a> HostHandle<'a> {
 
     // ---- input ------------------------------------------------------------------------------------------------
 
+    /// Passes the refusals of a burst of dials to the process. Only the model dials in bursts.
+    pub(crate) fn receive_refusals(&mut self, refusals: Vec<Delivery<Payload>>) {
+        if let HostProcess::Model(process) = &mut *self.process {
+            process.receive_refusals(refusals, &mut self.cx);
+            self.drop_process_if_ended();
+        }
+    }
+
     /// Passes network input to the process: a message, or a connection that was opened or closed.
     pub(crate) fn receive(&mut self, delivery: Delivery<Payload>) {
         if let What::Message(payload) = &delivery.what {

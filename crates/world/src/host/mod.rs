@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `machine` | the devices of a host, and the state that outlives a process |
 //! | `config_volume` | the storage of a binary's redis.conf |
+//! | `nodes_conf` | the storage of a simulated node's nodes.conf |
 //! | `process` | [`ServerProcess`], the interface between a host and its process |
 //! | `context` | [`HostContext`], everything that a process may use |
 //! | `handle` | [`HostHandle`], everything that the rest of the world may do to a host |
@@ -26,6 +27,7 @@ mod handle;
 mod long_blocks;
 mod machine;
 mod model;
+mod nodes_conf;
 mod prefetch;
 mod process;
 mod refusal_log;
@@ -47,6 +49,7 @@ pub(crate) use handle::HostHandle;
 pub use machine::DiskTrap;
 pub(crate) use machine::Machine;
 pub(crate) use model::{INITIAL_OFFSET, ModelProcess};
+pub(crate) use nodes_conf::NodesConf;
 pub(crate) use process::Socket;
 use process::{HostProcess, ServerProcess};
 

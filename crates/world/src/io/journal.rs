@@ -3,7 +3,7 @@
 //! Each list keeps its items only until the caller of the world takes them; the world has no history. Recording the
 //! optional details (packets, messages and fsyncs) never changes a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::ProgramRun;
@@ -11,6 +11,7 @@ use rcsim_observe::{Event, Fsync, MessageStep, Operation, Packet, Place, Receipt
 use rcsim_protocol::Reply;
 use rcsim_scenario::Edge;
 
+use super::coverage::Coverage;
 use super::{ApplicationHost, HostEvent};
 use crate::event::Schedule;
 
@@ -62,8 +63,8 @@ pub(crate) struct Journal {
     pub(crate) messages: Option<Vec<MessageStep>>,
     /// The fsyncs that have completed; `None` unless the caller asked for them.
     pub(crate) fsyncs: Option<Vec<Fsync>>,
-    /// The number of events of each kind since the start of the run, by event name.
-    pub(crate) coverage: BTreeMap<&'static str, u64>,
+    /// The number of events of each kind since the start of the run.
+    pub(crate) coverage: Coverage,
     /// The number of cluster bus messages sent since the start of the run.
     pub(crate) bus_message_count: u64,
     /// Every program that has started at a terminal, with its output.
@@ -79,7 +80,7 @@ pub(crate) struct Journal {
 impl Journal {
     /// Stores an event, counts it, and adds it to the run's fingerprint.
     pub(crate) fn record(&mut self, place: Option<Place>, event: Event, schedule: &mut Schedule) {
-        *self.coverage.entry(event.name()).or_default() += 1;
+        self.coverage.count(event.kind());
         let record = Record { at_ns: schedule.now().0, place, event };
         let fingerprint = schedule.fingerprint();
         record.words(&mut |word| fingerprint.mix(&[word]));

@@ -9,13 +9,14 @@
 //! | `real_hosts` | the hosts that represent real servers, and the roles that these servers announce |
 //! | `socket_use` | the purpose of a connection, stored in its label |
 //! | `replies` | batches the replies to a pipeline |
-//! | `journal` | everything that a run outputs |
+//! | `journal`, `coverage` | everything that a run outputs; the number of events of each kind |
 //! | `host_events` | the output for the owners of applications |
 //! | `capture` | encodes messages as the bytes on the wire |
 //! | `decoder`, `master_stream` | decodes the bytes of binaries and real servers into messages |
 
 mod addresses;
 mod capture;
+mod coverage;
 mod decoder;
 mod directory;
 mod host_events;

@@ -9,8 +9,8 @@ use rcsim_protocol::NodeIx;
 /// The node IDs that have run on the simulated hosts.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NodeIds {
-    /// The host on which each node ID runs, or ran last.
-    places: LiteMap<NodeIx, Place>,
+    /// The host on which each node ID runs, or ran last, by node index.
+    places: Vec<Option<Place>>,
     /// The node ID that runs on each host, or ran there last.
     latest: LiteMap<Place, NodeIx>,
     /// The virtual time in ns at which each node ID first started. IDs that have run since before time 0 are left out.
@@ -20,7 +20,8 @@ pub(crate) struct NodeIds {
 impl NodeIds {
     /// Records that a node ID belongs to a host.
     pub(crate) fn assign_id_to_host(&mut self, node: NodeIx, place: Place) {
-        self.places.insert(node, place);
+        self.places.resize(self.places.len().max(node.index() + 1), None);
+        self.places[node.index()] = Some(place);
         self.latest.insert(place, node);
     }
 
@@ -33,7 +34,7 @@ impl NodeIds {
     }
 
     pub(crate) fn place_of(&self, node: NodeIx) -> Option<Place> {
-        self.places.get(&node).copied()
+        *self.places.get(node.index())?
     }
 
     pub(crate) fn latest_node_id_on(&self, place: Place) -> Option<NodeIx> {
@@ -51,7 +52,7 @@ impl NodeIds {
 
     pub(super) fn assert_bookkeeping(&self) {
         for node in self.latest.values().chain(self.first_start_ns.keys()) {
-            assert!(self.places.contains_key(node), "{node:?} has no host");
+            assert!(self.place_of(*node).is_some(), "{node:?} has no host");
         }
     }
 }

@@ -61,7 +61,7 @@ impl RealHosts {
         self.are_admitted = true;
     }
 
-    pub(super) fn are_admitted(&self) -> bool {
+    pub(crate) fn are_admitted(&self) -> bool {
         self.are_admitted
     }
 

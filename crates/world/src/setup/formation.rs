@@ -18,6 +18,7 @@ use rcsim_scenario::{Member, MemberRole, SlotRange};
 
 use super::mesh::{MeshMember, connect_members};
 use super::{announced_address, bulk, initial_replication_id, random_id_bits};
+use crate::host::NodesConf;
 use crate::timeline::ClusterContext;
 
 /// Starts and connects all masters and replicas of the scenario. Nodes that start outside the cluster are left out.
@@ -38,7 +39,7 @@ pub(super) fn start_formed_cluster(members: &[Member], cx: &mut ClusterContext<'
                 node.boot_with_bulk(keys);
             }
             let content = node.observed().nodes_conf_of_formed_cluster(&mut lines, out.registry);
-            disk.install_lazily(&file, move || content.text().into_bytes());
+            disk.install_lazily(&file, NodesConf::Formed(content));
             node
         };
         let replication_id = initial_replication_id(cx.io.registry.id(master.unwrap_or(id)), cx.io);

@@ -28,7 +28,7 @@ use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings};
 
 pub use self::binaries::BinariesView;
 use crate::clients::Clients;
-use crate::host::{Hosts, Machine};
+use crate::host::{Hosts, Machine, NodesConf};
 use crate::io::{Io, host_of};
 pub(crate) use members::Members;
 pub use states::holds;
@@ -113,8 +113,7 @@ impl WorldView for At<'_> {
 
     fn durable_last_vote_epoch(&self, place: Place) -> Option<Epoch> {
         let machine = self.machine(place);
-        let bytes = machine.disk().durable(&machine.settings().cluster_config_file)?;
-        rcsim_protocol::nodes_conf::parse(bytes).ok().map(|saved| saved.last_vote_epoch)
+        NodesConf::durable_last_vote_epoch(machine.disk(), &machine.settings().cluster_config_file)
     }
 
     fn stored_nodes_conf(&self, place: Place) -> Option<&[u8]> {

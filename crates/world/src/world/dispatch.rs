@@ -129,7 +129,12 @@ impl World {
             let (faults, mut cx) = self.split_into_parts(schedule);
             return faults.end_fault_of_rule(rule, &mut cx);
         }
-        if let Some(delivery) = self.io.network.pass(event, schedule) {
+        if let Some(burst) = event.refusals() {
+            let refusals = self.io.network.pass_refusals(burst, schedule);
+            if let Some(place) = refusals.first().and_then(|it| self.io.directory.place_of(it.host)) {
+                self.borrow_host(place, schedule).receive_refusals(refusals);
+            }
+        } else if let Some(delivery) = self.io.network.pass(event, schedule) {
             self.deliver_to_host(delivery, schedule);
         }
     }

@@ -222,7 +222,7 @@ impl World {
 
     /// The number of events of each kind so far, by event name.
     pub fn coverage(&self) -> &BTreeMap<&'static str, u64> {
-        &self.io.journal.coverage
+        self.io.journal.coverage.by_name()
     }
 
     /// The number of cluster bus messages sent so far.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use rcsim_protocol::{Model, NodeIx, Registry};
 
 use crate::cluster::Cluster;
+use crate::text::config_file::width;
 
 /// The field of a line that holds the time of the last PONG, counted from 0 (NC-3).
 const PONG_FIELD: usize = 5;
@@ -36,6 +37,12 @@ pub struct FormedFile {
 }
 
 impl FormedFile {
+    /// The length of [`FormedFile::text`] in bytes.
+    pub fn size(&self) -> usize {
+        let others = self.others.iter().map(|(line, time)| line.0.len() + width(*time) + line.1.len() + 1);
+        others.sum::<usize>() + self.own.1.len() + 1 + self.epochs.len()
+    }
+
     /// The content of the file.
     pub fn text(&self) -> String {
         let mut text = String::new();

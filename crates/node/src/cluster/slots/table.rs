@@ -88,6 +88,11 @@ impl SlotTable {
         self.owners.iter().find(|(_, owner)| owner.is_none()).map(|(first, _)| *first)
     }
 
+    /// The first slot whose owner passes a test.
+    pub(crate) fn first_owned_by(&self, is_it: impl Fn(NodeIx) -> bool) -> Option<Slot> {
+        self.owners.iter().find(|(_, owner)| owner.is_some_and(&is_it)).map(|(first, _)| *first)
+    }
+
     /// Whether a claim at any epoch wins the slot: it has no owner, or the owner no longer claims it (CS-17).
     pub(crate) fn is_unclaimed(&self, slot: Slot) -> bool {
         self.owner(slot).is_none() || self.abandoned.contains(slot)

@@ -77,6 +77,8 @@ impl Stepwise {
             // Caches of values that are in the key or constant.
             announced: _,
             orphans: _,
+            coverage: _,
+            saved_lines: _,
             // Read only by CLUSTER INFO and CLUSTER SLOT-STATS.
             counts: _,
             slot_usage: _,

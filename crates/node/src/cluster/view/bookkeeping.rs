@@ -10,7 +10,7 @@ impl View {
         self.order.iter().for_each(|node| listed[node.index()] += 1);
         for (node, listed) in (0..).map(NodeIx).zip(listed) {
             assert_eq!(listed, u32::from(self.knows(node)), "how often {node:?} is in the table's order");
-            assert_eq!(self.pulses.knows(node), self.knows(node), "whether {node:?} has a pulse");
+            assert_eq!(self.knows(node), self.get(node).is_some(), "whether {node:?} has a pulse");
             if self.knows(node) {
                 self.assert_cached_bits(node, registry);
                 self.assert_replica_list(node);
@@ -25,6 +25,7 @@ impl View {
         let unsettled = self.rows.iter().filter(|row| row.is(UNSETTLED)).count();
         assert_eq!(self.unsettled as usize, unsettled, "the number of unsettled nodes");
         self.pulses.assert_bookkeeping(self.me);
+        self.reports.assert_bookkeeping();
     }
 
     fn assert_cached_bits(&self, node: NodeIx, registry: &Registry) {
@@ -43,7 +44,7 @@ impl View {
             "the hostname of {node:?} is not noted"
         );
         let is_flagged = is_doubtful || row.flags.any(NodeFlags::FAIL | NodeFlags::MEET);
-        let is_watched = is_flagged || is_unsettled || !peer.reports().is_empty();
+        let is_watched = is_flagged || is_unsettled || self.reports.count(node) > 0;
         // Gossip leaves me out, so my own card does not matter.
         let has_usual_card = is_me || is_plain && row.card == Some(CardIx::usual(node));
         self.pulses.assert_pulse(node, is_watched, peer.ping_sent, has_usual_card);

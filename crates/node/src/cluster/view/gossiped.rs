@@ -2,6 +2,7 @@
 //!
 //! Rules: GS-2, GS-7, ND-20. An entry about a healthy node reads only that node's pulse.
 
+use prefetch_index::prefetch_index;
 use rcsim_protocol::bus::{Gossip, GossipEntries, GossipEntry};
 use rcsim_protocol::{Card, CardIx, NodeIx, Registry};
 
@@ -9,6 +10,9 @@ use super::pulses::seconds;
 use super::{NodeRow, PLAIN, Peer, View};
 use crate::context::Chance;
 use crate::drafts::Mentions;
+
+/// With this many nodes on the slow path, their records no longer stay in the CPU cache.
+const MANY_SLOW: u32 = 24;
 
 impl View {
     /// A node's gossip card: its ID, address and flags.
@@ -43,6 +47,36 @@ impl View {
         });
         gossip.push_short(drawn.len(), entries);
         taken
+    }
+
+    /// Prefetches what the slow path will read about these picks.
+    #[inline(never)]
+    pub(crate) fn prefetch_slow_picks(&self, drawn: &[u32]) {
+        if self.pulses.marked() >= MANY_SLOW {
+            let short_entry = self.pulses.compact_gossip_entries();
+            for node in drawn.iter().map(|it| NodeIx(*it)).filter(|it| short_entry(*it).is_none()) {
+                self.prefetch_record(node);
+                self.prefetch_time(node);
+            }
+        }
+    }
+
+    /// Prefetches what the slow path will read for these received entries.
+    pub(crate) fn prefetch_subjects(
+        &self,
+        reporter: Option<NodeIx>,
+        entries: GossipEntries<'_>,
+        registry: &Registry,
+    ) {
+        if self.pulses.marked() >= MANY_SLOW && !self.reports.is_empty() {
+            let nodes =
+                entries.map(|it| it.card.usual_of().unwrap_or_else(|| registry.card_of(it.card).node));
+            for node in nodes.filter(|it| self.knows(*it) && self.pulses.may_be_pending(*it)) {
+                prefetch_index(&self.rows, node.index());
+                self.reports.prefetch_subject(node);
+            }
+            reporter.into_iter().for_each(|it| self.reports.prefetch_row(it));
+        }
     }
 
     /// Lets future gossip picks of myself take the fast path, where they are skipped as duplicates.
@@ -85,13 +119,18 @@ impl View {
         GossipEntry { card, ping_sent: seconds(ping_sent), pong_received }
     }
 
+    /// A node's interned gossip card.
+    #[inline]
+    pub(crate) fn cached_card(&mut self, node: NodeIx, registry: &mut Registry) -> CardIx {
+        let card = self.card(node);
+        *self.rows[node.index()].card.get_or_insert_with(|| registry.card(card))
+    }
+
     fn cached_gossip_entry_if_eligible(&mut self, node: NodeIx, registry: &mut Registry) -> Option<CardIx> {
-        let row = &self.rows[node.index()];
-        if !row.is(PLAIN) {
+        if !self.rows[node.index()].is(PLAIN) {
             return None;
         }
-        let card = row.card.unwrap_or_else(|| registry.card(self.card(node)));
-        self.rows[node.index()].card = Some(card);
+        let card = self.cached_card(node, registry);
         if card == CardIx::usual(node) {
             self.pulses.mark_fast_path(node, || self.peers[node.index()].as_ref().map_or(0, Peer::ping_sent));
         }

@@ -12,6 +12,7 @@ impl View {
         let View {
             rows,
             inbound,
+            reports,
             // Read below through `peer` and `pong_received`; the rest of a pulse is derived from the record.
             peers: _,
             pulses: _,
@@ -23,6 +24,8 @@ impl View {
             unsettled: _,
             // Only invalidates caches.
             topology: _,
+            // Only shortens a search.
+            demoted_reporters: _,
         } = self;
         // Marks and card are derived from the record.
         let NodeRow { address, flags, marks: _, card: _ } = rows[node.index()];
@@ -43,7 +46,6 @@ impl View {
             hostname,
             client_ip,
             names,
-            reports,
         } = peer.details();
         // The other fields of an established link never change.
         let [outbound, inbound] = [*link, inbound[node.index()]]
@@ -69,8 +71,8 @@ impl View {
         parts.extend([KeyPart::Address(address), KeyPart::ConfigEpoch(*config_epoch)]);
         parts.extend([KeyPart::Slots(slots.runs()), KeyPart::Member(*master), KeyPart::Shard(*client_ip)]);
         parts.extend(replicas.iter().map(|replica| KeyPart::Member(Some(*replica))));
-        for report in reports {
-            parts.extend([KeyPart::Member(Some(report.reporter)), KeyPart::Number(report.time)]);
+        for (reporter, time) in reports.about(node) {
+            parts.extend([KeyPart::Member(Some(reporter)), KeyPart::Number(time)]);
         }
         if hostname.is_some() || names.is_some() {
             parts.push(KeyPart::text((hostname, names)));

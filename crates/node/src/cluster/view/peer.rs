@@ -59,7 +59,6 @@ pub struct PeerDetails {
     pub(crate) client_ip: Option<NodeId>,
     /// The names that the node has announced, also those that my version ignores (DV-109).
     pub(crate) names: Option<Arc<AnnouncedNames>>,
-    pub(super) reports: Vec<Report>,
 }
 
 /// The default details, used by all records that have none of their own.
@@ -76,7 +75,6 @@ static NEW: PeerDetails = PeerDetails {
     hostname: None,
     client_ip: None,
     names: None,
-    reports: Vec::new(),
 };
 
 impl PeerDetails {
@@ -84,13 +82,6 @@ impl PeerDetails {
     pub(crate) fn with_replicas(replicas: Vec<NodeIx>) -> PeerDetails {
         PeerDetails { replicas, ..NEW.clone() }
     }
-}
-
-/// A failure report: a master's gossip has flagged the node as PFAIL or FAIL (ND-19).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Report {
-    pub(crate) reporter: NodeIx,
-    pub(crate) time: i64,
 }
 
 impl Peer {
@@ -117,11 +108,6 @@ impl Peer {
     /// Replaces the rarely used fields with a copy that other nodes share.
     pub(crate) fn share_details(&mut self, details: &Arc<PeerDetails>) {
         self.details = Some(Arc::clone(details));
-    }
-
-    /// The failure reports about this node, including expired ones that are not yet removed.
-    pub(crate) fn reports(&self) -> &[Report] {
-        &self.details().reports
     }
 
     /// An empty record for a newly added node.

@@ -106,8 +106,15 @@ impl Pulses {
     }
 
     /// Whether the node is in the table.
+    #[inline]
     pub(crate) fn knows(&self, node: NodeIx) -> bool {
         self.pulses.get(node.index()).is_some_and(|pulse| *pulse != Pulse::UNKNOWN)
+    }
+
+    /// The number of nodes that are watched, or have a pending PING or an unusual PONG time.
+    #[inline]
+    pub(crate) fn marked(&self) -> u32 {
+        self.marked
     }
 
     /// Whether a PING to the node may be pending; if so, the caller must read the node's full record.

@@ -1,6 +1,6 @@
 //! Creates a process: by booting it from its disk, or as a member of a cluster that already exists at time 0.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 
@@ -120,8 +120,7 @@ impl ModelProcess {
             last_disk_task: 0,
             unnoticed_work: Vec::new(),
             due_disk_tasks: Vec::new(),
-            connecting_links: BTreeSet::new(),
-            unsent_messages: Vec::new(),
+            unsent_messages: BTreeMap::new(),
         })
     }
 

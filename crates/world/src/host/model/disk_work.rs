@@ -16,7 +16,7 @@ use rcsim_observe::{Fsync, FsyncCaller};
 
 use super::{Hold, ModelProcess};
 use crate::event::Wakeup;
-use crate::host::HostContext;
+use crate::host::{HostContext, NodesConf};
 
 /// A disk request in progress.
 #[derive(Clone, Debug)]
@@ -283,10 +283,7 @@ impl ModelProcess {
 fn apply_file_change(disk: &mut Disk, step: &DiskStep, now: Nanos) -> Result<Nanos, FileError> {
     match step {
         DiskStep::WriteOver { file, content } => {
-            let length = disk.read(file).map_or(0, <[u8]>::len).max(content.len());
-            let mut padded = content.to_vec();
-            padded.resize(length, b'\n');
-            disk.write_at(now, file, 0, &padded)
+            disk.write_over(now, file, NodesConf::Saved(content.clone()))
         }
         DiskStep::Create { file } => Ok(disk.create(now, file)),
         DiskStep::Append { file, bytes } => disk.append(now, file, bytes),

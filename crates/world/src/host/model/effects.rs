@@ -71,8 +71,14 @@ impl ModelProcess {
         mut effects: impl Iterator<Item = Effect>,
         cx: &mut HostContext<'_>,
     ) {
-        while let Some(effect) = effects.next() {
+        let mut next = effects.next();
+        while let Some(effect) = next {
             match effect {
+                Effect::Connect(link, to) => {
+                    cx.io.flush_replies(cx.schedule);
+                    next = self.open_links((link, to), &mut effects, cx);
+                    continue;
+                }
                 Effect::Client(client, ClientOutput::Reply(reply)) => self.send_reply(client, reply, cx),
                 Effect::Send(link, message) => {
                     cx.io.flush_replies(cx.schedule);
@@ -88,6 +94,7 @@ impl ModelProcess {
                     }
                 }
             }
+            next = effects.next();
         }
         cx.io.flush_replies(cx.schedule);
     }
@@ -105,7 +112,7 @@ impl ModelProcess {
             Effect::Event(event) => self.record(event, cx),
             Effect::KeyWritten(client, write) => self.record_key_write(client, *write, cx),
             Effect::Send(link, message) => self.send_on_link(link, message, cx),
-            Effect::Connect(link, to) => self.open_link(link, to, cx),
+            Effect::Connect(..) => unreachable!("links are opened together"),
             Effect::Close(link) => {
                 if let Some((conn, end)) = self.remove_link(link) {
                     cx.close(conn, end);
@@ -193,18 +200,9 @@ impl ModelProcess {
 
     // ---- the cluster bus --------------------------------------------------------------------------------------
 
-    fn open_link(&mut self, link: LinkId, to: SocketAddr, cx: &mut HostContext<'_>) {
-        // If no host has this address, the node closes the link after its timeout (CR-6.2).
-        if let Some(conn) = cx.connect(to, SocketUse::Link(link)) {
-            self.sockets.set_link(link, conn, End::Opener);
-            self.connecting_links.insert(link);
-        }
-    }
-
     /// Removes a link from the socket table and drops its unsent messages (LK-7). Returns the link's connection.
     pub(super) fn remove_link(&mut self, link: LinkId) -> Option<(ConnId, End)> {
-        self.connecting_links.remove(&link);
-        self.unsent_messages.retain(|(to, _)| *to != link);
+        self.unsent_messages.remove(&link);
         self.sockets.remove_link(link)
     }
 
@@ -232,16 +230,16 @@ impl ModelProcess {
     /// Keeps a message until its link has connected (LK-4). A message for a broken link is dropped.
     #[cold]
     fn queue_message_if_connecting(&mut self, link: LinkId, message: Arc<Message>) {
-        if self.connecting_links.contains(&link) {
-            self.unsent_messages.push((link, message));
+        if self.sockets.is_connecting(link) {
+            self.unsent_messages.entry(link).or_default().push(message);
         }
     }
 
     /// Sends the messages that were queued while a link was connecting (LK-4).
     pub(super) fn send_queued_messages(&mut self, link: LinkId, cx: &mut HostContext<'_>) {
-        self.connecting_links.remove(&link);
         let Some((conn, end)) = self.sockets.link_connection(link) else { return };
-        for (_, message) in self.unsent_messages.extract_if(.., |(to, _)| *to == link) {
+        self.sockets.set_connecting(link, false);
+        for message in self.unsent_messages.remove(&link).unwrap_or_default() {
             cx.send(conn, end, Payload::Bus(message));
         }
     }

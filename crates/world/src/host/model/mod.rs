@@ -8,14 +8,15 @@
 //! | `boot` | creates the process |
 //! | `input`, `effects` | converts network input to inputs of the node; applies the node's effects |
 //! | `turn`, `holds`, `timer` | the event loop; blocking and continuing it; serverCron |
-//! | `sockets` | the socket table |
 //! | `bulk` | the time and the background writes of data of real size |
+//! | `sockets`, `dials` | the socket table; opening bus links |
 //! | `disk_work`, `work` | disk requests; forks, snapshots and loading |
 //! | `exchange`, `slot_connections` | the connections of MIGRATE and of atomic slot migrations |
 //! | `long_scripts` | Lua scripts that block the process |
 
 mod boot;
 mod bulk;
+mod dials;
 mod disk_work;
 mod effects;
 mod exchange;
@@ -28,7 +29,7 @@ mod timer;
 mod turn;
 mod work;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use litemap::LiteMap;
@@ -87,10 +88,8 @@ pub(crate) struct ModelProcess {
     last_disk_task: u32,
     /// The background disk requests that became due while the process was paused.
     due_disk_tasks: Vec<u32>,
-    /// The cluster bus links whose TCP handshake has not completed.
-    connecting_links: BTreeSet<LinkId>,
     /// Messages that wait for their link to connect (LK-4).
-    unsent_messages: Vec<(LinkId, Arc<Message>)>,
+    unsent_messages: BTreeMap<LinkId, Vec<Arc<Message>>>,
 }
 
 /// Network input that the process has not read yet.
@@ -307,12 +306,9 @@ impl ModelProcess {
     /// Returns the number of items recounted.
     pub(super) fn assert_bookkeeping(&self, registry: &Registry) -> usize {
         self.event_loop.assert_bookkeeping(self.inbox.len());
-        for link in &self.connecting_links {
-            assert!(self.sockets.link_connection(*link).is_some(), "{link:?} connects without a socket");
-        }
-        for (link, _) in &self.unsent_messages {
+        for link in self.unsent_messages.keys() {
             assert!(
-                self.connecting_links.contains(link),
+                self.sockets.is_connecting(*link),
                 "a message waits for {link:?}, which is not connecting"
             );
         }

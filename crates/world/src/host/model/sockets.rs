@@ -36,6 +36,8 @@ struct LinkSocket {
     end: End,
     /// The number of the last event loop iteration that queued a message on this link.
     written_in: u16,
+    /// Whether the TCP handshake has not completed.
+    is_connecting: bool,
 }
 
 impl Sockets {
@@ -116,7 +118,18 @@ impl Sockets {
         if self.links.len() <= index {
             self.links.resize(index + 1, None);
         }
-        self.links[index] = Some(LinkSocket { generation: link.generation, conn, end, written_in: 0 });
+        self.links[index] =
+            Some(LinkSocket { generation: link.generation, conn, end, written_in: 0, is_connecting: false });
+    }
+
+    pub(super) fn is_connecting(&self, link: LinkId) -> bool {
+        let socket = self.links.get(link.slot as usize).copied().flatten();
+        socket.is_some_and(|socket| socket.generation == link.generation && socket.is_connecting)
+    }
+
+    /// The link must be in the table.
+    pub(super) fn set_connecting(&mut self, link: LinkId, is_connecting: bool) {
+        self.links[link.slot as usize].as_mut().expect("the link has a socket").is_connecting = is_connecting;
     }
 
     pub(super) fn remove_link(&mut self, link: LinkId) -> Option<(ConnId, End)> {

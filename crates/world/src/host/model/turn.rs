@@ -5,9 +5,8 @@
 //! timer if it is due, and only then saves, syncs and writes. A turn is interrupted after each input that caused an
 //! event, so that checkers see the world as it was at that moment.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use litemap::LiteMap;
 use rcsim_devices::{ConnId, End};
 use rcsim_engine::{Nanos, Span};
 use rcsim_node::{Context, Input, LinkId, Node};
@@ -285,15 +284,19 @@ fn group_by_socket(inbox: &mut VecDeque<InboxItem>) {
     if inbox.len() <= 2 {
         return;
     }
-    let runs = inbox.make_contiguous().chunk_by(|one, next| socket(one) == socket(next));
-    let mut sockets: Vec<(ConnId, End)> = runs.map(|run| socket(&run[0])).collect();
-    sockets.sort_unstable();
-    if sockets.windows(2).all(|pair| pair[0] != pair[1]) {
-        return;
+    let items = inbox.make_contiguous();
+    // Usually no socket comes twice, which a small Bloom filter shows without sorting.
+    let mut seen = [0_u64; 32];
+    let may_repeat = items.chunk_by(|one, next| socket(one) == socket(next)).any(|run| {
+        let hash = (run[0].socket.conn.place().wrapping_mul(0x9e37_79b9) >> 21) as usize;
+        let (word, bit) = (&mut seen[hash / 64], 1 << (hash % 64));
+        std::mem::replace(word, *word | bit) & bit != 0
+    });
+    if may_repeat {
+        let mut first: BTreeMap<(ConnId, End), usize> = BTreeMap::new();
+        for (index, item) in items.iter().enumerate() {
+            first.entry(socket(item)).or_insert(index);
+        }
+        items.sort_by_cached_key(|item| first[&socket(item)]);
     }
-    let mut first: LiteMap<(ConnId, End), usize> = LiteMap::new();
-    for (index, item) in inbox.iter().enumerate() {
-        first.entry(socket(item)).or_insert(index);
-    }
-    inbox.make_contiguous().sort_by_cached_key(|item| first[&socket(item)]);
 }

@@ -82,7 +82,7 @@ impl Tally {
         let Reply::Error(text) = reply else { return self.served += 1 };
         match text.split(' ').next().unwrap_or_default() {
             // Until a slot moves, it only means that the application has no slot map yet.
-            "MOVED" if !io.journal.coverage.contains_key(EventKind::SlotsMoved.name()) => {}
+            "MOVED" if !io.journal.coverage.has(EventKind::SlotsMoved) => {}
             "MOVED" | "ASK" => self.note_trouble(now_ns),
             // Libraries provoke these errors to learn what the server has.
             "NOSCRIPT" | "BUSYGROUP" | "NOPROTO" => self.served += 1,

@@ -153,9 +153,9 @@ impl Replay<'_> {
 /// The write of nodes.conf that these steps of the model make.
 fn save_of(steps: &[DiskStep]) -> Save {
     let content = steps.iter().find_map(|step| match step {
-        DiskStep::WriteOver { content: bytes, .. } | DiskStep::Append { bytes, .. } => Some(bytes),
+        DiskStep::WriteOver { content, .. } => Some(&content[..]),
         _ => None,
     });
-    let text = String::from_utf8_lossy(content.map_or(&[], |bytes| bytes)).into_owned();
+    let text = String::from_utf8_lossy(content.unwrap_or_default()).into_owned();
     Save { at_ms: 0, text, is_synced: steps.iter().any(|step| matches!(step, DiskStep::Fsync { .. })) }
 }
