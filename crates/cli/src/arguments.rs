@@ -15,9 +15,10 @@ mod values;
 
 use std::path::PathBuf;
 
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{ArgAction, Args, Parser, Subcommand, ValueEnum};
 use rcsim_protocol::Rule;
-use rcsim_runner::KnownWeaknesses;
+use rcsim_runner::{BenchFault, KnownWeaknesses};
 use rcsim_scenario::Span;
 
 pub(crate) use catalogues::{
@@ -446,18 +447,26 @@ pub(crate) struct CallArguments {
 pub(crate) struct BenchArguments {
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// The cluster sizes to measure, in nodes [default: 6,50,200,1000; with --server 6,30; with --clients 6]
+    /// The cluster sizes to measure, in nodes [default: 6,50,200,1000; with --server 6,30; with --clients 6; with --faults 200]
     #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=4000))]
     pub(crate) nodes: Option<Vec<u32>>,
     /// Add this many clients, each with 64 operations in progress
     #[arg(long, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub(crate) clients: Option<u32>,
+    /// Measure only runs with these faults and all checkers, beside an idle one [default: all]
+    #[arg(long, value_name = "FAULT", num_args = 0.., value_delimiter = ',', value_parser = bench_fault(), conflicts_with = "clients")]
+    pub(crate) faults: Option<Vec<BenchFault>>,
     /// The virtual time to simulate for each size, such as 30 or 2min [default: fewer for larger clusters]
     #[arg(long, value_parser = whole_seconds)]
     pub(crate) seconds: Option<u32>,
     /// The seed for all randomness
     #[arg(long, value_parser = seed, default_value = "1")]
     pub(crate) seed: u64,
+}
+
+fn bench_fault() -> impl TypedValueParser<Value = BenchFault> {
+    PossibleValuesParser::new(BenchFault::ALL.map(BenchFault::name))
+        .map(|name| BenchFault::ALL.into_iter().find(|it| it.name() == name).expect("a possible value"))
 }
 
 #[cfg(test)]

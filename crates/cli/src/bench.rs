@@ -1,13 +1,14 @@
 //! `rcsim bench`: measures the speed of simulated clusters on this machine.
 
-use rcsim_runner::{BenchCluster, BenchRun, Keep, Options, Servers};
+use rcsim_observe::EventKind;
+use rcsim_runner::{BenchCluster, BenchFault, BenchRun, Keep, Options, Servers};
 use rcsim_scenario::{Action, Entry, Scenario, Span, Target, When};
 
 use crate::arguments::{BenchArguments, ScenarioArguments};
 use crate::exit::{CommandError, Exit};
 use crate::servers::OpenBinaries;
 use crate::source;
-use crate::stopwatch::Stopwatch;
+use crate::stopwatch::{Stopwatch, thread_time};
 use crate::terminal::Terminal;
 
 /// The default cluster sizes without clients, and with clients.
@@ -15,6 +16,9 @@ const QUIET: &[u32] = &[6, 50, 200, 1000];
 const LOADED: &[u32] = &[6];
 /// The default cluster sizes for server binaries without clients.
 const QUIET_BINARIES: &[u32] = &[6, 30];
+/// The default cluster size and virtual seconds for the model with faults.
+const FAULTY: &[u32] = &[200];
+const FAULTY_SECONDS: u32 = 25;
 /// A server binary runs this many times fewer virtual seconds than the model by default.
 const BINARY_SLOWDOWN: u32 = 10;
 /// The scenarios whose complete runs are measured with server binaries, and the number of seeds of each.
@@ -36,14 +40,68 @@ pub(crate) fn bench(arguments: &BenchArguments, terminal: &Terminal) -> Result<E
     if !servers.is_empty() {
         terminal.result(&format!("{}\n", rcsim_explore::BinaryRecord::describe(&binaries.records())))?;
     }
-    match arguments.clients {
-        None => quiet(arguments, &servers, terminal)?,
-        Some(clients) => under_load(arguments, &servers, clients, terminal)?,
-    }
-    if !servers.is_empty() && arguments.nodes.is_none() && arguments.clients.is_none() {
-        whole_runs(arguments.seed, &servers, terminal)?;
+    match (arguments.faults.as_deref(), arguments.clients) {
+        (Some([]), _) => with_faults(arguments, &BenchFault::ALL, &servers, terminal)?,
+        (Some(faults), _) => with_faults(arguments, faults, &servers, terminal)?,
+        (None, Some(clients)) => under_load(arguments, &servers, clients, terminal)?,
+        (None, None) => {
+            quiet(arguments, &servers, terminal)?;
+            if arguments.nodes.is_none() && servers.is_empty() {
+                terminal.result("\n")?;
+                with_faults(arguments, &BenchFault::ALL, &servers, terminal)?;
+            } else if arguments.nodes.is_none() {
+                whole_runs(arguments.seed, &servers, terminal)?;
+            }
+        }
     }
     Ok(Exit::Done)
+}
+
+/// Measures judged runs with their setup. The counts show how much more work the protocol itself does.
+fn with_faults(
+    arguments: &BenchArguments,
+    faults: &[BenchFault],
+    servers: &Servers,
+    terminal: &Terminal,
+) -> Result<(), CommandError> {
+    let row = |[nodes, fault, ms, factor, events, messages, reports, saves]: [String; 8]| {
+        format!(
+            "{nodes:>6}  {fault:<15} {ms:>8} {factor:>7} {events:>10} {messages:>9} {reports:>10} {saves:>7}\n"
+        )
+    };
+    // The processor time of binaries is not that of this thread.
+    let (sizes, unit) = if servers.is_empty() { (FAULTY, "cpu ms") } else { (LOADED, "wall ms") };
+    terminal.result(&row(
+        ["nodes", "fault", unit, "x idle", "events", "messages", "reports", "saves"].map(str::to_owned)
+    ))?;
+    for &nodes in arguments.nodes.as_deref().unwrap_or(sizes) {
+        let mut idle_ms = None;
+        for fault in [BenchFault::Idle].iter().chain(faults) {
+            let scenario = fault.scenario(nodes).map_err(|why| {
+                CommandError::from_lines(&format!("--faults cannot be measured with --nodes {nodes}: {why}"))
+            })?;
+            let seconds = arguments.seconds.unwrap_or(FAULTY_SECONDS);
+            let (watch, before) = (Stopwatch::start(), thread_time());
+            let run = rcsim_runner::bench_scenario(&scenario, seconds, arguments.seed, servers)?;
+            let ms = if servers.is_empty() {
+                (thread_time() - before).as_secs_f64() * 1000.0
+            } else {
+                watch.millis()
+            };
+            let count = |kind: EventKind| run.coverage.get(kind.name()).unwrap_or(&0).to_string();
+            terminal.result(&row([
+                nodes.to_string(),
+                fault.name().to_owned(),
+                format!("{ms:.0}"),
+                format!("{:.2}", ms / *idle_ms.get_or_insert(ms)),
+                run.events.to_string(),
+                run.messages.to_string(),
+                count(EventKind::FailureReport),
+                count(EventKind::ConfigSaved),
+            ]))?;
+        }
+    }
+    Ok(())
 }
 
 fn quiet(arguments: &BenchArguments, servers: &Servers, terminal: &Terminal) -> Result<(), CommandError> {

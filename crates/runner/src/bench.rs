@@ -1,6 +1,8 @@
 //! Clusters for benchmarks: half masters, half replicas, node timeout 5 s, without faults and checkers, with or
 //! without clients.
 
+pub(crate) mod faults;
+
 use rcsim_engine::{Engine, Nanos, Span};
 use rcsim_scenario::{ClientSpec, Pacing, Scenario};
 use rcsim_world::{ServerError, Servers, World};

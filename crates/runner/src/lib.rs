@@ -47,6 +47,7 @@ mod snapshots;
 mod story;
 mod verdict;
 
+pub use bench::faults::{BenchFault, bench_scenario};
 pub use bench::{BenchCluster, BenchRun};
 pub use everything::{Steering, draw_everything};
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};

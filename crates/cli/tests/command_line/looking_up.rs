@@ -190,6 +190,15 @@ fn bench_prints_a_line_per_size() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn every_fault_of_bench_changes_the_cluster() {
+    let ended = rcsim(&["bench", "--nodes", "12", "--seconds", "12", "--faults"]);
+    assert_eq!(ended.code, 0, "{}", ended.stderr);
+    let has_saves: Vec<bool> = ended.stdout.lines().skip(1).map(|line| !line.ends_with(" 0")).collect();
+    assert_eq!(has_saves, [false, true, true, true, true, true], "{}", ended.stdout);
+}
+
+#[test]
 fn completions_and_manual_pages_are_made() {
     for shell in ["bash", "zsh", "fish"] {
         let ended = rcsim(&["completions", shell]);
