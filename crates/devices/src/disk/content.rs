@@ -103,9 +103,21 @@ impl fmt::Debug for FileContent {
 mod tests {
     use super::*;
 
+    struct Abc;
+
+    impl Document for Abc {
+        fn size(&self) -> usize {
+            3
+        }
+
+        fn bytes(&self) -> Vec<u8> {
+            b"abc".to_vec()
+        }
+    }
+
     #[test]
     fn bytes_are_made_when_they_are_needed() {
-        let content = FileContent::made_by(|| b"abc".to_vec());
+        let content = FileContent::padded(Arc::new(Abc), 0);
         let mut other = content.clone();
         assert!(content.0.made.get().is_none());
         other.edit().push(b'd');
