@@ -228,36 +228,3 @@ fn binaries_carry_the_same_streams_and_their_losses_are_not_judged() {
         bench.assert_reports(&["not judged, because rcsim does not track the writes of applications"]);
     }
 }
-
-#[test]
-fn a_client_pause_of_the_application_is_not_blamed_on_a_manual_failover() {
-    let mut bench = Bench::new(
-        r#"{ "at": "0s", "network": { "between": ["n4", ["n2", "n3"]], "drop": "auth-req" }, "for": "30s" },
-           { "at": "1s", "cli": "-h n4 CLUSTER FAILOVER" }"#,
-    );
-    bench.events(Span::from_secs(2));
-    assert_eq!(bench.ask("CLIENT PAUSE 40000 WRITE\r\n"), "+OK\r\n");
-    bench.events(Span::from_secs(12));
-    let run = bench.cluster.summary();
-    assert_eq!(run.findings, []);
-    assert!(run.judgement().why_unjudged("L7").is_some());
-}
-
-#[test]
-fn a_log_that_the_application_has_switched_off_need_not_have_later_writes() {
-    let text = r#"{ "name": "x", "clients": [{ "name": "shop", "rate": "20/s" }],
-        "cluster": { "settings": { "appendonly": "yes", "appendfsync": "always" } } }"#;
-    let mut bench = Bench::of(Simulation::from_scenario(&rcsim::parse(text).unwrap(), 1));
-    assert_eq!(bench.ask("CONFIG SET appendonly no\r\n"), "+OK\r\n");
-    bench.events(Span::from_secs(3));
-    bench.write("SHUTDOWN NOSAVE NOW\r\n");
-    bench.events(SECOND);
-    bench.cluster.restart("n1").unwrap();
-    bench.events(Span::from_secs(4));
-    let run = bench.cluster.summary();
-    assert!(
-        !run.losses.is_empty() && run.findings.iter().all(|it| it.known_as.is_some()),
-        "{:?}",
-        run.findings
-    );
-}

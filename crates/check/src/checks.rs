@@ -8,8 +8,8 @@
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, FindingFacts, Operation, Place, Record,
-    RecordedWrite, Unjudged, WorldView,
+    Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, FindingFacts, Operation, Place,
+    Reconfiguration, Record, RecordedWrite, Unjudged, WorldView,
 };
 
 use crate::attribution::Attributor;
@@ -156,13 +156,12 @@ impl Checks {
         self.deadlines.outdate();
     }
 
-    /// Handles an application's CONFIG SET or CLIENT PAUSE. Unlike those of the timeline, it has no record.
-    pub fn observe_reconfiguration(&mut self, world: &dyn WorldView) {
-        self.facts.refresh(world);
+    /// Handles a CONFIG SET or CLIENT PAUSE that a node has executed.
+    pub fn observe_reconfiguration(&mut self, place: Place, what: Reconfiguration, world: &dyn WorldView) {
         let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
-        self.invariants.iter_mut().for_each(|invariant| invariant.observe_reconfiguration(scene));
-        self.find_deadline();
-        self.next_deadline_ns = self.next_deadline_ns.map(|due| due.max(world.now_ns() + 1));
+        self.invariants
+            .iter_mut()
+            .for_each(|invariant| invariant.observe_reconfiguration(place, what, scene));
     }
 
     /// Judges all replies of server binaries to the timeline's commands. Call it once, before [`Checks::finish`].

@@ -5,7 +5,7 @@ pub(crate) mod replies;
 pub(crate) mod settled;
 
 use rcsim_observe::binaries::Exchange;
-use rcsim_observe::{Operation, Record};
+use rcsim_observe::{Operation, Place, Reconfiguration, Record};
 
 pub(crate) use self::settled::SettledState;
 pub(crate) use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
@@ -83,8 +83,8 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
     ) {
     }
 
-    /// Called when an application may have changed a setting, or paused clients.
-    fn observe_reconfiguration(&mut self, _scene: Scene<'_>) {}
+    /// Handles a CONFIG SET or CLIENT PAUSE that a node has executed.
+    fn observe_reconfiguration(&mut self, _place: Place, _what: Reconfiguration, _scene: Scene<'_>) {}
 
     /// Its next deadline, in ns.
     fn due_ns(&self, _facts: &Facts) -> Option<u64> {

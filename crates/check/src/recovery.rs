@@ -13,7 +13,9 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{DamageCause, DataSource};
-use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Operation, Place, Record};
+use rcsim_observe::{
+    Event, EventKind, Fact, FindingKind, Observable, Operation, Place, Reconfiguration, Record,
+};
 use rcsim_protocol::Version;
 
 pub(crate) use life::Deadline;
@@ -153,18 +155,18 @@ impl Invariant for Recovery {
         self.writes.add(operations);
     }
 
-    fn observe_reconfiguration(&mut self, scene: Scene<'_>) {
-        self.lives.iter_mut().for_each(|(_, life)| life.read_settings(scene));
+    fn observe_reconfiguration(&mut self, place: Place, _: Reconfiguration, scene: Scene<'_>) {
+        self.lives.entry(place).and_modify(|life| life.read_settings(scene));
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
-        // CONFIG SET has no event of its own, and the settings of a simulated node are gone with its process.
+        // Settings are certain only up to their last reading, and these events may come just before a change.
         if let Event::FaultStarted { .. }
         | Event::FaultEnded { .. }
         | Event::ProgramAsked { .. }
         | Event::ProgramEnded { .. } = record.event
         {
-            return self.observe_reconfiguration(scene);
+            return self.lives.iter_mut().for_each(|(_, life)| life.read_settings(scene));
         }
         let Some(place) = record.place else { return };
         self.lives.entry(place).and_modify(|life| life.observe(&record.event, scene));

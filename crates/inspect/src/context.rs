@@ -1,7 +1,7 @@
 //! The things that the hub lends to the data inspector for one call.
 
 use rcsim_binary::{BinaryProcess, Clock};
-use rcsim_observe::Event;
+use rcsim_observe::{Event, Reconfiguration};
 use rcsim_protocol::{NodeIx, Registry, Series, Settings};
 
 use crate::{CommandKeys, Start, Step};
@@ -58,6 +58,10 @@ impl<'a> Context<'a> {
     /// Records an event.
     pub(crate) fn emit(&mut self, event: Event) {
         self.steps.push(Step::Event(event));
+    }
+
+    pub(crate) fn report_reconfiguration(&mut self, what: Reconfiguration) {
+        self.steps.push(Step::Reconfiguration(what));
     }
 
     /// Tells the cluster inspector that the server has read a CLUSTER, DEBUG or SHUTDOWN command.

@@ -5,7 +5,7 @@ mod view;
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
 use rcsim_observe::binaries::OmissionKind;
 use rcsim_observe::impact::{DownCause, Refusals};
-use rcsim_observe::{CrashReport, Event, NodeView, StoredValue};
+use rcsim_observe::{CrashReport, Event, NodeView, Reconfiguration, StoredValue};
 use rcsim_protocol::settings::LogLevel;
 use rcsim_protocol::{Command, Registry, Series, Settings};
 
@@ -42,6 +42,8 @@ pub enum Step {
     Output(Output),
     /// The host has to record this.
     Event(Event),
+    /// The checkers have to know of this command.
+    Reconfiguration(Reconfiguration),
 }
 
 /// A server process whose inputs and outputs are inspected. A clone is a replay.

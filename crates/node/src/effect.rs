@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use rcsim_observe::reason::ExitCause;
-use rcsim_observe::{Event, KeyWrite};
+use rcsim_observe::{Event, KeyWrite, Reconfiguration};
 use rcsim_protocol::bulk::Weight;
 use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply, Settings};
@@ -86,6 +86,8 @@ pub enum Effect {
         /// The number of old keys that were deleted before loading.
         old_keys: u64,
     },
+    /// The checkers have to know of this command.
+    Reconfiguration(Reconfiguration),
     /// CONFIG REWRITE: redis.conf has these settings now, and the next process starts with them.
     ConfigRewritten(Box<Settings>),
     /// CONFIG SET port: the process accepts clients at another port. Its connections and its bus port stay (DV-107).

@@ -82,8 +82,6 @@ pub struct Receipt {
     pub received_ns: u64,
     /// The reply, if the command was WAIT.
     pub replicas: Option<u32>,
-    /// Whether the command was CONFIG SET or CLIENT PAUSE, which change a node without an event.
-    pub reconfigures: bool,
 }
 
 impl Judgement {

@@ -6,8 +6,8 @@ use rcsim_check::{BlindSpots, Checks, Dependence, OperationLog, Setup, SlotServi
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
-    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Receipt, Record,
-    RecordedWrite, Unjudged, WorldView,
+    Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Place, Receipt,
+    Reconfiguration, Record, RecordedWrite, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{PlannedEntry, Scenario};
@@ -232,7 +232,6 @@ impl Judge {
         self.checks.unobservable(view)
     }
 
-    /// The acknowledged writes.
     /// Handles a write of a real client, an operator or a program, before the record of its command.
     pub(crate) fn note_write(&mut self, write: RecordedWrite, is_followed: bool, view: &dyn WorldView) {
         if self.ledger.announce_edit(&write) {
@@ -243,10 +242,12 @@ impl Judge {
         }
     }
 
+    pub(crate) fn note_reconfiguration(&mut self, place: Place, what: Reconfiguration, view: &dyn WorldView) {
+        self.checks.observe_reconfiguration(place, what, view);
+        self.ledger.read_settings(place, view);
+    }
+
     pub(crate) fn note_receipt(&mut self, receipt: Receipt, view: &dyn WorldView) {
-        if receipt.reconfigures {
-            self.checks.observe_reconfiguration(view);
-        }
         self.ledger.note_receipt(receipt, view);
     }
 

@@ -364,7 +364,7 @@ impl JudgedRun {
         let receipts = world.application_hosts(schedule).take_receipts();
         let (records, edges) = (world.take_records(), world.take_entry_starts_and_ends());
         let (commands, due_checks) = (world.take_command_results(), world.take_due_checks());
-        let audits = world.take_audit_reports();
+        let (audits, reconfigurations) = (world.take_audit_reports(), world.take_reconfigurations());
         let mut writes = world.take_key_writes().into_iter().peekable();
         let (view, is_followed) = (world.at(now_ns), world.applications().are_writes_followed());
         receipts.into_iter().for_each(|receipt| self.judge.note_receipt(receipt, &view));
@@ -383,6 +383,9 @@ impl JudgedRun {
             observer.record(record, &view);
         }
         writes.for_each(|(_, write)| self.judge.note_write(write, is_followed, &view));
+        for (place, what) in reconfigurations {
+            self.judge.note_reconfiguration(place, what, &view);
+        }
         self.judge.collect_findings();
         self.impact.note_results(&commands, world.plan());
         match &mut self.expectations {

@@ -8,6 +8,7 @@ mod false_alarms;
 mod losses;
 mod noise;
 mod outcomes;
+mod reconfiguration;
 mod replication;
 mod slots;
 

@@ -74,8 +74,8 @@ impl Import {
 }
 
 impl History {
-    pub(super) fn read_settings(&mut self, world: &dyn WorldView) {
-        self.hosts.read_settings_and_contacts(&self.claims, world);
+    pub(super) fn read_settings(&mut self, place: Place, world: &dyn WorldView) {
+        self.hosts[place].disk.read_settings(place, world);
     }
 
     /// Reads the initial state.
@@ -98,7 +98,7 @@ impl History {
         match record.event {
             Event::FaultStarted { .. } | Event::FaultEnded { .. } | Event::Healed => {
                 self.read_clocks(world);
-                self.read_settings(world);
+                self.hosts.read_settings_and_contacts(&self.claims, world);
             }
             Event::ClockJumped { .. } => self.read_clocks(world),
             _ => {}

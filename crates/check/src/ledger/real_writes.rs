@@ -107,12 +107,14 @@ impl WriteLedger {
         history.versions.push(KeyVersion { recorded, parent, may_be_deleted, trail, is_missing, loss: None });
     }
 
+    /// Reads the settings of a node again, after a CONFIG SET.
+    pub fn read_settings(&mut self, place: Place, world: &dyn WorldView) {
+        self.history.read_settings(place, world);
+    }
+
     /// Notes a reply that an application has got.
     pub fn note_receipt(&mut self, receipt: Receipt, world: &dyn WorldView) {
         self.real.has_seen_binary |= world.node(receipt.node).is_some_and(|node| node.is_binary());
-        if receipt.reconfigures {
-            self.history.read_settings(world);
-        }
         if self.receipts.needs_pruning(self.real.count + self.real.earlier_losses.len(), world.now_ns()) {
             let writes = self
                 .real

@@ -5,12 +5,12 @@
 //! is noticed by clusterCron, which a disk may delay by almost a period without a stall, so two periods and a round trip
 //! are added.
 //!
-//! A master that gives up must accept writes again. CLIENT PAUSE has no event, so if any command has run meanwhile, the pause
+//! A master that gives up must accept writes again. If it has executed a CLIENT PAUSE meanwhile, the pause
 //! of the failover is recognised by its length.
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{Departure, ManualFailoverKind};
-use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Record};
+use rcsim_observe::{Event, EventKind, FindingKind, Observable, Place, Reconfiguration, Record};
 use rcsim_protocol::{NodeIx, Slot};
 
 use crate::facts::Facts;
@@ -45,8 +45,6 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
         EventKind::Exited,
         EventKind::Paused,
         EventKind::Resumed,
-        EventKind::FaultStarted,
-        EventKind::ProgramAsked,
         EventKind::ShutdownWaits,
         EventKind::SlotMigration,
         EventKind::AofRewritten,
@@ -70,7 +68,7 @@ two cron periods**. That timeout is 5 s, unless `cluster-manual-failover-timeout
 when the same replica repeats its request, and after the process was paused, stalled or loading data. Another replica's
 request does not restart it ([W-MF-05](known-weaknesses.md#W-MF-05)).
 
-If another command has run meanwhile, it may have been a CLIENT PAUSE. rcsim then recognises the failover's own pause by
+If the master has executed a CLIENT PAUSE meanwhile, rcsim recognises the failover's own pause by
 its length of two timeouts, and does not judge a longer one.";
 
 /// A manual failover that has not ended on one of its two nodes. Times are in ns.
@@ -104,14 +102,13 @@ pub(crate) struct ManualFailoverEnds {
 }
 
 impl Invariant for ManualFailoverEnds {
-    fn observe_reconfiguration(&mut self, _: Scene<'_>) {
-        self.writable.iter_mut().for_each(|(_, it)| it.may_have_client_pause = true);
+    fn observe_reconfiguration(&mut self, place: Place, what: Reconfiguration, _: Scene<'_>) {
+        if what == Reconfiguration::ClientPause {
+            self.writable.entry(place).and_modify(|it| it.may_have_client_pause = true);
+        }
     }
 
     fn observe(&mut self, record: &Record, scene: Scene<'_>, findings: &mut dyn Findings) {
-        if let Event::FaultStarted { .. } | Event::ProgramAsked { .. } = record.event {
-            return self.observe_reconfiguration(scene);
-        }
         let (Some(place), now_ns) = (record.place, record.at_ns) else { return };
         match record.event {
             Event::ManualFailoverRequested { kind: ManualFailoverKind::Takeover } => (),
@@ -307,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn mf_3_after_a_command_the_pause_of_the_failover_is_recognised_by_its_length() {
+    fn mf_3_after_a_client_pause_the_pause_of_the_failover_is_recognised_by_its_length() {
         for (has_command, paused_s, broken, unjudged) in
             [(false, 7, 1, 0), (true, 7, 0, 0), (true, 10, 1, 0), (true, 30, 0, 1)]
         {
@@ -316,8 +313,10 @@ mod tests {
             bench.event(0, Event::ManualFailoverPaused { replica: node(3) });
             bench.world.places[0].node.are_writes_paused = true;
             if has_command {
-                bench.world_event(Event::FaultStarted { fault: 1 });
+                bench.checks.observe_reconfiguration(Place(0), Reconfiguration::ClientPause, &bench.world);
             }
+            bench.checks.observe_reconfiguration(Place(1), Reconfiguration::ClientPause, &bench.world);
+            bench.checks.observe_reconfiguration(Place(0), Reconfiguration::Settings, &bench.world);
             bench.advance(5 * SECOND);
             [0, 3].into_iter().for_each(|place| bench.event(place, Event::ManualFailoverTimedOut));
             bench.advance((paused_s - 5) * SECOND);

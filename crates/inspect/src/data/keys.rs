@@ -1,7 +1,7 @@
 //! Passes the commands of clients to the parts that report changes of keys.
 
 use rcsim_binary::SocketId;
-use rcsim_observe::Event;
+use rcsim_observe::{Event, Reconfiguration};
 use rcsim_protocol::{Command, Reply, Slot, SlotSet, key_slot};
 
 use super::eviction::Evictions;
@@ -122,7 +122,10 @@ impl KeyInspectors {
             self.expects_memory_limit &= !sets_memory_limit(command);
             if command.is(1, "set") && has_succeeded {
                 apply_config_set(command, cx.settings);
+                cx.report_reconfiguration(Reconfiguration::Settings);
             }
+        } else if command.is(0, "client") && command.is(1, "pause") && has_succeeded {
+            cx.report_reconfiguration(Reconfiguration::ClientPause);
         }
     }
 }

@@ -77,7 +77,7 @@ pub(super) const CLIENT: &[Declaration] = &[
         node.server.client_no_evict(client, command)
     }),
     server("client|pause", -3, "admin noscript loading stale @connection", |node, command, cx| {
-        node.server.client_pause(command, &mut node.data, cx.clock)
+        node.server.client_pause(command, &mut node.data, cx)
     }),
     session("client|reply", 3, "noscript loading stale @connection", |node, client, command, _| {
         node.server.client_reply(client, command)

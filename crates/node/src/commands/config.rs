@@ -1,8 +1,10 @@
 //! CONFIG SET: new settings take effect in every part at once. Rules: CF-3 … CF-26.
 
+use rcsim_observe::Reconfiguration;
 use rcsim_protocol::{Command, Reply};
 
 use crate::context::Context;
+use crate::effect::Effect;
 use crate::input::ConnectionId;
 use crate::node::Node;
 
@@ -19,5 +21,6 @@ pub(crate) fn config_set(
     let before = node.set_settings(settings);
     node.cluster.apply_settings(&before, cx);
     node.data.apply_settings(&before, cx);
+    cx.effects.push(Effect::Reconfiguration(Reconfiguration::Settings));
     Some(Reply::ok())
 }

@@ -7,7 +7,9 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{Event, Fsync, MessageStep, Operation, Packet, Place, Receipt, Record, RecordedWrite};
+use rcsim_observe::{
+    Event, Fsync, MessageStep, Operation, Packet, Place, Receipt, Reconfiguration, Record, RecordedWrite,
+};
 use rcsim_protocol::Reply;
 use rcsim_scenario::Edge;
 
@@ -49,6 +51,7 @@ pub(crate) struct Journal {
     pub(crate) key_writes: Vec<(usize, RecordedWrite)>,
     /// The replies that have reached applications.
     pub(crate) receipts: Vec<Receipt>,
+    pub(crate) reconfigurations: Vec<(Place, Reconfiguration)>,
     /// The input of the applications that a Rust test runs.
     pub(crate) host_events: Vec<(ApplicationHost, HostEvent)>,
     pub(crate) command_results: Vec<CommandResult>,
@@ -87,12 +90,13 @@ impl Journal {
         self.records.push(record);
     }
 
-    /// Whether any events, starts or ends of timeline entries, command results or receipts wait to be taken.
+    /// Whether anything waits that the checkers must see before the next event.
     #[inline]
     pub(crate) fn has_entry_results(&self) -> bool {
         !self.records.is_empty()
             || !self.entry_edges.is_empty()
             || !self.command_results.is_empty()
             || !self.receipts.is_empty()
+            || !self.reconfigurations.is_empty()
     }
 }

@@ -350,16 +350,8 @@ impl Application {
                 self.tally.note_trouble(received_ns);
             }
             let (client, connection, sent_ns) = (self.tally.client(), id.0, request.sent_ns);
-            let receipt = |node| Receipt {
-                client,
-                connection,
-                earlier_replies,
-                node,
-                sent_ns,
-                received_ns,
-                replicas,
-                reconfigures: request.reconfigures,
-            };
+            let receipt =
+                |node| Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas };
             cx.io.journal.receipts.extend(node.map(receipt));
         }
         self.events.push(HostEvent::Data(id, bytes));

@@ -17,7 +17,9 @@ use rcsim_client::Program;
 use rcsim_engine::Nanos;
 use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
-use rcsim_observe::{ClientFailure, DetailKinds, Details, Operation, Packet, Place, Record, RecordedWrite};
+use rcsim_observe::{
+    ClientFailure, DetailKinds, Details, Operation, Packet, Place, Reconfiguration, Record, RecordedWrite,
+};
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
 use rcsim_scenario::{Action, Addition, CommandLine, NodeOverride, Plan, Scenario, State, Target};
@@ -91,6 +93,11 @@ impl World {
             }
         }
         results
+    }
+
+    /// Takes the CONFIG SETs and CLIENT PAUSEs that nodes have executed since the last call.
+    pub fn take_reconfigurations(&mut self) -> Vec<(Place, Reconfiguration)> {
+        take(&mut self.io.journal.reconfigurations)
     }
 
     /// Takes the starts and ends of timeline entries since the last call.

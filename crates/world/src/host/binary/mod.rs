@@ -279,6 +279,7 @@ impl HostedBinary {
             match step {
                 // A disk trap has killed the process, which never got this far.
                 _ if !cx.machine.has_process() && !has_exited => break,
+                Step::Reconfiguration(what) => cx.io.journal.reconfigurations.push((cx.place(), what)),
                 Step::Event(event) => {
                     // A crash that this event triggers comes between the vote and its save, as with the model.
                     if matches!(event, Event::VoteUnsaved { .. }) {

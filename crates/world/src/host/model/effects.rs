@@ -174,6 +174,7 @@ impl ModelProcess {
             }
             Effect::SettingWithoutEffect(name) if cx.io.journal.settings_without_effect.contains(&name) => {}
             Effect::SettingWithoutEffect(name) => cx.io.journal.settings_without_effect.push(name),
+            Effect::Reconfiguration(what) => cx.io.journal.reconfigurations.push((cx.place(), what)),
             Effect::ConfigRewritten(settings) => cx.set_settings(*settings),
             Effect::MoveClientPort { from, to } => {
                 cx.set_listening(from, false);

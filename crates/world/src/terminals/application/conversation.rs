@@ -33,8 +33,6 @@ pub(super) struct Request {
     pub(super) sent_ns: u64,
     /// Whether a healthy node may leave it unanswered for a long time.
     pub(super) may_block: bool,
-    /// As in its `Receipt`.
-    pub(super) reconfigures: bool,
     /// For SUBSCRIBE and its relatives, the channels that are not confirmed yet; otherwise 0.
     channels: usize,
 }
@@ -142,8 +140,6 @@ impl Request {
         let may_block = BLOCKING.contains(&name.as_str())
             || name.starts_with("XREAD") && command.words().any(|word| word.eq_ignore_ascii_case(b"BLOCK"));
         let channels = if name.ends_with("SUBSCRIBE") { (command.len() - 1).max(1) } else { 0 };
-        let reconfigures =
-            name == "CONFIG" && command.is(1, "SET") || name == "CLIENT" && command.is(1, "PAUSE");
-        Request { name, sent_ns, may_block, reconfigures, channels }
+        Request { name, sent_ns, may_block, channels }
     }
 }

@@ -18,12 +18,14 @@ mod list;
 mod tracking;
 mod unblock;
 
+use rcsim_observe::Reconfiguration;
 use rcsim_protocol::{Change, Command, Model, Reply};
 
 pub(crate) use self::claims::LibraryInfo;
 
-use crate::context::Clock;
+use crate::context::{Clock, Context};
 use crate::data::Data;
+use crate::effect::Effect;
 use crate::input::ConnectionId;
 use crate::server::Server;
 use crate::server::clients::{PausePurpose, Paused, ReplyMode};
@@ -181,7 +183,12 @@ impl Server {
         Ok(())
     }
 
-    pub(crate) fn client_pause(&mut self, command: &Command, data: &mut Data, clock: Clock) -> ReplyResult {
+    pub(crate) fn client_pause(
+        &mut self,
+        command: &Command,
+        data: &mut Data,
+        cx: &mut Context<'_>,
+    ) -> ReplyResult {
         if command.len() > 4 {
             return Err(subcommand_syntax_error(command, "CLIENT"));
         }
@@ -192,9 +199,10 @@ impl Server {
             }
             _ => Paused::All,
         };
-        let now_ms = clock.cached_ms;
+        let now_ms = cx.clock.cached_ms;
         let until = parse_deadline(command, 2, now_ms)?.unwrap_or(now_ms);
-        self.pause_clients(PausePurpose::Command, what, until, data, clock);
+        self.pause_clients(PausePurpose::Command, what, until, data, cx.clock);
+        cx.effects.push(Effect::Reconfiguration(Reconfiguration::ClientPause));
         Ok(Reply::ok())
     }
 
