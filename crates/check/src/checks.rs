@@ -5,6 +5,8 @@
 //! which any record may change; and [`Checks::finish`] at the end. Time must not decrease. A record that no checker
 //! needs costs one table lookup.
 
+mod early_recovery;
+
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
@@ -12,6 +14,7 @@ use rcsim_observe::{
     Reconfiguration, Record, RecordedWrite, Unjudged, WorldView,
 };
 
+use self::early_recovery::EarlyRecovery;
 use crate::attribution::Attributor;
 use crate::blind_spots::BlindSpots;
 use crate::catalogue::InvariantInfo;
@@ -44,6 +47,7 @@ pub struct Checks {
     listeners: Vec<Vec<usize>>,
     attributor: Attributor,
     deadlines: Deadlines,
+    early: EarlyRecovery,
     next_deadline_ns: Option<u64>,
     /// The invariants that were still open at the end, each with its next deadline in ns.
     open: Vec<(&'static str, Option<u64>)>,
@@ -68,6 +72,7 @@ impl Checks {
             listeners,
             attributor: Attributor::default(),
             deadlines: Deadlines::default(),
+            early: EarlyRecovery::default(),
             next_deadline_ns: None,
             open: Vec::new(),
         };
@@ -138,8 +143,7 @@ impl Checks {
         let due_ns =
             self.deadlines.after_event(record.event.kind(), listeners, &self.invariants, &self.facts);
         // A deadline that is already over when it is set is handled immediately after this moment.
-        self.next_deadline_ns =
-            due_ns.into_iter().chain(self.attributor.due_ns()).min().map(|due| due.max(record.at_ns + 1));
+        self.next_deadline_ns = self.first_deadline_ns(due_ns).map(|due| due.max(record.at_ns + 1));
     }
 
     /// Shares a log that was just packed. All its operations must have passed [`Checks::observe_operations`].
@@ -192,7 +196,21 @@ impl Checks {
             }
         }
         self.attributor.check_ended_marks(scene);
+        // An old recovery is confirmed, because the caller may end the run after this tick.
+        if self.has_recovered() || self.early.due_ns(&self.facts).is_some_and(|due| due <= scene.now_ns) {
+            let mut open = self
+                .invariants
+                .iter_mut()
+                .filter(|it| it.is_unjudged(scene.facts) || it.due_ns(scene.facts).is_some());
+            let is_healthy = self.attributor.due_ns().is_none() && open.all(|it| it.holds_already(scene));
+            self.early.note_look(is_healthy, scene.now_ns, &self.facts);
+        }
         self.find_deadline();
+    }
+
+    /// After [`Checks::tick`]: whether the cluster has recovered and stayed so, which judges all open invariants.
+    pub fn has_recovered(&self) -> bool {
+        self.early.is_complete(&self.facts)
     }
 
     /// Ends the run: handles the deadlines that are due and does the final checks.
@@ -207,7 +225,9 @@ impl Checks {
             let due_ns = invariant.due_ns(&self.facts).max(self.attributor.waits_until_ns(id));
             (due_ns.is_some() || invariant.is_unjudged(&self.facts)).then_some((id, due_ns))
         };
-        self.open = self.invariants.iter().map(Box::as_ref).filter_map(open).collect();
+        let has_recovered = self.has_recovered() && self.attributor.due_ns().is_none();
+        self.open =
+            self.invariants.iter().filter(|_| !has_recovered).map(Box::as_ref).filter_map(open).collect();
         self.attributor.finish(scene);
     }
 
@@ -290,8 +310,13 @@ impl Checks {
             (None, Some(due_ns)) => {
                 let missing_ns = due_ns.saturating_sub(world.now_ns());
                 let tenths = missing_ns.div_ceil(SECOND_NS / 10);
-                because(&format!("{end_cause} {}.{} s too early", tenths / 10, tenths % 10))
-                    .missing(missing_ns)
+                let when = match EarlyRecovery::stay_ns(&self.facts).filter(|stay_ns| *stay_ns < missing_ns) {
+                    Some(stay_ns) => {
+                        format!("before the cluster was seen healthy for {} s", stay_ns / SECOND_NS)
+                    }
+                    None => format!("{}.{} s too early", tenths / 10, tenths % 10),
+                };
+                because(&format!("{end_cause} {when}")).missing(missing_ns)
             }
             (None, None) => because("it still waited for a node at the end"),
         })
@@ -333,7 +358,13 @@ impl Checks {
 
     fn find_deadline(&mut self) {
         let due_ns = self.deadlines.ask_all(&self.invariants, &self.facts);
-        self.next_deadline_ns = due_ns.into_iter().chain(self.attributor.due_ns()).min();
+        self.next_deadline_ns = self.first_deadline_ns(due_ns);
+    }
+
+    /// `checkers_ns` is the first deadline of the checkers. Without any deadline there is no reason for an early look.
+    fn first_deadline_ns(&self, checkers_ns: Option<u64>) -> Option<u64> {
+        let due_ns = checkers_ns.into_iter().chain(self.attributor.due_ns()).min()?;
+        Some(due_ns.min(self.early.due_ns(&self.facts).unwrap_or(due_ns)))
     }
 }
 
@@ -364,6 +395,19 @@ mod tests {
         let unjudged = bench.checks.unjudged();
         assert!(unjudged.contains(&"S12") && unjudged.contains(&"L4"), "{unjudged:?}");
         assert!(!unjudged.contains(&"S1") && !unjudged.contains(&"L7"), "{unjudged:?}");
+    }
+
+    #[test]
+    fn a_recovery_counts_only_while_every_open_invariant_holds() {
+        let mut bench = CheckBench::new(35, 35);
+        bench.event(0, Event::StateOk);
+        bench.advance(35 * SECOND);
+        assert!(!bench.checks.has_recovered());
+        bench.advance(10 * SECOND);
+        assert!(bench.checks.has_recovered());
+        bench.world.everywhere(|view| view.follow(node(35), node(36)));
+        bench.finish();
+        assert!(bench.checks.unjudged().contains(&"L6"));
     }
 
     fn unobservable(bench: &CheckBench) -> Vec<(String, String)> {

@@ -94,6 +94,11 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
     /// Called at the deadline from `due_ns`.
     fn judge(&mut self, _scene: Scene<'_>, _findings: &mut dyn Findings) {}
 
+    /// Whether the state that its deadline asks for has been reached. By default a checker needs its deadline.
+    fn holds_already(&mut self, _scene: Scene<'_>) -> bool {
+        false
+    }
+
     /// The final check, at the end of the run.
     fn finish(&mut self, _scene: Scene<'_>, _findings: &mut dyn Findings) {}
 

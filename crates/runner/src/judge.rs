@@ -107,6 +107,11 @@ impl Judge {
         self.checks.next_deadline_ns()
     }
 
+    /// After [`Judge::tick`]: whether the run need not wait for the remaining deadlines.
+    pub(crate) fn has_recovered(&self) -> bool {
+        self.checks.has_recovered()
+    }
+
     /// Handles the deadlines that are due.
     pub(crate) fn tick(&mut self, view: &dyn WorldView) {
         self.checks.tick(view);

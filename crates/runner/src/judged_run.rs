@@ -240,9 +240,9 @@ impl JudgedRun {
         Some(self.replies.swap_remove(index))
     }
 
-    /// The next deadline of an invariant, in virtual ns.
+    /// The next deadline of an invariant that the run must wait for, in virtual ns.
     pub(crate) fn invariant_deadline_ns(&self) -> Option<u64> {
-        self.judge.next_deadline_ns()
+        self.judge.next_deadline_ns().filter(|_| !self.judge.has_recovered())
     }
 
     /// Whether all timeline entries have ended, and no expectation waits for its time limit.

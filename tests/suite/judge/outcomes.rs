@@ -208,3 +208,27 @@ fn generated_runs_are_judged_and_their_written_plans_replay_them() {
     }
     assert!(drills > 0);
 }
+
+/// Its worst-case time limits last more than three minutes.
+const FOUR_FAILOVERS: &str = r#"{
+    "name": "four of eleven masters fail",
+    "cluster": { "masters": 11, "settings": { "cluster-node-timeout": "5s" } },
+    "timeline": [{ "at": "1s", "pause": ["n1", "n2", "n3", "n4"], "for": "35s" }]
+}"#;
+
+#[test]
+#[ignore = "slow"]
+fn a_large_cluster_is_judged_once_it_has_stayed_healthy_but_a_broken_one_at_its_time_limit() {
+    let healthy = run(FOUR_FAILOVERS, &[]);
+    assert!(healthy.judgement().unjudged.is_empty() && healthy.verdict == Verdict::Passed);
+    assert!((66..120).contains(&(healthy.sim_ns / SECOND_NS)), "{}", healthy.sim_ns);
+
+    let short = run(FOUR_FAILOVERS, &[("until", "55s")]);
+    assert_eq!(
+        why_unjudged(&short, "L2"),
+        Some("the run ended before the cluster was seen healthy for 30 s")
+    );
+
+    let broken = super::run_without(FOUR_FAILOVERS, "fail-ends");
+    assert!(findings(&broken).contains(&"L5".to_owned()), "{:?}", findings(&broken));
+}

@@ -187,6 +187,11 @@ impl Disturbances {
         self.limited_start(self.changed_ns, timing)
     }
 
+    /// The last disturbance, or change of a role, an epoch or the membership; `None` during a disturbance.
+    pub(crate) fn unchanged_since_ns(&self) -> Option<u64> {
+        self.is_quiet().then(|| self.changed_ns.max(self.disturbed_ns))
+    }
+
     /// The later of the last disturbance and `at_ns`, limited so that a cluster that never settles is still judged.
     pub(crate) fn limited_start(&self, at_ns: u64, timing: TimeLimits) -> u64 {
         let patience_ns = timing.failover(1, 1) + 2 * timing.heartbeats();

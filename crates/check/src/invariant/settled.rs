@@ -1,9 +1,10 @@
 //! Invariants about the state that the cluster must reach after the last fault.
 
 use rcsim_observe::Record;
+use rcsim_protocol::{Slot, SlotSet};
 
 use super::once::{Once, convergence_bound, settling};
-use super::{Described, Findings, Invariant, Scene};
+use super::{Described, Findings, Invariant, InvariantInfo, Scene, Violation};
 use crate::facts::Facts;
 
 /// An invariant that is judged in each quiet period when the cluster has had time to settle, and again at the end of
@@ -25,6 +26,34 @@ pub(crate) trait SettledState: Clone + Default + Send + 'static {
 
     /// Checks the settled cluster.
     fn judge(&self, scene: Scene<'_>, findings: &mut dyn Findings);
+
+    /// Whether `judge` would find nothing now.
+    fn holds(&self, scene: Scene<'_>) -> bool {
+        let mut objections = Objections(0);
+        self.judge(scene, &mut objections);
+        objections.count() == 0
+    }
+}
+
+/// Counts violations and doubts, and reports none.
+struct Objections(u64);
+
+impl Findings for Objections {
+    fn report(&mut self, _: Scene<'_>, _: Violation) {
+        self.0 += 1;
+    }
+
+    fn report_slots(&mut self, _: Scene<'_>, slots: SlotSet, _: &dyn Fn(Slot) -> Violation) {
+        self.0 += u64::from(!slots.is_empty());
+    }
+
+    fn not_judged(&mut self, _: &'static InvariantInfo, _: String) {
+        self.0 += 1;
+    }
+
+    fn count(&self) -> u64 {
+        self.0
+    }
 }
 
 /// The checker for such an invariant.
@@ -66,6 +95,10 @@ where
         if is_old && is_settled && self.state.extension_ns(scene).is_none() {
             self.state.judge(scene, findings);
         }
+    }
+
+    fn holds_already(&mut self, scene: Scene<'_>) -> bool {
+        self.state.holds(scene)
     }
 
     fn is_unjudged(&self, facts: &Facts) -> bool {

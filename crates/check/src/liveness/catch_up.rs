@@ -75,6 +75,9 @@ pub(crate) struct CatchUp {
     lags: Vec<Lag>,
     next_look_ns: u64,
     loops: SyncLoops,
+    /// The offsets at the last look before the deadline.
+    early_lags: Vec<Lag>,
+    early_look_ns: u64,
 }
 
 impl Invariant for CatchUp {
@@ -112,6 +115,22 @@ impl Invariant for CatchUp {
             lag.report(since_ns, scene, findings);
         }
         self.next_look_ns = scene.now_ns + SECOND_NS;
+    }
+
+    /// Writes may be in flight, so each replica must have the offset that its master had at the previous look.
+    fn holds_already(&mut self, scene: Scene<'_>) -> bool {
+        let mut has_caught_up = self.lags.is_empty();
+        if self.early_look_ns + SECOND_NS <= scene.now_ns {
+            has_caught_up &= !self.early_lags.iter().any(|lag| lag.persists(scene));
+            self.early_lags =
+                scene.facts.places().filter_map(|place| Lag::of(place, scene.now_ns, scene)).collect();
+            self.early_look_ns = scene.now_ns;
+        }
+        has_caught_up
+            && self
+                .early_lags
+                .iter()
+                .all(|lag| scene.running(lag.replica).is_some_and(NodeView::replication_up))
     }
 
     fn is_unjudged(&self, facts: &Facts) -> bool {

@@ -53,6 +53,11 @@ impl SettledState for Convergence {
             scene.facts.disturbances.views_agree(scene.now_ns);
         }
     }
+
+    /// `judge` would note the agreement, which shortens the time limits of other invariants.
+    fn holds(&self, scene: Scene<'_>) -> bool {
+        groups(scene).iter().all(|group| disputed_slots(group).is_empty())
+    }
 }
 
 /// Reports each view that differs from the reference. Equal views have the same places, and so share a finding.

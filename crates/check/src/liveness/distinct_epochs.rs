@@ -66,6 +66,10 @@ impl Invariant for DistinctEpochs {
         }
     }
 
+    fn holds_already(&mut self, scene: Scene<'_>) -> bool {
+        groups(scene).iter().all(|group| shared_epochs(group).is_empty())
+    }
+
     fn is_unjudged(&self, facts: &Facts) -> bool {
         self.once.is_open(settling(facts))
     }

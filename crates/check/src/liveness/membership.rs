@@ -111,6 +111,13 @@ impl Invariant for Membership {
         }
     }
 
+    fn holds_already(&mut self, scene: Scene<'_>) -> bool {
+        self.handshakes.is_empty()
+            && scene.all_running().all(|(place, node)| {
+                node.table().into_iter().all(|listed| judge_entry(place, listed, scene).is_none())
+            })
+    }
+
     fn is_unjudged(&self, facts: &Facts) -> bool {
         self.once.is_open(settling(facts)) || !self.handshakes.is_empty()
     }

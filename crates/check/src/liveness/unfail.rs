@@ -92,6 +92,10 @@ impl Invariant for Unfail {
         }
     }
 
+    fn holds_already(&mut self, scene: Scene<'_>) -> bool {
+        [false, true].into_iter().all(|with_slots| wrong_flags(with_slots, scene).is_empty())
+    }
+
     fn is_unjudged(&self, facts: &Facts) -> bool {
         let start_ns = self.start(facts);
         self.without_slots.is_open(start_ns) || self.with_slots.is_open(start_ns)
