@@ -1,4 +1,4 @@
-//! Everything that follows a run of `rcsim run`: the page, and the traces that are written while the run goes on.
+//! Everything that follows a run of `rcsim run`: its progress, the page, and the traces that are written while the run goes on.
 
 use std::cell::Cell;
 
@@ -9,19 +9,25 @@ use rcsim_trace::{PacketCapture, PerfettoTrace, TraceFile, TraceFormat};
 
 use crate::destination::{Destination, cannot_write};
 use crate::exit::CommandError;
+use crate::progress::RunProgress;
 
 /// The observers of a run.
 pub(crate) struct Observers<'a> {
     /// For the page, if one was asked for, and how often it looks at the nodes, in ns.
     pub(crate) recording: Option<Recording>,
+    progress: Option<RunProgress<'a>>,
     traces: Vec<(Destination, Box<dyn TraceFile>)>,
     /// Set when a trace cannot be written any more, so that the run ends early.
     has_failed: &'a Cell<bool>,
 }
 
 impl<'a> Observers<'a> {
-    pub(crate) fn new(recording: Option<Recording>, has_failed: &'a Cell<bool>) -> Observers<'a> {
-        Observers { recording, traces: Vec::new(), has_failed }
+    pub(crate) fn new(
+        recording: Option<Recording>,
+        progress: Option<RunProgress<'a>>,
+        has_failed: &'a Cell<bool>,
+    ) -> Observers<'a> {
+        Observers { recording, progress, traces: Vec::new(), has_failed }
     }
 
     /// Adds a trace that is written while the run goes on.
@@ -42,6 +48,11 @@ impl<'a> Observers<'a> {
         };
         self.traces.push((destination, trace));
         Ok(())
+    }
+
+    /// Removes the display, before anything else is printed.
+    pub(crate) fn end_progress(&mut self) {
+        self.progress = None;
     }
 
     /// Completes the traces.
@@ -73,10 +84,15 @@ impl Observer for Observers<'_> {
 
     fn sample_every_ns(&self) -> u64 {
         let traces = self.traces.iter().map(|(_, trace)| trace.sample_every_ns());
-        traces.chain(self.recording.as_ref().map(Recording::sample_every_ns)).min().unwrap_or(u64::MAX)
+        let wanted = traces.chain(self.recording.as_ref().map(Recording::sample_every_ns));
+        // Further samples for the progress would change the files.
+        wanted.filter(|ns| *ns < u64::MAX).min().unwrap_or(RunProgress::EVERY_NS)
     }
 
     fn sample(&mut self, view: &dyn WorldView) {
+        if let Some(progress) = &mut self.progress {
+            progress.show(view.now_ns());
+        }
         if let Some(recording) = &mut self.recording {
             recording.sample(view);
         }

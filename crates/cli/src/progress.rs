@@ -1,4 +1,4 @@
-//! Shows the progress of a sweep on standard error: at a terminal as a line that is updated, otherwise as a new line
+//! Shows the progress of long work on standard error: at a terminal as a line that is updated, otherwise as a new line
 //! from time to time.
 
 use std::io::IsTerminal;
@@ -8,6 +8,7 @@ use std::time::Duration;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use rcsim_explore::{Progress, Swept};
 use rcsim_protocol::phrases::{counted, counted_with_commas};
+use rcsim_scenario::Span;
 
 use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
@@ -125,6 +126,43 @@ impl Drop for Spinner<'_> {
         if let Some(bar) = &self.bar {
             bar.finish_and_clear();
         }
+    }
+}
+
+/// Shows the virtual time of a run that takes long.
+pub(crate) struct RunProgress<'a> {
+    terminal: &'a Terminal,
+    until_s: u64,
+    watch: Stopwatch,
+    silence: Duration,
+    spinner: Option<Spinner<'a>>,
+}
+
+impl<'a> RunProgress<'a> {
+    /// How often it needs the time, in virtual ns.
+    pub(crate) const EVERY_NS: u64 = 1_000_000_000;
+
+    pub(crate) fn new(until: Span, terminal: &'a Terminal) -> RunProgress<'a> {
+        let silence = if is_watched(terminal) { Duration::from_secs(1) } else { 2 * PLAIN_EVERY };
+        RunProgress {
+            terminal,
+            until_s: until.as_millis() / 1000,
+            watch: Stopwatch::start(),
+            silence,
+            spinner: None,
+        }
+    }
+
+    pub(crate) fn show(&mut self, now_ns: u64) {
+        if self.watch.millis() < self.silence.as_millis() as f64 {
+            return;
+        }
+        let (now_s, until_s) = (Duration::from_nanos(now_ns).as_secs(), self.until_s);
+        let text = match now_s <= until_s {
+            true => format!("simulated {now_s} of {until_s} s"),
+            false => format!("simulated {now_s} s; the run goes on until it is judged"),
+        };
+        self.spinner.get_or_insert_with(|| Spinner::new(&text, self.terminal)).update_or_log(text);
     }
 }
 

@@ -21,6 +21,7 @@ use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::log_folder::LogFolder;
 use crate::observers::Observers;
+use crate::progress::RunProgress;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::{Ansi, Terminal};
 use crate::{checks, debugger, header, interrupt, programs, reproduction, servers, source};
@@ -68,13 +69,16 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let go_on = || !interrupted.load(Ordering::Relaxed);
     let has_failed = Cell::new(false);
     let recording = page.as_ref().map(|_| Recording::of(&scenario));
-    let mut observers = Observers::new(recording, &has_failed);
+    let until = arguments.until.unwrap_or(scenario.until);
+    let progress = arguments.debug_at.is_none().then(|| RunProgress::new(until, terminal));
+    let mut observers = Observers::new(recording, progress, &has_failed);
     for (destination, format) in streamed {
         observers.add_trace(destination, format, &scenario, seed)?;
     }
     let may_go_on = || go_on() && !has_failed.get();
     let ran =
         rcsim_runner::run_with_repairs(&scenario, &options, &watched_servers, &may_go_on, &mut observers);
+    observers.end_progress();
     if let Some(logs) = &logs {
         write_logs(logs, &ran, terminal)?;
     }
@@ -110,7 +114,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             live: (binaries.is_empty() && !scenario.runs_programs())
                 .then(|| reproduction::in_the_lab(arguments, seed)),
         };
-        let scenario = Scenario { until: arguments.until.unwrap_or(scenario.until), ..scenario.clone() };
+        let scenario = Scenario { until, ..scenario.clone() };
         page.write(&recording.page(summary.clone(), scenario, &binaries, &commands))?;
     }
     let compared = comparison::compare(&scenario.log, &summary);
@@ -181,7 +185,6 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
         }
     }
     if !go_on() {
-        let until = arguments.until.unwrap_or(scenario.until);
         let so_far = Span::from_millis(summary.sim_ns / 1_000_000);
         let of_until = if so_far < until { format!(" of {until}") } else { String::new() };
         terminal.interrupted(&format!(
