@@ -4,7 +4,8 @@
 //! files of the one before. A strategy and the test's simulations know nothing of each other, so they meet in the
 //! thread's [`Attempt`].
 
-use std::cell::RefCell;
+use std::backtrace::Backtrace;
+use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
 
 use rcsim_report::shell;
@@ -17,6 +18,19 @@ pub(crate) const CASE_VARIABLE: &str = "RCSIM_CASE";
 
 thread_local! {
     static ATTEMPT: RefCell<Option<Attempt>> = const { RefCell::new(None) };
+    static IS_TEST_THREAD: Cell<Option<bool>> = const { Cell::new(None) };
+}
+
+/// What a test needs to fail again.
+#[derive(Clone, Copy, PartialEq, Eq)]
+#[cfg_attr(not(feature = "proptest"), allow(dead_code, reason = "only strategies begin attempts"))]
+pub(crate) enum Inputs {
+    /// Its case, which can be saved.
+    Case,
+    /// Further inputs. Proptest draws them again, from a fixed seed or from its file of regressions.
+    Seeded,
+    /// Further inputs, whose seed is lost.
+    Random,
 }
 
 /// The generated case that the thread's test is running.
@@ -24,6 +38,7 @@ thread_local! {
 struct Attempt {
     /// The case with its seed, before any change by the test.
     case: Scenario,
+    inputs: Inputs,
     /// Whether shrinking has ended with this case.
     is_smallest: bool,
     /// Whether the test has a [`Failure`] to show.
@@ -33,17 +48,21 @@ struct Attempt {
 }
 
 #[cfg(feature = "proptest")]
-pub(crate) fn begin_attempt(case: Scenario, is_smallest: bool) {
-    ATTEMPT.set(Some(Attempt { case, is_smallest, is_reported: false, spare_report: None }));
+pub(crate) fn begin_attempt(case: Scenario, inputs: Inputs, is_smallest: bool) {
+    ATTEMPT.set(Some(Attempt { case, inputs, is_smallest, is_reported: false, spare_report: None }));
+}
+
+#[cfg(feature = "proptest")]
+pub(crate) fn note_inputs(inputs: Inputs) {
+    ATTEMPT.with_borrow_mut(|attempt| attempt.iter_mut().for_each(|it| it.inputs = inputs));
 }
 
 /// Prints what the test has not shown itself, as after `prop_assert!`.
 #[cfg(feature = "proptest")]
 pub(crate) fn end_attempt(has_failed: bool) {
     let Some(attempt) = ATTEMPT.take().filter(|it| has_failed && !it.is_reported) else { return };
-    let command =
-        || format!("to repeat the test:\n{}", command(Some(&attempt.case)).unwrap_or_else(|why| why));
-    eprintln!("\n{}\n", attempt.spare_report.unwrap_or_else(command));
+    let command = || format!("to repeat the test:\n{}", command(Some(&attempt)).unwrap_or_else(|why| why));
+    eprintln!("\n{}\n", attempt.spare_report.clone().unwrap_or_else(command));
 }
 
 /// Whether the test runs its smallest failing case, and has no report for it yet.
@@ -72,7 +91,7 @@ pub(crate) fn keep_spare_report(failure: &dyn Fn(String) -> Failure) {
 
 /// The command that runs the thread's test again, with its present case.
 pub(crate) fn test_command() -> Result<String, String> {
-    ATTEMPT.with_borrow(|attempt| command(attempt.as_ref().map(|it| &it.case)))
+    ATTEMPT.with_borrow(|attempt| command(attempt.as_ref()))
 }
 
 /// Saves a scenario under the last part of the test's name.
@@ -83,7 +102,10 @@ pub(crate) fn save_faults(scenario: &Scenario) -> Result<PathBuf, String> {
 }
 
 /// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
-fn command(case: Option<&Scenario>) -> Result<String, String> {
+fn command(attempt: Option<&Attempt>) -> Result<String, String> {
+    if attempt.is_some_and(|it| it.inputs == Inputs::Random) {
+        return Err("no command repeats the test's other inputs; set PROPTEST_RNG_SEED to get one".to_owned());
+    }
     let (binary, test) = (binary()?, test_name());
     let mut words = vec![binary.display().to_string()];
     match &test {
@@ -91,13 +113,15 @@ fn command(case: Option<&Scenario>) -> Result<String, String> {
         None => words.extend(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned())),
     }
     let mut variables = String::new();
-    if let Some(case) = case {
+    if let Some(Attempt { case, inputs: Inputs::Case, .. }) = attempt {
         let folder = folder(&binary).join(binary.file_name().unwrap_or_default());
         let path = save(case, &folder, test.as_deref().unwrap_or("case"))
             .map_err(|why| format!("the case could not be written: {why}"))?;
         variables = format!("{CASE_VARIABLE}={} ", shell::quoted(&path.display().to_string()));
-    } else if let Ok(seed) = std::env::var("PROPTEST_RNG_SEED") {
-        variables = format!("PROPTEST_RNG_SEED={} ", shell::quoted(&seed));
+    }
+    // An input that does not shrink goes unnoticed, so a saved case gets them too.
+    for name in ["PROPTEST_RNG_SEED", "PROPTEST_CASES"] {
+        variables.extend(std::env::var(name).map(|value| format!("{name}={} ", shell::quoted(&value))));
     }
     Ok(variables + &shell::command(&words))
 }
@@ -122,8 +146,11 @@ fn folder(binary: &Path) -> PathBuf {
     target.map_or_else(std::env::temp_dir, Path::to_path_buf).join("rcsim")
 }
 
-/// The test harness names each thread after its test.
+/// The test harness names each thread after its test. A user's thread may have any name, for which `--exact` would run no
+/// test and pass. Only the stack tells them apart.
 fn test_name() -> Option<String> {
-    let is_path = |name: &&str| name.chars().all(|it| it.is_alphanumeric() || "_:".contains(it));
-    std::thread::current().name().filter(|name| *name != "main").filter(is_path).map(str::to_owned)
+    let has_harness = || Backtrace::force_capture().to_string().contains(": test::__rust_begin");
+    let is_test = IS_TEST_THREAD.get().unwrap_or_else(has_harness);
+    IS_TEST_THREAD.set(Some(is_test));
+    std::thread::current().name().filter(|name| is_test && *name != "main").map(str::to_owned)
 }

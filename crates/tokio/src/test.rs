@@ -185,7 +185,7 @@ impl Test {
         body: Body<'_>,
     ) -> Result<rcsim::Failure> {
         let mut run = |case| self.run_case(case, PanicLog::new(false), body);
-        let mut repeats = run(tree.current())?.repeats(&smallest);
+        let mut repeats = run(smallest.case.clone())?.repeats(&smallest);
         let (mut has_candidate, mut runs) = (repeats && tree.simplify(), 0);
         // The tree's last candidate is the smallest case once more.
         while has_candidate {

@@ -4,17 +4,18 @@
 //! Here the faults shrink in rounds until nothing changes. The rest of the case shrinks as its strategy says, so a
 //! setting or a WAIT on which the property rests never disappears.
 
+use std::cell::Cell;
 use std::io::{Write, stderr};
 use std::sync::Once;
 
 use proptest::prelude::*;
 use proptest::strategy::{NewTree, ValueTree};
-use proptest::test_runner::TestRunner;
+use proptest::test_runner::{RngSeed, TestRunner};
 use rcsim_scenario::Scenario;
 
 use super::fault_list::FaultList;
 use super::{Case, Timeline};
-use crate::rerun::{self, CASE_VARIABLE};
+use crate::rerun::{self, CASE_VARIABLE, Inputs};
 
 /// Adds the faults of a timeline to each case. The timeline's strategy must not shrink.
 #[derive(Debug)]
@@ -36,6 +37,9 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
         let (base, timeline) = saved.map_or_else(|| base_tree.current(), |case| (case, None));
         let faults = timeline.map(|it| it.faults(&base.scenario)).unwrap_or_default();
         let current = Candidate { base, faults };
+        let config = runner.config();
+        let is_persisted = config.failure_persistence.is_some() && config.source_file.is_some();
+        let is_seeded = is_persisted || matches!(config.rng_seed, RngSeed::Fixed(_));
         let tree = CaseTree {
             base_tree,
             is_base_shrunk: false,
@@ -44,6 +48,9 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
             passed: Vec::new(),
             step,
             has_progress: false,
+            is_seeded,
+            inputs: Cell::new(Inputs::Case),
+            reads: Cell::new(0),
         };
         tree.announce();
         Ok(tree)
@@ -60,6 +67,11 @@ pub(super) struct CaseTree<T> {
     step: Step,
     /// Whether this round has found a smaller case.
     has_progress: bool,
+    /// Whether another run of the test draws the same failing input.
+    is_seeded: bool,
+    inputs: Cell<Inputs>,
+    /// How often the current candidate was read.
+    reads: Cell<u32>,
 }
 
 #[derive(Clone)]
@@ -118,6 +130,7 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> CaseTree<T> {
                 *index += 1;
             }
         }
+        self.reads.set(0);
         self.announce();
         true
     }
@@ -135,14 +148,25 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> CaseTree<T> {
     /// Trees can be nested. The outermost one does this last, so its case is saved.
     fn announce(&self) {
         let Case { scenario, seed } = self.current.case();
-        rerun::begin_attempt(Scenario { seed: Some(seed), ..scenario }, self.step == Step::Smallest);
+        rerun::begin_attempt(
+            Scenario { seed: Some(seed), ..scenario },
+            self.inputs.get(),
+            self.step == Step::Smallest,
+        );
     }
 }
 
 impl<T: ValueTree<Value = (Case, Option<Timeline>)>> ValueTree for CaseTree<T> {
     type Value = Case;
 
+    /// Proptest reads a candidate once for its run, and the smallest once more for its message. Further reads are for runs
+    /// in which another input of the test shrinks.
     fn current(&self) -> Case {
+        let earlier_reads = self.reads.replace(self.reads.get().saturating_add(1));
+        if earlier_reads > u32::from(self.step == Step::Smallest) {
+            self.inputs.set(if self.is_seeded { Inputs::Seeded } else { Inputs::Random });
+            rerun::note_inputs(self.inputs.get());
+        }
         self.current.case()
     }
 

@@ -5,7 +5,7 @@ use proptest::test_runner::{RngSeed, TestCaseResult, TestError, TestRunner};
 use rcsim::prelude::*;
 use rcsim::strategies::{self, Case, Family, hold};
 
-use crate::{failure_and_its_repetition, ms, role};
+use crate::{failure_and_its_repetition, ms, role, run, run_self};
 
 fn smallest(cases: impl Strategy<Value = Case>, property: impl Fn(Case) -> TestCaseResult) -> (String, Case) {
     let config = ProptestConfig {
@@ -48,6 +48,44 @@ fn every_kind_of_assertion_gets_a_report_and_a_command_that_fails() {
         Ok(())
     });
     panic!("{why}");
+}
+
+/// Checks that the calling test fails, and that its last printed command does too.
+fn assert_command_fails(role: &str) {
+    let (passed, output) = run_self(role);
+    let command = output.lines().rfind(|line| line.contains("--exact")).expect(&output);
+    let mut shell = std::process::Command::new("sh");
+    let (passed_again, again) = run(shell.args(["-c", command]).env_remove("PROPTEST_RNG_SEED"), role);
+    assert!(!passed && !passed_again && again.contains("on purpose"), "{command}\n{again}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_command_fails_for_a_thread_that_the_user_has_named() {
+    if role().is_none() {
+        return assert_command_fails("user");
+    }
+    let fail = || Simulation::builder().build().unwrap().failure("on purpose").to_string();
+    panic!("{}", std::thread::Builder::new().name("worker".to_owned()).spawn(fail).unwrap().join().unwrap());
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_command_fails_for_a_test_with_further_inputs_or_is_left_out() {
+    let Some(role) = role() else {
+        let (_, unseeded) = run_self("random");
+        assert!(unseeded.contains("no command repeats") && !unseeded.contains("--exact"), "{unseeded}");
+        return assert_command_fails("seeded");
+    };
+    let rng_seed = if role == "seeded" { RngSeed::Fixed(1) } else { RngSeed::Random };
+    let config = ProptestConfig { rng_seed, failure_persistence: None, ..ProptestConfig::default() };
+    // The smallest case has no fault, and so fails only with the smallest number.
+    let inputs = (any::<u64>(), cases(Vec::new(), &[Family::Crash]));
+    let result = TestRunner::new(config).run(&inputs, |(number, case)| {
+        prop_assert!(number > 0 && case.scenario.timeline.is_empty(), "on purpose");
+        Ok(())
+    });
+    result.unwrap();
 }
 
 #[test]
