@@ -5,7 +5,7 @@ use std::cell::Cell;
 use rcsim_lab::Recording;
 use rcsim_observe::{DetailKinds, Details, Observer, Operation, Record, Summary, WorldView};
 use rcsim_scenario::Scenario;
-use rcsim_trace::{PacketCapture, PerfettoTrace, TraceFile, TraceFormat};
+use rcsim_trace::{TraceFile, TraceFormat};
 
 use crate::destination::{Destination, cannot_write};
 use crate::exit::CommandError;
@@ -39,13 +39,8 @@ impl<'a> Observers<'a> {
         seed: u64,
     ) -> Result<(), CommandError> {
         let file = destination.stream()?;
-        let trace: Box<dyn TraceFile> = match format {
-            TraceFormat::Perfetto => {
-                let clients = scenario.clients.iter().map(|client| client.name.clone()).collect();
-                Box::new(PerfettoTrace::new(file, &format!("{}, seed {seed}", scenario.name), clients))
-            }
-            _ => Box::new(PacketCapture::new(file, format)),
-        };
+        let clients = scenario.clients.iter().map(|client| client.name.clone()).collect();
+        let trace = rcsim_trace::begin(file, format, &format!("{}, seed {seed}", scenario.name), clients);
         self.traces.push((destination, trace));
         Ok(())
     }

@@ -12,7 +12,8 @@ pub mod capture;
 pub mod format;
 pub mod perfetto;
 
-use std::io;
+use std::fs::File;
+use std::io::{self, BufWriter};
 
 use rcsim_observe::{Observer, Summary};
 
@@ -30,4 +31,20 @@ pub trait TraceFile: Observer {
     /// # Errors
     /// The first error of the file.
     fn finish(&mut self, summary: &Summary) -> io::Result<()>;
+}
+
+/// Begins a Perfetto trace, which shows the title and the clients, or else a packet capture.
+///
+/// It is not generic, because the command's crate would compile the writers without optimisation.
+#[inline(never)]
+pub fn begin(
+    file: BufWriter<File>,
+    format: TraceFormat,
+    title: &str,
+    clients: Vec<String>,
+) -> Box<dyn TraceFile> {
+    match format {
+        TraceFormat::Perfetto => Box::new(PerfettoTrace::new(file, title, clients)),
+        _ => Box::new(PacketCapture::new(file, format)),
+    }
 }
