@@ -63,6 +63,7 @@ fn port_remedy(port: u16, why: &io::Error) -> &'static str {
         io::ErrorKind::AddrInUse => {
             "stop the program that has it, choose another first port, or take any free ports with port 0 (`--port 0`)"
         }
+        io::ErrorKind::Unsupported if why.raw_os_error().is_none() => "change the scenario",
         _ if crate::descriptors::is_shortage(why) => "raise `ulimit -n`",
         _ => "choose another first port or address",
     }

@@ -124,6 +124,16 @@ impl Gateway {
         if self.ports.are_mapped() || self.moves_nodes {
             return Err(GatewayError::OwnAddress { node: "a node with an open bus".to_owned() });
         }
+        if self.origin.scenario.data().is_some()
+            && let Some((node, address)) = self.node_addresses().into_iter().next()
+        {
+            // `GatewayError` is released, and can get no further variant.
+            let why = std::io::Error::new(
+                std::io::ErrorKind::Unsupported,
+                "real servers cannot replicate counted `data`",
+            );
+            return Err(GatewayError::Port { node, port: address.port().saturating_add(10_000), why });
+        }
         self.real_servers = Some(RealServerSockets::new(self.node_addresses(), self.poll.registry())?);
         self.simulation.admit_real_servers();
         self.pace.skip_stalls();
