@@ -7,6 +7,8 @@ mod guide;
 mod hosts;
 mod programs;
 mod properties;
+#[path = "../../../../tests/compatibility/0.4/tokio.rs"]
+mod released_api;
 mod repetition;
 
 use std::process::Command;
