@@ -466,7 +466,10 @@ mod tests {
 
     #[test]
     fn a_flood_of_unrelated_events_hides_neither_a_cause_nor_a_bug() {
-        for flood in [Event::ProgramAsked { fault: 0 }, Event::KeyEvicted { key: b"k".as_slice().into() }] {
+        let report = Event::FailureReport { subject: node(2), reporter: node(0) };
+        for flood in
+            [report, Event::ProgramAsked { fault: 0 }, Event::KeyEvicted { key: b"k".as_slice().into() }]
+        {
             assert_eq!(cycle_before_flood(ReconfigureCause::Command, &flood), (Some(Some("RM-04")), true));
             assert_eq!(cycle_before_flood(ReconfigureCause::SlotsTaken, &flood), (Some(None), true));
         }

@@ -13,7 +13,7 @@
 //! | Modules | Contents |
 //! |---|---|
 //! | [`checks`] | runs all checkers of a run |
-//! | `attribution` | turns violations into findings |
+//! | `attribution`, `deadlines` | turn violations into findings; remember when each checker is due |
 //! | `weaknesses` | the detectors of known weaknesses and exemptions |
 //! | [`mod@bugs`] | the records of the known bugs of real servers |
 //! | `invariants`, [`history`] | the list of all invariants; linearizability |

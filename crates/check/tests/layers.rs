@@ -16,7 +16,7 @@ const LAYERS: [&[&str]; 13] = [
     &["invariants", "history"],
     &["bugs"],
     &["weaknesses"],
-    &["attribution"],
+    &["attribution", "deadlines"],
     &["checks"],
 ];
 

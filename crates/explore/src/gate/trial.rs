@@ -187,7 +187,7 @@ impl Runs<'_> {
         let is_new = |mark: &&Mark| {
             let mut of_base = self.known.iter().filter_map(|[_, base]| base.as_ref());
             let is_new_to = |base: &Shown| !base.has_same(mark) && !base.lacks_first_of(mark);
-            !(self.is_cut && mark.kind == Kind::Expectation)
+            (!self.is_cut || mark.kind != Kind::Expectation)
                 && !tests.iter().any(|test| test.mark.resembles(mark))
                 && of_base.all(is_new_to)
         };
