@@ -54,12 +54,16 @@ fn a_log_that_was_switched_off_in_a_binary_need_not_have_later_writes() {
 #[test]
 fn a_log_must_keep_the_promise_of_its_new_setting() {
     for (bug, is_found) in [("", false), (r#""without": ["always-is-synced"],"#, true)] {
-        let mut cluster = Simulation::from_scenario(&with_log(bug, "no"), 1);
-        send(&mut cluster, "n1", "CONFIG SET appendfsync always");
-        cluster.power_off("n1").unwrap();
-        cluster.restart("n1").unwrap();
-        cluster.run_for(SECOND);
-        assert_eq!(findings(&cluster.summary()).contains(&"S17".to_owned()), is_found);
+        // A power loss may spare unsynced writes.
+        let fails = |seed| {
+            let mut cluster = Simulation::from_scenario(&with_log(bug, "no"), seed);
+            send(&mut cluster, "n1", "CONFIG SET appendfsync always");
+            cluster.power_off("n1").unwrap();
+            cluster.restart("n1").unwrap();
+            cluster.run_for(SECOND);
+            findings(&cluster.summary()).contains(&"S17".to_owned())
+        };
+        assert_eq!((1..=4).any(fails), is_found);
     }
 }
 

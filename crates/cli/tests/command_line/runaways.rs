@@ -8,9 +8,10 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-/// Ten thousand instructions of it, between which a script cannot be interrupted, copy 100 GB.
+/// Ten thousand instructions of it, between which a script cannot be interrupted, convert 10 GB byte by byte. It
+/// stays below the memory limit for scripts.
 const ENDLESS: &str =
-    "local text = 'a' for i = 1, 25 do text = text .. text end while true do local copy = text .. 'b' end";
+    "local text = 'a' for i = 1, 22 do text = text .. text end while true do text:upper() end";
 
 /// A command with 2 GB of address space, which is killed at the end of its test.
 struct Limited {
@@ -71,7 +72,9 @@ fn a_busy_cluster_ends_at_ctrl_c_and_with_its_pipe() {
         serving.child.stdin.as_mut().expect("a pipe").write_all(lines.as_bytes()).expect("it reads");
         let mut socket = serving.connect();
         socket.set_read_timeout(Some(Duration::from_millis(200))).expect("a time");
-        while socket.write_all(b"PING\r\n").and_then(|()| socket.read_exact(&mut [0; 7])).is_ok() {}
+        let is_silent =
+            |_| socket.write_all(b"PING\r\n").and_then(|()| socket.read_exact(&mut [0; 7])).is_err();
+        assert!((0..1_000_000).any(is_silent), "the script does not block the cluster");
         serving
     });
     kill_process(Pid::from_child(&interrupted.child), Signal::INT).expect("it is a child");
