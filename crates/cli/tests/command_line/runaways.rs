@@ -8,10 +8,10 @@ use std::time::Duration;
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 
-/// Ten thousand instructions of it, between which a script cannot be interrupted, convert 10 GB byte by byte. It
+/// Ten thousand instructions of it, between which a script cannot be interrupted, compare 40 GB byte by byte. It
 /// stays below the memory limit for scripts.
 const ENDLESS: &str =
-    "local text = 'a' for i = 1, 22 do text = text .. text end while true do text:upper() end";
+    "local text = string.char(0) for i = 1, 23 do text = text .. text end while text <= text do end";
 
 /// A command with 2 GB of address space, which is killed at the end of its test.
 struct Limited {
