@@ -3,14 +3,14 @@
 //! A fault answers for the time from its start to the start of the first fault that comes after its end and finds all
 //! slots served. Faults that begin in between overlap it: no one can say which did what, so each gets the whole cost of
 //! its period. A command, a program or a restart counts like a fault if it meets a quiet cluster. Otherwise it is taken
-//! for a repair or an inspection.
+//! for a repair or an inspection. A command on keys counts only if acknowledged writes were deleted just after it.
 
 use std::collections::VecDeque;
 use std::ops::Range;
 
 use rcsim_observe::impact::{Downtime, FaultImpact, FaultOutcome};
 use rcsim_observe::summary::Failover;
-use rcsim_observe::{ActionKind, Event, Harm, Loss, Record};
+use rcsim_observe::{ActionKind, Event, Harm, Loss, LossCause, Record};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::PlannedEntry;
 
@@ -65,7 +65,10 @@ impl FaultLog {
             matches!(entry.kind.harm(), Some(Harm::BlocksPackets | Harm::DegradesLinks)),
         );
         if !entry.kind.is_fault() {
-            if is_start && entry.disturbs && self.active_faults == 0 {
+            if is_start
+                && (entry.disturbs || matches!(entry.kind, ActionKind::Command | ActionKind::Session))
+                && self.active_faults == 0
+            {
                 self.executions.push(Execution { fault, is_fault: false, from_ns, until_ns: from_ns });
             }
         } else if is_start {
@@ -117,7 +120,11 @@ impl FaultLog {
 
     /// The cost of each fault in a run that ends at `end_ns`.
     pub(super) fn divide(&self, costs: &Costs<'_>, end_ns: u64) -> Vec<FaultImpact> {
-        let counts = |execution: &&Execution| execution.is_fault || costs.is_quiet_at(execution.from_ns);
+        let counts = |execution: &&Execution| {
+            let may_harm =
+                self.entries[execution.fault].disturbs || costs.has_deletion_after(execution.from_ns);
+            execution.is_fault || may_harm && costs.is_quiet_at(execution.from_ns)
+        };
         let executions: Vec<&Execution> = self.executions.iter().filter(counts).collect();
         let starts_ns: Vec<u64> = executions.iter().map(|execution| execution.from_ns).collect();
         let (mut impacts, mut covered_ns) = (Vec::new(), 0);
@@ -173,8 +180,9 @@ pub(super) struct Costs<'a> {
     downtimes: Option<&'a [Downtime]>,
     write_downtimes: Option<&'a [Downtime]>,
     requests: &'a RequestLog<'a>,
-    /// Both ascending.
+    /// All ascending.
     losses_ns: Vec<u64>,
+    deletions_ns: Vec<u64>,
     promotions_ns: Vec<u64>,
 }
 
@@ -195,7 +203,10 @@ impl<'a> Costs<'a> {
         let mut promotions_ns: Vec<u64> = promotions.iter().map(|promotion| promotion.counted_ns).collect();
         promotions_ns.shared_sort();
         losses_ns.shared_sort();
-        Costs { downtimes, write_downtimes, requests, losses_ns, promotions_ns }
+        let deleted = results.losses.iter().filter(|loss| loss.cause == LossCause::Deleted);
+        let mut deletions_ns: Vec<u64> = deleted.map(|loss| loss.noticed_ns).collect();
+        deletions_ns.shared_sort();
+        Costs { downtimes, write_downtimes, requests, losses_ns, deletions_ns, promotions_ns }
     }
 
     /// The downtime that began before this time and goes on after it.
@@ -203,6 +214,11 @@ impl<'a> Costs<'a> {
         let downtimes = self.downtimes?;
         let last = downtimes[..downtimes.partition_point(|downtime| downtime.from_ns < at_ns)].last()?;
         (at_ns < last.until_ns || !last.has_ended).then_some(last)
+    }
+
+    fn has_deletion_after(&self, at_ns: u64) -> bool {
+        let next = self.deletions_ns.get(self.deletions_ns.partition_point(|it| *it < at_ns));
+        next.is_some_and(|next_ns| next_ns - at_ns < QUIET_NS)
     }
 
     fn is_quiet_at(&self, at_ns: u64) -> bool {

@@ -121,3 +121,13 @@ fn a_cost_belongs_to_the_entry_that_caused_it() {
     assert!(flush.lost_writes > 0 && !flush.overlaps, "{flush:?}");
     assert_eq!((master.failovers, replica.failovers), (1, 0));
 }
+
+#[test]
+fn deleted_writes_are_not_charged_to_an_earlier_fault() {
+    let impact = impact(
+        r#"{ "name": "a", "keys": 1, "rate": "20/s" }"#,
+        r#"{ "at": "1s", "pause": "n4", "for": "100ms" },
+           { "at": "5s", "command": { "node": "n3", "argv": ["DEL", "a:0"] } }"#,
+    );
+    assert_eq!(Vec::from_iter(impact.faults.iter().map(|it| it.lost_writes > 0)), [false, true]);
+}
