@@ -29,7 +29,7 @@ pub(crate) enum Inputs {
     Case,
     /// Further inputs. Proptest draws them again, from a fixed seed or from its file of regressions.
     Seeded,
-    /// Further inputs, whose seed is lost.
+    /// Perhaps further inputs, whose seed is lost. One that does not shrink cannot be noticed.
     Random,
 }
 
@@ -103,9 +103,6 @@ pub(crate) fn save_faults(scenario: &Scenario) -> Result<PathBuf, String> {
 
 /// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
 fn command(attempt: Option<&Attempt>) -> Result<String, String> {
-    if attempt.is_some_and(|it| it.inputs == Inputs::Random) {
-        return Err("no command repeats the test's other inputs; set PROPTEST_RNG_SEED to get one".to_owned());
-    }
     let (binary, test) = (binary()?, test_name());
     let mut words = vec![binary.display().to_string()];
     match &test {
@@ -113,10 +110,17 @@ fn command(attempt: Option<&Attempt>) -> Result<String, String> {
         None => words.extend(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned())),
     }
     let mut variables = String::new();
-    if let Some(Attempt { case, inputs: Inputs::Case, .. }) = attempt {
+    if let Some(Attempt { case, inputs: inputs @ (Inputs::Case | Inputs::Random), .. }) = attempt {
         let folder = folder(&binary).join(binary.file_name().unwrap_or_default());
         let path = save(case, &folder, test.as_deref().unwrap_or("case"))
             .map_err(|why| format!("the case could not be written: {why}"))?;
+        if *inputs == Inputs::Random {
+            return Err(format!(
+                "no command repeats a test without a seed; set PROPTEST_RNG_SEED to get one. If the case is the \
+                 test's only input, set {CASE_VARIABLE} to {}",
+                path.display()
+            ));
+        }
         variables = format!("{CASE_VARIABLE}={} ", shell::quoted(&path.display().to_string()));
     }
     // An input that does not shrink goes unnoticed, so a saved case gets them too.

@@ -6,7 +6,7 @@
 //! use rcsim::strategies::{self, Family};
 //!
 //! proptest! {
-//!     #![proptest_config(ProptestConfig { cases: 4, failure_persistence: None, ..ProptestConfig::default() })]
+//!     #![proptest_config(ProptestConfig::with_cases(4))]
 //!     fn one_node_at_a_time_may_suffer(
 //!         case in strategies::cases(
 //!             strategies::topologies(3..=4, 1..=1),

@@ -48,8 +48,7 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
             passed: Vec::new(),
             step,
             has_progress: false,
-            is_seeded,
-            inputs: Cell::new(Inputs::Case),
+            inputs: Cell::new(if is_seeded { Inputs::Case } else { Inputs::Random }),
             reads: Cell::new(0),
         };
         tree.announce();
@@ -67,8 +66,6 @@ pub(super) struct CaseTree<T> {
     step: Step,
     /// Whether this round has found a smaller case.
     has_progress: bool,
-    /// Whether another run of the test draws the same failing input.
-    is_seeded: bool,
     inputs: Cell<Inputs>,
     /// How often the current candidate was read.
     reads: Cell<u32>,
@@ -163,9 +160,9 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> ValueTree for CaseTree<T> {
     /// in which another input of the test shrinks.
     fn current(&self) -> Case {
         let earlier_reads = self.reads.replace(self.reads.get().saturating_add(1));
-        if earlier_reads > u32::from(self.step == Step::Smallest) {
-            self.inputs.set(if self.is_seeded { Inputs::Seeded } else { Inputs::Random });
-            rerun::note_inputs(self.inputs.get());
+        if earlier_reads > u32::from(self.step == Step::Smallest) && self.inputs.get() == Inputs::Case {
+            self.inputs.set(Inputs::Seeded);
+            rerun::note_inputs(Inputs::Seeded);
         }
         self.current.case()
     }

@@ -90,6 +90,24 @@ fn the_command_fails_for_a_test_with_further_inputs_or_is_left_out() {
 
 #[test]
 #[ignore = "slow"]
+fn the_command_fails_for_an_input_that_does_not_shrink_or_is_left_out() {
+    let Some(role) = role() else {
+        let (_, unseeded) = run_self("random");
+        assert!(unseeded.contains("set RCSIM_CASE to") && !unseeded.contains("--exact"), "{unseeded}");
+        return assert_command_fails("seeded");
+    };
+    let rng_seed = if role == "seeded" { RngSeed::Fixed(1) } else { RngSeed::Random };
+    let config = ProptestConfig { rng_seed, failure_persistence: None, ..ProptestConfig::default() };
+    let inputs = (any::<u64>().no_shrink(), cases(Vec::new(), &[Family::Crash]));
+    let result = TestRunner::new(config).run(&inputs, |(number, _)| {
+        prop_assert!(number % 4 > 0, "on purpose");
+        Ok(())
+    });
+    result.unwrap();
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_lost_confirmed_write_shrinks_to_one_fault_and_keeps_its_wait() {
     let client = ClientSpec {
         wait: Some(Wait { replicas: 1, timeout: ms(100).into() }),
