@@ -100,6 +100,15 @@ impl CommandDecoder {
         }
     }
 
+    /// Takes a newline between two commands, if one comes next. [`CommandDecoder::decode`] would skip it.
+    pub fn take_newline(&mut self) -> bool {
+        let is_next = self.missing == 0 && self.incoming.rest().starts_with(b"\n");
+        if is_next {
+            self.incoming.advance(1);
+        }
+        is_next
+    }
+
     /// The bytes that it holds or has reserved for incomplete commands.
     pub fn footprint(&self) -> usize {
         self.incoming.capacity() + self.draft.size()

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 
 use litemap::LiteMap;
 use rcsim_devices::{ConnId, End, TcpAction, TcpEvent};
-use rcsim_node::replication::{BulkPiece, Feed};
+use rcsim_node::replication::{BulkPiece, Feed, is_newline};
 use rcsim_observe::{Place, WireAction, WireConnection, WireEvent};
 use rcsim_protocol::bus::codec;
 use rcsim_protocol::{Registry, Reply, RespVersion};
@@ -72,6 +72,7 @@ impl WireEncoder {
         let mut bytes = Vec::with_capacity(payload.len().min(MAX_RESERVED_BYTES) as usize);
         match payload {
             Payload::Bus(message) => codec::encode_into(message, registry, &mut bytes),
+            Payload::Command(command) if is_newline(command) => bytes.push(b'\n'),
             Payload::Command(command) => command.write_resp(&mut bytes),
             Payload::Reply(reply) => self.encode_reply(conn, reply, &mut bytes),
             Payload::Pipeline(commands) => commands.iter().for_each(|command| command.write_resp(&mut bytes)),

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use rcsim_node::replication::newline;
 use rcsim_protocol::Registry;
 use rcsim_protocol::bus::codec::{self, FrameError};
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
@@ -61,6 +62,9 @@ impl Decoder {
         let payload = match self {
             Decoder::Bus(unread) => decode_next_packet(unread, registry)?,
             Decoder::Commands(decoder) => {
+                if decoder.take_newline() {
+                    return Ok(Some(Decoded::Message(Payload::Command(newline()))));
+                }
                 let command = decoder.decode(&CommandLimits::default()).map_err(|error| error.to_string())?;
                 command.map(Payload::Command)
             }

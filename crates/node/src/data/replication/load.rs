@@ -19,9 +19,11 @@ use crate::data::slot_import::Imports;
 use crate::data::{Data, DataHost, ReplicaHost};
 use crate::effect::{BulkTask, Effect, Work};
 
-/// The REPLCONF option that stands for the newline with which a replica keeps its link alive while it loads bulk.
+/// The REPLCONF option that stands for the newline with which a replica keeps its link alive while it loads.
 pub(super) const NEWLINE: &str = "rcsim-newline";
-/// A replica sends such a newline each time it has freed this many old keys.
+/// A real replica can send one only each time it has loaded this many bytes.
+const LOADED_PER_NEWLINE: u64 = 2 << 20;
+/// It also sends one each time it has freed this many old keys.
 const FREED_PER_NEWLINE: u64 = 1_000_000;
 
 /// A snapshot that this replica is receiving from its master.
@@ -148,7 +150,7 @@ impl Data {
             let old = self.keyspace.bulk();
             if !self.settings.replica_lazy_flush {
                 for part in old.split(old.items.div_ceil(FREED_PER_NEWLINE)) {
-                    cx.effects.push(newline());
+                    cx.effects.push(Effect::SendMaster(newline()));
                     cx.work_on_bulk(BulkTask::Free, part);
                 }
             }
@@ -171,11 +173,13 @@ impl Data {
     }
 
     /// Applies `repl-timeout` to a load from the socket, during which the normal timer does not run (RP-12). A replica
-    /// that loads bulk from a file keeps its master from applying it (RP-22).
+    /// that loads a large file keeps its master from applying it (RP-22).
     pub(crate) fn check_load_timeout(&mut self, cx: &mut Context<'_>) {
         match self.replication.incoming.as_ref().map(|incoming| &incoming.complete) {
             Some(None) => self.check_master_timeout(cx),
-            Some(Some(snapshot)) if snapshot.has_bulk() => cx.effects.post(newline()),
+            Some(Some(snapshot)) if snapshot.length > LOADED_PER_NEWLINE => {
+                cx.effects.post(Effect::SendMaster(newline()))
+            }
             _ => {}
         }
     }
@@ -226,8 +230,14 @@ impl Data {
     }
 }
 
-fn newline() -> Effect {
-    Effect::SendMaster(Command::new(["REPLCONF", NEWLINE, ""]))
+/// The command that stands for a loading replica's newline.
+pub fn newline() -> Command {
+    Command::new(["REPLCONF", NEWLINE, ""])
+}
+
+/// Whether this is that command. A real master must not get it, or it closes the link.
+pub fn is_newline(command: &Command) -> bool {
+    command.is(0, "replconf") && command.is(1, NEWLINE)
 }
 
 impl Replication {

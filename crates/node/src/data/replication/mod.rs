@@ -46,6 +46,7 @@ use litemap::LiteMap;
 use rcsim_protocol::{Command, Offset, ReplicationId};
 
 pub(crate) use backlog::Backlog;
+pub use load::{is_newline, newline};
 pub(crate) use master::AttachedReplica;
 pub use output::SOCKET_ROOM;
 pub use pieces::{BulkPiece, Feed, Snapshot, StreamChunk};
