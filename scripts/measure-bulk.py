@@ -121,7 +121,9 @@ def real_sync(master: Server, replica: Server, rate: float) -> float | None:
         file.unlink()
     wait_until(lambda: master.info("connected_slaves") == master.info("rdb_bgsave_in_progress") == "0")
     replica.start()
-    replica.call("CLUSTER", "REPLICATE", master.id)
+    # A second REPLICATE would abort the sync that has just begun, which looks like a full buffer.
+    if "myself,slave" not in replica.call("CLUSTER", "NODES"):
+        replica.call("CLUSTER", "REPLICATE", master.id)
     wait_until(lambda: master.info("rdb_bgsave_in_progress") == "1")
     syncs, start, written = master.info("sync_full"), time.monotonic(), 0
 

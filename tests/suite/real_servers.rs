@@ -23,6 +23,14 @@ fn start_server(node_timeout: &str) -> RealServer {
     server.unwrap_or_else(|error| panic!("{error}"))
 }
 
+#[test]
+fn counted_data_cannot_have_an_open_bus() {
+    let scenario =
+        rcsim::parse(r#"{ "name": "x", "data": { "bytes": "1MB", "keys": 10 } }"#).expect("it is valid");
+    let refused = Gateway::open(&scenario, 1, 0, Pace::times(1)).and_then(Gateway::with_bus).err();
+    assert!(refused.is_some_and(|error| error.to_string().contains("cannot replicate counted `data`")));
+}
+
 /// Three simulated masters that real servers can meet.
 fn three_masters(settings: &[(&str, &str)]) -> BackgroundGateway {
     let mut scenario = default_cluster();

@@ -285,6 +285,11 @@ impl JudgedRun {
         self.expectations.iter_mut().for_each(|expectations| expectations.note_abort(cause));
     }
 
+    /// Notes that more time would not let the cluster recover. Unlike after an abort, the expectations still count.
+    pub(crate) fn give_up_recovery(&mut self) {
+        self.judge.note_abort("a replica never caught up, and rcsim gave up");
+    }
+
     /// Lets the checkers read the present state and handle the deadlines that are due.
     pub(crate) fn judge_now(&mut self) {
         let now_ns = self.now_ns();

@@ -213,6 +213,9 @@ impl Driver<'_> {
             // In a loop of full syncs, each fork and each load of bulk starts the time limits again.
             let is_endless = self.run.world().scenario().data().is_some()
                 && self.run.findings().iter().any(|it| it.id == "L13" && it.known_as.is_none());
+            if is_endless {
+                self.run.give_up_recovery();
+            }
             if due_ns > last_ns || is_endless {
                 break;
             }

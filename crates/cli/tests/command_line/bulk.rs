@@ -144,6 +144,18 @@ fn a_loop_of_full_syncs_fails_the_run() {
 
 #[test]
 #[ignore = "slow"]
+fn a_loop_names_the_limit_in_force_and_asks_for_no_more_time() {
+    let timeline = format!("timeline=[{}]", restart("1s", "n4"));
+    let changes = [&timeline, WRITES, "repl-backlog-size=8m", "client-output-buffer-limit=replica 1m 0 0"];
+    let words =
+        Vec::from_iter(["run", "-"].into_iter().chain(changes.into_iter().flat_map(|it| ["--set", it])));
+    let text = Vec::from_iter(rcsim_reading(SCENARIO, &words).stdout.split_whitespace()).join(" ");
+    assert!(text.contains("repl-backlog-size raises to 8000000"), "{text}");
+    assert!(text.contains("rcsim gave up") && !text.contains("to judge the rest"), "{text}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_replica_that_falls_ever_further_behind_does_not_pass() {
     Run::of(&[], &[WRITES, "network.bandwidth=3MB/s"]).exits(0);
     Run::of(&[], &[WRITES, "network.bandwidth=1.5MB/s", "client-output-buffer-limit=replica 0 0 0"]).exits(5);
@@ -232,6 +244,41 @@ fn a_binary_is_refused() {
     let refused =
         rcsim_reading(SCENARIO, &["run", "-", "--server", binaries.split(':').next().expect("one")]);
     assert!(refused.code == 2 && refused.stderr.contains("with `data`"), "{refused:?}");
+}
+
+/// n2 needs twice `repl-timeout` to load 100 stored keys.
+fn assert_only_a_large_snapshot_keeps_the_link(options: &[&str]) {
+    for (value_bytes, drops) in [(100, 1), (100_000, 0)] {
+        let fill = format!("for i = 1, 100 do redis.call('SETRANGE', '{{a}}' .. i, {value_bytes}, 'x') end");
+        let fill = json!({ "at": "1s", "command": { "node": "n1", "argv": ["EVAL", fill, "1", "a"] } });
+        let settings = json!({
+            "repl-timeout": 5, "repl-ping-replica-period": 1, "repl-diskless-sync-delay": 0,
+            "rdbcompression": "no", "key-load-delay": 100_000, "save": ""
+        });
+        let scenario = json!({
+            "name": "a slow load", "cluster": { "masters": 1, "settings": settings },
+            "timeline": [fill, restart("2s", "n2")], "until": "15s"
+        });
+        let words = [&["run", "-", "--format", "ndjson"], options].concat();
+        let run = Run(rcsim_reading(&scenario.to_string(), &words)).exits(0);
+        assert_eq!(run.times("replica-dropped").len(), drops, "{value_bytes} bytes with {options:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_replica_that_loads_megabytes_keeps_its_link() {
+    assert_only_a_large_snapshot_keeps_the_link(&[]);
+}
+
+#[test]
+#[ignore = "needs server binaries"]
+fn a_replica_that_loads_megabytes_keeps_its_link_if_either_side_is_a_binary() {
+    let binaries = std::env::var("RCSIM_BINARIES").expect("RCSIM_BINARIES names a server");
+    for nodes in ["", "n1=", "n2="] {
+        let server = format!("{nodes}{}", binaries.split(':').next().expect("one"));
+        assert_only_a_large_snapshot_keeps_the_link(&["--server", &server]);
+    }
 }
 
 #[test]

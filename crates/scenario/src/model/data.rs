@@ -12,7 +12,7 @@ use crate::table::{NameOf, ValueKind};
 pub(super) const KEY: &str = "data";
 const FORK_KEY: &str = "fork-per-gib";
 /// The default of that key in a scenario with data. It was fitted together with [`DataRates`].
-const FORK_PER_GIB: Span = Span::from_millis(52);
+const FORK_PER_GIB: Span = Span::from_millis(42);
 const COUNT: ValueKind = ValueKind::Whole(1, 4_000_000_000);
 /// The bytes that a key or an element takes in memory, beyond those in a snapshot.
 const ITEM_OVERHEAD: u64 = 90;
@@ -75,9 +75,9 @@ object! {
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct DataRates = "rates" {
         /// How fast a process produces the bytes of a snapshot.
-        pub save: Bandwidth = with_default("save", r#""115MB/s""#, r#""90MB/s""#),
+        pub save: Bandwidth = with_default("save", r#""90MB/s""#, r#""60MB/s""#),
         /// How fast it loads them.
-        pub load: Bandwidth = with_default("load", r#""330MB/s""#, r#""90MB/s""#),
+        pub load: Bandwidth = with_default("load", r#""205MB/s""#, r#""60MB/s""#),
         /// How fast a disk writes or reads a snapshot; by default faster than the process.
         pub disk: Option<Bandwidth> = optional("disk", r#""125MB/s""#),
         /// What MIGRATE costs for each key, beyond saving, loading and the network.

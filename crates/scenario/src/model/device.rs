@@ -53,7 +53,7 @@ object! {
     /// The default times were measured with keys that hold short strings.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct ProcessSpec = "process" {
-        /// How long a fork blocks the process, per GiB of its memory. With `data`, the default is 52 ms.
+        /// How long a fork blocks the process, per GiB of its memory. With `data`, the default is 42 ms.
         pub fork_per_gib: Span = with_default("fork-per-gib", r#""29ms""#, r#""200ms""#),
         /// How long a forked child takes to write one key of an RDB file or an AOF.
         pub save_per_key: Span = with_default("save-per-key", r#""1us""#, r#""1ms""#),

@@ -37,9 +37,14 @@ impl SyncLoops {
                 if syncs.failures == LOOP {
                     let (name, limit) =
                         (scene.place_name(place), master.settings().client_output_buffer_limit.replica);
+                    let backlog = master.settings().repl_backlog_size;
+                    let raised = match (1..backlog).contains(&limit.hard) {
+                        true => format!(", whose hard limit repl-backlog-size raises to {backlog}"),
+                        false => String::new(),
+                    };
                     let text = format!(
                         "{name} is in a loop of full syncs: {LOOP} times the writes have exceeded its \
-                         client-output-buffer-limit (replica {} {} {}).",
+                         client-output-buffer-limit (replica {} {} {}){raised}.",
                         limit.hard, limit.soft, limit.soft_seconds
                     );
                     findings
