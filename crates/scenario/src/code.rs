@@ -97,7 +97,8 @@ codes! {
     NO_SUCH_REPLICA = "RC0502", "a master without replicas",
         "The target selects a replica, but this master has none.";
     NO_EFFECT = "RC0503", "a setting without effect",
-        "The setting and its value are valid, but its effect is not simulated.";
+        "The setting and its value are valid, but the model does not simulate its effect. A server binary \
+         may still obey it.";
     ZONE_AT_RISK = "RC0504", "a zone whose loss stops the cluster",
         "The zone holds half of the masters or more, so no election is possible without it; or it holds \
          all nodes of a shard.";

@@ -101,7 +101,7 @@ fn warn_of_no_effect(
     node: &TreeNode,
     diagnostics: &mut Diagnostics,
 ) {
-    let message = format!("\"{}\" has no effect in this simulation", directive.name);
+    let message = format!("\"{}\" has no effect on the model", directive.name);
     diagnostics.warning(code::NO_EFFECT, place, message).at(&node.pointer);
 }
 

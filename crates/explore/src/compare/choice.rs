@@ -167,7 +167,7 @@ impl<'a> Choice<'a> {
         };
         match self.best {
             _ if !first.passes() => {
-                format!("none: each has runs that did not pass. The closest is {settings}")
+                format!("none: each has runs that did not pass. The cost below is that of {settings}")
             }
             1 => settings,
             _ if self.leaders_differ() || !(self.has_enough_seeds() || self.leaders_are_equal()) => {

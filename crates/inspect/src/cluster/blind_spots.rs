@@ -3,7 +3,8 @@
 use rcsim_observe::{BlindSpot, EventKind, Fact};
 
 const NOT_SHOWN: &str = "the server neither logs nor sends it";
-const NO_TABLE: &str = "the binary does not export the function that describes its node table";
+const NO_TABLE: &str =
+    "the server's node table is malformed, or the binary does not export the function that describes it";
 const OTHER_WORDING: &str = "the server's log has a wording that rcsim does not know";
 const QUIET_LOG: &str = "CONFIG SET has raised the server's log level above verbose";
 const STATE_NOT_LOGGED: &str = "the server has not logged a change of its state";

@@ -10,7 +10,7 @@ use super::{Placed, Reading};
 use crate::code;
 use crate::diagnostic::Diagnostic;
 use crate::keys::KeyValue;
-use crate::model::{ActionKind, Cluster, Member, MemberRole, NodeOverride, SlotRange, Span};
+use crate::model::{ActionKind, Aim, Cluster, Member, MemberRole, NodeOverride, SlotRange, Span};
 use crate::source::{Field, TreeNode};
 use crate::{settings, words};
 
@@ -238,8 +238,8 @@ impl Reading<'_> {
     /// Warns if a master is killed although no majority can vote (FD-8, FD-17).
     pub(super) fn check_quorum(&mut self, cluster: &Cluster, entries: &[Placed]) {
         let kills = |kind: Option<ActionKind>| kind.and_then(ActionKind::harm) == Some(Harm::KillsProcess);
-        let killed =
-            entries.iter().find(|placed| kills(placed.entry.as_ref().map(|entry| entry.action.kind())));
+        let mut of_servers = entries.iter().filter(|placed| Aim::read(&placed.node) != Some(Aim::Child));
+        let killed = of_servers.find(|placed| kills(placed.entry.as_ref().map(|entry| entry.action.kind())));
         let has_slots = |role: &MemberRole| matches!(role, MemberRole::Master(slots) if !slots.is_empty());
         let voters = cluster.members().iter().filter(|member| has_slots(&member.role)).count();
         if let Some(placed) = killed.filter(|_| cluster.formed && voters < 3) {

@@ -68,6 +68,16 @@ fn many_warnings_hide_no_error() {
 }
 
 #[test]
+fn killing_a_forked_child_needs_no_quorum() {
+    for (child, warnings) in [(false, 1), (true, 0)] {
+        let entries =
+            [json!({ "at": "1s", "crash": "n1", "child": child }), json!({ "at": "1s", "restart": "n9" })];
+        let found = messages(&with_timeline(entries.into_iter()), &[("cluster.masters", "1")]);
+        assert_eq!(found.iter().filter(|it| it.contains("never replaced")).count(), warnings, "{found:?}");
+    }
+}
+
+#[test]
 fn a_long_chain_of_entries_is_read_and_a_circle_in_it_is_found() {
     let chain = |last: Value| {
         let link = |n: u32| json!({ "id": format!("e{n}"), "when": { "since": [format!("e{}", n + 1)] }, "heal": true });
