@@ -36,6 +36,8 @@ mod bulk;
 mod compatibility;
 #[path = "../../../../tests/compatibility/0.3/command_line.rs"]
 mod compatibility_0_3;
+#[path = "../../../../tests/compatibility/0.4/command_line.rs"]
+mod compatibility_0_4;
 mod compose_projects;
 mod documented;
 mod earlier_versions;
