@@ -420,6 +420,9 @@ pub(crate) struct PlanArguments {
     pub(crate) swarm: bool,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
+    /// Draw only the settings that this binary knows too, as `rcsim explore --baseline` does
+    #[arg(long, value_name = "PATH", value_parser = ServerChoice::parse_baseline, requires = "choices")]
+    pub(crate) baseline: Option<ServerChoice>,
     #[command(flatten)]
     pub(crate) program: ProgramArguments,
 }

@@ -1,9 +1,10 @@
 //! `rcsim plan`: prints the random faults for a seed as a scenario.
 
-use crate::arguments::{PlanArguments, ProgramArguments};
+use crate::arguments::{BuildArguments, PlanArguments, ProgramArguments};
 use crate::exit::{CommandError, Exit};
+use crate::servers::OpenBuilds;
 use crate::terminal::Terminal;
-use crate::{programs, servers, source};
+use crate::{programs, source};
 
 /// Prints the scenario with the faults of its nemesis in the timeline.
 pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -19,8 +20,9 @@ pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exi
     if scenario.nemesis.is_none() {
         terminal.note("this scenario has no nemesis (random faults), so the plan is the same for every seed");
     }
-    let (servers, _) = servers::with_plan(&arguments.servers, scenario.clone(), seed)?;
-    let text = rcsim_runner::plan_for(&scenario, seed, &servers)?.to_json();
+    let names = BuildArguments { servers: arguments.servers.clone(), baseline: arguments.baseline.clone() };
+    let (builds, _) = OpenBuilds::open(&names)?.with_plan(scenario.clone(), seed)?;
+    let text = rcsim_runner::plan_for(&scenario, seed, &builds.patched)?.to_json();
     terminal.exact(&format!("{}\n", text.trim_end()))?;
     Ok(Exit::Done)
 }

@@ -185,7 +185,7 @@ pub(crate) fn of_plan(
     plan: Option<&Scenario>,
 ) -> String {
     let servers = builds.of(side);
-    if run_seed == seed && (side == Side::Patched || !description.scenario.draws_everything()) {
+    if run_seed == seed && !description.scenario.draws_everything() {
         return of_seed(description, &servers, None, seed);
     }
     let run = ["rcsim", "run", "-"].map(str::to_owned).to_vec();
@@ -248,7 +248,7 @@ pub(crate) fn of_resuming(description: &SweepDefinition, folder: &Path, binaries
 
 /// The command that prints the plan of one seed of a gate.
 fn of_drawing(description: &SweepDefinition, builds: &BuildArguments, seed: u64) -> String {
-    let mut draw = [description.command.clone(), builds.of(Side::Patched).words()].concat();
+    let mut draw = [description.command.clone(), builds.words()].concat();
     draw[1] = "plan".to_owned();
     draw.retain(|word| word != "--require-judged");
     with_seed(&draw, seed)
@@ -360,7 +360,7 @@ mod tests {
             "rcsim explore small.json --server ./patched --baseline ./base --seed 2 --seeds 1"
         );
         let expected = concat!(
-            "rcsim plan my.json --server ./patched --seed 7 | ",
+            "rcsim plan my.json --server ./patched --baseline ./base --seed 7 | ",
             "rcsim explore - --server ./patched --baseline ./base --seed 8 --seeds 1"
         );
         assert_eq!(of_pair(&definition, &builds, (7, 8), None, None), expected);

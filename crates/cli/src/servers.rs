@@ -83,13 +83,23 @@ impl OpenBinaries {
         scenario: Scenario,
         seed: u64,
     ) -> Result<(Servers, Scenario), CommandError> {
+        self.with_plan_beside(&Servers::default(), scenario, seed)
+    }
+
+    fn with_plan_beside(
+        &self,
+        base: &Servers,
+        scenario: Scenario,
+        seed: u64,
+    ) -> Result<(Servers, Scenario), CommandError> {
         if !scenario.draws_everything() {
             return Ok((self.servers_for(&scenario)?, scenario));
         }
         // A sweep may name a node that this seed does not draw, and a seed may draw further nodes.
         let servers = self
             .servers_for(&scenario)
-            .or_else(|_| self.servers_for(&rcsim_runner::plan(&scenario, seed)))?;
+            .or_else(|_| self.servers_for(&rcsim_runner::plan(&scenario, seed)))?
+            .with_baseline(base);
         let plan = rcsim_runner::plan_for(&scenario, seed, &servers)?;
         Ok((servers, Scenario { seed: Some(seed), ..plan }))
     }
@@ -123,17 +133,18 @@ impl OpenBuilds {
 
     /// The servers of both sides. Without `--baseline`, only the patched side means anything.
     pub(crate) fn builds_for(&self, scenario: &Scenario) -> Result<Builds, CommandError> {
-        Ok(Builds { patched: self.patched.servers_for(scenario)?, base: self.base.servers_for(scenario)? })
+        Ok(Builds::new(self.patched.servers_for(scenario)?, self.base.servers_for(scenario)?))
     }
 
-    /// The binaries of `--server`, and that of `--baseline` on the other nodes.
-    pub(crate) fn patched(&self) -> &OpenBinaries {
-        &self.patched
-    }
-
-    /// The binary of `--baseline`.
-    pub(crate) fn base(&self) -> &OpenBinaries {
-        &self.base
+    /// Like [`OpenBinaries::with_plan`], with a plan that both sides can run.
+    pub(crate) fn with_plan(
+        &self,
+        scenario: Scenario,
+        seed: u64,
+    ) -> Result<(Builds, Scenario), CommandError> {
+        let base = self.base.servers_for(&scenario)?;
+        let (patched, plan) = self.patched.with_plan_beside(&base, scenario, seed)?;
+        Ok((Builds::new(patched, base), plan))
     }
 
     /// The binaries of `--server`, whose coverage counts.

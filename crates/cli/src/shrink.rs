@@ -31,9 +31,8 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
     let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let names = BuildArguments { servers: arguments.servers.clone(), baseline: arguments.baseline.clone() };
     let binaries = OpenBuilds::open(&names)?;
-    let (patched, scenario) = binaries.patched().with_plan(scenario, seed)?;
+    let (builds, scenario) = binaries.with_plan(scenario, seed)?;
     let scenario = Scenario { seed: Some(seed), ..scenario };
-    let builds = Builds { patched, base: binaries.base().servers_for(&scenario)? };
     let out = arguments.out.as_deref().map(Destination::for_scenario).transpose()?;
     let interrupted = interrupt::flag();
     let go_on = || !interrupted.load(Ordering::Relaxed);

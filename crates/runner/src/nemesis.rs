@@ -45,7 +45,9 @@ pub fn plan_for(scenario: &Scenario, seed: u64, servers: &Servers) -> Result<Sce
     let [mut choices, mut own] = ["everything", "commands"].map(|name| Streams::new(seed).stream(name, &[]));
     let release = Release::closest_to_server(product, release);
     let mut plan = draw_with_commands(&template, &mut choices, release, &table, &mut own);
-    drop_unknown_settings(&mut plan, &template, binary);
+    for binary in [binary].into_iter().chain(servers.baseline()) {
+        drop_unknown_settings(&mut plan, &template, binary);
+    }
     Ok(plan)
 }
 

@@ -22,6 +22,13 @@ pub struct Builds {
     pub base: Servers,
 }
 
+impl Builds {
+    /// Builds whose generated plans have only the settings that both know.
+    pub fn new(patched: Servers, base: Servers) -> Builds {
+        Builds { patched: patched.with_baseline(&base), base }
+    }
+}
+
 /// A run without an error has a recording.
 pub(super) type Run = (Shown, SeedResult, Option<Recording>);
 

@@ -136,7 +136,7 @@ impl Gate {
         let definition = self.definition()?;
         let sweep = definition.sweep().expect("a sweep without shards has its seeds");
         let gate = gate::Gate { sweep, stops_at_first: self.stops_at_first, shrink_runs: self.shrink_runs };
-        let builds = Builds { patched: self.patched.selection.clone(), base: self.base.selection.clone() };
+        let builds = Builds::new(self.patched.selection.clone(), self.base.selection.clone());
         let control = Control { jobs: self.jobs, budget: self.budget, interrupted: &AtomicBool::new(false) };
         let gated = gate.run(&builds, &control, None, &mut |_, _| ());
         let gated = gated.map_err(|error| Error::Failed { message: error.to_string(), files: Vec::new() })?;

@@ -18,6 +18,7 @@ pub struct Servers {
     for_all: Option<Arc<dyn Binary>>,
     pub(super) for_nodes: Vec<(Arc<str>, Arc<dyn Binary>)>,
     pub(super) for_versions: Vec<(Version, Arc<dyn Binary>)>,
+    baseline: Option<Arc<dyn Binary>>,
     pub(super) keeps_files: bool,
     pub(super) keeps_inputs: bool,
     pub(super) keeps_exchanges: bool,
@@ -74,6 +75,17 @@ impl Servers {
         self.for_versions.retain(|(other, _)| *other != version);
         self.for_versions.push((version, binary));
         self
+    }
+
+    /// Notes that `base` has to run the plans that are drawn for these servers too.
+    #[must_use]
+    pub fn with_baseline(self, base: &Servers) -> Servers {
+        Servers { baseline: base.for_all.clone(), ..self }
+    }
+
+    /// The binary of [`Servers::with_baseline`].
+    pub fn baseline(&self) -> Option<&Arc<dyn Binary>> {
+        self.baseline.as_ref()
     }
 
     /// Lets `exec` entries start programs of this machine. Without this, each of them fails with the status 126.

@@ -61,7 +61,7 @@ impl WarmUp {
             Some(Member {
                 place,
                 nodes_conf: if io.scenario.cluster.formed {
-                    remove_client_ips(&text)
+                    remove_refused_fields(&text)
                 } else {
                     text.into_owned()
                 },
@@ -202,13 +202,14 @@ impl Member {
     }
 }
 
-/// Removes the `client-ipv4` fields from a nodes.conf; nodes learn them again from heartbeats. For a peer that runs
-/// Redis 8, Valkey writes a value there with which it cannot start.
-fn remove_client_ips(nodes_conf: &str) -> String {
+/// Removes the fields of a nodes.conf with which some binary cannot start; nodes learn them again from heartbeats. For a
+/// peer that runs Redis 8, Valkey writes a `client-ipv4` that it refuses. Builds between Redis 7.0 and 7.2 refuse
+/// `tls-port`, and their version does not tell.
+fn remove_refused_fields(nodes_conf: &str) -> String {
     let mut parts = nodes_conf.split(",client-ipv4=");
     let start = parts.next().unwrap_or_default();
     let rests = parts.map(|part| part.trim_start_matches(|letter| !matches!(letter, ',' | ' ')));
-    std::iter::once(start).chain(rests).collect()
+    std::iter::once(start).chain(rests).collect::<String>().replace(",tls-port=0", "")
 }
 
 /// A node that boots late must not be suspected by those that boot early.
@@ -270,5 +271,14 @@ fn find_defect(node: &dyn NodeView, is_replica: bool) -> Option<&'static str> {
         Some("reports cluster_state:fail")
     } else {
         None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_formed_cluster_keeps_only_the_fields_that_every_build_reads() {
+        let line = "a 10.0.0.1:6379@16379,host,client-ipv4=x,tls-port=0,shard-id=b master";
+        assert_eq!(super::remove_refused_fields(line), "a 10.0.0.1:6379@16379,host,shard-id=b master");
     }
 }
