@@ -311,6 +311,24 @@ fn binary_gate_fails_on_a_reply_without_a_command_but_not_on_published_messages(
     assert!(ended.code == 1 && text.contains(expected), "{ended:?}");
 }
 
+#[test]
+#[ignore = "needs server binaries"]
+fn binary_gate_draws_no_setting_that_only_one_build_knows() {
+    let place = Workplace::new("new-setting");
+    place.patch(b"lazyfree-lazy-user-flush", b"lazyfree-lazy-user-blush");
+    let has_it = |seed, builds| {
+        let plan = place.run(&format!("rcsim plan library/nemesis --seed {seed} --server {builds}"));
+        let plan: Value = serde_json::from_str(&plan.stdout).expect("a plan is JSON");
+        plan["cluster"]["settings"].get("lazyfree-lazy-user-flush").is_some()
+    };
+    let seed = (1..50).find(|seed| has_it(*seed, "SERVER")).expect("some plan has the setting");
+    assert!(!has_it(seed, "./patched --baseline SERVER") && !has_it(seed, "SERVER --baseline ./patched"));
+    let ended = place.run(&format!(
+        "rcsim explore --server SERVER --baseline ./patched --seed {seed} --seeds 1 --shrink-runs 0"
+    ));
+    assert_eq!(ended.code, 0, "{ended:?}");
+}
+
 /// The "patch" rewords an error, which no event and no fingerprint shows.
 #[test]
 #[ignore = "needs server binaries"]
@@ -334,4 +352,9 @@ fn binary_gate_and_diff_show_a_changed_reply_which_fails_only_a_refactoring() {
     );
     let ended = place.run(gate);
     assert!(ended.code == 0 && ended.stdout.starts_with("what this patch changes"), "{ended:?}");
+    let junit = place.run(&format!("{gate} --format junit")).stdout;
+    assert!(
+        junit.contains(r#"name="changed reply: NO""#) && !junit.contains(r#"name="changed reply to"#),
+        "{junit}"
+    );
 }

@@ -75,7 +75,8 @@ impl Comparison {
             unmatched(items.each_ref().map(Vec::from_iter), 0, &|one, other| one.rest == other.rest);
         // Before any jitter, other details at the same moment are real.
         let is_shifted = |one: &Item, other: &Item| one.at_ns.max(other.at_ns) > deviation_ns;
-        let mut real = unmatched(inexact.clone(), JITTER_NS, &is_shifted);
+        let unlike = unmatched(inexact.clone(), JITTER_NS, &is_shifted);
+        let mut real = unlike.clone();
         for own in &mut real {
             own.retain(|item| match item.weight {
                 Weight::Heartbeat => false,
@@ -96,8 +97,16 @@ impl Comparison {
             let is_new =
                 it.differences.len() < MOST_REMARKS && it.differences.iter().all(|it| it.subject != subject);
             if is_new || it.diverges_ns.is_some() {
-                let only_in = near[1 - side].iter().all(|item| item.subject != first.subject).then_some(side);
-                it.differences.push(Divergence { subject, only_in, at_ns: first.at_ns, lines: lines(near) });
+                let mut shown = near.map(<[_]>::to_vec);
+                // Data after the deviation prove no difference, but they do prove that `first` is not alone.
+                shown[1 - side].extend(unlike[1 - side].iter().copied().find(|item| {
+                    (&item.node, &item.subject) == (&first.node, &first.subject)
+                        && (first.at_ns..=first.at_ns + JITTER_NS).contains(&item.at_ns)
+                }));
+                let only_in =
+                    shown[1 - side].iter().all(|item| item.subject != first.subject).then_some(side);
+                let lines = lines(shown.each_ref().map(Vec::as_slice));
+                it.differences.push(Divergence { subject, only_in, at_ns: first.at_ns, lines });
             }
             rest = [0, 1].map(|side| &rest[side][near[side].len()..]);
         }
@@ -262,6 +271,14 @@ mod tests {
         );
         let jitter = told([&[fsync(1001), fsync(2100)], &base[1..]]);
         assert_eq!(jitter, (vec!["changed timing, order or heartbeats".to_owned()], None));
+    }
+
+    #[test]
+    fn other_data_that_come_a_little_later_are_changed_and_not_missing() {
+        let write = |ms, text: &str| (ms, Act::Write("dump.rdb".to_owned(), text.into()));
+        for (ms, kind) in [(6, "changed write to dump.rdb"), (600, "missing write to dump.rdb")] {
+            assert_eq!(told([&[write(ms, "new")], &[write(5, "old")]]), (vec![kind.to_owned()], Some(5)));
+        }
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use rcsim_observe::Verdict;
 use rcsim_protocol::phrases::{counted, counted_with_commas, with_commas};
 use rcsim_report::checks::{Check, FailedCheck};
+use rcsim_report::difference::Divergence;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
 use rcsim_report::{Interest, Paint, Plain, Style};
@@ -14,6 +15,7 @@ use super::mark::{Kind, Mark, Side};
 use super::pair::Counts;
 use super::reproducer::Reproducer;
 use crate::binary_record::BinaryRecord;
+use crate::coverage::Runs;
 use crate::damage::in_seeds;
 use crate::human::{AVOIDED_BUGS, avoided_bugs};
 use crate::outcome::RunConclusion;
@@ -137,10 +139,18 @@ impl GateReport<'_> {
                 _ => Check { failure: Some(FailedCheck { kind, message, details }), ..check(name) },
             });
         }
-        checks.extend(conclusion.differences.iter().take(SHOWN_DIFFERENCES).map(|(_, runs, first)| {
+        let of_difference = |name, runs: &Runs, first: &Divergence| {
             let warning = format!("{} {}\n{}", first.kind(), in_seeds(*runs), first.sides(LABELS).join("\n"));
-            Check { warning: Some(warning), ..check(first.kind()) }
-        }));
+            Check { warning: Some(warning), ..check(name) }
+        };
+        let mut others = Vec::from_iter(conclusion.differences.iter().take(SHOWN_DIFFERENCES));
+        for (command, (runs, reply)) in &conclusion.changed_replies {
+            let first = reply.to_divergence();
+            others.retain(|(.., other)| other.kind() != first.kind());
+            // CI systems track a test by its name, so this one must stay.
+            checks.push(of_difference(format!("changed reply: {command}"), runs, &first));
+        }
+        checks.extend(others.into_iter().map(|(_, runs, first)| of_difference(first.kind(), runs, first)));
         let unjudged = self.gated.swept.tally.judgements.unjudged().into_iter();
         checks.extend(
             unjudged.map(|(ids, runs)| Check { skipped: Some(format!("not judged {runs}")), ..check(ids) }),
@@ -191,6 +201,9 @@ impl GateReport<'_> {
         let mut lines = Vec::from_iter(first_line(change.text()).filter(|_| !change.mark.is_grave()));
         lines.push(match change.basis {
             Basis::Plan(counts) => format!("the plan of seed {seed}{cut}, with further seeds: {counts}"),
+            Basis::Sweep(Counts { pairs: 0, .. }) => {
+                format!("in seed {seed}, which did not run on both builds")
+            }
             Basis::Sweep(counts) => format!("over all seeds: {counts}; first in seed {seed}"),
         });
         lines.extend(self.reproduction(change, self.has_files));

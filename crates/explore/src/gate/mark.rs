@@ -1,6 +1,6 @@
 //! What a run shows, as a set of marks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use rcsim_observe::{BinaryReport, Finding, FindingFacts, FindingKind, Summary, Verdict};
@@ -288,6 +288,8 @@ pub(super) struct Shown {
     pub(super) fingerprint: String,
     /// Its marks; those of findings with their text.
     pub(super) marks: BTreeMap<Mark, String>,
+    /// The unjudged invariants that more time would not have helped.
+    pub(super) unobserved: BTreeSet<String>,
     /// The longest time from the loss of a master until all slots were served, in µs; `u64::MAX` for never.
     pub(super) outage_us: u64,
     /// The number of each setback that it has had.
@@ -306,7 +308,9 @@ impl Shown {
             Some((Mark::of_reply(FindingFacts::of(run, it)?.entry.as_ref()?), it.text.clone()))
         };
         let replies = run.findings.iter().filter_map(of_reply).filter(|_| !has_only_drawn_entries(plan));
+        let unobserved = run.judgement().unjudged.iter().filter(|it| it.missing_ns.is_none());
         Shown {
+            unobserved: unobserved.map(|it| it.id.clone()).collect(),
             marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             setbacks: setbacks::count(run, &figures, report),
@@ -393,7 +397,7 @@ impl Shown {
 
     pub(super) fn to_json(&self) -> Value {
         let marks: Vec<Value> = self.marks.iter().map(|(mark, text)| json!([mark.to_json(), text])).collect();
-        json!({ "fingerprint": self.fingerprint, "marks": marks, "outage_us": self.outage_us, "setbacks": self.setbacks, "error": self.error })
+        json!({ "fingerprint": self.fingerprint, "marks": marks, "unobserved": self.unobserved, "outage_us": self.outage_us, "setbacks": self.setbacks, "error": self.error })
     }
 
     pub(super) fn from_json(value: &Value) -> Option<Shown> {
@@ -403,7 +407,8 @@ impl Shown {
             fingerprint: value["fingerprint"].as_str()?.to_owned(),
             marks: value["marks"].as_array()?.iter().map(mark).collect::<Option<_>>()?,
             outage_us: value["outage_us"].as_u64()?,
-            // The folders of earlier releases have none.
+            // The folders of earlier releases have neither of these.
+            unobserved: crate::outcome::texts(&value["unobserved"]).collect(),
             setbacks: value["setbacks"]
                 .as_object()
                 .into_iter()

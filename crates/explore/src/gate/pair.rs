@@ -100,7 +100,9 @@ impl Pair {
             Kind::Outage | Kind::Setback => pair.has_alone(other, &own),
             _ => !pair.of(side).has_like(&own),
         };
-        pair.has_alone(side, mark) && !pair.of(other).candidates().any(hides)
+        // Both builds have a known weakness, so it says nothing if one could not be watched, even if neither was to the end.
+        let is_unseen = mark.kind == Kind::Weakness && pair.of(other).unobserved.contains(mark.id());
+        pair.has_alone(side, mark) && !is_unseen && !pair.of(other).candidates().any(hides)
     }
 
     /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
@@ -242,6 +244,27 @@ mod tests {
         let suspects = Vec::from_iter(pair.suspects(Side::Patched).into_iter().map(|it| it.name));
         assert_eq!(suspects, ["early", "late", "failed migrations"]);
         assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+    }
+
+    #[test]
+    fn only_a_known_weakness_is_excused_where_the_base_could_not_be_observed() {
+        for (kind, name, unobserved, is_accused) in [
+            (Kind::Weakness, "S19 as FD-01", "S19", false),
+            (Kind::Weakness, "S19 as FD-01", "S2", true),
+            (Kind::Finding, "S19: violated", "S19", true),
+        ] {
+            let (mark, unjudged) = (Mark::new(kind, name), (Mark::new(Kind::Unjudged, "S19"), String::new()));
+            let pair = Pair::new(
+                Shown { marks: [(mark.clone(), String::new()), unjudged.clone()].into(), ..Shown::default() },
+                Shown {
+                    marks: [unjudged].into(),
+                    unobserved: [unobserved.to_owned()].into(),
+                    ..Shown::default()
+                },
+            );
+            assert_eq!(pair.accuses(Side::Patched, &mark), is_accused, "{name} without {unobserved}");
+            assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+        }
     }
 
     #[test]

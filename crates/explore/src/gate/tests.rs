@@ -323,11 +323,16 @@ fn one_more_full_sync_is_a_regression_but_lost_writes_need_a_margin() {
 fn a_setback_that_may_be_the_price_of_a_shorter_outage_or_a_saved_write_is_no_regression() {
     let cut_short = showing(&[((Kind::Inconclusive, "unknown"), true)]);
     for base in [Shown { outage_us: u64::MAX, ..Shown::default() }, showing(&[(LOSS, true)]), cut_short] {
-        let shows = move |side, _, _| match side {
-            Side::Patched => with_setbacks(&[("full syncs", 1)]),
-            Side::Base => base.clone(),
-        };
-        assert_eq!(run(1, &shows).0.of_kind(ChangeKind::Regression).count(), 0);
+        // The excuse reaches neither a crash in the same run, nor the same setback in another plan.
+        for (crashes, plans, regressions) in [(false, 1, 0), (true, 1, 1), (false, 2, 1)] {
+            let (marks, base) = (showing(&[(CRASH, crashes)]).marks, base.clone());
+            let shows = move |side, plan: u64, _| match side {
+                Side::Patched => Shown { marks: marks.clone(), ..with_setbacks(&[("full syncs", 1)]) },
+                Side::Base if plan == 1 => base.clone(),
+                Side::Base => Shown::default(),
+            };
+            assert_eq!(run(plans, &shows).0.of_kind(ChangeKind::Regression).count(), regressions);
+        }
     }
 }
 
