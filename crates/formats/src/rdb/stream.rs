@@ -28,7 +28,12 @@ pub(super) fn write(writer: &mut RdbWriter, stream: &StreamValue) {
     writer.length(stream.nodes().len() as u64);
     for (id, node) in stream.nodes() {
         writer.string(&raw_id(id));
-        writer.string(&node.to_listpack(id));
+        let saved = node.saved(writer.compresses).get_or_init(|| {
+            let mut alone = RdbWriter::new(writer.server, writer.compresses);
+            alone.string(&node.to_listpack(id));
+            alone.out
+        });
+        writer.out.extend_from_slice(saved);
     }
     writer.length(stream.len() as u64);
     for id in [stream.last_id(), stream.first_id(), stream.max_deleted_id()] {
@@ -168,5 +173,39 @@ fn expect_empty_list(reader: &mut RdbReader<'_>, kind: u8) -> Result<(), RdbErro
     match reader.length()? {
         0 => Ok(()),
         _ => Err(reader.fault(RdbFault::UnmodelledType(kind))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::value::NodeLimits;
+
+    #[test]
+    fn earlier_saves_change_neither_a_later_one_nor_a_snapshot() {
+        let saves = |stream: &StreamValue| {
+            [false, true].map(|compresses| {
+                let mut writer = RdbWriter::new(Model::ALL[0].0, compresses);
+                write(&mut writer, stream);
+                writer.out
+            })
+        };
+        let edit = |stream: &mut StreamValue, step: u64| {
+            let fields = vec![b"n"[..].into(), [b'x'; 100][..].into()];
+            match step {
+                4 => assert!(stream.delete(EntryId { ms: 1, seq: 0 })),
+                ms => stream.append(EntryId { ms, seq: 0 }, fields, NodeLimits { entries: 2, bytes: 0 }),
+            }
+        };
+        let (mut often_saved, mut never_saved) = (StreamValue::default(), StreamValue::default());
+        for step in 1..=5 {
+            let (before, snapshot) = (saves(&often_saved), often_saved.clone());
+            edit(&mut often_saved, step);
+            edit(&mut never_saved, step);
+            assert_eq!(saves(&snapshot), before);
+        }
+        let [plain, compressed] = saves(&never_saved);
+        assert!(compressed.len() < plain.len());
+        assert_eq!(saves(&often_saved), [plain, compressed]);
     }
 }

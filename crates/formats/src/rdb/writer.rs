@@ -37,7 +37,7 @@ pub(super) struct RdbWriter {
     /// The version of the server that writes.
     pub(super) server: Model,
     pub(super) list_limits: ListLimits,
-    compresses: bool,
+    pub(super) compresses: bool,
 }
 
 impl RdbWriter {

@@ -18,6 +18,7 @@ mod producers;
 mod trim;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 pub use group::{ConsumerGroup, PendingEntry, StreamConsumer};
 pub use id::EntryId;
@@ -33,8 +34,8 @@ use super::digest::Totals;
 /// Entries in the order of their ids, and the groups that read them.
 #[derive(Clone, Debug, Default)]
 pub struct StreamValue {
-    /// The nodes, by the ID of their first entry.
-    nodes: BTreeMap<EntryId, StreamNode>,
+    /// The nodes, by the ID of their first entry. Snapshots share them.
+    nodes: BTreeMap<EntryId, Arc<StreamNode>>,
     /// How many entries are not deleted.
     len: usize,
     first_id: EntryId,
@@ -84,7 +85,7 @@ impl StreamValue {
 
     /// All nodes, the oldest first.
     pub fn nodes(&self) -> impl ExactSizeIterator<Item = (EntryId, &StreamNode)> {
-        self.nodes.iter().map(|(id, node)| (*id, node))
+        self.nodes.iter().map(|(id, node)| (*id, &**node))
     }
 
     /// The entries with ids from `first` to `last`, both included.
@@ -106,8 +107,8 @@ impl StreamValue {
         self.totals.add(entry_totals(id, &fields));
         let last = self.nodes.values_mut().next_back().filter(|node| node.has_room(&fields, limits));
         match last {
-            Some(node) => node.push(id, fields),
-            None => _ = self.nodes.insert(id, StreamNode::beginning_with(id, fields)),
+            Some(node) => Arc::make_mut(node).push(id, fields),
+            None => _ = self.nodes.insert(id, Arc::new(StreamNode::beginning_with(id, fields))),
         }
         self.len += 1;
         self.entries_added += 1;
@@ -120,7 +121,9 @@ impl StreamValue {
     /// Deletes an entry; returns whether it existed.
     pub fn delete(&mut self, id: EntryId) -> bool {
         let Some((node_id, node)) = self.nodes.range_mut(..=id).next_back() else { return false };
-        let Some(totals) = node.delete(id).map(|entry| entry_totals(id, &entry.fields)) else { return false };
+        let Some(totals) = Arc::make_mut(node).delete(id).map(|entry| entry_totals(id, &entry.fields)) else {
+            return false;
+        };
         let node_id = *node_id;
         if node.is_empty() {
             self.nodes.remove(&node_id);
@@ -156,14 +159,14 @@ impl StreamValue {
             self.totals.add(entry_totals(entry.id, &entry.fields));
             self.len += 1;
         }
-        self.nodes.insert(id, node);
+        self.nodes.insert(id, Arc::new(node));
         self.find_first_id();
         (is_in_order && is_behind).then_some(())
     }
 
     /// Recomputes the ID of the first entry that is not deleted.
     pub(crate) fn find_first_id(&mut self) {
-        let first = self.nodes.values().flat_map(StreamNode::entries).find(|entry| !entry.is_deleted);
+        let first = self.nodes.values().flat_map(|node| node.entries()).find(|entry| !entry.is_deleted);
         self.first_id = first.map_or(EntryId::MIN, |entry| entry.id);
     }
 

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_protocol::{Change, Model, SharedSort};
+use rcsim_protocol::{Change, Model};
 
 use super::{EntryId, StreamValue, id_bytes};
 use crate::value::Bytes;
@@ -20,6 +20,8 @@ pub struct ConsumerGroup {
     pending: BTreeMap<EntryId, PendingEntry>,
     /// The IDs in `pending` by consumer, for those who have any.
     owned: BTreeMap<Bytes, BTreeSet<EntryId>>,
+    /// The IDs in `pending` by the time and the number of their last delivery.
+    by_age: BTreeMap<(i64, u64), EntryId>,
     consumers: BTreeMap<Bytes, StreamConsumer>,
 }
 
@@ -60,11 +62,8 @@ impl ConsumerGroup {
     }
 
     /// The pending entries whose last delivery was at or before this Unix time, in the order of delivery.
-    pub fn pending_since(&self, latest_ms: i64) -> Vec<(EntryId, &PendingEntry)> {
-        let old = self.pending.iter().filter(|(_, delivery)| delivery.delivered_ms <= latest_ms);
-        let mut old: Vec<_> = old.map(|(id, delivery)| (*id, delivery)).collect();
-        old.shared_sort_by_key(|(_, delivery)| (delivery.delivered_ms, delivery.number));
-        old
+    pub fn pending_since(&self, latest_ms: i64) -> impl Iterator<Item = (EntryId, &PendingEntry)> {
+        self.by_age.range(..=(latest_ms, u64::MAX)).map(|(_, id)| (*id, &self.pending[id]))
     }
 
     /// Its consumers, by name.
@@ -89,6 +88,7 @@ impl ConsumerGroup {
 
     fn remove_pending(&mut self, id: EntryId) -> Option<PendingEntry> {
         let delivery = self.pending.remove(&id)?;
+        self.by_age.remove(&(delivery.delivered_ms, delivery.number));
         let ids = self.owned.get_mut(&delivery.consumer).expect("each pending entry is indexed");
         ids.remove(&id);
         if ids.is_empty() {
@@ -257,6 +257,7 @@ impl StreamValue {
             self.totals.take(delivery_totals(group, id, &before));
         }
         known.owned.entry(Bytes::clone(&delivery.consumer)).or_default().insert(id);
+        known.by_age.insert((delivery.delivered_ms, delivery.number), id);
         known.pending.insert(id, delivery);
     }
 

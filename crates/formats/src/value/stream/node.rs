@@ -3,6 +3,8 @@
 //! The field names of the first entry are written once, at the start; entries with the same names store only values. The
 //! size of this encoding decides when a new node begins.
 
+use std::sync::OnceLock;
+
 use super::EntryId;
 use crate::listpack;
 use crate::value::Bytes;
@@ -45,12 +47,14 @@ pub struct StreamNode {
     deleted: usize,
     /// The encoded size of the entries, in bytes.
     bytes: usize,
+    /// Its string in an RDB file, without and with compression. Old nodes rarely change, and every save writes them.
+    saved: [OnceLock<Vec<u8>>; 2],
 }
 
 impl StreamNode {
     /// Creates an empty node with these field names.
     pub(crate) fn with_names(names: Vec<Bytes>) -> StreamNode {
-        StreamNode { names, entries: Vec::new(), deleted: 0, bytes: 0 }
+        StreamNode { names, entries: Vec::new(), deleted: 0, bytes: 0, saved: Default::default() }
     }
 
     pub(super) fn beginning_with(id: EntryId, fields: Vec<Bytes>) -> StreamNode {
@@ -95,6 +99,7 @@ impl StreamNode {
         self.bytes += body.len();
         self.deleted += usize::from(entry.is_deleted);
         self.entries.push(entry);
+        self.saved = Default::default();
     }
 
     /// Marks an entry as deleted.
@@ -103,7 +108,13 @@ impl StreamNode {
         let entry = self.entries.get_mut(place).filter(|entry| !entry.is_deleted)?;
         entry.is_deleted = true;
         self.deleted += 1;
+        self.saved = Default::default();
         Some(entry)
+    }
+
+    /// The place for its string in an RDB file, which is emptied when the node changes.
+    pub(crate) fn saved(&self, is_compressed: bool) -> &OnceLock<Vec<u8>> {
+        &self.saved[usize::from(is_compressed)]
     }
 
     /// Encodes the node as the listpack that Redis has in memory and in RDB files.

@@ -1,5 +1,7 @@
 //! The removal of the oldest entries of a stream: XTRIM, and the options of XADD.
 
+use std::sync::Arc;
+
 use super::{EntryId, StreamNode, StreamValue, entry_totals};
 
 /// The threshold of a trim: MAXLEN or MINID.
@@ -111,7 +113,7 @@ impl StreamValue {
 
     /// Marks an entry of a node as deleted. Unlike XDEL, a trim leaves `max-deleted-entry-id` alone.
     fn mark_trimmed(&mut self, node_id: EntryId, id: EntryId) {
-        if let Some(entry) = self.nodes.get_mut(&node_id).and_then(|node| node.delete(id)) {
+        if let Some(entry) = self.nodes.get_mut(&node_id).and_then(|node| Arc::make_mut(node).delete(id)) {
             self.totals.take(entry_totals(id, &entry.fields));
             self.len -= 1;
         }
