@@ -391,10 +391,8 @@ impl Keyspace {
     }
 
     /// Deletes a key, and records the reason as the key event.
-    pub(crate) fn remove_with_reason(&mut self, why: KeyChange, key: &[u8]) {
-        if self.remove(key).is_some() {
-            self.journal.explain(why);
-        }
+    pub(crate) fn remove_with_reason(&mut self, why: KeyChange, key: &[u8]) -> Option<KeyEntry> {
+        self.remove(key).inspect(|_| self.journal.explain(why))
     }
 
     /// Takes the key events recorded since the last call.

@@ -100,7 +100,8 @@ pub(crate) fn copy(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     cx.end_reading_sources();
     let Some(entry) = entry else { return Ok(Reply::Integer(0)) };
     if elsewhere {
-        let is_copied = copy_to_database(cx, source, (target, destination), replaces);
+        let copy = |cx: &mut KeyContext<'_>| cx.keyspace.get(source).cloned();
+        let is_copied = put_into_database(cx, source, (target, destination), replaces, &copy);
         if is_copied {
             announce_in(cx, target, "copy_to", destination);
         }
@@ -128,33 +129,37 @@ pub(crate) fn move_command(cx: &mut KeyContext<'_>, command: &Command) -> ReplyR
     if target == source {
         return Err(Reply::err("source and destination objects are the same"));
     }
-    let is_moved = cx.look_up(key).is_some() && copy_to_database(cx, key, (target, key), false);
+    let take = |cx: &mut KeyContext<'_>| cx.keyspace.remove_with_reason(KeyChange::Lost, key);
+    let is_moved = cx.look_up(key).is_some() && put_into_database(cx, key, (target, key), false, &take);
     if is_moved {
-        cx.keyspace.remove_with_reason(KeyChange::Transferred("move_from"), key);
+        cx.keyspace.note(KeyChange::Transferred("move_from"), key);
         announce_in(cx, target, "move_to", key);
     }
     Ok(Reply::Integer(is_moved.into()))
 }
 
-/// Copies a key that exists into another database; returns false if the name is taken there and `replaces` is not
-/// set.
-fn copy_to_database(
+/// Puts a key that exists into another database; returns false if the name is taken there and `replaces` is not set.
+/// `fetch` copies the key or takes it out.
+fn put_into_database(
     cx: &mut KeyContext<'_>,
     key: &[u8],
     (target, name): (DatabaseId, &[u8]),
     replaces: bool,
+    fetch: &dyn Fn(&mut KeyContext<'_>) -> Option<KeyEntry>,
 ) -> bool {
     let (source, form) = (cx.keyspace.id(), cx.keyspace.string_form(key));
-    let entry = cx.keyspace.get(key).cloned().expect("the key was looked up");
     cx.select(target);
     let is_free = cx.look_up(name).is_none() || replaces;
+    cx.select(source);
     if is_free {
+        let entry = fetch(cx).expect("the key was looked up");
+        cx.select(target);
         cx.keyspace.remove_with_reason(KeyChange::Lost, name);
         cx.keyspace.insert(name, entry);
         cx.keyspace.set_string_form(name, form);
         cx.add_dirty(1);
+        cx.select(source);
     }
-    cx.select(source);
     is_free
 }
 
