@@ -2,7 +2,7 @@
 
 use rcsim_binary::{RequestId, SocketId};
 use rcsim_devices::{HostIx, NetworkEvent};
-use rcsim_engine::Nanos;
+use rcsim_engine::{Nanos, Span};
 use rcsim_node::{ConnectionId, Work};
 use rcsim_observe::Place;
 
@@ -153,6 +153,8 @@ pub enum FinishedWork {
     ChildKilled,
     /// The process has loaded a data set; the number identifies the load.
     Load(u32),
+    /// It has loaded a part that took this long, and so many whole parts remain.
+    LoadedPart(Span, u64),
     /// The full send buffer of a replica's connection may have room again.
     Socket(ConnectionId),
     /// A time slice of a long Lua script has passed, during which the node answered BUSY.

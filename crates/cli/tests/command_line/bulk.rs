@@ -246,9 +246,9 @@ fn a_binary_is_refused() {
     assert!(refused.code == 2 && refused.stderr.contains("with `data`"), "{refused:?}");
 }
 
-/// n2 needs twice `repl-timeout` to load 100 stored keys.
+/// n2 needs twice `repl-timeout` to load 100 stored keys. Of 2.4 MB, the first 2 MiB take too long.
 fn assert_only_a_large_snapshot_keeps_the_link(options: &[&str]) {
-    for (value_bytes, drops) in [(100, 1), (100_000, 0)] {
+    for (value_bytes, drops) in [(100, 1), (24_000, 1), (100_000, 0)] {
         let fill = format!("for i = 1, 100 do redis.call('SETRANGE', '{{a}}' .. i, {value_bytes}, 'x') end");
         let fill = json!({ "at": "1s", "command": { "node": "n1", "argv": ["EVAL", fill, "1", "a"] } });
         let settings = json!({

@@ -21,9 +21,7 @@ use crate::effect::{BulkTask, Effect, Work};
 
 /// The REPLCONF option that stands for the newline with which a replica keeps its link alive while it loads.
 pub(super) const NEWLINE: &str = "rcsim-newline";
-/// A real replica can send one only each time it has loaded this many bytes.
-const LOADED_PER_NEWLINE: u64 = 2 << 20;
-/// It also sends one each time it has freed this many old keys.
+/// A replica also sends one each time it has freed this many old keys.
 const FREED_PER_NEWLINE: u64 = 1_000_000;
 
 /// A snapshot that this replica is receiving from its master.
@@ -172,15 +170,10 @@ impl Data {
             || self.replication.incoming.as_ref().is_some_and(|incoming| incoming.loading.is_some())
     }
 
-    /// Applies `repl-timeout` to a load from the socket, during which the normal timer does not run (RP-12). A replica
-    /// that loads a large file keeps its master from applying it (RP-22).
+    /// Applies `repl-timeout` to a load from the socket, during which the normal timer does not run (RP-12).
     pub(crate) fn check_load_timeout(&mut self, cx: &mut Context<'_>) {
-        match self.replication.incoming.as_ref().map(|incoming| &incoming.complete) {
-            Some(None) => self.check_master_timeout(cx),
-            Some(Some(snapshot)) if snapshot.length > LOADED_PER_NEWLINE => {
-                cx.effects.post(Effect::SendMaster(newline()))
-            }
-            _ => {}
+        if self.replication.incoming.as_ref().is_some_and(|incoming| incoming.complete.is_none()) {
+            self.check_master_timeout(cx);
         }
     }
 

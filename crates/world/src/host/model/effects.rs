@@ -190,6 +190,7 @@ impl ModelProcess {
                 let duration =
                     self.load_duration(work, old_keys, cx).max(disk_duration(work.bytes, &cx.io.scenario));
                 cx.wake_after(duration, Wakeup::Work(FinishedWork::Load(load)));
+                self.begin_newlines(work.bytes, duration, cx);
             }
             Effect::Exit(_) => {
                 cx.kill_process();

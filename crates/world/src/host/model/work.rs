@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use rcsim_devices::End;
 use rcsim_engine::Span;
-use rcsim_node::replication::SOCKET_ROOM;
+use rcsim_node::replication::{SOCKET_ROOM, newline};
 use rcsim_node::{ClientInput, ConnectionId, Effect, Input, Work};
 use rcsim_observe::circumstances::BlockCause;
 
@@ -16,7 +16,12 @@ use crate::host::HostContext;
 use crate::host::costs::{
     LOAD_NS_PER_BYTE, SAVE_NS_PER_BYTE, bytes_duration, fork_duration, key_delay_ns, times,
 };
+use crate::payload::Payload;
 
+/// A replica can send its master a newline only each time it has loaded this many bytes.
+const LOADED_PER_NEWLINE: u64 = 2 << 20;
+/// It sends at most one in this time.
+const NEWLINE_INTERVAL_NS: u64 = 1_000_000_000;
 /// The time to delete one old key before a snapshot is loaded. 1.0 s were measured for 1.5 million keys.
 const FLUSH_NS_PER_KEY: u64 = 660;
 /// The retry interval while a socket is full, or while a process is blocked and cannot learn that work has finished.
@@ -53,6 +58,21 @@ impl ModelProcess {
             + times(old_keys, FLUSH_NS_PER_KEY)
     }
 
+    /// Begins the newlines with which a loading replica keeps its master from applying `repl-timeout` (RP-22).
+    pub(super) fn begin_newlines(&self, bytes: u64, duration: Span, cx: &mut HostContext<'_>) {
+        if bytes > LOADED_PER_NEWLINE && self.sockets.master.is_some() {
+            let part_ns = u128::from(duration.0) * u128::from(LOADED_PER_NEWLINE) / u128::from(bytes);
+            let part = Span((part_ns as u64).max(NEWLINE_INTERVAL_NS));
+            Self::load_parts(part, duration.0 / part.0, cx);
+        }
+    }
+
+    fn load_parts(part: Span, count: u64, cx: &mut HostContext<'_>) {
+        if let Some(left) = count.checked_sub(1) {
+            cx.wake_after(part, Wakeup::Work(FinishedWork::LoadedPart(part, left)));
+        }
+    }
+
     /// Tells the node that time-consuming work has finished, or retries later if the process cannot take input now.
     pub(super) fn on_work_finished(&mut self, work: FinishedWork, cx: &mut HostContext<'_>) {
         let is_script = matches!(work, FinishedWork::Script);
@@ -83,6 +103,12 @@ impl ModelProcess {
             FinishedWork::Load(load) => {
                 self.handle_new_input(Input::Loaded { load }, cx);
                 self.accept_backlog_after_loading(cx);
+            }
+            FinishedWork::LoadedPart(part, left) => {
+                if let Some(conn) = self.sockets.master {
+                    cx.send(conn, End::Opener, Payload::Command(newline()));
+                    Self::load_parts(part, left, cx);
+                }
             }
             FinishedWork::Socket(replica) => self.poll_replica_socket(replica, cx),
         }
