@@ -16,6 +16,8 @@ const SHOWN: usize = 24;
 #[derive(Clone)]
 pub(crate) struct Journal {
     records: Vec<Record>,
+    /// A copy of the promotions among them, which each look at a dead master needs.
+    promotions: Vec<Record>,
     kept_per_kind: usize,
     /// The number of records of each kind.
     counts: [usize; EventKind::COUNT],
@@ -33,6 +35,7 @@ impl Journal {
     pub(crate) fn keeping(kept_per_kind: usize) -> Journal {
         Journal {
             records: Vec::new(),
+            promotions: Vec::new(),
             kept_per_kind,
             counts: [0; EventKind::COUNT],
             dropped_until_ns: LiteMap::new(),
@@ -53,6 +56,15 @@ impl Journal {
         }
         *count += 1;
         self.records.push(record.clone());
+        if kind == EventKind::Promoted {
+            self.promotions.push(record.clone());
+            self.promotions.drain(..self.promotions.len() - *count);
+        }
+    }
+
+    /// The promotions, newest first.
+    pub(crate) fn promotions(&self) -> impl Iterator<Item = &Record> {
+        self.promotions.iter().rev()
     }
 
     /// The kinds of which records from this time on have been dropped.

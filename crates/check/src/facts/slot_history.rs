@@ -220,7 +220,7 @@ pub(crate) fn replacements<'a>(
     scene: Scene<'a>,
 ) -> impl Iterator<Item = (Place, &'a Record)> {
     let home = scene.world.place_of(master);
-    let promotions = scene.facts.journal.since(0).filter_map(|record| match record.event {
+    let promotions = scene.facts.journal.promotions().filter_map(|record| match record.event {
         Event::Promoted { cause: PromotionCause::Reset | PromotionCause::LeftMaster, .. } => None,
         Event::Promoted { old_master, .. } => Some((record.place?, old_master, record)),
         _ => None,

@@ -97,11 +97,15 @@ fn report_unclaimed(scene: Scene<'_>, findings: &mut dyn Findings) {
 
 fn report_held_by_the_dead(scene: Scene<'_>, findings: &mut dyn Findings) {
     for (place, dead) in scene.facts.claims.owning().filter(|(place, _)| scene.world.node(*place).is_none()) {
+        let held = unclaimed(&dead.slots, Some(place), scene);
+        if held.is_empty() {
+            continue;
+        }
         let Some((heir, _)) = replacements(dead.node, scene).find(|(_, it)| is_running_heir(it, scene))
         else {
             continue;
         };
-        for history in histories(unclaimed(&dead.slots, Some(place), scene), scene) {
+        for history in histories(held, scene) {
             let text = format!(
                 "Slot {} belongs to {}, which is dead, and {}, its successor, does not claim it.",
                 history.slot,
