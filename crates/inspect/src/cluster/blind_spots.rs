@@ -82,6 +82,7 @@ pub(super) const WITHOUT_PACKETS: &[BlindSpot] = &[
     BlindSpot::event(EventKind::VoteReceived, UNREADABLE_PACKETS),
     BlindSpot::event(EventKind::VoteSent, UNREADABLE_PACKETS),
     BlindSpot::event(EventKind::VoteUnsaved, UNREADABLE_PACKETS),
-    BlindSpot::reason(EventKind::NodeAdded, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::NodeAdded, UNREADABLE_PACKETS),
+    BlindSpot::event(EventKind::NodeRemoved, UNREADABLE_PACKETS),
     BlindSpot::reason(EventKind::SlotsMoved, UNREADABLE_PACKETS),
 ];

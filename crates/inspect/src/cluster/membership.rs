@@ -78,12 +78,14 @@ pub(super) fn emit_arrivals(evidence: &Evidence<'_>, links: &mut Links, sink: &m
         if let Some(before) = evidence.before.get(node) {
             emit_address_change(before, entry, evidence, sink);
         } else if entry.is_in_handshake() {
-            sink.emit(Event::NodeAdded { node, how: cause_of_handshake(entry, evidence) });
+            if let Some(how) = cause_of_handshake(entry, evidence) {
+                sink.emit(Event::NodeAdded { node, how });
+            }
         } else if let Some(temporary) = find_temporary_id(node, evidence) {
             links.rename(temporary, node);
             completed.push(temporary);
             sink.emit(Event::HandshakeCompleted { temporary, node });
-        } else {
+        } else if evidence.has_all_packets {
             gossiped.push(node);
         }
     }
@@ -116,8 +118,11 @@ pub(super) fn emit_departures(
             Departure::Forget
         } else if answers_of(evidence).any(|packet| packet.peer == Some(node)) {
             Departure::AlreadyKnown
-        } else {
+        } else if evidence.has_all_packets {
             Departure::HandshakeTimeout
+        } else {
+            links.forget(node);
+            continue;
         };
         links.forget(node);
         sink.emit(Event::NodeRemoved { node, why });
@@ -156,12 +161,16 @@ fn find_temporary_id(node: NodeIx, evidence: &Evidence<'_>) -> Option<NodeIx> {
     answered_as.find_map(|peer| Some(peer).filter(has_ended).or_else(|| twin_of(peer)))
 }
 
-fn cause_of_handshake(entry: &Entry, evidence: &Evidence<'_>) -> Arrival {
+fn cause_of_handshake(entry: &Entry, evidence: &Evidence<'_>) -> Option<Arrival> {
     let address = evidence.registry.address_of(entry.address);
     let is_commanded =
         evidence.has_command(&ClusterCommand::Meet { ip: address.ip_text(), port: address.port });
     let has_read_meet = evidence.packets().any(|packet| matches!(packet.message.body, Body::Meet(_)));
-    if has_read_meet && !is_commanded { Arrival::MetBy } else { Arrival::Meet }
+    if has_read_meet && !is_commanded {
+        Some(Arrival::MetBy)
+    } else {
+        (is_commanded || evidence.has_all_packets).then_some(Arrival::Meet)
+    }
 }
 
 fn emit_address_change(before: &Entry, after: &Entry, evidence: &Evidence<'_>, sink: &mut EventSink) {

@@ -259,6 +259,7 @@ impl ClusterInspector {
             observations: &[],
             commands: &self.commands,
             now_ms: now_ms(cx),
+            has_all_packets: !self.bus.has_sent_unreadable_packet(),
             settings: cx.settings,
             series: cx.series,
             registry: cx.registry,

@@ -19,9 +19,9 @@ pub(super) struct Connection {
     replies: ReplyDecoder,
     arrived_bytes: u64,
     read_bytes: u64,
-    /// CLUSTER, DEBUG and SHUTDOWN commands, each with the number of bytes after which the server has read it.
+    /// The commands for [`Progress::AdministrationRead`], each with the number of bytes after which the server has read it.
     unread: VecDeque<(u64, Command)>,
-    /// The CLUSTER, DEBUG and SHUTDOWN commands since a MULTI whose EXEC has not arrived.
+    /// Such commands since a MULTI whose EXEC has not arrived.
     deferred: Option<Vec<Command>>,
     /// The unanswered commands, each with a flag for a recorded write.
     unanswered: VecDeque<(Command, bool)>,
@@ -58,7 +58,8 @@ impl Connection {
     }
 
     fn note_administration(&mut self, command: &Command) {
-        if ["cluster", "debug", "shutdown"].iter().any(|name| command.is(0, name)) {
+        let is_silent_pause = self.is_streaming && command.is(0, "client") && command.is(1, "pause");
+        if is_silent_pause || ["cluster", "debug", "shutdown"].iter().any(|name| command.is(0, name)) {
             match &mut self.deferred {
                 Some(deferred) => deferred.push(command.clone()),
                 None => self.unread.push_back((self.arrived_bytes, command.clone())),

@@ -17,7 +17,8 @@ use connection::Connection;
 /// A command that has passed one of its points.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Progress<'a> {
-    /// The server has read a CLUSTER, DEBUG or SHUTDOWN command, or the EXEC of a transaction with this command.
+    /// The server has read a CLUSTER, DEBUG or SHUTDOWN command, a CLIENT PAUSE whose reply will not be seen, or the EXEC
+    /// of a transaction with this command.
     AdministrationRead(&'a Command),
     /// The server has answered a command. The commands of a transaction are answered with its EXEC.
     Answered {

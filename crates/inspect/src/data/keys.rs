@@ -60,6 +60,9 @@ impl KeyInspectors {
         cx: &mut Context<'_>,
     ) {
         match progress {
+            Progress::AdministrationRead(command) if command.is(0, "client") => {
+                cx.report_reconfiguration(Reconfiguration::ClientPause)
+            }
             Progress::AdministrationRead(command) => {
                 // DEBUG can reload or populate the data set.
                 if command.is(0, "debug") {

@@ -29,6 +29,14 @@ fn a_handshake_ends_in_one_of_three_ways() {
 }
 
 #[test]
+fn the_end_of_a_handshake_is_not_guessed_if_packets_are_unreadable() {
+    let mut bench = meeting();
+    bench.output(Output::Send(link(E), b"a packet of another format".to_vec())).run();
+    assert_eq!(bench.set(&["E", "F master - 0"]).wait(5000).run(), []);
+    assert!(bench.is_blind_to(Observable::Event(EventKind::NodeRemoved)));
+}
+
+#[test]
 fn a_handshake_completes_on_a_link_that_was_taken_for_an_entry_which_has_lost_its_address() {
     for (entry, is_completed) in [("D slave,noaddr A 1", true), ("D slave A 1", false)] {
         let mut bench = meeting();

@@ -272,3 +272,23 @@ fn a_slot_migration_that_is_logged_in_unknown_words_is_a_blind_spot() {
     bench.execute(&["CLUSTER MIGRATION IMPORT 0 9"], |_| {}, "$1\r\nt\r\n");
     assert!(bench.hidden().contains(&Observable::Event(EventKind::SlotMigration)));
 }
+
+#[test]
+fn a_pause_without_a_reply_is_reported_when_it_is_read() {
+    for (lines, expected) in [
+        (["CLIENT REPLY OFF", "CLIENT PAUSE 9000"], true),
+        (["CLIENT REPLY OFF", "CLIENT UNPAUSE"], false),
+        (["CLIENT REPLY ON", "CLIENT PAUSE 9000"], false),
+    ] {
+        let mut bench = Bench::master(&[]);
+        let read = bench.receive(CLIENT, &resp(&lines));
+        bench.call(|data, cx| {
+            data.on_output(&read, cx);
+            assert_eq!(
+                cx.steps.iter().any(|it| matches!(it, Step::Reconfiguration(_))),
+                expected,
+                "{lines:?}"
+            );
+        });
+    }
+}
