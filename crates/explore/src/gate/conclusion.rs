@@ -62,7 +62,8 @@ pub struct Conclusion {
 pub enum ChangeKind {
     /// The patch adds the mark.
     Regression,
-    /// A crash or an unexplained finding that only the patched build has shown, too rarely to confirm it.
+    /// A crash or an unexplained finding that only the patched build has shown, too rarely to confirm it; or
+    /// something that rcsim can observe only in the base.
     Unconfirmed,
     /// The patch removes the mark.
     Cure,
@@ -88,7 +89,7 @@ pub struct Change {
     pub number: usize,
     /// The mark.
     pub mark: Mark,
-    /// The mark's text in the run; empty unless it is a finding, an outage or a setback.
+    /// The mark's text in the run; empty unless it is a finding, an outage, a setback or a blind spot.
     pub example: String,
     /// The seed that drew the plan.
     pub seed: u64,
@@ -208,6 +209,7 @@ impl Conclusion {
         finder.add_confirmed();
         Side::BOTH.into_iter().for_each(|side| finder.add_frequent(side));
         finder.add_unconfirmed();
+        finder.doubt_blind_spots();
         let tests = trials.iter().flat_map(|(_, trial)| &trial.tests);
         let risk_ppm: u64 = tests.filter(|test| test.side == Side::Patched).map(Test::risk_ppm).sum();
         let fails = |run: &Shown| run.marks.keys().any(Mark::fails_a_run);
@@ -327,6 +329,14 @@ impl Finder<'_> {
             let is_explained = self.explains(Side::Patched, &pairs[&doubt.seed], &doubt.mark);
             if !is_told && !is_explained && !of_base.contains(&doubt.mark) {
                 self.changes.push(doubt);
+            }
+        }
+    }
+
+    fn doubt_blind_spots(&mut self) {
+        for change in self.changes.iter_mut().filter(|it| it.kind == ChangeKind::Regression) {
+            if self.evidence.pairs[&change.seed].is_blind_spot(&change.mark) {
+                change.kind = ChangeKind::Unconfirmed;
             }
         }
     }

@@ -45,13 +45,19 @@ impl Confirmed {
             .iter()
             .any(|((of, known), first)| *of == side && *first < seed && pair.may_follow(side, known, mark))
     }
-
-    pub(super) fn has_regression(&self) -> bool {
-        self.0.keys().any(|(side, _)| *side == Side::Patched)
-    }
 }
 
 impl Evidence {
+    /// The regression that a trial of this seed's plan has confirmed.
+    pub(super) fn regression<'a>(&self, seed: u64, trial: &'a Trial) -> Option<&'a Mark> {
+        let test = trial.confirmed().filter(|test| test.side == Side::Patched)?;
+        (!self.pairs[&seed].is_blind_spot(&test.mark)).then_some(&test.mark)
+    }
+
+    pub(super) fn has_regression(&self) -> bool {
+        self.counted_trials().0.iter().any(|(seed, trial)| self.regression(*seed, trial).is_some())
+    }
+
     /// The trials that count, and what they have confirmed. A trial that an earlier one made needless does not count,
     /// because whether it ran depends on the threads.
     pub(super) fn counted_trials(&self) -> (Vec<(u64, &Trial)>, Confirmed) {

@@ -307,10 +307,10 @@ impl GateReport<'_> {
 
     fn meaning(&self) -> String {
         let conclusion = &self.gated.conclusion;
-        let count = |kind| conclusion.of_kind(kind).count();
+        let doubts = || conclusion.of_kind(ChangeKind::Unconfirmed);
         let pairs = format!("{} of runs", counted_with_commas(conclusion.compared, "pair"));
         let none = format!("no regression was confirmed in {pairs}, but");
-        if let regressions @ 1.. = count(ChangeKind::Regression) {
+        if let regressions @ 1.. = conclusion.of_kind(ChangeKind::Regression).count() {
             format!("{} in {pairs}", counted(regressions, "regression"))
         } else if conclusion.ended == RunConclusion::Bug {
             "rcsim panicked in a run, which is a bug in rcsim; please report it".to_owned()
@@ -321,9 +321,14 @@ impl GateReport<'_> {
                 "{} of {pairs} differed, which --require-same forbids",
                 conclusion.compared - conclusion.identical
             )
-        } else if let unconfirmed @ 1.. = count(ChangeKind::Unconfirmed) {
+        } else if let unconfirmed @ 1.. = doubts().filter(|it| it.mark.kind != Kind::Unjudged).count() {
             let failures = counted(unconfirmed, "failure");
             format!("{none} the patched build had {failures} that the base never had: read its run")
+        } else if let Some(blind_spot) = doubts().next() {
+            format!(
+                "{none} the patched build does not show what rcsim needs to judge {}",
+                blind_spot.mark.name
+            )
         } else if let Some((runs, _)) = conclusion.errors.get(&Side::Patched) {
             format!("{none} only the patched build ended in an error {}", in_seeds(*runs))
         } else if conclusion.is_mostly_blind {

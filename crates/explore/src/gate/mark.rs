@@ -288,12 +288,14 @@ pub(super) struct Shown {
     pub(super) fingerprint: String,
     /// Its marks; those of findings with their text.
     pub(super) marks: BTreeMap<Mark, String>,
-    /// The unjudged invariants that more time would not have helped.
+    /// The invariants and expectations that are unjudged because the build does not show what they need.
     pub(super) unobserved: BTreeSet<String>,
     /// The longest time from the loss of a master until all slots were served, in µs; `u64::MAX` for never.
     pub(super) outage_us: u64,
     /// The number of each setback that it has had.
     pub(super) setbacks: BTreeMap<String, u64>,
+    /// Not stored: a pair takes it out when it corrects the setbacks.
+    pub(super) commands: setbacks::Commands,
     /// Why the run has no result: a binary cannot be simulated, or rcsim panicked.
     pub(super) error: Option<String>,
 }
@@ -308,10 +310,18 @@ impl Shown {
             Some((Mark::of_reply(FindingFacts::of(run, it)?.entry.as_ref()?), it.text.clone()))
         };
         let replies = run.findings.iter().filter_map(of_reply).filter(|_| !has_only_drawn_entries(plan));
-        let unobserved = run.judgement().unjudged.iter().filter(|it| it.missing_ns.is_none());
+        let unobserved = report.unjudged_invariants.iter().chain(&report.unjudged_expectations);
+        let reasons = unobserved
+            .map(|it| (Mark::new(Kind::Unjudged, id_across_plans(&it.id, plan)), it.reason.clone()));
         Shown {
-            unobserved: unobserved.map(|it| it.id.clone()).collect(),
-            marks: losses.chain(unjudged).map(|mark| (mark, String::new())).chain(replies).collect(),
+            unobserved: reasons.clone().map(|(mark, _)| mark.name).collect(),
+            marks: losses
+                .chain(unjudged)
+                .map(|mark| (mark, String::new()))
+                .chain(replies)
+                .chain(reasons)
+                .collect(),
+            commands: setbacks::Commands::of(&report.exchanges),
             outage_us: figures.failovers.iter().map(|it| it.served.unwrap_or(u64::MAX)).max().unwrap_or(0),
             setbacks: setbacks::count(run, &figures, report),
             ..Shown::default()
@@ -415,6 +425,7 @@ impl Shown {
                 .flatten()
                 .map(count)
                 .collect::<Option<_>>()?,
+            commands: setbacks::Commands::default(),
             error: value["error"].as_str().map(str::to_owned),
         })
     }

@@ -1,6 +1,6 @@
 //! How the two runs of a pair differ, and how often each build shows a mark.
 
-use std::fmt;
+use std::{fmt, mem};
 
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
@@ -29,6 +29,9 @@ impl Pair {
             patched.setbacks.remove(DOWNTIME);
             base.setbacks.remove(DOWNTIME);
         }
+        let (of_patched, of_base) = (mem::take(&mut patched.commands), mem::take(&mut base.commands));
+        of_patched.discount(&of_base, &mut patched.setbacks);
+        of_base.discount(&of_patched, &mut base.setbacks);
         Pair { patched, base, replies: ReplyComparison::default(), differences: Vec::new(), cut: None }
     }
 
@@ -72,6 +75,11 @@ impl Pair {
         [&self.patched, &self.base]
             .iter()
             .any(|run| run.marks.keys().all(|mark| mark.kind != Kind::Inconclusive))
+    }
+
+    /// Whether the mark only says that rcsim cannot observe something in the patched build, which may well be correct.
+    pub(super) fn is_blind_spot(&self, mark: &Mark) -> bool {
+        mark.kind == Kind::Unjudged && self.judging(mark).patched.unobserved.contains(&mark.name)
     }
 
     /// Whether only this side has the mark.

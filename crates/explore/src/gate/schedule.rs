@@ -226,8 +226,8 @@ impl Search<'_, '_, '_> {
     }
 
     fn take_trial(&mut self, case: &Case, trial: Trial) {
-        if let Some(test) = trial.confirmed().filter(|test| test.side == Side::Patched) {
-            (self.progress)(GateProgress::Confirmed(&test.mark), self.clock.timer.elapsed());
+        if let Some(mark) = self.evidence.regression(case.seed, &trial) {
+            (self.progress)(GateProgress::Confirmed(mark), self.clock.timer.elapsed());
         }
         self.on_trial.retain(|other| other != case);
         self.evidence.trials.insert((case.seed, case.side), trial);
@@ -242,9 +242,7 @@ impl Search<'_, '_, '_> {
             self.suspects.add(*seed, pair);
             self.examined += 1;
         }
-        if self.is_hopeless()
-            || (self.gate.stops_at_first && self.evidence.counted_trials().1.has_regression())
-        {
+        if self.is_hopeless() || (self.gate.stops_at_first && self.evidence.has_regression()) {
             self.clock.decide();
         }
     }

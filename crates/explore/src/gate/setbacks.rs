@@ -3,7 +3,7 @@
 //!
 //! A setback's name is a fixed key: stored gates have it, and users select by it. Never reword one.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{BinaryReport, Impact, Summary};
@@ -17,6 +17,8 @@ const FAILED_SYNCS: &str = "full syncs that failed";
 const BROKEN_LINKS: &str = "broken replication links";
 /// A run lacks this entry only if its downtime cannot be told.
 pub(super) const DOWNTIME: &str = "milliseconds in which slots were down";
+const DISK_ERRORS: &str = "MISCONF errors";
+const VAIN_WAITS: &str = "WAITs and WAITAOFs that timed out";
 const LOST_WRITES: &str = "lost writes";
 const UNSERVED: &str = "requests that were not served";
 
@@ -38,7 +40,8 @@ pub(super) fn counts(run: &Summary, figures: &RunFigures, report: &BinaryReport)
         debug_assert!(rcsim_observe::event_names().contains(&name), "there is no event {name}");
         run.coverage.get(name).copied().unwrap_or(0)
     };
-    let commands = |fits: fn(&Exchange) -> bool| report.exchanges.iter().filter(|it| fits(it)).count() as u64;
+    let commands =
+        |key| (key, report.exchanges.iter().filter(|it| setback_of(it) == Some(key)).count() as u64);
     let counts = [
         (FULL_SYNCS, events("full-resync")),
         (FAILED_SYNCS, events("sync-aborted")),
@@ -48,8 +51,8 @@ pub(super) fn counts(run: &Summary, figures: &RunFigures, report: &BinaryReport)
         ("exits of a server", events("exited")),
         ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
         ("failed migrations", events("migrate-failed") + events("slot-migration-failed")),
-        ("MISCONF errors", commands(has_met_disk_error)),
-        ("WAITs and WAITAOFs that timed out", commands(has_waited_in_vain)),
+        commands(DISK_ERRORS),
+        commands(VAIN_WAITS),
         (SURPLUS_REPLIES, report.surplus_replies.len() as u64),
         (LOST_WRITES, figures.lost),
         (UNSERVED, run.availability.iter().map(|it| it.operations.saturating_sub(it.answered)).sum()),
@@ -72,8 +75,42 @@ pub(super) fn is_minor(name: &str) -> bool {
     [FULL_SYNCS, FAILED_SYNCS, BROKEN_LINKS, LOST_WRITES, UNSERVED].contains(&name)
 }
 
-fn has_met_disk_error(exchange: &Exchange) -> bool {
-    matches!(&exchange.reply, Some((_, Reply::Error(text))) if text.starts_with("MISCONF"))
+/// The names of a run's commands that met a setback, and of those that its build does not know.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Commands {
+    failed: Vec<(Vec<u8>, &'static str)>,
+    unknown: BTreeSet<Vec<u8>>,
+}
+
+impl Commands {
+    pub(super) fn of(exchanges: &[Exchange]) -> Commands {
+        let name = |it: &Exchange| it.command.words().next().unwrap_or_default().to_ascii_lowercase();
+        Commands {
+            failed: exchanges.iter().filter_map(|it| setback_of(it).map(|key| (name(it), key))).collect(),
+            unknown: exchanges.iter().filter(|it| has_error(it, "ERR unknown command")).map(name).collect(),
+        }
+    }
+
+    /// Takes out the setbacks of commands that the other build does not know, and so cannot fail in.
+    pub(super) fn discount(&self, other: &Commands, setbacks: &mut BTreeMap<String, u64>) {
+        for (_, key) in self.failed.iter().filter(|(name, _)| other.unknown.contains(name)) {
+            if let Some((key, count @ 2..)) = setbacks.remove_entry(*key) {
+                setbacks.insert(key, count - 1);
+            }
+        }
+    }
+}
+
+fn setback_of(exchange: &Exchange) -> Option<&'static str> {
+    if has_error(exchange, "MISCONF") {
+        Some(DISK_ERRORS)
+    } else {
+        has_waited_in_vain(exchange).then_some(VAIN_WAITS)
+    }
+}
+
+fn has_error(exchange: &Exchange, beginning: &str) -> bool {
+    matches!(&exchange.reply, Some((_, Reply::Error(text))) if text.starts_with(beginning))
 }
 
 /// Both commands return one count for each of their first arguments.
@@ -94,7 +131,35 @@ fn has_waited_in_vain(Exchange { command, reply, .. }: &Exchange) -> bool {
 mod tests {
     use rcsim_protocol::Command;
 
+    use super::super::mark::{Kind, Mark, Shown, Side};
+    use super::super::pair::Pair;
     use super::*;
+
+    fn exchange(line: &str, reply: Reply) -> Exchange {
+        let mut exchange = Exchange::new("n1".to_owned(), 1, 0, 0, Command::new(line.split(' ')));
+        exchange.reply = Some((0, reply));
+        exchange
+    }
+
+    #[test]
+    fn a_timeout_is_excused_only_if_the_base_does_not_know_that_command() {
+        let new = exchange("WAITAOF 1 0 100", Reply::Array(vec![Reply::Integer(0); 2]));
+        let old = exchange("WAIT 1 100", Reply::Integer(0));
+        for (timed_out, error, is_accused) in [
+            (vec![new.clone(), new.clone()], "unknown command 'WAITAOF'", false),
+            (vec![new.clone(), old], "unknown command 'WAITAOF'", true),
+            (vec![new], "appendonly is off", true),
+        ] {
+            let setbacks = [(VAIN_WAITS.to_owned(), timed_out.len() as u64)].into();
+            let commands = Commands::of(&[exchange("waitaof 1 0 100", Reply::err(error))]);
+            let pair = Pair::new(
+                Shown { commands: Commands::of(&timed_out), setbacks, ..Shown::default() },
+                Shown { commands, ..Shown::default() },
+            );
+            assert_eq!(pair.accuses(Side::Patched, &Mark::new(Kind::Setback, VAIN_WAITS)), is_accused);
+            assert_eq!(Pair::from_json(&pair.to_json()), Some(pair));
+        }
+    }
 
     #[test]
     fn a_wait_has_timed_out_if_any_of_its_counts_is_short() {
@@ -108,9 +173,7 @@ mod tests {
             ("WAITAOF 0 1 100", counts(0, 1), false),
             ("INCRBY 5 1", Reply::Integer(1), false),
         ] {
-            let mut exchange = Exchange::new("n1".to_owned(), 1, 0, 0, Command::new(line.split(' ')));
-            exchange.reply = Some((0, reply));
-            assert_eq!(has_waited_in_vain(&exchange), expected, "{line}");
+            assert_eq!(has_waited_in_vain(&exchange(line, reply)), expected, "{line}");
         }
     }
 }

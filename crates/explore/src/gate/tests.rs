@@ -1,5 +1,6 @@
 //! Tests of whole gates without binaries: with invented results, and with the model that lacks a safeguard.
 
+mod blind_spots;
 mod wording;
 
 use std::borrow::Cow;

@@ -52,7 +52,8 @@ pub struct GateOutcome {
     pub pairs: u64,
     /// What the patch adds, the gravest first.
     pub regressions: Vec<Change>,
-    /// Crashes and unexplained findings that only the patched build has shown, too rarely to confirm them.
+    /// Crashes and unexplained findings that only the patched build has shown, too rarely to confirm them; and
+    /// invariants that rcsim can observe only in the base.
     pub unconfirmed: Vec<Change>,
     /// What the patch removes.
     pub cures: Vec<Change>,
