@@ -32,5 +32,7 @@ pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), Du
     let wait = first.replicas.map(|count| format!(", for which WAIT returned {count}")).unwrap_or_default();
     let (count, client) = (counted(1 + lost.count(), "write"), summary.names.client(first.client));
     let key = first.key.escape_debug();
-    Err(DurabilityError(format!("confirmed writes were lost: {count}, first one by {client} to {key}{wait}")))
+    Err(DurabilityError(format!(
+        "confirmed writes were lost: {count}, first one by {client} to the key {key}{wait}"
+    )))
 }

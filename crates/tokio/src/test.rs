@@ -113,8 +113,8 @@ impl Test {
     /// `RCSIM_CASE` has the path of a saved case, only that one runs.
     ///
     /// # Errors
-    /// A [`rcsim::Failure`] with the report of the smallest failing case. Another error if the cluster is invalid, or if
-    /// the test proves nothing because its hosts met no fault in any case.
+    /// A [`rcsim::Failure`] with the report of the smallest failing case. Another error if the cluster or the hosts
+    /// are invalid, or if the test proves nothing because its hosts met no fault in any case.
     pub fn check(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
         self.check_cases(&mut body)
     }
@@ -143,8 +143,12 @@ impl Test {
             let trial = self.run_case(tree.current(), PanicLog::new(true), body)?;
             match trial.result {
                 Ok(met) => exposure = exposure.max(Some(met)),
+                // A report would call it a violation, and replace the saved case of a real one.
+                Err(problem) if problem.cause == Cause::Usage => return Err(problem.into()),
                 Err(_) => {
-                    eprintln!("Case {number} has failed. Any panic above is from before shrinking.");
+                    if !strategies::has_saved_case() {
+                        eprintln!("Case {number} has failed. Any panic above is from before shrinking.");
+                    }
                     return Err(self.report(trial, number, &mut tree, body)?.into());
                 }
             }

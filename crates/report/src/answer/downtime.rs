@@ -145,9 +145,11 @@ fn causes(downtime: &Downtime, run: &Summary) -> String {
 fn cause(shards: &[&ShardDowntime], end_ns: u64, run: &Summary) -> String {
     let slots = slots_or_all(&slots_of(&mut shards.iter().map(|shard| &shard.slots)));
     let masters = distinct(&mut shards.iter().map(|shard| shard.master));
+    // Without simulated clients, a master counts as cut off if it is in the minority, wherever the applications are.
+    let has_clients = run.names.clients.len() > run.judgement().applications().len();
     let what = match (shards[0].cause, past_tense(shards[0].cause, masters.len())) {
         (DownCause::FromStart, what) => return format!("{slots} {what}"),
-        (DownCause::CutOff, what) if !run.names.clients.is_empty() => format!("{what} from clients"),
+        (DownCause::CutOff, what) if has_clients => format!("{what} from clients"),
         (_, what) => what,
     };
     let mut successors =

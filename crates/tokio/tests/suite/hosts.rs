@@ -165,7 +165,9 @@ fn a_host_that_never_ends_does_not_pass() {
 fn a_test_that_proves_nothing_says_why() {
     let brief = |test: Test| test.check(|sim| sim.block_on("app", async { Ok(()) }));
     assert_fails(brief(calm().faults(&[Family::Pause], 1..=1)), &["no host met a fault"]);
-    assert_fails(brief(calm().host_faults(&["ap"], HostFault::ALL, 1..=1)), &["\"ap\"", "does not start"]);
+    let misspelt = brief(calm().host_faults(&["ap"], HostFault::ALL, 1..=1));
+    assert!(misspelt.as_ref().is_err_and(|error| !error.to_string().contains("violated")));
+    assert_fails(misspelt, &["\"ap\"", "does not start"]);
     assert_fails(brief(calm().cases(0)), &["0 cases"]);
     assert_fails(brief(Test::new(Simulation::builder().setting("hz", "often"))), &["hz"]);
     let expecting =
