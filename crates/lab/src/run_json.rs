@@ -198,7 +198,7 @@ impl FinishedRun {
                     "from": millis(record.at_ns as i64),
                     "to": millis(to_ns as i64),
                     "kind": ledger.kind,
-                    "targets": ledger.targets,
+                    "targets": run.names.targets.at(fault, ledger, record.at_ns),
                 }));
             }
         }

@@ -21,6 +21,7 @@
 //! | [`finding_facts`] | a finding's case, slot, key, entry and crash signature |
 //! | [`audit`] | the checks of an audit, and what it has found |
 //! | [`summary`] | the results of a run |
+//! | [`changing_targets`] | the targets of each execution of a repeating entry |
 //! | [`binaries`] | the server binaries of a run, their crashes, and the checks that could not be judged |
 //! | [`history`] | the operations of clients, with their outcomes |
 //! | [`circumstances`] | what blocked a process, and the scenario's values that explanations quote |
@@ -39,6 +40,7 @@ pub mod aspect;
 pub mod audit;
 pub mod binaries;
 pub mod blind_spot;
+pub mod changing_targets;
 pub mod circumstances;
 pub mod client_failure;
 pub mod consistency;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, SlotSet};
 
 use crate::action_kind::{ActionKind, ActionSubject};
+use crate::changing_targets::ChangingTargets;
 use crate::client_failure::ClientFailure;
 use crate::consistency::Consistency;
 use crate::ending::Ending;
@@ -150,6 +151,9 @@ pub struct Names {
     pub places: Vec<String>,
     /// By number: the clients' names in the scenario, and then the hosts of applications.
     pub clients: Vec<String>,
+    /// The targets of repeating timeline entries.
+    #[doc(hidden)]
+    pub targets: ChangingTargets,
     /// See [`Summary::judgement`]. The released `Summary` cannot get a field, but this part of it can.
     #[doc(hidden)]
     pub judgement: Option<Arc<Judgement>>,
@@ -200,7 +204,7 @@ pub struct FaultLedger {
     pub id: String,
     /// The word that names its kind: `crash`, `partition` …
     pub kind: String,
-    /// The names of its targets.
+    /// The names of its targets. If it repeats, those of all executions, or a network fault's first sides.
     pub targets: Vec<String>,
     /// The command or the command line of the program, or the messages that it concerns.
     pub says: Option<String>,

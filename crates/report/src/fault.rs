@@ -1,6 +1,6 @@
 //! The sentences for faults, with the words of the timeline.
 
-use rcsim_observe::summary::FaultLedger;
+use rcsim_observe::summary::{FaultLedger, Names};
 use rcsim_observe::{ActionKind, ActionSubject};
 use rcsim_protocol::phrases::enumerated;
 
@@ -14,16 +14,17 @@ const LONGEST_COMMAND: usize = 60;
 pub(crate) const PROGRAM_ENTRY: &str = "timeline entry ";
 
 /// The start of a fault: its targets, and its id in the ledger.
-pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
+pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) -> Sentence {
     let Some((ledger, kind)) = ledger.zip(ledger.and_then(FaultLedger::action_kind)) else {
         return say(Symbol::Fault, Interest::Story, "", format!("fault number {number} begins"), "");
     };
-    let list = ledger.targets.join(" ");
+    let targets = names.now_ns.map_or(&ledger.targets[..], |now_ns| names.targets.at(number, ledger, now_ns));
+    let list = targets.join(" ");
     let (verb, rest) = kind.story();
     let (verb, rest) = match (kind, &ledger.says) {
         (ActionKind::Crash, Some(child)) => ("loses", format!("{child} (kill -9)")),
         (ActionKind::Command, None) => (verb, "a command from the operator".to_owned()),
-        (ActionKind::Partition, _) => (verb, format!("{rest} between {}", sides(&ledger.targets))),
+        (ActionKind::Partition, _) => (verb, format!("{rest} between {}", sides(targets))),
         (_, Some(line)) if is_program(ledger) => (verb, beginning(line)),
         (_, Some(messages)) if verb.is_empty() => (verb, format!("{rest} for {messages}: {list}")),
         (_, None) if verb.is_empty() => (verb, format!("{rest}: {list}")),
@@ -31,13 +32,13 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         (_, None) => (verb, rest.to_owned()),
     };
     let interest = if kind == ActionKind::Check { Interest::Detail } else { Interest::Story };
-    if !verb.is_empty() && ledger.targets.is_empty() && !is_program(ledger) {
+    if !verb.is_empty() && targets.is_empty() && !is_program(ledger) {
         let rest =
             format!("nothing happens, because no node matches the target of the {} entry", ledger.kind);
         return say(Symbol::Fault, interest, "", rest, named(ledger));
     }
     let said = say(Symbol::Fault, interest, verb, rest.trim_end_matches(": "), reason(ledger, kind));
-    if verb.is_empty() { said } else { said.of(ledger.targets.clone()) }
+    if verb.is_empty() { said } else { said.of(targets.to_vec()) }
 }
 
 /// The sides of a partition, which the ledger separates with `|`: `[n1, c1] and [n2, n3]`.
@@ -137,15 +138,18 @@ mod tests {
     fn a_fault_without_a_target_strikes_nobody() {
         let mut crash = example::faults().remove(0);
         crash.targets.clear();
-        let said = started(Some(&crash), 0);
+        let said = started(Some(&crash), 0, &Names::default());
         assert!(said.verb.is_empty() && said.rest.starts_with("nothing happens"), "{}", said.rest);
     }
 
     #[test]
     fn killing_a_dead_process_has_no_effect() {
         let mut crash = example::faults().remove(0);
-        assert_eq!(started(Some(&crash), 0).why, "fault crash-1");
+        assert_eq!(started(Some(&crash), 0, &Names::default()).why, "fault crash-1");
         crash.effect.clear();
-        assert_eq!(started(Some(&crash), 0).why, "fault crash-1, but this changed nothing");
+        assert_eq!(
+            started(Some(&crash), 0, &Names::default()).why,
+            "fault crash-1, but this changed nothing"
+        );
     }
 }

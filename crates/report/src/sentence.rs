@@ -142,7 +142,7 @@ pub fn sentence(event: &Event, names: &Names, faults: &[FaultLedger]) -> Sentenc
         Topic::Election => election::election(event, names),
         Topic::Replication => replication::replication(event, names),
         Topic::Persistence => persistence::persistence(event),
-        Topic::Process | Topic::Replies => process::process(event, faults),
+        Topic::Process | Topic::Replies => process::process(event, names, faults),
         Topic::Migration => migration::migration(event, names),
         Topic::Memory => memory::memory(event),
         Topic::Later => later::later(event, names),

@@ -6,7 +6,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
-use crate::binary::{CommandOutput, command, object, rcsim, run_in, run_text, scratch};
+use crate::binary::{CommandOutput, command, object, rcsim, rcsim_reading, run_in, run_text, scratch};
 
 /// A failover within a few seconds, with clients.
 const CRASH: &str = r#"{
@@ -394,4 +394,32 @@ fn a_page_shows_the_messages_of_the_recovery_after_the_last_fault_is_healed() {
         messages.into_iter().any(|message| message[3] == 0 && message[1] != -1)
     };
     assert_eq!((reaches_n1(2..6), reaches_n1(6..20)), (false, true));
+}
+
+#[test]
+fn each_execution_of_a_repeating_entry_is_told_with_its_own_targets() {
+    for (action, told) in [
+        (r#""crash": "master-of:{a}""#, ["! n3 is killed", "! n6 is killed"]),
+        (r#""partition": [["master-of:{a}"], ["*"]]"#, ["[n3]", "[n6]"]),
+    ] {
+        let scenario = format!(
+            r#"{{ "name": "twice", "cluster": {{ "settings": {{ "cluster-node-timeout": "1s" }} }}, "until": "25s",
+                  "timeline": [{{ "every": "12s", {action}, "for": "4s" }}] }}"#
+        );
+        let story = rcsim_reading(&scenario, &["run", "-", "--seed", "1"]).stdout;
+        let mut lines = story.lines().map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
+        for (time, words) in ["T+12.000s", "T+24.000s"].into_iter().zip(told) {
+            assert!(lines.any(|line| line.starts_with(time) && line.contains(words)), "{words}: {story}");
+        }
+    }
+}
+
+#[test]
+fn a_replica_of_a_master_that_came_back_empty_has_no_lag() {
+    let scenario = r#"{ "name": "empty", "clients": [{ "name": "a" }], "until": "4s",
+                        "timeline": [{ "at": "3s", "crash": "n1", "for": "100ms" }] }"#;
+    let report = rcsim_reading(scenario, &["run", "-", "--seed", "1", "--format", "json"]).stdout;
+    let report: Value = serde_json::from_str(&report).expect("it is JSON");
+    let [ahead, in_sync] = [3, 4].map(|index| &report["nodes"][index]["lag"]);
+    assert!(ahead.is_null() && in_sync.is_u64(), "{ahead} {in_sync}");
 }

@@ -147,7 +147,8 @@ fn items_of(runs: [&Summary; 2], outputs: [&[ServerOutput]; 2]) -> ([Vec<Item>; 
             !crashed.contains(&(it.place, it.at_ns))
         });
         let mut items = Vec::from_iter(log.filter_map(|it| Item::of_output(it, run)));
-        items.extend(run.records[same_events..].iter().map(|record| Item::of_event(record, run)));
+        let mut names = run.names.clone();
+        items.extend(run.records[same_events..].iter().map(|record| Item::of_event(record, run, &mut names)));
         items.extend(
             acts[side][same_acts..].iter().filter(is_needed).filter_map(|it| Item::of_output(it, run)),
         );

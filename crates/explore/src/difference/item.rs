@@ -1,7 +1,7 @@
 //! Turns events, outputs and replies into items that can be matched with those of another run.
 
 use rcsim_observe::binaries::Exchange;
-use rcsim_observe::{Record, Summary};
+use rcsim_observe::{Names, Record, Summary};
 use rcsim_protocol::Reply;
 use rcsim_protocol::bus::MessageKind;
 use rcsim_report::ndjson::record_to_json;
@@ -43,13 +43,14 @@ pub(super) struct Item {
 }
 
 impl Item {
-    pub(super) fn of_event(record: &Record, run: &Summary) -> Item {
+    pub(super) fn of_event(record: &Record, run: &Summary, names: &mut Names) -> Item {
         let (mut key, mut rest) = (String::new(), String::new());
         for (name, value) in record_to_json(record, run).as_object().into_iter().flatten() {
             let part = if MEASURES.iter().any(|it| name.ends_with(it)) { &mut rest } else { &mut key };
             part.extend([value.to_string(), " ".to_owned()]);
         }
-        let said = rcsim_report::sentence(&record.event, &run.names, &run.faults);
+        names.now_ns = Some(record.at_ns);
+        let said = rcsim_report::sentence(&record.event, names, &run.faults);
         let why = if said.why.is_empty() { String::new() } else { format!(": {}", said.why) };
         let text = said.predicate(said.subjects.len() > 1) + &why;
         let node = record.place.map_or_else(|| said.subjects.join(", "), |place| run.names.place(place));

@@ -17,10 +17,10 @@ impl Past<'_> {
     /// The last command of an operator that may have concerned the place of the effect.
     pub(super) fn command_here(&self) -> Option<usize> {
         let here = self.effect().place;
-        let concerns = |fault: u32| self.is_command(fault) && self.hits(fault, here);
+        let concerns = |fault: u32, at_ns: u64| self.is_command(fault) && self.hits(fault, at_ns, here);
         let last = self.last(|record| match record.event {
             Event::ProgramAsked { .. } => true,
-            Event::FaultStarted { fault } => concerns(fault),
+            Event::FaultStarted { fault } => concerns(fault, record.at_ns),
             _ => false,
         });
         last.or_else(|| self.command())
@@ -38,7 +38,7 @@ impl Past<'_> {
     /// The last timeline entry that affected the place of the effect.
     pub(super) fn struck(&self) -> Option<usize> {
         let here = self.effect().place;
-        self.last(|record| matches!(record.event, Event::FaultStarted { fault } if self.hits(fault, here)))
+        self.last(|record| matches!(record.event, Event::FaultStarted { fault } if self.hits(fault, record.at_ns, here)))
     }
 
     /// The last entry of this kind that affected the place of the effect.
@@ -53,8 +53,11 @@ impl Past<'_> {
 
     fn last_entry_here(&self, is_meant: impl Fn(ActionKind) -> bool) -> Option<usize> {
         let here = self.effect().place;
-        let is_it = |fault: u32| self.kind(fault).is_some_and(&is_meant) && self.hits(fault, here);
-        self.last(|record| matches!(record.event, Event::FaultStarted { fault } if is_it(fault)))
+        let is_it =
+            |fault: u32, at_ns: u64| self.kind(fault).is_some_and(&is_meant) && self.hits(fault, at_ns, here);
+        self.last(
+            |record| matches!(record.event, Event::FaultStarted { fault } if is_it(fault, record.at_ns)),
+        )
     }
 
     /// The causes for the present state of the files at this place: how the previous process ended, and disk faults
@@ -97,8 +100,9 @@ impl Past<'_> {
         let last_life = self.last_of(node, |event| is_end(event) || is_beginning(event));
         let end =
             last_life.filter(|last| is_end(&self.record(*last).event)).map(|end| self.cause_of_end(end));
-        let is_cut =
-            |fault: u32| self.harm(fault) == Some(Harm::BlocksPackets) && self.separates(fault, node);
+        let is_cut = |fault: u32, at_ns: u64| {
+            self.harm(fault) == Some(Harm::BlocksPackets) && self.separates(fault, at_ns, node)
+        };
         let (cut, is_open) = self.last_fault(self.effect().at_ns, is_cut);
         end.into_iter()
             .chain(cut.filter(|_| is_open))
@@ -118,7 +122,9 @@ impl Past<'_> {
             }
             BlockCause::Script | BlockCause::Command => self.last(|record| match record.event {
                 _ if record.at_ns > blocks.from_ns => false,
-                Event::FaultStarted { fault } => self.is_command(fault) && self.hits(fault, Some(place)),
+                Event::FaultStarted { fault } => {
+                    self.is_command(fault) && self.hits(fault, record.at_ns, Some(place))
+                }
                 ref event => matches!(event, Event::ProgramAsked { .. }),
             }),
             _ => None,
@@ -128,10 +134,10 @@ impl Past<'_> {
     /// Why the node responds again.
     pub(super) fn reconnection(&self, node: NodeIx) -> Option<usize> {
         let back = self.last_of(node, is_beginning).max(self.last_here(is_beginning));
-        let is_over = |fault: u32| self.separates(fault, node);
         let healed = self.last(|record| match record.event {
             Event::Healed => true,
-            Event::FaultEnded { fault } => is_over(fault),
+            // The entry's next execution may begin at the same instant.
+            Event::FaultEnded { fault } => self.separates(fault, record.at_ns.saturating_sub(1), node),
             _ => false,
         });
         // If there was no fault, an operator connected the two nodes.
@@ -149,27 +155,27 @@ impl Past<'_> {
     /// The last fault between this place and a node that was active or had ended recently, and whether it is still
     /// active.
     fn separating_fault(&self, node: NodeIx) -> (Option<usize>, bool) {
-        self.last_fault(self.effect().at_ns, |fault| self.separates(fault, node))
+        self.last_fault(self.effect().at_ns, |fault, at_ns| self.separates(fault, at_ns, node))
     }
 
     /// The last network fault between any two of these places that was active or had ended recently.
     pub(super) fn between(&self, places: &[Place], now_ns: u64) -> Option<usize> {
-        let separates = |fault: u32| {
+        let separates = |fault: u32, at_ns: u64| {
             let pairs = places.iter().flat_map(|one| places.iter().map(move |other| (*one, *other)));
             let mut pairs = pairs.filter(|(one, other)| one < other);
             self.kind(fault).is_some_and(ActionKind::is_network_fault)
-                && pairs.any(|(one, other)| self.lies_between(fault, Some(one), Some(other)))
+                && pairs.any(|(one, other)| self.lies_between(fault, at_ns, Some(one), Some(other)))
         };
         self.last_fault(now_ns, separates).0
     }
 
     /// The last of these faults that is active, or else the last one that ended recently; and whether it is active.
-    fn last_fault(&self, now_ns: u64, is_meant: impl Fn(u32) -> bool) -> (Option<usize>, bool) {
+    fn last_fault(&self, now_ns: u64, is_meant: impl Fn(u32, u64) -> bool) -> (Option<usize>, bool) {
         let (mut over, mut recent) = (Vec::new(), None);
         for (index, record) in self.run.records[..self.number()].iter().enumerate().rev() {
             match record.event {
                 Event::FaultEnded { fault } => over.push((fault, record.at_ns)),
-                Event::FaultStarted { fault } if is_meant(fault) => {
+                Event::FaultStarted { fault } if is_meant(fault, record.at_ns) => {
                     let end = over.iter().rfind(|(other, _)| *other == fault);
                     match end {
                         None => return (Some(index), true),
@@ -183,12 +189,12 @@ impl Past<'_> {
         (recent, false)
     }
 
-    fn separates(&self, fault: u32, node: NodeIx) -> bool {
+    fn separates(&self, fault: u32, at_ns: u64, node: NodeIx) -> bool {
         let (here, there) = (self.effect().place, self.place_of(node));
         match self.harm(fault) {
-            Some(Harm::BlocksPackets | Harm::DegradesLinks) => self.lies_between(fault, here, there),
+            Some(Harm::BlocksPackets | Harm::DegradesLinks) => self.lies_between(fault, at_ns, here, there),
             Some(Harm::DelaysProcess | Harm::ImpairsProcess) => {
-                self.hits(fault, here) || self.hits(fault, there)
+                self.hits(fault, at_ns, here) || self.hits(fault, at_ns, there)
             }
             // The end of a process has its own event.
             Some(Harm::KillsProcess) | None => false,
@@ -197,9 +203,10 @@ impl Past<'_> {
 
     /// Whether two places are on different sides of a network fault. A place on both sides is listed only on the
     /// first.
-    fn lies_between(&self, fault: u32, one: Option<Place>, other: Option<Place>) -> bool {
-        let (Some(ledger), Some(one), Some(other)) = (self.ledger(fault), one, other) else { return false };
-        let sides: Vec<&[String]> = ledger.targets.split(|target| SIGNS.contains(&target.as_str())).collect();
+    fn lies_between(&self, fault: u32, at_ns: u64, one: Option<Place>, other: Option<Place>) -> bool {
+        let (Some(one), Some(other)) = (one, other) else { return false };
+        let sides: Vec<&[String]> =
+            self.targets(fault, at_ns).split(|target| SIGNS.contains(&target.as_str())).collect();
         let side_of = |place: Place| {
             let name = self.run.names.place(place);
             sides.iter().position(|side| side.contains(&name))
@@ -223,10 +230,15 @@ impl Past<'_> {
         self.kind(fault).is_some_and(|kind| kind.subject() == ActionSubject::Command)
     }
 
-    fn hits(&self, fault: u32, place: Option<Place>) -> bool {
+    fn hits(&self, fault: u32, at_ns: u64, place: Option<Place>) -> bool {
         let Some(place) = place else { return false };
         let name = self.run.names.place(place);
-        self.ledger(fault).is_some_and(|ledger| ledger.targets.contains(&name))
+        self.targets(fault, at_ns).contains(&name)
+    }
+
+    /// The targets of an entry's last execution up to this time.
+    fn targets(&self, fault: u32, at_ns: u64) -> &[String] {
+        self.ledger(fault).map_or(&[], |ledger| self.run.names.targets.at(fault, ledger, at_ns))
     }
 
     fn ledger(&self, fault: u32) -> Option<&FaultLedger> {

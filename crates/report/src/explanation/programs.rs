@@ -47,6 +47,7 @@ fn last_fault(run: RecordedRun<'_>, at_ns: u64, hits: &dyn Fn(&[String]) -> bool
     run.records[..run.count_until(at_ns)].iter().rposition(|record| {
         let Event::FaultStarted { fault } = record.event else { return false };
         let ledger = &run.faults[fault as usize];
-        ledger.action_kind().is_some_and(|kind| kind.is_fault()) && hits(&ledger.targets)
+        ledger.action_kind().is_some_and(|kind| kind.is_fault())
+            && hits(run.names.targets.at(fault, ledger, record.at_ns))
     })
 }

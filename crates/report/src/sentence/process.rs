@@ -2,12 +2,12 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ExitCause;
-use rcsim_observe::summary::FaultLedger;
+use rcsim_observe::summary::{FaultLedger, Names};
 
 use super::{Interest, Sentence, Symbol, say};
 use crate::{fault, reason_text};
 
-pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
+pub(super) fn process(event: &Event, names: &Names, faults: &[FaultLedger]) -> Sentence {
     use Interest::{Detail, Story, Trace};
     use Symbol::{Down, Rest, Up};
     match event {
@@ -44,7 +44,7 @@ pub(super) fn process(event: &Event, faults: &[FaultLedger]) -> Sentence {
         Event::Paused => say(Down, Story, "freezes", "(SIGSTOP)", "its sockets stay open"),
         Event::Resumed => say(Up, Story, "resumes", "(SIGCONT)", ""),
         Event::ClockJumped { by_ms } => say(Rest, Story, "sees", format!("its clock jump by {by_ms} ms"), ""),
-        Event::FaultStarted { fault } => fault::started(faults.get(*fault as usize), *fault),
+        Event::FaultStarted { fault } => fault::started(faults.get(*fault as usize), *fault, names),
         Event::FaultEnded { fault } => fault::ended(faults.get(*fault as usize), *fault),
         Event::ProgramAsked { fault } => fault::asked(faults.get(*fault as usize), *fault),
         Event::ProgramEnded { fault, status } => fault::exited(faults.get(*fault as usize), *fault, *status),

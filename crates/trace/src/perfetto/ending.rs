@@ -67,7 +67,8 @@ impl<W: Write> PerfettoTrace<W> {
             let Some(ledger) = summary.faults.get(number as usize) else { continue };
             let track = self.writer.track(Some(group), number as usize, &ledger.id);
             for (from_ns, to_ns) in times {
-                let (name, about) = (fault_name(ledger), about_fault(ledger));
+                let targets = summary.names.targets.at(number, ledger, from_ns);
+                let (name, about) = (fault_name(ledger, targets), about_fault(ledger));
                 match to_ns.filter(|to_ns| *to_ns > from_ns) {
                     Some(to_ns) => self.writer.slice(track, from_ns, to_ns, &name, about),
                     None => self.writer.instant(track, from_ns, &name, about),
@@ -120,9 +121,9 @@ impl<W: Write> PerfettoTrace<W> {
     }
 }
 
-fn fault_name(ledger: &FaultLedger) -> String {
+fn fault_name(ledger: &FaultLedger, targets: &[String]) -> String {
     let says = without_passwords(ledger.says.as_deref().unwrap_or_default());
-    let words = [ledger.kind.as_str(), &says, &ledger.targets.join(" ")];
+    let words = [ledger.kind.as_str(), &says, &targets.join(" ")];
     words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 

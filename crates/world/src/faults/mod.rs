@@ -97,6 +97,7 @@ impl Faults {
             PlannedAction::Basic(action) => self.perform_action(action, run, cx),
             PlannedAction::Extension(action) => self.perform_extension(action, run, cx),
         };
+        cx.cluster.ledger.compare_targets(run.entry);
         cx.terminals.note_fault(&mut cx.cluster);
         if undo.is_empty() {
             return cx.cluster.record_entry_end(run.entry);

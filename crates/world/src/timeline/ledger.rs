@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use rcsim_devices::{DiskFaultId, HostIx, RuleId};
 use rcsim_engine::Nanos;
 use rcsim_observe::Place;
+use rcsim_observe::changing_targets::ChangingTargets;
 use rcsim_observe::summary::FaultLedger;
 use rcsim_scenario::{Action, Aim, MessageAim, PlannedAction, PlannedEntry};
 
@@ -23,6 +24,7 @@ pub(crate) struct Ledger {
     checks: Vec<usize>,
     /// Timeline indexes of the other entries, by their fault number.
     faults: Vec<usize>,
+    changing_targets: ChangingTargets,
 }
 
 /// The effects of one timeline entry so far.
@@ -31,6 +33,9 @@ struct EntryEffects {
     started_ns: Vec<u64>,
     has_ended: bool,
     targets: Vec<String>,
+    /// The targets of the latest execution, and of the one before.
+    latest: Vec<String>,
+    previous: Vec<String>,
     counts: BTreeMap<&'static str, u64>,
     network_rules: Vec<RuleId>,
     disk_faults: Vec<(Place, DiskFaultId)>,
@@ -61,7 +66,23 @@ impl Ledger {
     }
 
     pub(super) fn record_start(&mut self, entry: usize, now: Nanos) {
-        self.entries[entry].started_ns.push(now.0);
+        let effects = &mut self.entries[entry];
+        effects.started_ns.push(now.0);
+        effects.previous = std::mem::take(&mut effects.latest);
+    }
+
+    /// Call this when an execution has recorded all its targets.
+    pub(crate) fn compare_targets(&mut self, entry: usize) {
+        let (fault, effects) = (self.fault_number(entry), &self.entries[entry]);
+        if let [_, .., at_ns] = effects.started_ns[..]
+            && effects.latest != effects.previous
+        {
+            self.changing_targets.note(fault, at_ns, effects.previous.clone(), effects.latest.clone());
+        }
+    }
+
+    pub(crate) fn changing_targets(&self) -> &ChangingTargets {
+        &self.changing_targets
     }
 
     pub(super) fn record_end(&mut self, entry: usize) {
@@ -80,25 +101,22 @@ impl Ledger {
 
     /// Adds the names of these hosts to an entry's list of targets, without duplicates.
     pub(crate) fn record_targets(&mut self, entry: usize, hosts: &[HostIx], io: &Io) {
-        let targets = &mut self.entries[entry].targets;
-        for name in hosts.iter().map(|host| io.directory.name(*host)) {
-            if !targets.iter().any(|known| known == name) {
-                targets.push(name.to_owned());
-            }
-        }
+        let effects = &mut self.entries[entry];
+        add_names(&mut effects.targets, hosts, io);
+        add_names(&mut effects.latest, hosts, io);
     }
 
     /// Records the sides of a network fault as its targets, with `separator` between them. A repeating entry keeps the
     /// sides of its first execution.
     pub(crate) fn record_sides(&mut self, entry: usize, sides: &[Vec<HostIx>], separator: &str, io: &Io) {
-        if !self.entries[entry].targets.is_empty() {
-            return;
-        }
-        for (index, side) in sides.iter().enumerate() {
-            if index > 0 {
-                self.entries[entry].targets.push(separator.to_owned());
+        let EntryEffects { targets, latest, .. } = &mut self.entries[entry];
+        for list in [targets, latest].into_iter().filter(|list| list.is_empty()) {
+            for (index, side) in sides.iter().enumerate() {
+                if index > 0 {
+                    list.push(separator.to_owned());
+                }
+                add_names(list, side, io);
             }
-            self.record_targets(entry, side, io);
         }
     }
 
@@ -156,6 +174,14 @@ impl EntryEffects {
             add_to_counter(&mut counts, "disk_operations", hosts[*place].machine().disk().effect(*fault));
         }
         counts
+    }
+}
+
+fn add_names(names: &mut Vec<String>, hosts: &[HostIx], io: &Io) {
+    for name in hosts.iter().map(|host| io.directory.name(*host)) {
+        if !names.iter().any(|known| known == name) {
+            names.push(name.to_owned());
+        }
     }
 }
 

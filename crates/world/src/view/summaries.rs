@@ -23,6 +23,7 @@ impl<'a> At<'a> {
         let applications = io.directory.applications().iter().map(|host| io.directory.name(*host).to_owned());
         Names {
             judgement: None,
+            targets: Default::default(),
             nodes: (0..io.registry.node_count()).map(NodeIx).map(node).collect(),
             began_ns: io.node_ids.first_start_times_ns().clone(),
             now_ns: None,
@@ -101,9 +102,9 @@ impl<'a> At<'a> {
         }
     }
 
-    /// The number of bytes by which a replica is behind its master; `None` if the master is down.
+    /// The number of bytes by which a replica is behind its master; `None` if the master is down, or has lost data.
     fn replication_lag_bytes(self, replica: &dyn NodeView, master: NodeIx) -> Option<u64> {
         let master = self.hosts[self.io.node_ids.place_of(master)?].node().filter(|it| it.me() == master)?;
-        Some((master.offset().0 - replica.offset().0).max(0).unsigned_abs())
+        u64::try_from(master.offset().0 - replica.offset().0).ok()
     }
 }

@@ -176,7 +176,7 @@ impl World {
 
     /// The tables that translate node and host numbers to node IDs and names.
     pub fn names(&self) -> Names {
-        self.at(0).names()
+        Names { targets: self.ledger.changing_targets().clone(), ..self.at(0).names() }
     }
 
     /// The name of a node in the scenario, such as `n1`.

@@ -162,7 +162,7 @@ fn unanswered(
 ) -> Option<Cause> {
     let (client, at_ns) = (run.names.client(failure.client), failure.last_ns);
     let is_paused =
-        |it: quotes::Execution<'_>| it.kind == ActionKind::Pause && it.ledger.targets.contains(&client);
+        |it: quotes::Execution<'_>| it.kind == ActionKind::Pause && it.targets().contains(&client);
     if let Some(pause) = quotes::Execution::active(run, period.clone(), &is_paused) {
         return Some(pause.cause());
     }

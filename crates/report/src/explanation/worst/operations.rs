@@ -98,7 +98,7 @@ fn why_program_failed(run: RecordedRun<'_>, operation: &FailedOperation, entry: 
     let at_ns = operation.at_ns;
     if operation.failure == OperationFailure::Killed {
         let kills = |it: Execution<'_>| {
-            it.kind.is_fault() && it.start_ns() == at_ns && it.ledger.targets.contains(&program.terminal)
+            it.kind.is_fault() && it.start_ns() == at_ns && it.targets().contains(&program.terminal)
         };
         return Execution::last(run, at_ns, &kills).map(Execution::cause).into_iter().collect();
     }

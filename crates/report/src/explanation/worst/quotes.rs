@@ -74,7 +74,7 @@ impl<'a> Execution<'a> {
     }
 
     pub(super) fn hits(self, place: Place) -> bool {
-        self.ledger.targets.contains(&self.run.names.place(place))
+        self.targets().contains(&self.run.names.place(place))
     }
 
     /// Whether it is a network fault between two hosts. A host on both sides is listed only on the first.
@@ -114,7 +114,7 @@ impl<'a> Execution<'a> {
     /// What it did, with its tag.
     pub(super) fn cause(self) -> Cause {
         let targets = self.targets();
-        let (who, was) = (self.hosts(&targets), agreeing(targets.len(), "was", "were"));
+        let (who, was) = (self.hosts(targets), agreeing(targets.len(), "was", "were"));
         let says = self.ledger.says.as_deref().map(beginning);
         let sides: Vec<String> =
             self.sides().into_iter().filter(|it| !it.is_empty()).map(|it| self.hosts(it)).collect();
@@ -145,19 +145,12 @@ impl<'a> Execution<'a> {
         Cause::new(format!("{what} {}", self.tag()), [self.record])
     }
 
-    /// The ledger of a repeated entry lists the targets of all its executions.
-    fn targets(self) -> Vec<String> {
-        let at_once = self.run.records[self.record..].iter().take_while(|it| it.at_ns == self.start_ns());
-        let struck: Vec<String> = at_once.filter_map(|it| Some(self.run.names.place(it.place?))).collect();
-        let mut targets = self.ledger.targets.clone();
-        if self.ledger.started_ns.len() > 1 && targets.iter().any(|it| struck.contains(it)) {
-            targets.retain(|it| struck.contains(it));
-        }
-        targets
+    pub(super) fn targets(self) -> &'a [String] {
+        self.run.summary.names.targets.at(self.number, self.ledger, self.start_ns())
     }
 
     fn sides(self) -> Vec<&'a [String]> {
-        self.ledger.targets.split(|target| SIGNS.contains(&target.as_str())).collect()
+        self.targets().split(|target| SIGNS.contains(&target.as_str())).collect()
     }
 
     /// Names hosts, with their zone if they are all of it.
