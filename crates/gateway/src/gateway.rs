@@ -191,7 +191,8 @@ impl Gateway {
         self.clients.activate_watched();
         if let Some(memory) = &mut self.memory {
             // A client that does not read must not take all the room from the others.
-            let replies = (memory.data - self.clients.unsent_bytes().cast_signed()).max(memory.data / 16);
+            let replies =
+                (memory.buffers - self.clients.unsent_bytes().cast_signed()).max(memory.buffers / 16);
             self.simulation.limit_memory(self.external_client, memory.data, memory.growth(), replies);
         }
         self.catch_up();
@@ -286,7 +287,8 @@ impl Gateway {
             (client.read(&mut self.buffer, largest_command), client.input_footprint() > before)
         });
         let Some(((bytes, has_grown), memory)) = read.zip(self.memory.as_mut()) else { return };
-        if !memory.admits_input(bytes) || has_grown && self.clients.input_footprint() as i64 > memory.data {
+        if !memory.admits_input(bytes) || has_grown && self.clients.input_footprint() as i64 > memory.buffers
+        {
             self.clients.change(token, ClientConnection::refuse_input);
         }
     }

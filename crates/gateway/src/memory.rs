@@ -18,14 +18,20 @@ const WORD_OVERHEAD: u64 = 100;
 /// An allocation of this many bytes gets pages of its own.
 const LARGE_BLOCK: usize = 16 << 20;
 
+/// A node's data are also in its RDB file, in the base and the tail of its AOF, in the files that will replace these, and
+/// in the buffers that they are written from. Up to eight copies were measured.
+const COPIES_WITH_FILES: i64 = 10;
+
 const NO_ROOM_FOR_INPUT: &str =
     "OOM rcsim has no memory for this request on this machine; connect again, and send less at once";
 
 /// The limits of one gateway, in bytes.
 #[derive(Debug)]
 pub(crate) struct MemoryLimits {
-    /// For the data of all masters together, again for the replies that wait to be sent, and for incomplete commands.
+    /// For the data of all masters together.
     pub(crate) data: i64,
+    /// For the replies that wait to be sent, and again for incomplete commands.
+    pub(crate) buffers: i64,
     /// Above this size of the process no data is added. It covers what the nodes do not count, such as their files.
     process: i64,
     /// How many times a value can be in memory at once.
@@ -41,16 +47,19 @@ impl MemoryLimits {
     pub(crate) fn of_machine(replicas: u16) -> Option<MemoryLimits> {
         let limits = [
             number_after("/proc/meminfo", "MemTotal:").map(|kib| kib * 1024),
-            number_after("/proc/self/limits", "Max address space"),
-            number_after("/proc/self/limits", "Max data size"),
             number_after("/sys/fs/cgroup/memory.max", ""),
             number_after("/sys/fs/cgroup/memory/memory.limit_in_bytes", ""),
         ];
-        let bytes = limits.into_iter().flatten().min()?;
+        let mappable =
+            ["Max address space", "Max data size"].map(|label| number_after("/proc/self/limits", label));
+        let bytes = limits.into_iter().chain(mappable).flatten().min()?;
+        // A growing buffer maps up to twice what it fills.
+        let fillable = mappable.into_iter().flatten().map(|limit| limit / 2).fold(bytes, i64::min);
         // Each node has a value and its command. A command that edits the value, and a reply, copy it on its way.
         let copies = 2 * (1 + i64::from(replicas)) + 6;
         Some(MemoryLimits {
-            data: bytes / copies,
+            data: fillable / (COPIES_WITH_FILES * (1 + i64::from(replicas))),
+            buffers: bytes / copies,
             process: bytes / 2,
             copies,
             resident: 0,
@@ -80,12 +89,12 @@ impl MemoryLimits {
 
     /// The limit for [`footprint`].
     pub(crate) fn largest_command(&self) -> u64 {
-        self.data.unsigned_abs() / 2
+        self.buffers.unsigned_abs() / 2
     }
 
     /// The bytes that one client may leave unread, while all clients together leave `unread`.
     pub(crate) fn most_unread(&self, unread: u64) -> u64 {
-        let most = self.data.unsigned_abs() / 2 * 3;
+        let most = self.buffers.unsigned_abs() / 2 * 3;
         if unread > most { SHORT_OUTPUT } else { most }
     }
 

@@ -131,7 +131,10 @@ fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
     assert!(refusal.starts_with("-OOM rcsim has no memory for this request"), "{refusal}");
     let mut copy = |number: &u32| ask(&format!("COPY {{b}}text {{b}}{number}"));
     let refused = (0..2_000).find(|number| copy(number) != ":1").expect("the copies add up");
-    assert!(refused > 100, "{refused}");
+    assert!(refused > 40, "{refused}");
+    for line in ["CONFIG SET rdbcompression no", "SAVE", "CONFIG SET appendonly yes", "SAVE", "SAVE"] {
+        assert_eq!(ask(line), "+OK", "{line}");
+    }
     assert_eq!([ask("FLUSHALL"), ask("SET b 1")], ["+OK", "+OK"]);
 }
 
