@@ -28,7 +28,11 @@ pub(super) fn write(writer: &mut RdbWriter, stream: &StreamValue) {
     writer.length(stream.nodes().len() as u64);
     for (id, node) in stream.nodes() {
         writer.string(&raw_id(id));
-        let saved = node.saved(writer.compresses).get_or_init(|| {
+        let Some(saved) = node.saved(writer.compresses) else {
+            writer.string(&node.to_listpack(id));
+            continue;
+        };
+        let saved = saved.get_or_init(|| {
             let mut alone = RdbWriter::new(writer.server, writer.compresses);
             alone.string(&node.to_listpack(id));
             alone.out
@@ -191,7 +195,7 @@ mod tests {
             })
         };
         let edit = |stream: &mut StreamValue, step: u64| {
-            let fields = vec![b"n"[..].into(), [b'x'; 100][..].into()];
+            let fields = vec![b"n"[..].into(), [b'x'; 40][..].into()];
             match step {
                 4 => assert!(stream.delete(EntryId { ms: 1, seq: 0 })),
                 ms => stream.append(EntryId { ms, seq: 0 }, fields, NodeLimits { entries: 2, bytes: 0 }),

@@ -20,6 +20,8 @@ pub struct NodeLimits {
 
 /// The maximum size of a node in bytes, regardless of the settings.
 const MOST_BYTES: usize = 1 << 30;
+/// An entry that is encoded in at most this many bytes takes several times as much memory anyway.
+const SMALL_ENTRY: usize = 64;
 
 /// A stream entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -112,9 +114,10 @@ impl StreamNode {
         Some(entry)
     }
 
-    /// The place for its string in an RDB file, which is emptied when the node changes.
-    pub(crate) fn saved(&self, is_compressed: bool) -> &OnceLock<Vec<u8>> {
-        &self.saved[usize::from(is_compressed)]
+    /// The place for its string in an RDB file, which is emptied when the node changes. Large entries have none,
+    /// because it would double their memory.
+    pub(crate) fn saved(&self, is_compressed: bool) -> Option<&OnceLock<Vec<u8>>> {
+        (self.bytes <= SMALL_ENTRY * self.entries.len()).then(|| &self.saved[usize::from(is_compressed)])
     }
 
     /// Encodes the node as the listpack that Redis has in memory and in RDB files.
