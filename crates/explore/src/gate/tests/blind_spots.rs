@@ -35,9 +35,10 @@ fn a_blind_spot_does_not_end_the_search_for_a_regression() {
 }
 
 #[test]
-fn a_fault_that_lasts_to_the_end_is_no_blind_spot() {
-    let plan = parse(r#"{ "name": "paused", "timeline": [{ "at": "1s", "pause": "n1" }], "until": "2s" }"#);
-    let run = rcsim_runner::run(&plan, &Options { until_ns: Some(1_500_000_000), ..Options::seeded(1) });
+fn an_entry_that_lasts_to_the_end_is_no_blind_spot() {
+    let plan =
+        parse(r#"{ "name": "endless", "timeline": [{ "at": "1s", "sh": "sleep 9999" }], "until": "2s" }"#);
+    let run = rcsim_runner::run(&plan, &Options::seeded(1));
     assert!(run.judgement().unjudged.iter().any(|it| it.missing_ns.is_none()));
     assert_eq!(Shown::of_summary(&run, &BinaryReport::default(), &plan).unobserved, [].into());
 }
