@@ -86,7 +86,7 @@ fn a_busy_cluster_ends_at_ctrl_c_and_with_its_pipe() {
 #[ignore = "slow"]
 fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
     let serving =
-        Limited::start(&["serve", "--speed", "0", "--set", "cluster.settings.enable-debug-command=yes"]);
+        Limited::start(&["serve", "--speed", "0", "--set", "enable-debug-command=yes", "--set", "save="]);
     let mut socket = BufReader::new(serving.connect());
     let mut ask = |line: &str| {
         socket.get_mut().write_all(format!("{line}\r\n").as_bytes()).expect("it reads");
@@ -132,10 +132,23 @@ fn a_served_cluster_refuses_what_does_not_fit_into_the_machine() {
     let mut copy = |number: &u32| ask(&format!("COPY {{b}}text {{b}}{number}"));
     let refused = (0..2_000).find(|number| copy(number) != ":1").expect("the copies add up");
     assert!(refused > 40, "{refused}");
-    for line in ["CONFIG SET rdbcompression no", "SAVE", "CONFIG SET appendonly yes", "SAVE", "SAVE"] {
-        assert_eq!(ask(line), "+OK", "{line}");
-    }
+    assert_eq!(ask("WAIT 1 0"), ":1");
+    assert_all_nodes_can_save(&serving);
     assert_eq!([ask("FLUSHALL"), ask("SET b 1")], ["+OK", "+OK"]);
+}
+
+fn assert_all_nodes_can_save(serving: &Limited) {
+    let ask = |mut socket: &TcpStream, line: &str, count: usize| {
+        socket.write_all(format!("{line}\r\n").as_bytes()).expect("it reads");
+        Vec::from_iter(BufReader::new(socket).lines().take(count).map_while(Result::ok))
+    };
+    for node in &ask(&serving.connect(), "CLUSTER NODES", 7)[1..] {
+        let address = node.split([' ', '@']).nth(1).expect("an address follows the ID");
+        let socket = TcpStream::connect(address).expect("it listens");
+        for line in ["CONFIG SET rdbcompression no", "SAVE", "CONFIG SET appendonly yes", "SAVE", "SAVE"] {
+            assert_eq!(ask(&socket, line, 1), ["+OK"], "{line} on {node}");
+        }
+    }
 }
 
 #[test]
