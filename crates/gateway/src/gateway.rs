@@ -194,6 +194,7 @@ impl Gateway {
             let replies =
                 (memory.buffers - self.clients.unsent_bytes().cast_signed()).max(memory.buffers / 16);
             self.simulation.limit_memory(self.external_client, memory.data, memory.growth(), replies);
+            self.simulation.limit_scripts(self.external_client, 2 * memory.buffers);
         }
         self.catch_up();
         self.accept_clients()?;

@@ -30,7 +30,7 @@ const NO_ROOM_FOR_INPUT: &str =
 pub(crate) struct MemoryLimits {
     /// For the data of all masters together.
     pub(crate) data: i64,
-    /// For the replies that wait to be sent, and again for incomplete commands.
+    /// For the replies that wait to be sent, again for incomplete commands, and twice for scripts.
     pub(crate) buffers: i64,
     /// Above this size of the process no data is added. It covers what the nodes do not count, such as their files.
     process: i64,

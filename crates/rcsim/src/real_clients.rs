@@ -22,6 +22,12 @@ impl Simulation {
         self.with_external_client(client, |client| client.limit_memory(data, growth, replies));
     }
 
+    /// After `limit_memory`: sets the bytes for the scripts of all nodes together, instead of twice `data`.
+    #[doc(hidden)]
+    pub fn limit_scripts(&mut self, client: ExternalClient, bytes: i64) {
+        self.with_external_client(client, |client| client.limit_scripts(bytes));
+    }
+
     /// Closes the client's side of a connection. The node answers what it can answer at once, and then closes its side.
     pub fn end_input(&mut self, client: ExternalClient, connection: u32) {
         self.with_external_client(client, |client| client.shut_down_writing(connection));

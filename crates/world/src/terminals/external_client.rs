@@ -180,12 +180,22 @@ impl ExternalClientHandle<'_> {
             of_all += bytes;
             of_masters += if is_replica { 0 } else { bytes };
         }
-        let nodes = self.cx.io.directory.places().count() as i64;
         // Replicas still have the data of a master that is down.
         let used = of_masters.max(of_all / (1 + u64::from(self.cx.io.scenario.cluster.replicas)));
         if let Some(served) = self.cx.io.registry.served_mut() {
-            let (data, script) = (growth.min(data - used.cast_signed()), data / nodes.max(6) * 2);
-            served.room = Some(Room { data, replies, messages: replies, script });
+            let data = growth.min(data - used.cast_signed());
+            served.room = Some(Room { data, replies, messages: replies, script: 0 });
+        }
+        self.limit_scripts(data.saturating_mul(2));
+    }
+
+    /// After [`Self::limit_memory`]: sets the bytes for the scripts of all nodes together.
+    pub fn limit_scripts(&mut self, bytes: i64) {
+        let nodes = self.cx.io.directory.places().count() as i64;
+        if let Some(served) = self.cx.io.registry.served_mut()
+            && let Some(room) = &mut served.room
+        {
+            room.script = bytes / nodes.max(6);
         }
     }
 
