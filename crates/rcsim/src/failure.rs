@@ -30,6 +30,8 @@ pub struct Failure {
     pub summary: Box<Summary>,
     /// The path of the scenario file, or the error that prevented writing it.
     pub file: Result<PathBuf, String>,
+    /// The copy of `file` that the report names. Tests of one name share `file`.
+    own_file: Box<Result<PathBuf, String>>,
     /// What was expected; `None` if the verdict of the run says it.
     assertion: Option<String>,
     command: String,
@@ -54,7 +56,8 @@ impl Failure {
     ) -> Failure {
         rerun::note_report();
         let file = rerun::save_faults(scenario);
-        let command = match (&assertion, &file) {
+        let own_file = Box::new(rerun::save_own_faults(scenario));
+        let command = match (&assertion, &*own_file) {
             // `rcsim run` would pass, because it has neither the test's code nor its assertion.
             (Some(text), _) => {
                 add_assertion(&mut summary, text);
@@ -68,7 +71,7 @@ impl Failure {
             }
             (None, Err(_)) => rerun::test_command().unwrap_or_else(|why| why),
         };
-        Failure { file, summary: Box::new(summary), assertion, command, servers: Box::new(servers) }
+        Failure { file, own_file, summary: Box::new(summary), assertion, command, servers: Box::new(servers) }
     }
 
     /// The shell command that repeats the failure. After an assertion of the test, it runs that test with the same case.
@@ -105,7 +108,7 @@ impl fmt::Display for Failure {
             writeln!(formatter, "{line}")?;
         }
         // Proptest appends a full stop to the text. The last line protects the command from it.
-        match (&self.file, &self.assertion) {
+        match (&*self.own_file, &self.assertion) {
             (Ok(path), Some(_)) => {
                 write!(formatter, "{} has only the faults, for the lab", path.display())
             }

@@ -101,6 +101,11 @@ pub(crate) fn save_faults(scenario: &Scenario) -> Result<PathBuf, String> {
     save(scenario, &folder(&binary()?), name)
 }
 
+/// Saves a scenario where no test of the same name in another module or binary overwrites it.
+pub(crate) fn save_own_faults(scenario: &Scenario) -> Result<PathBuf, String> {
+    save(scenario, &own_folder(&binary()?).join("faults"), std::thread::current().name().unwrap_or("case"))
+}
+
 /// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
 fn command(attempt: Option<&Attempt>) -> Result<String, String> {
     let (binary, test) = (binary()?, test_name());
@@ -111,8 +116,7 @@ fn command(attempt: Option<&Attempt>) -> Result<String, String> {
     }
     let mut variables = String::new();
     if let Some(Attempt { case, inputs: inputs @ (Inputs::Case | Inputs::Random), .. }) = attempt {
-        let folder = folder(&binary).join(binary.file_name().unwrap_or_default());
-        let path = save(case, &folder, test.as_deref().unwrap_or("case"))
+        let path = save(case, &own_folder(&binary), test.as_deref().unwrap_or("case"))
             .map_err(|why| format!("the case could not be written: {why}"))?;
         if *inputs == Inputs::Random {
             return Err(format!(
@@ -148,6 +152,10 @@ fn folder(binary: &Path) -> PathBuf {
     let profile = binary.ancestors().find(|path| path.ends_with("deps") || path.ends_with("examples"));
     let target = profile.and_then(Path::parent).and_then(Path::parent);
     target.map_or_else(std::env::temp_dir, Path::to_path_buf).join("rcsim")
+}
+
+fn own_folder(binary: &Path) -> PathBuf {
+    folder(binary).join(binary.file_name().unwrap_or_default())
 }
 
 /// The test harness names each thread after its test. A user's thread may have any name, for which `--exact` would run no

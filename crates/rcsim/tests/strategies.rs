@@ -94,3 +94,17 @@ fn a_case_that_does_not_hold_leaves_a_report_and_a_file_that_repeats_it() {
     let command = message.lines().find(|line| line.starts_with("rcsim run ")).expect("the command");
     assert!(command.ends_with(".json --seed 5"), "the line is the command and nothing else: {message}");
 }
+
+#[test]
+fn tests_of_one_name_each_get_a_command_for_their_own_run() {
+    let fail_in = |module: &'static str| {
+        let test = std::thread::Builder::new().name(format!("{module}::survives")).spawn(move || {
+            let mut case = Case { scenario: Scenario::named(module), seed: 5 };
+            case.scenario.expect =
+                vec![Expectation::Event { name: "promoted".to_owned(), node: None, count: Count::SOME }];
+            strategies::hold(&case).expect_err("nobody is promoted").command().to_owned()
+        });
+        test.expect("it starts").join().expect("it ends")
+    };
+    assert_ne!(fail_in("orders"), fail_in("locks"));
+}
