@@ -79,7 +79,20 @@ impl Pair {
 
     /// Whether the mark only says that rcsim cannot observe something in the patched build, which may well be correct.
     pub(super) fn is_blind_spot(&self, mark: &Mark) -> bool {
-        mark.kind == Kind::Unjudged && self.judging(mark).patched.unobserved.contains(&mark.name)
+        let run = &self.judging(mark).patched;
+        // In older folders, `unobserved` also has invariants that a fault kept from being judged. They store no reasons.
+        let has_reason = run.marks.get(mark).is_some_and(|reason| !reason.is_empty());
+        mark.kind == Kind::Unjudged && run.unobserved.contains(&mark.name) && has_reason
+    }
+
+    /// Whether a blind spot can give this mark to a sound patched build. It can hide the cause of a loss or of a
+    /// failover, or the end of an outage, but it loses no write and adds no event.
+    fn may_be_misread(&self, mark: &Mark) -> bool {
+        match mark.kind {
+            Kind::Loss => self.judging(mark).base.marks.keys().any(|of_base| of_base.kind == Kind::Loss),
+            Kind::Setback => mark.name == super::setbacks::NEEDLESS_FAILOVERS,
+            _ => true,
+        }
     }
 
     /// Whether only this side has the mark.
@@ -118,6 +131,7 @@ impl Pair {
         cause.tier() <= mark.tier()
             && self.judging(cause).of(side).has_same(cause)
             && self.has_alone(side, cause)
+            && (!self.is_blind_spot(cause) || self.may_be_misread(mark))
     }
 
     /// The marks of which the pair accuses this side, the gravest first. The first that a trial confirms is reported, so a

@@ -12,6 +12,7 @@ use rcsim_protocol::Reply;
 use crate::compare::RunFigures;
 
 pub(super) const SURPLUS_REPLIES: &str = "replies without a command";
+pub(super) const NEEDLESS_FAILOVERS: &str = "failovers without a fault";
 const FULL_SYNCS: &str = "full syncs";
 const FAILED_SYNCS: &str = "full syncs that failed";
 const BROKEN_LINKS: &str = "broken replication links";
@@ -46,7 +47,7 @@ pub(super) fn counts(run: &Summary, figures: &RunFigures, report: &BinaryReport)
         (FULL_SYNCS, events("full-resync")),
         (FAILED_SYNCS, events("sync-aborted")),
         (BROKEN_LINKS, events("replication-down")),
-        ("failovers without a fault", figures.needless),
+        (NEEDLESS_FAILOVERS, figures.needless),
         ("manual failovers that timed out", events("manual-failover-timed-out")),
         ("exits of a server", events("exited")),
         ("failed saves and rewrites", events("rdb-save-failed") + events("aof-rewrite-failed")),
