@@ -37,7 +37,7 @@ pub(crate) struct Attributor {
     received: u64,
     /// For an invariant, the first reason why it could be neither confirmed nor refuted.
     doubts: LiteMap<&'static str, String>,
-    /// The same for doubts that come from a guessed event of a server binary.
+    /// The same for doubts that come from a guessed or hidden event of a server binary.
     guesses: LiteMap<&'static str, String>,
 }
 
@@ -109,7 +109,7 @@ impl Attributor {
         self.doubts.get(id).map(String::as_str)
     }
 
-    /// The first possible violation of this invariant that rests on a guessed event.
+    /// The first possible violation of this invariant that rests on a guessed or hidden event.
     pub(crate) fn guess(&self, id: &str) -> Option<&str> {
         self.guesses.get(id).map(String::as_str)
     }
@@ -159,9 +159,13 @@ impl Attributor {
         self.received += 1;
         let (invariant, blind_spots) = (violation.invariant, &scene.facts.blind_spots);
         let among = (!invariant.is_about_all_members()).then_some(violation.places.as_slice());
-        if among.is_none() && scene.world.has_real_members()
-            || blind_spots.obstacle(invariant.needs, among, scene.world).is_some()
+        if among.is_none() && scene.world.has_real_members() {
+            return false;
+        }
+        if let Some(obstacle) =
+            blind_spots.refreshed(scene.world).obstacle(invariant.needs, among, scene.world)
         {
+            self.guesses.entry(invariant.id).or_insert(obstacle);
             return false;
         }
         let Some(kind) = blind_spots.guessed_event(scene.now_ns) else { return true };

@@ -52,8 +52,18 @@ impl BlindSpots {
         self.guessed.filter(|(at_ns, _)| *at_ns == now_ns).map(|(_, kind)| kind)
     }
 
-    /// Reads the blind spots of the process at a place.
+    /// A copy that also has the blind spots which arose since each node's last event.
+    pub(crate) fn refreshed(&self, world: &dyn WorldView) -> BlindSpots {
+        let mut spots = self.clone();
+        spots.read_all(world);
+        spots
+    }
+
+    /// Reads the blind spots of the process at a place, and of the one before it.
     pub(crate) fn read(&mut self, place: Place, world: &dyn WorldView) {
+        for spot in world.final_blind_spots(place) {
+            self.add(place, *spot);
+        }
         let Some(node) = world.node(place).filter(|node| node.is_binary()) else { return };
         self.binaries.insert(place);
         for spot in node.blind_spots() {

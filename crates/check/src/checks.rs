@@ -371,6 +371,7 @@ impl Checks {
 #[cfg(test)]
 mod tests {
     use rcsim_observe::BlindSpot;
+    use rcsim_observe::reason::Arrival;
 
     use super::*;
     use crate::facts::journal::Journal;
@@ -429,6 +430,26 @@ mod tests {
             Vec::from_iter(invariants().iter().filter(|it| it.needs.contains(&hidden)).map(|it| it.id))
         );
         assert_eq!(reasons[0], "the event vote-sent cannot be observed on host-1: it is encrypted");
+    }
+
+    #[test]
+    fn a_blind_spot_counts_before_the_next_event_of_its_node_and_hides_no_other_bug() {
+        for has_died in [false, true] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.run_binary(1).blind_spots =
+                vec![BlindSpot::event(EventKind::HandshakeCompleted, "it is encrypted")];
+            if has_died {
+                bench.crash(1);
+            }
+            bench.event(2, Event::NodeAdded { node: NodeIx(77), how: Arrival::Gossip });
+            assert_eq!(bench.broken("S16"), 0, "{has_died}");
+            assert!(unobservable(&bench).iter().any(|(id, _)| id == "S16"), "{has_died}");
+            if has_died {
+                bench.restart(1);
+            }
+            bench.event(1, Event::VoteSent { epoch: Epoch(9) });
+            assert_eq!(bench.broken("S2"), 1, "{has_died}");
+        }
     }
 
     #[test]

@@ -426,6 +426,9 @@ impl WorldView for FakeWorld {
         let view = &self.places[place.index()].node;
         (view.is_binary || self.node(place).is_some()).then_some(&view.settings)
     }
+    fn final_blind_spots(&self, place: Place) -> &[BlindSpot] {
+        if self.node(place).is_some() { &[] } else { &self.places[place.index()].node.blind_spots }
+    }
     fn crash_report(&self, place: Place) -> Option<&CrashReport> {
         self.places[place.index()].crash_report.as_ref()
     }

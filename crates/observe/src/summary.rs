@@ -417,7 +417,8 @@ pub struct NodeSummary {
     pub master: Option<String>,
     /// How far it is in its replication stream, in bytes; `None` if no process runs.
     pub offset: Option<Offset>,
-    /// How many bytes of its master's stream it does not have yet, if it is a replica, both run, and it is not ahead.
+    /// How many bytes of its master's stream it does not have yet, if it is a replica, both run, and its data are from
+    /// that stream.
     pub lag: Option<u64>,
 }
 

@@ -6,7 +6,8 @@
 use std::net::IpAddr;
 
 use rcsim_protocol::{
-    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, RuleSet, Series, Settings, Slot, SlotSet, Version,
+    AddressIx, Epoch, NodeFlags, NodeId, NodeIx, Offset, ReplicationId, RuleSet, Series, Settings, Slot,
+    SlotSet, Version,
 };
 
 use crate::binaries::CrashReport;
@@ -81,6 +82,10 @@ pub trait WorldView {
     /// a CONFIG SET after the timeline entry is over, and may die before any event shows the change.
     fn last_settings(&self, place: Place) -> Option<&Settings> {
         self.node(place).map(|node| node.settings())
+    }
+    /// The blind spots with which the last server binary there has ended. It may die before any event shows a new one.
+    fn final_blind_spots(&self, _place: Place) -> &[BlindSpot] {
+        &[]
     }
     /// The crash report of the last process that ended there; `None` unless that was a binary that crashed.
     fn crash_report(&self, _place: Place) -> Option<&CrashReport> {
@@ -255,6 +260,10 @@ pub trait NodeView {
     }
     /// Its data, with their position in the replication stream; `None` if they do not belong to a single position.
     fn data(&self) -> Option<DataPoint>;
+    /// The ID of the replication stream that its offset belongs to, if that is known.
+    fn replication_id(&self) -> Option<ReplicationId> {
+        self.data().map(|point| point.stream)
+    }
     /// Whether it is a replica with a working link to its master.
     fn replication_up(&self) -> bool;
     /// When its replication link came up or last delivered anything, in Unix ms of this node's clock, at most a second too

@@ -417,9 +417,14 @@ fn each_execution_of_a_repeating_entry_is_told_with_its_own_targets() {
 #[test]
 fn a_replica_of_a_master_that_came_back_empty_has_no_lag() {
     let scenario = r#"{ "name": "empty", "clients": [{ "name": "a" }], "until": "4s",
-                        "timeline": [{ "at": "3s", "crash": "n1", "for": "100ms" }] }"#;
-    let report = rcsim_reading(scenario, &["run", "-", "--seed", "1", "--format", "json"]).stdout;
-    let report: Value = serde_json::from_str(&report).expect("it is JSON");
-    let [ahead, in_sync] = [3, 4].map(|index| &report["nodes"][index]["lag"]);
-    assert!(ahead.is_null() && in_sync.is_u64(), "{ahead} {in_sync}");
+                        "timeline": [{ "at": "TIME", "crash": "n1", "for": "100ms" }] }"#;
+    // After the early crash, the master's new stream overtakes the replica's old one.
+    for time in ["500ms", "3s"] {
+        let report =
+            rcsim_reading(&scenario.replace("TIME", time), &["run", "-", "--seed", "1", "--format", "json"])
+                .stdout;
+        let report: Value = serde_json::from_str(&report).expect("it is JSON");
+        let [stale, in_sync] = [3, 4].map(|index| &report["nodes"][index]["lag"]);
+        assert!(stale.is_null() && in_sync.is_u64(), "{time}: {stale} {in_sync}");
+    }
 }

@@ -8,7 +8,7 @@ const NO_TABLE: &str =
 const OTHER_WORDING: &str = "the server's log has a wording that rcsim does not know";
 const QUIET_LOG: &str = "CONFIG SET has raised the server's log level above verbose";
 const STATE_NOT_LOGGED: &str = "the server has not logged a change of its state";
-const UNREADABLE_PACKETS: &str = "the server sends bus packets that rcsim cannot decode";
+const UNREADABLE_PACKETS: &str = "the server sends or reads bus packets that rcsim cannot decode";
 
 /// No server shows these.
 pub(super) const ALWAYS: &[BlindSpot] = &[

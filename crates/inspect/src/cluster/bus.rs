@@ -50,8 +50,9 @@ impl Stream {
 #[derive(Clone, Debug, Default)]
 struct Connection {
     inbound: Stream,
-    /// The packets that have arrived and that the server has not read, each with the position of its end.
-    unread: VecDeque<(Message, u64)>,
+    /// The packets that have arrived and that the server has not read, each with the position of its end. `None` is one
+    /// that rcsim cannot decode, and that the server may still understand.
+    unread: VecDeque<(Option<Message>, u64)>,
     /// The number of bytes that the server has read.
     read: u64,
     outbound: Stream,
@@ -69,7 +70,7 @@ pub(super) struct Bus {
     unused: LiteMap<SocketId, SocketAddr>,
     /// The argument of DEBUG DROP-CLUSTER-PACKET-FILTER.
     packet_filter: Option<i32>,
-    has_sent_unreadable_packet: bool,
+    has_unreadable_packet: bool,
     has_been_used: bool,
 }
 
@@ -110,8 +111,9 @@ impl Bus {
             let Some(Connection { inbound, unread, .. }) = self.connections.get_mut(socket) else {
                 return false;
             };
-            inbound.split(|bytes, end| {
-                unread.extend(decode(bytes, registry).ok().map(|message| (message, end)))
+            inbound.split(|bytes, end| match decode(bytes, registry) {
+                Err(DecodeError::UnknownType(_)) => (),
+                decoded => unread.push_back((decoded.ok(), end)),
             });
             !unread.is_empty()
         });
@@ -120,7 +122,8 @@ impl Bus {
     /// The decoded packets that the server has not read.
     pub(super) fn unread_packets(&self) -> impl Iterator<Item = &Message> {
         let connections = self.readable.iter().filter_map(|socket| self.connections.get(socket));
-        connections.flat_map(|connection| connection.unread.iter().map(|(message, _)| message))
+        connections
+            .flat_map(|connection| connection.unread.iter().filter_map(|(message, _)| message.as_ref()))
     }
 
     /// Takes note of a new outbound connection, and returns `is_to_bus_port`.
@@ -174,9 +177,10 @@ impl Bus {
         self.has_been_used
     }
 
-    /// Whether the server has sent bytes that the codec cannot read, other than packets of an unknown type.
-    pub(super) fn has_sent_unreadable_packet(&self) -> bool {
-        self.has_sent_unreadable_packet
+    /// Whether the server has sent bytes, or read a whole packet, that the codec cannot read. Packets of an unknown type
+    /// do not count.
+    pub(super) fn has_unreadable_packet(&self) -> bool {
+        self.has_unreadable_packet
     }
 
     fn on_read(&mut self, socket: SocketId, count: u64, observations: &mut Vec<Observation>) -> bool {
@@ -185,6 +189,10 @@ impl Bus {
         self.has_been_used = true;
         let complete = connection.unread.partition_point(|(_, end)| *end <= connection.read);
         for (message, _) in connection.unread.drain(..complete) {
+            let Some(message) = message else {
+                self.has_unreadable_packet = true;
+                continue;
+            };
             if !self.packet_filter.is_some_and(|filter| filter == -2 || filter == message.kind() as i32) {
                 observations.push(Observation::Read(Packet { socket, peer: None, message }));
             }
@@ -209,9 +217,9 @@ impl Bus {
         connection.outbound.split(|bytes, _| match decode(bytes, registry) {
             Ok(message) => observations.push(Observation::Sent(Packet { socket, peer: None, message })),
             Err(DecodeError::UnknownType(_)) => (),
-            Err(_) => self.has_sent_unreadable_packet = true,
+            Err(_) => self.has_unreadable_packet = true,
         });
-        self.has_sent_unreadable_packet |= connection.outbound.is_garbled;
+        self.has_unreadable_packet |= connection.outbound.is_garbled;
         true
     }
 }

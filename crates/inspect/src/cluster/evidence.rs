@@ -85,7 +85,7 @@ pub(super) struct Evidence<'a> {
     pub commands: &'a [ClusterCommand],
     /// The server's wall clock, in Unix ms.
     pub now_ms: i64,
-    /// Whether rcsim can decode this build's packets. If not, the lack of a packet proves nothing.
+    /// Whether rcsim could decode all packets of this process. If not, the lack of a packet proves nothing.
     pub has_all_packets: bool,
     pub settings: &'a Settings,
     pub series: Series,

@@ -259,7 +259,7 @@ impl ClusterInspector {
             observations: &[],
             commands: &self.commands,
             now_ms: now_ms(cx),
-            has_all_packets: !self.bus.has_sent_unreadable_packet(),
+            has_all_packets: !self.bus.has_unreadable_packet(),
             settings: cx.settings,
             series: cx.series,
             registry: cx.registry,
@@ -361,7 +361,7 @@ impl ClusterInspector {
             (has_other_wording, blind_spots::WITHOUT_LOG),
             (self.has_quiet_log, blind_spots::WITH_QUIET_LOG),
             (self.protocol.state.is_seen_late(), blind_spots::WITHOUT_LOGGED_STATE),
-            (self.bus.has_sent_unreadable_packet(), blind_spots::WITHOUT_PACKETS),
+            (self.bus.has_unreadable_packet(), blind_spots::WITHOUT_PACKETS),
         ];
         lists.into_iter().filter_map(|(applies, list)| applies.then_some(list)).flatten().copied()
     }

@@ -4,7 +4,7 @@ use rcsim_binary::{BinaryProcess, Query};
 use rcsim_formats::value::{KeyEntry, digest};
 use rcsim_observe::impact::{DownCause, Refusals};
 use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, Fact, StoredValue};
-use rcsim_protocol::{Offset, Slot, key_slot};
+use rcsim_protocol::{Offset, ReplicationId, Slot, key_slot};
 
 use super::DataInspector;
 use super::info::{Info, RemovalCounts};
@@ -29,6 +29,12 @@ impl DataInspector {
     /// `None` inside an iteration of the event loop, where a write may be applied but not yet propagated.
     pub(crate) fn data(&self, process: &dyn BinaryProcess) -> Option<DataPoint> {
         self.is_polling.then(|| self.data_point(process)).flatten()
+    }
+
+    /// Unlike [`Self::data`], this takes no snapshot.
+    pub(crate) fn replication_id(&self, process: &dyn BinaryProcess) -> Option<ReplicationId> {
+        let info = self.startup.is_none().then(|| self.state.replication(process)).flatten();
+        info.map(|info| info.id)
     }
 
     pub(super) fn data_point(&self, process: &dyn BinaryProcess) -> Option<DataPoint> {

@@ -2,7 +2,9 @@
 
 use rcsim_observe::reason::SlotMark;
 use rcsim_observe::{BlindSpot, CandidacyView, DataDigest, DataPoint, EventKind, NodeView, PeerView};
-use rcsim_protocol::{Epoch, NodeId, NodeIx, Offset, Series, Settings, Slot, SlotSet, Version};
+use rcsim_protocol::{
+    Epoch, NodeId, NodeIx, Offset, ReplicationId, Series, Settings, Slot, SlotSet, Version,
+};
 
 use super::InspectedServer;
 use crate::cluster::NodeTable;
@@ -94,6 +96,10 @@ impl NodeView for InspectedServer {
 
     fn data(&self) -> Option<DataPoint> {
         self.inspectors.data.data(self.process())
+    }
+
+    fn replication_id(&self) -> Option<ReplicationId> {
+        self.inspectors.data.replication_id(self.process())
     }
 
     fn replication_up(&self) -> bool {

@@ -54,6 +54,8 @@ impl<'a> HostHandle<'a> {
         self.cx.machine.long_blocks.note(blocked_since, self.cx.schedule.now());
         if let HostProcess::Binary(binary) = &*self.process {
             self.cx.machine.final_settings = Some(Box::new(binary.current_settings().clone()));
+            self.cx.machine.final_blind_spots =
+                self.process.node_view().map(|node| node.blind_spots()).unwrap_or_default();
         }
         *self.process = HostProcess::None;
     }

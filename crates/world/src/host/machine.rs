@@ -4,7 +4,7 @@ use litemap::LiteMap;
 use rcsim_devices::{Disk, DiskFault, DiskFaultId, PowerLoss, WallClock};
 use rcsim_engine::{Nanos, Span, Stream, Streams};
 use rcsim_node::{Chance, ConnectionId, Files};
-use rcsim_observe::{CrashReport, Process};
+use rcsim_observe::{BlindSpot, CrashReport, Process};
 use rcsim_protocol::{Behaviour, Gather, Reply, Settings};
 use rcsim_scenario::DiskContents;
 
@@ -71,6 +71,8 @@ pub(crate) struct Machine {
     pub(super) crash_report: Option<Box<CrashReport>>,
     /// The settings with which a binary has ended, until the next process boots.
     pub(super) final_settings: Option<Box<Settings>>,
+    /// The blind spots with which the last binary has ended.
+    pub(super) final_blind_spots: Vec<BlindSpot>,
 }
 
 /// The life cycle of a host's server process.
@@ -163,6 +165,7 @@ impl Machine {
             config_volume: None,
             crash_report: None,
             final_settings: None,
+            final_blind_spots: Vec::new(),
         }
     }
 
@@ -218,6 +221,10 @@ impl Machine {
 
     pub(crate) fn final_settings(&self) -> Option<&Settings> {
         self.final_settings.as_deref()
+    }
+
+    pub(crate) fn final_blind_spots(&self) -> &[BlindSpot] {
+        &self.final_blind_spots
     }
 
     /// The end of the last stall; `now` if the process has been blocked long enough to count as stalled.

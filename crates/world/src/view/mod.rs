@@ -21,8 +21,8 @@ use std::net::{IpAddr, SocketAddr};
 use rcsim_devices::{DiskFault, HostIx};
 use rcsim_engine::Nanos;
 use rcsim_observe::{
-    CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData, StoredValue,
-    WorldView,
+    BlindSpot, CrashReport, DiskTrouble, KeyState, NodeView, Operation, Place, Process, StoredData,
+    StoredValue, WorldView,
 };
 use rcsim_protocol::{AddressIx, Epoch, NodeId, NodeIx, Settings};
 
@@ -105,6 +105,10 @@ impl WorldView for At<'_> {
 
     fn last_settings(&self, place: Place) -> Option<&Settings> {
         self.hosts[place].node().map(|node| node.settings()).or(self.machine(place).final_settings())
+    }
+
+    fn final_blind_spots(&self, place: Place) -> &[BlindSpot] {
+        self.machine(place).final_blind_spots()
     }
 
     fn crash_report(&self, place: Place) -> Option<&CrashReport> {

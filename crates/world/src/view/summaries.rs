@@ -102,9 +102,12 @@ impl<'a> At<'a> {
         }
     }
 
-    /// The number of bytes by which a replica is behind its master; `None` if the master is down, or has lost data.
+    /// The number of bytes by which a replica is behind its master; `None` if the master is down, or has another stream.
     fn replication_lag_bytes(self, replica: &dyn NodeView, master: NodeIx) -> Option<u64> {
         let master = self.hosts[self.io.node_ids.place_of(master)?].node().filter(|it| it.me() == master)?;
-        u64::try_from(master.offset().0 - replica.offset().0).ok()
+        let ids = replica.replication_id().zip(master.replication_id());
+        let has_same_stream =
+            ids.map_or_else(|| replica.replication_up(), |(own, of_master)| own == of_master);
+        u64::try_from(master.offset().0 - replica.offset().0).ok().filter(|_| has_same_stream)
     }
 }

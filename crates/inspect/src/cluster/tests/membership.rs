@@ -37,6 +37,32 @@ fn the_end_of_a_handshake_is_not_guessed_if_packets_are_unreadable() {
 }
 
 #[test]
+fn a_receiver_is_blind_only_after_it_has_read_a_whole_packet_of_another_format() {
+    let (signature, version, kind) = (0, 9, 13);
+    for (changed_byte, unread, is_blind) in
+        [(version, 0, true), (version, 1, false), (signature, 0, false), (kind, 0, false)]
+    {
+        let mut bench = meeting();
+        let pong = bench.heartbeat(F, &[]);
+        let mut bytes = encode(&pong, &bench.registry);
+        bytes[changed_byte] = 99;
+        bench.output(Output::Read(link(E), bytes.len() as u64 - unread));
+        bench.server.push(Input::Data(link(E), bytes));
+        let events = bench.set(&["E", "F master - 0"]).wait(5000).run();
+        assert_eq!(
+            bench.is_blind_to(Observable::Event(EventKind::NodeAdded)),
+            is_blind,
+            "byte {changed_byte}"
+        );
+        assert_eq!(
+            events.contains(&Event::NodeAdded { node: F, how: Arrival::Gossip }),
+            !is_blind,
+            "{events:?}"
+        );
+    }
+}
+
+#[test]
 fn a_handshake_completes_on_a_link_that_was_taken_for_an_entry_which_has_lost_its_address() {
     for (entry, is_completed) in [("D slave,noaddr A 1", true), ("D slave A 1", false)] {
         let mut bench = meeting();
