@@ -397,6 +397,13 @@ impl Shown {
         mark.kind == Kind::Repeat && !self.grave_marks().any(|own| Some(own.id()) == invariant)
     }
 
+    /// The marks of what rcsim could not observe. In older folders, `unobserved` also has invariants that a fault kept
+    /// from being judged; those folders store no reasons.
+    pub(super) fn blind_spots(&self) -> impl Iterator<Item = &Mark> {
+        let explained = self.marks.iter().filter(|(_, reason)| !reason.is_empty()).map(|(mark, _)| mark);
+        explained.filter(|mark| mark.kind == Kind::Unjudged && self.unobserved.contains(&mark.name))
+    }
+
     pub(super) fn grave_marks(&self) -> impl Iterator<Item = &Mark> {
         self.marks.keys().take_while(|mark| mark.is_grave())
     }

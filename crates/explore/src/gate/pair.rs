@@ -9,8 +9,11 @@ use serde_json::{Value, json};
 
 use super::cut::Cut;
 use super::mark::{Kind, Mark, Shown, Side};
-use super::setbacks::DOWNTIME;
+use super::setbacks::{DOWNTIME, LOST_WRITES, NEEDLESS_FAILOVERS};
 use crate::difference::ReplyComparison;
+
+/// The invariant without which lost writes are not counted.
+const NO_LOST_WRITE: &str = "S10";
 
 /// The runs of both builds with one plan and one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,19 +82,23 @@ impl Pair {
 
     /// Whether the mark only says that rcsim cannot observe something in the patched build, which may well be correct.
     pub(super) fn is_blind_spot(&self, mark: &Mark) -> bool {
-        let run = &self.judging(mark).patched;
-        // In older folders, `unobserved` also has invariants that a fault kept from being judged. They store no reasons.
-        let has_reason = run.marks.get(mark).is_some_and(|reason| !reason.is_empty());
-        mark.kind == Kind::Unjudged && run.unobserved.contains(&mark.name) && has_reason
+        self.judging(mark).patched.blind_spots().any(|spot| spot == mark)
     }
 
-    /// Whether a blind spot can give this mark to a sound patched build. It can hide the cause of a loss or of a
-    /// failover, or the end of an outage, but it loses no write and adds no event.
-    fn may_be_misread(&self, mark: &Mark) -> bool {
-        match mark.kind {
-            Kind::Loss => self.judging(mark).base.marks.keys().any(|of_base| of_base.kind == Kind::Loss),
-            Kind::Setback => mark.name == super::setbacks::NEEDLESS_FAILOVERS,
-            _ => true,
+    /// Whether a blind spot of only one run can be the reason why this side alone has the mark. It can hide a loss, the
+    /// cause of a loss or of a failover, or the end of an outage. It adds no lost write and no event.
+    fn may_be_misread(&self, side: Side, mark: &Mark) -> bool {
+        let spots = |side| self.of(side).blind_spots().filter(move |spot| self.has_alone(side, spot));
+        let is_blind = spots(side).next().is_some();
+        let is_one_blind = is_blind || spots(side.other()).next().is_some();
+        let other_hides_losses = spots(side.other()).any(|spot| spot.name == NO_LOST_WRITE);
+        let other_has_loss = self.of(side.other()).marks.keys().any(|its| its.kind == Kind::Loss);
+        match (mark.kind, mark.name.as_str()) {
+            (Kind::Loss, _) => other_hides_losses || (is_one_blind && other_has_loss),
+            (Kind::Setback, LOST_WRITES) => other_hides_losses,
+            (Kind::Damage | Kind::Outage, _) | (Kind::Setback, NEEDLESS_FAILOVERS) => is_blind,
+            (Kind::Exemption, _) => is_one_blind,
+            _ => false,
         }
     }
 
@@ -123,7 +130,10 @@ impl Pair {
         };
         // Both builds have a known weakness, so it says nothing if one could not be watched, even if neither was to the end.
         let is_unseen = mark.kind == Kind::Weakness && pair.of(other).unobserved.contains(mark.id());
-        pair.has_alone(side, mark) && !is_unseen && !pair.of(other).candidates().any(hides)
+        pair.has_alone(side, mark)
+            && !is_unseen
+            && !pair.may_be_misread(side, mark)
+            && !pair.of(other).candidates().any(hides)
     }
 
     /// Whether this side alone has `cause`, and `mark` is that or may be its consequence.
@@ -131,7 +141,7 @@ impl Pair {
         cause.tier() <= mark.tier()
             && self.judging(cause).of(side).has_same(cause)
             && self.has_alone(side, cause)
-            && (!self.is_blind_spot(cause) || self.may_be_misread(mark))
+            && (!self.is_blind_spot(cause) || matches!(mark.kind, Kind::Unjudged | Kind::Inconclusive))
     }
 
     /// The marks of which the pair accuses this side, the gravest first. The first that a trial confirms is reported, so a

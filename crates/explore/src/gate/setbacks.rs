@@ -20,7 +20,7 @@ const BROKEN_LINKS: &str = "broken replication links";
 pub(super) const DOWNTIME: &str = "milliseconds in which slots were down";
 const DISK_ERRORS: &str = "MISCONF errors";
 const VAIN_WAITS: &str = "WAITs and WAITAOFs that timed out";
-const LOST_WRITES: &str = "lost writes";
+pub(super) const LOST_WRITES: &str = "lost writes";
 const UNSERVED: &str = "requests that were not served";
 
 /// One incident adds many lost writes or unserved requests. They count as more only if they exceed one and a half times the
