@@ -59,7 +59,7 @@ impl BlindSpots {
         spots
     }
 
-    /// Reads the blind spots of the process at a place, and of the one before it.
+    /// Reads the blind spots of the process at a place, and of those before it.
     pub(crate) fn read(&mut self, place: Place, world: &dyn WorldView) {
         for spot in world.final_blind_spots(place) {
             self.add(place, *spot);

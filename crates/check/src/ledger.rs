@@ -407,7 +407,11 @@ fn can_read_keys(place: Place, world: &dyn WorldView) -> bool {
 
 fn has_missed_eviction(world: &dyn WorldView) -> bool {
     let nodes = places(world).filter_map(|place| world.node(place));
-    nodes.flat_map(NodeView::blind_spots).any(|spot| spot.hides(Observable::Event(EventKind::KeyEvicted)))
+    let of_ended = places(world).flat_map(|place| world.final_blind_spots(place)).copied();
+    nodes
+        .flat_map(NodeView::blind_spots)
+        .chain(of_ended)
+        .any(|spot| spot.hides(Observable::Event(EventKind::KeyEvicted)))
 }
 
 /// The target to which the owner is migrating a slot. The inner value is `None` if the target is missing or does not

@@ -83,7 +83,7 @@ pub trait WorldView {
     fn last_settings(&self, place: Place) -> Option<&Settings> {
         self.node(place).map(|node| node.settings())
     }
-    /// The blind spots with which the last server binary there has ended. It may die before any event shows a new one.
+    /// The blind spots with which server binaries there have ended. A process may die before any event shows a new one.
     fn final_blind_spots(&self, _place: Place) -> &[BlindSpot] {
         &[]
     }

@@ -54,8 +54,12 @@ impl<'a> HostHandle<'a> {
         self.cx.machine.long_blocks.note(blocked_since, self.cx.schedule.now());
         if let HostProcess::Binary(binary) = &*self.process {
             self.cx.machine.final_settings = Some(Box::new(binary.current_settings().clone()));
-            self.cx.machine.final_blind_spots =
-                self.process.node_view().map(|node| node.blind_spots()).unwrap_or_default();
+            let kept = &mut self.cx.machine.final_blind_spots;
+            for spot in self.process.node_view().into_iter().flat_map(|node| node.blind_spots()) {
+                if !kept.contains(&spot) {
+                    kept.push(spot);
+                }
+            }
         }
         *self.process = HostProcess::None;
     }

@@ -71,7 +71,7 @@ pub(crate) struct Machine {
     pub(super) crash_report: Option<Box<CrashReport>>,
     /// The settings with which a binary has ended, until the next process boots.
     pub(super) final_settings: Option<Box<Settings>>,
-    /// The blind spots with which the last binary has ended.
+    /// The blind spots with which the host's binaries have ended.
     pub(super) final_blind_spots: Vec<BlindSpot>,
 }
 

@@ -109,6 +109,17 @@ fn a_write_is_not_lost_while_a_disk_that_may_have_it_cannot_be_read() {
 }
 
 #[test]
+fn an_unknown_eviction_counts_after_its_process_has_died() {
+    for (blind_spots, losses) in [(vec![], 1), (vec![BlindSpot::event(EventKind::KeyEvicted, "")], 0)] {
+        let mut desk = LedgerBench::new();
+        desk.set(SECOND, 1);
+        desk.kill(2 * SECOND, 3);
+        desk.world.places[3].node.blind_spots = blind_spots;
+        assert_eq!(desk.end(3 * SECOND).len(), losses);
+    }
+}
+
+#[test]
 fn a_missing_key_is_no_loss_if_the_keys_or_the_evictions_of_its_owner_are_unknown() {
     let hidden = [BlindSpot::fact(Fact::Keys, ""), BlindSpot::event(EventKind::KeyEvicted, "")];
     for (blind_spots, losses) in [(&hidden[..0], 1), (&hidden[..1], 0), (&hidden[1..], 0)] {
