@@ -35,6 +35,8 @@ pub struct Conclusion {
     pub failing_on_both: u64,
     /// Whether most seeds say nothing about the patch, because they ended in an error or without a verdict on both builds.
     pub is_mostly_blind: bool,
+    /// The first seed in which the patched build lost writes, and the base could not show whether it did.
+    pub(super) uncompared_loss: Option<u64>,
     /// The number of trials.
     pub trials: u64,
     /// Whether every difference that was due for a trial has had it.
@@ -220,6 +222,11 @@ impl Conclusion {
             failing_on_both: compared().filter(|pair| fails(&pair.patched) && fails(&pair.base)).count()
                 as u64,
             is_mostly_blind: 2 * compared().filter(|pair| pair.has_verdict()).count() < evidence.pairs.len(),
+            uncompared_loss: evidence
+                .pairs
+                .iter()
+                .find(|(_, pair)| pair.has_uncompared_loss())
+                .map(|(seed, _)| *seed),
             trials: trials.len() as u64,
             is_settled: evidence.is_settled,
             risk_ppm: risk_ppm + frequency::RISK_PPM,
@@ -238,7 +245,8 @@ impl Conclusion {
     fn verdict(&self, swept: &Swept) -> RunConclusion {
         let has = |kind| self.of_kind(kind).next().is_some();
         let cannot_run = self.errors.contains_key(&Side::Patched);
-        let is_incomplete = self.compared == 0 || self.is_mostly_blind || !self.is_settled;
+        let is_incomplete =
+            self.compared == 0 || self.is_mostly_blind || self.uncompared_loss.is_some() || !self.is_settled;
         if has(ChangeKind::Regression) {
             RunConclusion::Judged(Verdict::Violated)
         } else if swept.tally.gravest() == Some(RunConclusion::Bug) {

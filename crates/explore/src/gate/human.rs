@@ -331,6 +331,10 @@ impl GateReport<'_> {
             )
         } else if let Some((runs, _)) = conclusion.errors.get(&Side::Patched) {
             format!("{none} only the patched build ended in an error {}", in_seeds(*runs))
+        } else if let Some(seed) = conclusion.uncompared_loss {
+            format!(
+                "{none} the patched build lost writes with seed {seed}, and rcsim cannot count those of the base"
+            )
         } else if conclusion.is_mostly_blind {
             format!("{none} most seeds ended in an error or without a verdict; see one with `rcsim run`")
         } else if !conclusion.is_settled {

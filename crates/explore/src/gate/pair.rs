@@ -102,6 +102,14 @@ impl Pair {
         }
     }
 
+    /// Whether the patched run has lost writes that cannot be compared, because the base hides its own.
+    pub(super) fn has_uncompared_loss(&self) -> bool {
+        let count = Mark::new(Kind::Setback, LOST_WRITES);
+        let pair = self.judging(&count);
+        let mut losses = pair.patched.candidates().filter(|mark| mark.kind == Kind::Loss || *mark == count);
+        pair.may_be_misread(Side::Patched, &count) && losses.any(|loss| pair.has_alone(Side::Patched, &loss))
+    }
+
     /// Whether only this side has the mark.
     pub(super) fn has_alone(&self, side: Side, mark: &Mark) -> bool {
         let (this, other) = (self.judging(mark).of(side), self.judging(mark).of(side.other()));

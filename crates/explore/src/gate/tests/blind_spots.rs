@@ -1,4 +1,4 @@
-//! Gates in which rcsim cannot observe an invariant in the patched build.
+//! Gates in which rcsim cannot observe an invariant in one of the builds.
 
 use rcsim_observe::BinaryReport;
 use rcsim_runner::Options;
@@ -74,6 +74,20 @@ fn a_run_is_not_accused_of_what_the_other_could_not_show() {
             "{mark}"
         );
         assert_eq!(Pair::new(unseen, seen).accuses(Side::Base, &mark), is_accused, "{mark}");
+    }
+}
+
+#[test]
+fn a_patch_that_loses_writes_does_not_pass_against_a_blind_base() {
+    for (hidden, loses, expected) in
+        [("S10", true, "unknown"), ("L10", true, "violated"), ("S10", false, "passed")]
+    {
+        let shows = move |side, _, _| match side {
+            Side::Base => blind(hidden, "hidden", &[]),
+            Side::Patched => showing(&[(LOSS, loses)]),
+        };
+        let gated = try_run(&gate_of(&definition(3)), &ONE_JOB, None, &shows).expect("it runs").0;
+        assert_eq!(gated.conclusion.ended.name(), expected, "{hidden} {loses}");
     }
 }
 
