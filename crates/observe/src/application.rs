@@ -4,6 +4,7 @@
 
 use crate::judgement::Judgement;
 use crate::record::Place;
+use crate::request::RequestLog;
 
 /// What happened to the application on one host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -30,6 +31,34 @@ pub struct Application {
     pub is_deadlocked: bool,
     /// The requests that got MOVED or ASK, and whose slot gave it no other reply afterwards.
     pub only_redirected: u64,
+    /// What a program has asked for and rcsim does not provide, each once.
+    pub gaps: Vec<Gap>,
+    /// The paths of the files that a program has written, and that were not kept.
+    pub discarded_files: Vec<String>,
+    /// The record of its requests. Its type is internal.
+    #[doc(hidden)]
+    pub requests: RequestLog,
+}
+
+/// A difference between the simulated machine and a real one that a program has met.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[non_exhaustive]
+pub enum Gap {
+    /// A system call, or one form of it, that has failed because it is not simulated.
+    SystemCall(String),
+    /// An option that was accepted, and has no effect.
+    IgnoredOption(String),
+    /// An address at which no simulated service listens.
+    Service(std::net::SocketAddr),
+    /// A host name that was not found.
+    HostName(String),
+    /// A program that could not be started.
+    Program {
+        /// Its file.
+        path: String,
+        /// The cause and the next step.
+        reason: String,
+    },
 }
 
 /// The oldest request on a connection that has no answer yet.

@@ -27,6 +27,7 @@
 //! | [`circumstances`] | what blocked a process, and the scenario's values that explanations quote |
 //! | [`client_failure`] | failed operations of clients, by reason |
 //! | [`application`] | the user's own programs and hosts: whether they met a fault, and what they wait for |
+//! | [`request`] | the record of their requests |
 //! | [`consistency`] | the result of checking the client history |
 //! | [`loss`] | lost acknowledged writes, and their causes |
 //! | [`impact`] | what a run cost its users: time down, requests not served, and the share of each fault |
@@ -60,13 +61,14 @@ pub mod packet;
 pub mod reason;
 pub mod reconfiguration;
 pub mod record;
+pub mod request;
 pub mod snapshot;
 pub mod summary;
 pub mod wire;
 pub mod world_view;
 
 pub use action_kind::{ActionHelp, ActionKind, ActionSubject, Harm};
-pub use application::{Application, AwaitedAnswer, PendingRequest, Receipt};
+pub use application::{Application, AwaitedAnswer, Gap, PendingRequest, Receipt};
 pub use aspect::Aspect;
 pub use binaries::{BinaryReport, Crash, CrashReport, NodeFiles, Unjudged, UsedBinary};
 pub use blind_spot::{BlindSpot, Fact, Observable};
@@ -89,6 +91,7 @@ pub use observer::{DetailKinds, Details, Observer};
 pub use packet::{MessageReceipt, MessageStep, Packet};
 pub use reconfiguration::Reconfiguration;
 pub use record::{Place, Record};
+pub use request::{LoggedRequest, RequestEnd, RequestLog, RequestSubject};
 pub use snapshot::{NodeState, WorldSnapshot};
 pub use summary::{Names, Summary, Verdict};
 pub use wire::{WireAction, WireConnection, WireEvent};

@@ -24,7 +24,7 @@ pub(crate) type BorrowedWords<'a> = SmallVec<[&'a [u8]; 8]>;
 ///
 /// The buffer holds the length in RESP, a table of where each word begins and the last one ends, and the words. The
 /// first word begins where the table ends, which tells how many words there are.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Command(Arc<[u8]>);
 
 impl Command {

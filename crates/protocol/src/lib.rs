@@ -1,4 +1,4 @@
-//! The data types of Redis Cluster 7.0.15, without state, I/O and decisions.
+//! The data types of Redis Cluster 7.0.15, without I/O and decisions.
 //!
 //! **This crate is internal to `rcsim`.** Only the items that `rcsim` re-exports are stable.
 //!
@@ -19,6 +19,7 @@
 //! | [`bulk`] | keys and writes that stand for data of real size |
 //! | [`command`] | client commands |
 //! | [`reply`] | replies to client commands |
+//! | [`conversation`] | pairs the commands of a connection with their replies |
 //! | [`key_hash`] | a hash of keys that never changes |
 //! | [`resp`] | the encoding of commands and replies, in both versions of RESP |
 //! | [`version`] | the versions of Redis and Valkey that a node can be, and what differs between them |
@@ -31,6 +32,7 @@ pub mod bulk;
 pub mod bus;
 pub mod calendar;
 pub mod command;
+pub mod conversation;
 pub mod epoch;
 pub mod flags;
 pub mod key_hash;

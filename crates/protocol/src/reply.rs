@@ -9,7 +9,7 @@ use std::fmt;
 use crate::resp::RespVersion;
 
 /// A reply to a client command.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Reply {
     /// A short text: `+OK`.
     Simple(Cow<'static, str>),

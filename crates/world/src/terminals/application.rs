@@ -18,7 +18,7 @@ use std::mem::take;
 use std::net::SocketAddr;
 
 use rcsim_devices::{End, Ended, HostIx, What};
-use rcsim_observe::{ClientFailureKind, Place, Receipt};
+use rcsim_observe::{ClientFailureKind, Gap, Place, Receipt};
 use rcsim_protocol::resp::{ProtocolError, RespVersion};
 use rcsim_protocol::{Reply, SharedSort};
 use rcsim_scenario::Span;
@@ -39,6 +39,8 @@ const CONNECT_TIMEOUT: Span = Span::from_secs(127);
 const LATE_NS: u64 = 50_000_000;
 /// At the end of a run, a request hangs if it is late by this much, in ns.
 const HANGING_NS: u64 = 1_000_000_000;
+/// A scan of ports would list thousands.
+const MOST_GAPS: usize = 100;
 
 /// The application on a terminal, through all its starts.
 #[derive(Clone, Debug)]
@@ -60,6 +62,7 @@ pub(crate) struct Application {
     tally: Tally,
     notes: Vec<(u64, String)>,
     failed_children: Vec<(u64, i32)>,
+    gaps: Vec<Gap>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,6 +89,7 @@ impl Application {
             tally: Tally::new(io.scenario.clients.len() as u32 + io.directory.add_application(host)),
             notes: Vec::new(),
             failed_children: Vec::new(),
+            gaps: Vec::new(),
         }
     }
 
@@ -194,6 +198,12 @@ impl Application {
 
     pub(super) fn note_failed_child(&mut self, now_ns: u64, status: i32) {
         self.failed_children.push((now_ns, status));
+    }
+
+    pub(super) fn note_gap(&mut self, gap: Gap) {
+        if self.gaps.len() < MOST_GAPS && !self.gaps.contains(&gap) {
+            self.gaps.push(gap);
+        }
     }
 
     pub(super) fn take_events(&mut self) -> Vec<HostEvent> {
@@ -416,6 +426,7 @@ impl Application {
         (described.name, described.client) = (io.directory.name(self.host).to_owned(), self.tally.client());
         described.waiting.extend(self.streams.values().filter_map(Stream::pending_request));
         described.waiting.shared_sort_by_key(|request| request.since_ns);
+        described.gaps.clone_from(&self.gaps);
         described.notes.clone_from(&self.notes);
         described.failed_children.clone_from(&self.failed_children);
         described

@@ -1,0 +1,194 @@
+//! The record of an application's requests. It has passwords as they were sent, so reports mask them.
+
+use std::collections::VecDeque;
+use std::fmt;
+use std::sync::Arc;
+
+use rcsim_protocol::conversation::{Rejection, is_queued};
+use rcsim_protocol::{Command, Reply};
+
+use crate::record::Place;
+
+/// Ends a word, a command or a list of which the record has only the beginning.
+pub const CUT_MARK: &str = "…";
+
+/// The requests of one host, in the order in which they began. Clones share them.
+#[derive(Clone, Default, PartialEq, Eq, Hash)]
+pub struct RequestLog {
+    requests: Arc<VecDeque<LoggedRequest>>,
+    forgotten: u64,
+}
+
+/// One attempt at a command, or something else that happened on a connection.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct LoggedRequest {
+    /// Its position among those of its host, from 0.
+    pub number: u64,
+    /// The number of the connection.
+    pub connection: u32,
+    /// `None` if no node has the address.
+    pub node: Option<Place>,
+    /// What it is.
+    pub subject: RequestSubject,
+    /// Bit `i` is set if word `i` of the command is a key.
+    pub key_words: u32,
+    /// In virtual ns.
+    pub sent_ns: u64,
+    /// When it stopped waiting, in virtual ns.
+    pub ended_ns: Option<u64>,
+    /// What the node has sent, even if that never arrived. For a subscription it is the last confirmation.
+    pub reply: Option<Reply>,
+    /// What has reached the host.
+    pub end: RequestEnd,
+    /// Whether it has changed a key; `None` if a server binary hides that. A transaction's changes belong to its EXEC.
+    pub has_changed_data: Option<bool>,
+    /// The number of the last equal command of this host, if that was redirected or refused, or got no reply.
+    pub previous_attempt: Option<u64>,
+    /// Whether a change was acknowledged, and lost later. Only reliable if the run's losses are known.
+    pub is_lost: bool,
+    /// The first fault that it has triggered, as an index into the run's faults.
+    pub fault: Option<u32>,
+}
+
+/// What a [`LoggedRequest`] is about.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum RequestSubject {
+    /// A command.
+    Command(Command),
+    /// An attempt to connect that has failed.
+    Connect,
+    /// A message that the node has pushed; it is the reply.
+    Push,
+    /// The loss of a connection on which no command waited.
+    Disconnect,
+}
+
+/// How a request has ended for its sender.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub enum RequestEnd {
+    /// It still waits.
+    Waiting,
+    /// The reply has arrived.
+    Answered,
+    /// No reply is due, as after CLIENT REPLY OFF.
+    NoReplyDue,
+    /// The sender has closed the connection, or has ended.
+    Abandoned,
+    /// The other end has closed the connection.
+    Closed,
+    /// The connection was reset.
+    Reset,
+    /// Nothing listens at the address.
+    Refused,
+    /// TCP has given up.
+    TimedOut,
+    /// No host has the name.
+    UnknownHost,
+}
+
+impl RequestLog {
+    /// The requests that are kept.
+    pub fn all(&self) -> &VecDeque<LoggedRequest> {
+        &self.requests
+    }
+
+    /// The number of oldest requests that were dropped to bound the memory.
+    pub fn forgotten(&self) -> u64 {
+        self.forgotten
+    }
+
+    /// The request with this number, unless it is forgotten.
+    pub fn get(&self, number: u64) -> Option<&LoggedRequest> {
+        self.requests.get(number.checked_sub(self.forgotten)? as usize)
+    }
+
+    /// The earlier attempts at a request, the latest first.
+    pub fn earlier_attempts<'a>(
+        &'a self,
+        request: &LoggedRequest,
+    ) -> impl Iterator<Item = &'a LoggedRequest> + use<'a> {
+        let previous = move |request: &LoggedRequest| self.get(request.previous_attempt?);
+        std::iter::successors(previous(request), move |request| previous(request))
+    }
+
+    /// For a request that has run, the earlier attempt that had run too, without its reply arriving.
+    pub fn earlier_execution(&self, request: &LoggedRequest) -> Option<&LoggedRequest> {
+        request.has_run().then(|| self.earlier_attempts(request).find(|it| it.has_run()))?
+    }
+
+    /// Appends a request that waits, and returns it. At most `limit` are kept.
+    pub fn begin(
+        &mut self,
+        subject: RequestSubject,
+        (connection, node): (u32, Option<Place>),
+        sent_ns: u64,
+        limit: usize,
+    ) -> &mut LoggedRequest {
+        let requests = Arc::make_mut(&mut self.requests);
+        if requests.len() >= limit {
+            requests.pop_front();
+            self.forgotten += 1;
+        }
+        requests.push_back(LoggedRequest {
+            number: self.forgotten + requests.len() as u64,
+            connection,
+            node,
+            subject,
+            key_words: 0,
+            sent_ns,
+            ended_ns: None,
+            reply: None,
+            end: RequestEnd::Waiting,
+            has_changed_data: Some(false),
+            previous_attempt: None,
+            is_lost: false,
+            fault: None,
+        });
+        requests.back_mut().expect("one was just added")
+    }
+
+    /// Like [`RequestLog::get`], to change it.
+    pub fn get_mut(&mut self, number: u64) -> Option<&mut LoggedRequest> {
+        Arc::make_mut(&mut self.requests).get_mut(number.checked_sub(self.forgotten)? as usize)
+    }
+}
+
+/// Leaves out the requests, with their passwords.
+impl fmt::Debug for RequestLog {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "RequestLog({})", self.requests.len())
+    }
+}
+
+impl LoggedRequest {
+    /// Its command, if it is one.
+    pub fn command(&self) -> Option<&Command> {
+        if let RequestSubject::Command(command) = &self.subject { Some(command) } else { None }
+    }
+
+    /// The keys among the recorded words.
+    pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
+        let words = self.command().into_iter().flat_map(Command::words);
+        (0..u32::BITS).zip(words).filter(|(index, _)| self.key_words >> index & 1 == 1).map(|(_, word)| word)
+    }
+
+    /// The reply, if it has reached the sender.
+    pub fn received(&self) -> Option<&Reply> {
+        self.reply.as_ref().filter(|_| self.end == RequestEnd::Answered)
+    }
+
+    /// The redirection or refusal that has reached the sender.
+    pub fn rejection(&self) -> Option<Rejection> {
+        Rejection::of(self.received()?)
+    }
+
+    /// Whether it is a command that is known to have run.
+    pub fn has_run(&self) -> bool {
+        let is_result = |reply: &Reply| !reply.is_error() && !is_queued(reply);
+        self.has_changed_data == Some(true)
+            || self.command().is_some() && self.reply.as_ref().is_some_and(is_result)
+    }
+}
