@@ -134,7 +134,7 @@ impl DataSet {
         let slots = own_slots(place, world);
         self.keys.retain(|(slot, name), key| {
             let is_flushed = (key.home == place || slots.contains(*slot)) && !has_key(place, name, world);
-            !is_flushed || Weight::of_key(&name.1).is_some()
+            !is_flushed || key.missing.is_some() || Weight::of_key(&name.1).is_some()
         });
     }
 

@@ -328,6 +328,7 @@ impl<'a> Copies<'a> {
                 LossCause::ForeignSuccessor
             }
             _ if !is_following
+                || since_ns < link.up_ns
                 || link.down_ns.is_some_and(|it| it <= since_ns)
                 || new.was_out_of_touch(since_ns) =>
             {
