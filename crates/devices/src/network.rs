@@ -379,6 +379,21 @@ impl<P: Clone> Network<P> {
         self.hosts[host.index()].up = true;
     }
 
+    /// Resets one connection, as a firewall may do. What this end has sent so far still arrives, and both ends are
+    /// notified. Returns whether the end was open.
+    pub fn reset_after_sent<E: From<NetworkEvent<P>>>(
+        &mut self,
+        conn: ConnId,
+        from: End,
+        schedule: &mut Schedule<E>,
+    ) -> bool {
+        let is_open = self.is_open(conn, from);
+        if is_open {
+            self.dispatch(conn, from, Parcel::empty(StreamPacket::Reset), schedule);
+        }
+        is_open
+    }
+
     /// Resets every connection between the two groups of hosts, as a firewall may do. Both ends are notified after
     /// the latency. Returns the number of connections.
     pub fn reset_between<E: From<NetworkEvent<P>>>(

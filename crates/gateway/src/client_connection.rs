@@ -11,6 +11,7 @@ use std::time::Duration;
 use mio::net::TcpStream;
 use mio::{Interest, Registry, Token};
 use rcsim::{ConnectionStatus, Received};
+use rcsim_protocol::conversation::{Conversation, Paired};
 use rcsim_protocol::resp::CommandDecoder;
 use rcsim_protocol::{Command, Reply, RespVersion};
 
@@ -55,18 +56,16 @@ pub(crate) struct ClientConnection {
     read_while_blocked: u64,
     /// It has sent SYNC or PSYNC, and waits for a snapshot and the replication stream from then on.
     is_syncing: bool,
-    /// It has sent a command of the SUBSCRIBE family.
-    has_subscribed: bool,
     /// It has sent QUIT, so it gets all replies before it is closed.
     has_quit: bool,
     /// The number of the simulated connection, and whether it is established. Clients of the order port have none.
     pub(crate) connection: Option<u32>,
     is_open: bool,
-    /// Replies that the client still expects.
-    unanswered: usize,
+    conversation: Conversation<()>,
+    /// The replies that the client expects from the gateway itself.
+    own_replies: usize,
     /// An `RCSIM` order is being executed. Later requests wait for its reply.
     awaits_order: bool,
-    reply_mode: SuppressedReplies,
     version: RespVersion,
     unsent: OutputBuffer,
     /// Set while its output is sent in pieces.
@@ -124,14 +123,6 @@ pub(crate) enum ClientRequest {
     EndInput,
 }
 
-/// Which commands get no reply (CLIENT REPLY).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum SuppressedReplies {
-    None,
-    Next,
-    All,
-}
-
 impl ClientConnection {
     pub(crate) fn new(socket: TcpStream, connection: Option<u32>) -> ClientConnection {
         // Without TCP_NODELAY small replies are delayed; nothing else depends on it, so an error is ignored.
@@ -149,13 +140,12 @@ impl ClientConnection {
             status: ConnectionStatus::default(),
             read_while_blocked: 0,
             is_syncing: false,
-            has_subscribed: false,
             has_quit: false,
             connection,
             is_open: connection.is_none(),
-            unanswered: 0,
+            conversation: Conversation::default(),
+            own_replies: 0,
             awaits_order: false,
-            reply_mode: SuppressedReplies::None,
             version: RespVersion::Resp2,
             unsent: OutputBuffer::default(),
             pieces: None,
@@ -180,7 +170,7 @@ impl ClientConnection {
 
     /// Whether to read from the socket now.
     pub(crate) fn wants_read(&self) -> bool {
-        let has_room = self.queue.len() + self.queued_commands + self.unanswered < MAX_PENDING_COMMANDS;
+        let has_room = self.queue.len() + self.queued_commands + self.unanswered() < MAX_PENDING_COMMANDS;
         self.is_readable && (has_room || self.status.is_blocked) && !self.is_input_over
     }
 
@@ -245,17 +235,17 @@ impl ClientConnection {
 
     /// Whether the client waits for its connection or for a reply.
     pub(crate) fn is_waiting(&self) -> bool {
-        !self.is_open || self.unanswered > 0 || self.is_syncing
+        !self.is_open || self.unanswered() > 0 || self.is_syncing
     }
 
     /// Whether the client waits for its node, and not for an order.
     pub(crate) fn is_waiting_for_node(&self) -> bool {
-        self.connection.is_some() && !self.awaits_order && (!self.is_open || self.unanswered > 0)
+        self.connection.is_some() && !self.awaits_order && (!self.is_open || self.unanswered() > 0)
     }
 
     /// Whether the client waits for its node, or for messages.
     pub(crate) fn listens_to_node(&self) -> bool {
-        self.is_waiting_for_node() || self.has_subscribed
+        self.is_waiting_for_node() || self.conversation.is_subscribed()
     }
 
     /// Whether neither side has closed the connection.
@@ -263,10 +253,14 @@ impl ClientConnection {
         !(self.is_half_closed || self.closes_when_sent || self.is_aborted)
     }
 
-    /// Notes that this many replies will not come. Returns the number of those that the client still expects.
-    pub(crate) fn expect_fewer_replies(&mut self, lapsed: usize) -> usize {
-        self.unanswered = self.unanswered.saturating_sub(lapsed);
-        self.unanswered
+    /// Notes commands that the gateway answers itself.
+    pub(crate) fn expect_own_replies(&mut self, count: usize) {
+        self.own_replies += count;
+    }
+
+    /// The number of commands and orders that wait for a reply.
+    fn unanswered(&self) -> usize {
+        self.own_replies + self.conversation.waiting().len()
     }
 
     /// The memory of its incomplete commands, in bytes.
@@ -355,7 +349,7 @@ impl ClientConnection {
             let must_wait = match self.queue.front()? {
                 QueuedInput::Commands(_) => !self.is_open,
                 QueuedInput::Http => false,
-                _ => self.unanswered > 0,
+                _ => self.unanswered() > 0,
             };
             if must_wait {
                 return self.pass_on_end();
@@ -363,11 +357,10 @@ impl ClientConnection {
             match self.queue.pop_front()? {
                 QueuedInput::Commands(commands) => {
                     self.queued_commands -= commands.len();
-                    commands.iter().for_each(|command| self.unanswered += self.replies_to(command));
                     return Some(ClientRequest::Send(commands));
                 }
                 QueuedInput::Order(Ok(order)) => {
-                    self.unanswered += 1;
+                    self.own_replies += 1;
                     self.awaits_order = true;
                     return Some(ClientRequest::Obey(order));
                 }
@@ -397,53 +390,35 @@ impl ClientConnection {
         Some(ClientRequest::EndInput)
     }
 
-    /// The number of replies to a command: usually one, but one for each channel of a subscribe command, and none
-    /// while CLIENT REPLY is off.
-    fn replies_to(&mut self, command: &Command) -> usize {
-        self.has_subscribed |= is_subscription(command.name());
-        self.has_quit |= command.is(0, "QUIT");
-        if self.connection.is_some() && (command.is(0, "SYNC") || command.is(0, "PSYNC")) {
-            self.is_syncing = true;
-            return 0;
+    /// Notes commands that go to its node. Returns whether each will get a reply.
+    pub(crate) fn ask_node(&mut self, commands: &[Command]) -> bool {
+        let mut are_answered = true;
+        for command in commands {
+            self.has_quit |= command.is(0, "QUIT");
+            self.is_syncing |= command.is(0, "SYNC") || command.is(0, "PSYNC");
+            are_answered &= self.conversation.ask(command, ());
         }
-        if command.is(0, "CLIENT") && command.is(1, "REPLY") {
-            self.reply_mode = match () {
-                () if command.is(2, "OFF") => SuppressedReplies::All,
-                () if command.is(2, "SKIP") && self.reply_mode == SuppressedReplies::None => {
-                    SuppressedReplies::Next
-                }
-                () if command.is(2, "ON") => SuppressedReplies::None,
-                () => self.reply_mode,
-            };
-            return usize::from(self.reply_mode == SuppressedReplies::None);
-        }
-        let is_heard = self.reply_mode == SuppressedReplies::None;
-        if self.reply_mode == SuppressedReplies::Next {
-            self.reply_mode = SuppressedReplies::None;
-        }
-        if is_heard { reply_count(command) } else { 0 }
+        are_answered
     }
 
     /// Passes on what happened on the simulated connection.
     pub(crate) fn receive(&mut self, received: Received) {
         match received {
             Received::Opened(_) => self.is_open = true,
-            Received::Reply(_, reply) => self.answer(reply),
+            Received::Reply(_, reply) => {
+                let meaning = self.conversation.answer(&reply);
+                // SYNC is refused by an error that no other command has asked for.
+                self.is_syncing &= !(matches!(meaning, Paired::Surplus) && reply.is_error());
+                self.version = self.conversation.version();
+                self.write(reply);
+            }
             Received::Refused(_) | Received::Closed(_) => self.close(),
         }
     }
 
-    /// Passes on a reply.
+    /// Passes on a reply of the gateway itself.
     pub(crate) fn answer(&mut self, reply: Reply) {
-        let is_message = matches!(&reply, Reply::Push(items) if items.first().is_some_and(|kind| {
-            [Reply::bulk("message"), Reply::bulk("pmessage"), Reply::bulk("smessage")].contains(kind)
-        }));
-        // SYNC is refused by an error that no other command has asked for.
-        self.is_syncing &= !(self.unanswered == 0 && reply.is_error());
-        if !is_message {
-            self.unanswered = self.unanswered.saturating_sub(1);
-            self.awaits_order = false;
-        }
+        (self.own_replies, self.awaits_order) = (self.own_replies.saturating_sub(1), false);
         // HELLO is answered in the version that it selects; RESET returns the connection to RESP2.
         if let Some(version) = reply.selected_version() {
             self.version = version;
@@ -453,7 +428,7 @@ impl ClientConnection {
 
     /// Passes on a reply that is encoded already.
     pub(crate) fn answer_with_bytes(&mut self, bytes: Vec<u8>) {
-        self.expect_fewer_replies(1);
+        self.conversation.waiting_mut().pop_front();
         self.unsent.add_bytes(bytes);
     }
 
@@ -496,7 +471,8 @@ impl ClientConnection {
         let has_room = self.is_end_passed_on && self.unsent.len() <= SOCKET_ROOM;
         self.closes_when_sent = true;
         self.closes_after_write = !(self.has_quit || self.is_syncing || has_room);
-        (self.is_open, self.unanswered, self.is_syncing) = (true, 0, false);
+        self.conversation.waiting_mut().clear();
+        (self.is_open, self.own_replies, self.is_syncing) = (true, 0, false);
         self.queue.clear();
         self.is_input_over = true;
     }
@@ -508,7 +484,8 @@ impl ClientConnection {
 
     /// The node is gone. A reply that is written before the next flush is still sent.
     pub(crate) fn disconnect_from_node(&mut self) {
-        (self.connection, self.is_open, self.unanswered, self.is_syncing) = (None, true, 0, false);
+        self.conversation.waiting_mut().clear();
+        (self.connection, self.is_open, self.own_replies, self.is_syncing) = (None, true, 0, false);
         self.queue.clear();
         self.is_input_over = true;
         self.closes_when_sent = true;
@@ -544,33 +521,4 @@ impl ClientConnection {
 /// connection is closed at the first that no Redis client sends, without an answer.
 fn is_http(command: &Command) -> bool {
     command.is(0, "POST") || command.is(0, "HOST:")
-}
-
-/// The number of replies to a command that succeeds: one, or one for each channel of a subscribe command.
-pub(crate) fn reply_count(command: &Command) -> usize {
-    if is_subscription(command.name()) { command.len().saturating_sub(1).max(1) } else { 1 }
-}
-
-fn is_subscription(name: &[u8]) -> bool {
-    // All of them end in this; the others are sorted out by a single comparison.
-    let Some(at) = name.len().checked_sub(9).filter(|at| name[*at..].eq_ignore_ascii_case(b"SUBSCRIBE"))
-    else {
-        return false;
-    };
-    ["", "P", "S", "UN", "PUN", "SUN"].iter().any(|start| name[..at].eq_ignore_ascii_case(start.as_bytes()))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn subscriptions_are_told_from_other_commands() {
-        for name in ["subscribe", "PSUBSCRIBE", "SSUBSCRIBE", "UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE"] {
-            assert!(is_subscription(name.as_bytes()), "{name}");
-        }
-        for name in ["", "GET", "XSUBSCRIBE", "SUBSCRIBER"] {
-            assert!(!is_subscription(name.as_bytes()), "{name}");
-        }
-    }
 }

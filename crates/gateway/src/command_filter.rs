@@ -1,7 +1,7 @@
-//! The commands that an order waits for: `"when": { "command": "INCR", "key": "visits", "nth": 2 }`.
+//! The commands that get an injected reply: `"when": { "command": "INCR", "key": "visits", "nth": 2 }`.
 
-use rcsim::{keys_of, may_change_keys};
-use rcsim_protocol::{Command, Reply};
+use rcsim::keys_of;
+use rcsim_protocol::Command;
 use serde_json::{Value, json};
 
 /// The name that stands for any write, or for any command with keys where a reply is injected.
@@ -15,14 +15,6 @@ pub(crate) struct CommandFilter {
     key: Option<String>,
     /// The beginning of one of its keys.
     key_prefix: Option<String>,
-}
-
-/// A command that a client has sent.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Request {
-    pub(crate) command: Command,
-    /// For EXEC, the commands of its transaction.
-    pub(crate) queued: Vec<Command>,
 }
 
 impl CommandFilter {
@@ -70,20 +62,6 @@ impl CommandFilter {
         (if self.name == ANY { has_keys() } else { command.is(0, &self.name) }) && self.has_key(command)
     }
 
-    /// Whether a request is meant if it is executed. The keys of EXEC are those of its transaction.
-    pub(crate) fn may_trigger(&self, request: &Request) -> bool {
-        let mut commands = std::iter::once(&request.command).chain(&request.queued);
-        match self.name == ANY {
-            true => commands.any(|it| keys_of(it).is_some() && may_change_keys(it) && self.has_key(it)),
-            false => request.command.is(0, &self.name) && commands.any(|it| self.has_key(it)),
-        }
-    }
-
-    /// Whether a request that was executed with this reply is meant.
-    pub(crate) fn triggers(&self, request: &Request, reply: &Reply) -> bool {
-        self.may_trigger(request) && (self.name != ANY || !shows_no_write(&request.command, reply))
-    }
-
     fn has_key(&self, command: &Command) -> bool {
         let has_word = |key: &String| command.words().skip(1).any(|word| word == key.as_bytes());
         let has_prefix = |prefix: &String| {
@@ -96,12 +74,4 @@ impl CommandFilter {
 pub(crate) fn without_nulls(mut object: Value) -> Value {
     object.as_object_mut().expect("an object").retain(|_, value| !value.is_null());
     object
-}
-
-/// Whether a reply says that nothing was written: a pop found nothing, or a condition or a watched key was in the way.
-fn shows_no_write(command: &Command, reply: &Reply) -> bool {
-    let returns_old_value = command.is(0, "GETSET")
-        || (command.is(0, "SET") && (3..command.len()).any(|index| command.is(index, "GET")));
-    let is_script = ["EVAL", "EVALSHA", "FCALL"].iter().any(|name| command.is(0, name));
-    matches!(reply, Reply::Null | Reply::NullArray) && !returns_old_value && !is_script
 }

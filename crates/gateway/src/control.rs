@@ -220,15 +220,6 @@ impl Gateway {
         }
     }
 
-    fn await_command(&mut self, fault: CommandFault) -> Result<Started, String> {
-        // A wrong entry is refused now, while its sender listens.
-        if let Some(entry) = fault.entry_for(self.name_of(self.members().next().unwrap_or(Place(0)))) {
-            self.read_entry(&entry, Defaults::default())?;
-        }
-        self.command_faults.add(fault);
-        Ok(Started::default())
-    }
-
     /// The remark for an order after which further ports accept connections that should get no answer.
     fn remark_on_connects(&self, accepting_before: &[Place]) -> Option<String> {
         let accepting =
@@ -329,20 +320,6 @@ impl Gateway {
             }
             None => Started::default(),
         })
-    }
-
-    /// Adds the entry of a fault that a client's command has triggered.
-    pub(crate) fn add_triggered_entry(&mut self, entry: OrderedEntry) {
-        if let Err(why) = self.add_entry(entry) {
-            let (now_ns, what) =
-                (self.simulation.now().as_nanos(), "trigger a fault that is not possible".to_owned());
-            self.client_log.add_line(crate::client_log::client_line(
-                now_ns,
-                rcsim_report::Symbol::Down,
-                what,
-                why,
-            ));
-        }
     }
 
     /// The nodes of a rollout with the present masters last. The scenario only knows the roles at time 0.

@@ -1,22 +1,10 @@
-//! Whether real clients have met a fault. The operating system hides failed connects, so this goes by their consequences.
+//! Whether real clients have met a fault. The simulation decides that as for any application, and this adds what it
+//! cannot see: faults of the real sockets, and the consequences of failed connects, which the operating system hides.
 
 use rcsim::ConnectOutcome;
 use rcsim_observe::{ActionKind, Place, Process, WorldView};
 
 use crate::{Gateway, Warning};
-
-/// The errors that come from the state of the cluster, and not from a wrong command.
-const CLUSTER_ERRORS: [&str; 9] = [
-    "MOVED",
-    "ASK",
-    "TRYAGAIN",
-    "CLUSTERDOWN",
-    "LOADING",
-    "MASTERDOWN",
-    "READONLY",
-    "NOREPLICAS",
-    "UNBLOCKED",
-];
 
 /// The evidence since the last reset. Times are virtual, in ns.
 #[derive(Debug, Default)]
@@ -42,12 +30,6 @@ impl Exposure {
     pub(crate) fn note_command(&mut self, now_ns: u64) {
         self.last_command_ns = Some(now_ns);
         if std::mem::take(&mut self.awaits_command) {
-            self.note_disturbance(now_ns);
-        }
-    }
-
-    pub(crate) fn note_error(&mut self, text: &str, now_ns: u64) {
-        if text.split(' ').next().is_some_and(|code| CLUSTER_ERRORS.contains(&code)) {
             self.note_disturbance(now_ns);
         }
     }
@@ -98,21 +80,16 @@ impl Gateway {
 
     fn has_only_unmet_faults(&mut self) -> bool {
         let Exposure { first_order_ns, last_command_ns, last_disturbance_ns, .. } = self.exposure;
-        let Some(last_command_ns) = last_command_ns else { return false };
-        let starts = self.simulation.faults().into_iter().filter_map(|fault| {
-            Some((fault.action_kind().filter(|kind| kind.is_fault())?, *fault.started_ns.first()?))
-        });
-        let starts: Vec<(ActionKind, u64)> = starts.collect();
-        let first_ns = starts.iter().map(|(_, at_ns)| *at_ns).chain(first_order_ns).min();
-        first_ns.is_some()
+        let faults = self
+            .simulation
+            .faults()
+            .into_iter()
+            .filter(|it| it.action_kind().is_some_and(ActionKind::is_fault));
+        let first_ns = faults.filter_map(|it| it.started_ns.first().copied()).chain(first_order_ns).min();
+        last_command_ns.is_some()
+            && first_ns.is_some()
             && last_disturbance_ns <= first_ns
-            && !starts.iter().any(|(kind, at_ns)| may_leave_no_trace(*kind) && *at_ns < last_command_ns)
+            && self.simulation.troubled_ns(self.external_client) < first_ns
             && self.lost_writes().is_ok_and(|lost| lost.is_empty())
     }
-}
-
-/// Whether a fault may only delay replies or change their contents.
-fn may_leave_no_trace(kind: ActionKind) -> bool {
-    use ActionKind::{Crash, Partition, Pause, PowerOff, Stop};
-    !matches!(kind, Crash | Stop | PowerOff | Pause | Partition)
 }

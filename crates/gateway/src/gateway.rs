@@ -6,13 +6,12 @@ use std::time::Duration;
 use mio::{Events, Poll, Token};
 use rcsim::{ConnectOutcome, ExternalClient, Received, Simulation};
 use rcsim_observe::{Process, Record, WorldView};
-use rcsim_protocol::{Command, Reply};
+use rcsim_protocol::Command;
 use rcsim_scenario::{Scenario, Span};
 
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
-use crate::command_faults::{CommandFaults, Triggered};
 use crate::connection_faults::ConnectionFaults;
 use crate::control::Answer;
 use crate::descriptors::Descriptors;
@@ -46,7 +45,6 @@ pub struct Gateway {
     pub(crate) simulation: Simulation,
     pub(crate) story: Story,
     pub(crate) client_log: ClientLog,
-    pub(crate) command_faults: CommandFaults,
     pub(crate) connection_faults: ConnectionFaults,
     pub(crate) injections: Injections,
     /// Set while `announce-ipv6` lasts.
@@ -97,7 +95,6 @@ impl Gateway {
             simulation,
             story: Story::default(),
             client_log: ClientLog::default(),
-            command_faults: CommandFaults::default(),
             connection_faults: ConnectionFaults::default(),
             injections: Injections::default(),
             mapped_addresses: None,
@@ -327,6 +324,7 @@ impl Gateway {
         mut commands: Vec<Command>,
     ) -> Result<(), GatewayError> {
         let Some(connection) = connection else {
+            self.clients.change(token, |client| client.expect_own_replies(commands.len()));
             for command in commands {
                 self.answer(token, Answer::Reply(order_port::reply(&command, token)));
                 if command.is(0, "QUIT") {
@@ -337,13 +335,10 @@ impl Gateway {
         };
         self.client_log.note_commands(connection, &commands);
         self.watch_commands(&commands);
-        let lapsed = self.injections.replace(connection, self.client_log.place_of(connection), &mut commands);
-        let expected =
-            self.clients.change(token, |client| client.expect_fewer_replies(lapsed)).unwrap_or_default();
-        if expected < commands.len() {
+        self.injections.replace(connection, self.client_log.place_of(connection), &mut commands);
+        if self.clients.change(token, |client| client.ask_node(&commands)) != Some(true) {
             self.order_queue.note_unconfirmed_input(self.simulation.now());
         }
-        self.command_faults.watch(connection, expected.saturating_sub(commands.len()), &commands);
         if let Some(addresses) = &mut self.mapped_addresses {
             addresses.watch(connection, &commands);
         }
@@ -397,7 +392,6 @@ impl Gateway {
     fn close_simulated_connection(&mut self, connection: u32) {
         self.simulation.close_connection(self.external_client, connection);
         self.order_queue.note_unconfirmed_input(self.simulation.now());
-        self.command_faults.forget_connection(connection);
         self.injections.forget_connection(connection);
         if let Some(addresses) = &mut self.mapped_addresses {
             addresses.forget_connection(connection);
@@ -504,21 +498,17 @@ impl Gateway {
         }
         let now_ns = self.simulation.now().as_nanos();
         self.pace.note_reply(now_ns);
-        for it in &received {
-            match it {
-                Received::Reply(_, Reply::Error(text)) => self.exposure.note_error(text, now_ns),
-                Received::Refused(_) | Received::Closed(_) => self.note_lost_connection(it.connection()),
-                _ => {}
-            }
+        self.tell_of_requests();
+        for lost in received.iter().filter(|it| matches!(it, Received::Refused(_) | Received::Closed(_))) {
+            self.note_lost_connection(lost.connection());
         }
         if let Some(addresses) = &mut self.mapped_addresses {
             received.iter_mut().for_each(|it| addresses.rewrite(it));
         }
         let mut received = received.into_iter().peekable();
         while let Some(connection) = received.peek().map(Received::connection) {
-            if self.command_faults.expects_replies(connection) || self.injections.expects_replies(connection)
-            {
-                received.next().into_iter().for_each(|it| self.deliver_with_faults(it));
+            if self.injections.expects_replies(connection) {
+                received.next().into_iter().for_each(|it| self.deliver_with_injection(it));
                 continue;
             }
             let mut same = std::iter::from_fn(|| received.next_if(|it| it.connection() == connection));
@@ -533,21 +523,11 @@ impl Gateway {
         true
     }
 
-    /// Passes on a reply unless a fault loses or replaces it, and starts the faults that its command triggers.
-    fn deliver_with_faults(&mut self, received: Received) {
+    /// Passes on a reply unless an injected one replaces it.
+    fn deliver_with_injection(&mut self, received: Received) {
         let (connection, now_ns) = (received.connection(), self.simulation.now().as_nanos());
         let Some(token) = self.clients.token_of(connection) else { return };
-        let triggered = match &received {
-            Received::Reply(_, reply) => {
-                self.command_faults.note_reply(connection, reply, self.client_log.node_of(connection), now_ns)
-            }
-            _ => Triggered::default(),
-        };
-        triggered.lines.into_iter().for_each(|line| self.client_log.add_line(line));
-        if triggered.loses_reply {
-            self.client_log.note_lost_reply(connection);
-            self.disconnect(connection);
-        } else if let Some(injected) = self.injections.take_reply_instead_of(&received) {
+        if let Some(injected) = self.injections.take_reply_instead_of(&received) {
             self.exposure.note_disturbance(now_ns);
             self.client_log.note(&Received::Reply(connection, injected.reply), now_ns);
             self.clients.change(token, |client| client.answer_with_bytes(injected.bytes));
@@ -555,7 +535,6 @@ impl Gateway {
             self.client_log.note(&received, now_ns);
             self.clients.change(token, |client| client.receive(received));
         }
-        triggered.entries.into_iter().for_each(|entry| self.add_triggered_entry(entry));
     }
 
     fn deliver_replication_bytes(&mut self) {

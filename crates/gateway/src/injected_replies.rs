@@ -14,7 +14,6 @@ use rcsim_protocol::{Command, Reply};
 use serde_json::{Value, json};
 
 use crate::Gateway;
-use crate::client_connection::reply_count;
 use crate::command_filter::{CommandFilter, without_nulls};
 use crate::control::Started;
 use crate::order::Selector;
@@ -177,23 +176,20 @@ impl FromStr for InjectedReply {
 }
 
 impl Injections {
-    /// Puts stand-ins in the place of the commands that get an injected reply. Returns how many replies fewer will come.
-    pub(crate) fn replace(&mut self, connection: u32, node: Place, commands: &mut [Command]) -> usize {
-        let mut lapsed = 0;
+    /// Puts stand-ins in the place of the commands that get an injected reply.
+    pub(crate) fn replace(&mut self, connection: u32, node: Place, commands: &mut [Command]) {
         for command in commands {
             if self.waiting.is_empty() {
                 break;
             }
             let Some(reply) = self.take_reply_to(command, connection, node) else { continue };
             self.in_flight.entry(connection).or_default().push_back(reply);
-            lapsed += reply_count(command) - 1;
             *command = if command.is(0, "EXEC") {
                 Command::new(["EXEC", STAND_IN])
             } else {
                 Command::new([STAND_IN])
             };
         }
-        lapsed
     }
 
     /// Counts a command towards the waiting injections, of which the oldest that is due gets it.

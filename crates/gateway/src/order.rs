@@ -191,7 +191,7 @@ impl Change {
         if json.get("reply").is_some() && json.get("command").is_none() {
             return ReplyOrder::of(&json).map(Change::Injection);
         }
-        Ok(CommandFault::of(&json)?.map_or_else(|| Change::Entry(OrderedEntry::of(json)), Change::OnCommand))
+        Ok(CommandFault::of(&json).map_or_else(|| Change::Entry(OrderedEntry::of(json)), Change::OnCommand))
     }
 }
 

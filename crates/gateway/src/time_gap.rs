@@ -130,16 +130,12 @@ impl Gateway {
             return;
         }
         let is_impaired = !self.members().all(|place| self.answers_clients(place));
-        if is_impaired || is_ordered {
+        if is_ordered {
             for (connection, client) in self.clients.of_nodes().filter(|(_, it)| it.listens_to_node()) {
                 let is_stuck = self.is_silent(self.client_log.place_of(connection));
-                if is_stuck {
-                    self.exposure.note_disturbance(now_ns);
-                }
                 let is_blocked =
                     self.simulation.connection_status(self.external_client, connection).is_blocked;
-                self.time_gap.has_background_work |=
-                    is_ordered && client.is_held() && (is_stuck || is_blocked);
+                self.time_gap.has_background_work |= client.is_held() && (is_stuck || is_blocked);
             }
         }
         if self.time_gap.node_timeout.is_zero() {

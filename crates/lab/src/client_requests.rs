@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
 
 use rcsim_observe::{Place, WireAction, WireConnection, WireEvent, WorldView};
+use rcsim_protocol::conversation::{Asked, Conversation, Paired};
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
 use rcsim_protocol::{Command, Reply};
 use serde_json::{Value, json};
@@ -14,8 +15,6 @@ use crate::frames::millis;
 
 /// The first bytes of every message of the cluster bus.
 const BUS_SIGNATURE: &[u8] = b"RCmb";
-/// After these commands a connection no longer has one reply for each command.
-const STREAMS: [&str; 7] = ["PSYNC", "SYNC", "REPLCONF", "MONITOR", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"];
 /// Commands that only prepare a connection. Some carry passwords.
 const SET_UP: [&str; 6] = ["AUTH", "HELLO", "ASKING", "READONLY", "COMMAND", "SELECT"];
 /// Commands that a client library sends by itself.
@@ -63,8 +62,8 @@ struct Connection {
     node: Place,
     commands: CommandDecoder,
     replies: ReplyDecoder,
-    /// The commands without a reply, with the times at which they were sent.
-    waiting: VecDeque<(u64, Command)>,
+    /// Each command has the time at which it was sent, in ns.
+    conversation: Conversation<u64>,
     /// The messages of the node that have not arrived yet.
     in_flight: VecDeque<Vec<u8>>,
 }
@@ -142,7 +141,7 @@ impl Connection {
             node: Place(node as u32),
             commands: CommandDecoder::default(),
             replies: ReplyDecoder::default(),
-            waiting: VecDeque::new(),
+            conversation: Conversation::default(),
             in_flight: VecDeque::new(),
         })
     }
@@ -153,36 +152,33 @@ impl Connection {
         loop {
             let Ok(command) = self.commands.decode(&CommandLimits::default()) else { return false };
             let Some(command) = command else { return true };
-            if is_one_of(&command, &STREAMS) || (command.is(0, "CLIENT") && command.is(1, "REPLY")) {
+            self.conversation.ask(&command, at_ns);
+            if self.conversation.is_irregular() {
                 return false;
             }
-            self.waiting.push_back((at_ns, command));
         }
     }
 
     fn receive(&mut self, at_ns: u64, ended: &mut Vec<ClientRequest>) {
         self.replies.feed(&self.in_flight.pop_front().unwrap_or_default());
         while let Ok(Some(reply)) = self.replies.decode() {
-            if matches!(reply, Reply::Push(_)) {
-                continue;
-            }
-            let Some(sent) = self.waiting.pop_front() else { continue };
+            let Paired::Complete(sent) = self.conversation.answer(&reply) else { continue };
             ended.extend(self.request(&sent, Some(at_ns), Some(reply)));
         }
     }
 
     fn unanswered(&self, ended_ns: Option<u64>) -> impl Iterator<Item = ClientRequest> + '_ {
-        self.waiting.iter().filter_map(move |sent| self.request(sent, ended_ns, None))
+        self.conversation.waiting().iter().filter_map(move |sent| self.request(sent, ended_ns, None))
     }
 
     /// `None` for a command that is not shown.
     fn request(
         &self,
-        sent: &(u64, Command),
+        sent: &Asked<u64>,
         ended_ns: Option<u64>,
         reply: Option<Reply>,
     ) -> Option<ClientRequest> {
-        let (sent_ns, command) = sent;
+        let Asked { command, note: sent_ns, .. } = sent;
         let is_shown = match self.sender {
             Sender::Client => !is_one_of(command, &SET_UP) && !is_one_of(command, &HOUSEKEEPING),
             Sender::Terminal => !is_one_of(command, &SET_UP),

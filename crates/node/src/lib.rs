@@ -72,6 +72,7 @@ pub use observed::Observed;
 pub use prefetch::{prefetch_fields, prefetch_value};
 pub use server::ConfigFileAccess;
 pub use server::scripts::StackStore;
+pub use text::pattern::matches as matches_glob;
 
 // The tests of the public interface share the binary of the unit tests.
 #[cfg(test)]

@@ -214,6 +214,36 @@ action_kinds! {
         example: r#"{ "at": "0s", "exec": ["python3", "worker.py", "n1:6379"], "as": "app" }"#,
         ends: "when the program ends",
         story: "runs" "a program";
+    LoseReply = "lose-reply", Network, Some(Harm::DegradesLinks),
+        about: "The node executes a request, but the connection is reset before the reply arrives.",
+        example: r#"{ "when": { "command": "INCR", "key": "a" }, "lose-reply": true }"#,
+        ends: "immediately",
+        story: "" "a reply is lost";
+    LoseWrite = "lose-write", Process, Some(Harm::KillsProcess),
+        about: "The master acknowledges a write and dies, and a replica that lacks the write takes over at once.",
+        example: r#"{ "when": { "command": "SET", "key": "lock" }, "lose-write": true, "for": "5s" }"#,
+        ends: "`for`, or `restart`; otherwise the old master stays dead",
+        story: "is" "killed before it has replicated a write";
+    ResetConnection = "reset-connection", Network, Some(Harm::DegradesLinks),
+        about: "Resets the connection of a request.",
+        example: r#"{ "when": { "command": "EXEC" }, "reset-connection": true }"#,
+        ends: "immediately",
+        story: "" "a connection is reset";
+    MoveSlot = "move-slot", Command, None,
+        about: "Moves the slot of a request to another master, or with `half` only its first key.",
+        example: r#"{ "when": { "command": "MGET" }, "move-slot": true, "half": true, "for": "1s" }"#,
+        ends: "when the slot has moved",
+        story: "gets" "the commands to move";
+    Failover = "failover", Command, None,
+        about: "Promotes a replica with CLUSTER FAILOVER: the given one, or one of the given master.",
+        example: r#"{ "at": "20s", "failover": "n1" }"#,
+        ends: "when all nodes know the new master",
+        story: "gets" "the command";
+    LagReplicas = "lag-replicas", Network, Some(Harm::DegradesLinks),
+        about: "Delays the replication in the shard of a node.",
+        example: r#"{ "at": "20s", "lag-replicas": "n1", "by": "1s", "for": "15s" }"#,
+        ends: "`for`, or `heal`",
+        story: "" "replication lags";
 }
 
 impl ActionKind {
@@ -225,6 +255,12 @@ impl ActionKind {
     /// Whether the action is newer than the released enum `Action`, which has no variant for it.
     pub const fn is_extension(self) -> bool {
         self as usize > ActionKind::Check as usize
+    }
+
+    /// Whether the action is about the request that triggers it.
+    pub const fn needs_request(self) -> bool {
+        use ActionKind::{LoseReply, LoseWrite, MoveSlot, ResetConnection};
+        matches!(self, LoseReply | LoseWrite | ResetConnection | MoveSlot)
     }
 
     /// Whether the action is a fault.

@@ -91,7 +91,7 @@ pub use observer::{DetailKinds, Details, Observer};
 pub use packet::{MessageReceipt, MessageStep, Packet};
 pub use reconfiguration::Reconfiguration;
 pub use record::{Place, Record};
-pub use request::{LoggedRequest, RequestEnd, RequestLog, RequestSubject};
+pub use request::{LoggedRequest, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 pub use snapshot::{NodeState, WorldSnapshot};
 pub use summary::{Names, Summary, Verdict};
 pub use wire::{WireAction, WireConnection, WireEvent};

@@ -12,7 +12,7 @@ use crate::record::Place;
 /// Ends a word, a command or a list of which the record has only the beginning.
 pub const CUT_MARK: &str = "…";
 
-/// The requests of one host, in the order in which they began. Clones share them.
+/// The requests of one host, in the order in which they were sent; a failed connect is listed at its end. Clones share them.
 #[derive(Clone, Default, PartialEq, Eq, Hash)]
 pub struct RequestLog {
     requests: Arc<VecDeque<LoggedRequest>>,
@@ -41,7 +41,7 @@ pub struct LoggedRequest {
     pub reply: Option<Reply>,
     /// What has reached the host.
     pub end: RequestEnd,
-    /// Whether it has changed a key; `None` if a server binary hides that. A transaction's changes belong to its EXEC.
+    /// Whether it has changed a key; `None` if that is unknown, as on a server binary. A transaction's changes belong to its EXEC.
     pub has_changed_data: Option<bool>,
     /// The number of the last equal command of this host, if that was redirected or refused, or got no reply.
     pub previous_attempt: Option<u64>,
@@ -87,6 +87,15 @@ pub enum RequestEnd {
     TimedOut,
     /// No host has the name.
     UnknownHost,
+}
+
+/// Something about a served client's request that belongs into the story.
+#[derive(Clone, Debug)]
+pub enum RequestNotice {
+    /// `lose-reply` has hit it.
+    ReplyLost(LoggedRequest),
+    /// It has run before, without its reply arriving.
+    RanAgain(LoggedRequest),
 }
 
 impl RequestLog {

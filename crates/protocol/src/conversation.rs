@@ -134,7 +134,11 @@ impl<T> Conversation<T> {
         if let Some(meaning) = self.unless_last_reply(reply) {
             return meaning;
         }
-        let Some(asked) = self.waiting.pop_front() else { return Paired::Surplus };
+        let Some(asked) = self.waiting.pop_front() else {
+            // A refused SYNC leaves an ordinary connection.
+            self.is_unpaired &= !reply.is_error();
+            return Paired::Surplus;
+        };
         match reply {
             Reply::Array(replies) if !asked.queued.is_empty() => {
                 for (command, reply) in asked.queued.iter().zip(replies) {
@@ -201,8 +205,8 @@ impl<T> Conversation<T> {
         let is_acknowledgement =
             command.is(0, "REPLCONF") && (command.is(1, "ACK") || command.is(1, "GETACK"));
         self.is_irregular |= self.is_unpaired
-            || sets_mode && !sets("ON")
-            || is_acknowledgement
+            || sets_mode
+            || command.is(0, "REPLCONF")
             || is_subscription(command)
             || command.is(0, "MONITOR");
         let is_answered;

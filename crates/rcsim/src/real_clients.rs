@@ -28,6 +28,24 @@ impl Simulation {
         self.with_external_client(client, |client| client.limit_scripts(bytes));
     }
 
+    /// Takes the notices about the requests of real clients since the last call.
+    #[doc(hidden)]
+    pub fn take_request_notices(&mut self, client: ExternalClient) -> Vec<rcsim_observe::RequestNotice> {
+        self.with_external_client(client, |client| client.take_notices())
+    }
+
+    /// The last time, in ns, at which a real client fared worse than it would without faults.
+    #[doc(hidden)]
+    pub fn troubled_ns(&mut self, client: ExternalClient) -> Option<u64> {
+        self.with_external_client(client, |client| client.troubled_ns())
+    }
+
+    /// The record of the latest requests of real clients.
+    #[doc(hidden)]
+    pub fn served_requests(&mut self, client: ExternalClient) -> rcsim_observe::RequestLog {
+        self.with_external_client(client, |client| client.requests())
+    }
+
     /// Closes the client's side of a connection. The node answers what it can answer at once, and then closes its side.
     pub fn end_input(&mut self, client: ExternalClient, connection: u32) {
         self.with_external_client(client, |client| client.shut_down_writing(connection));

@@ -1,7 +1,10 @@
 //! The user's own code in a run: how long the run waits for it, whether it has met a fault, and its requests.
 
+use std::collections::BTreeMap;
+
+use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::{FaultLedger, Summary};
-use rcsim_observe::{Application, Loss};
+use rcsim_observe::{Application, LoggedRequest, Loss};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Extension, PlannedAction, PlannedEntry, Span};
 use rcsim_world::{Tally, World};
@@ -30,7 +33,10 @@ pub(crate) fn is_unfinished(world: &World) -> bool {
 pub(crate) fn have_missed_faults(world: &World, applications: &[Application]) -> bool {
     !applications.is_empty()
         && !applications.iter().any(|application| application.has_met_fault)
-        && world.plan().iter().any(|entry| entry.must_fire && entry.kind.is_fault())
+        && world
+            .plan()
+            .iter()
+            .any(|entry| entry.must_fire && (entry.kind.is_fault() || entry.kind.needs_request()))
 }
 
 /// The applications as they are now. Trouble before the first fault, such as a wrong port, is not that of a fault.
@@ -48,10 +54,37 @@ pub(crate) fn describe(
     for (application, tally) in applications.iter_mut().zip(tallies) {
         application.has_met_fault = first_fault_ns.is_some() && first_fault_ns <= tally.troubled_ns()
             || losses.iter().any(|loss| loss.client == application.client);
+        mark_lost_requests(application, losses);
         application.stuck_on = tally.stuck_on().cloned();
         application.only_redirected = tally.only_redirected();
     }
     applications
+}
+
+/// The replies to a pipeline arrive together, so its writes are told apart by their keys.
+fn mark_lost_requests(application: &mut Application, losses: &[Loss]) {
+    let mut lost_keys = BTreeMap::<_, Vec<&str>>::new();
+    for loss in losses.iter().filter(|loss| loss.client == application.client) {
+        lost_keys.entry((Some(loss.acknowledged_ns), loss.acknowledged_by)).or_default().push(&loss.key);
+    }
+    lost_keys.values_mut().for_each(|keys| keys.shared_sort());
+    let is_lost = |request: &&LoggedRequest| {
+        let Some((lost, command)) = lost_keys.get(&(request.ended_ns, request.node)).zip(request.command())
+        else {
+            return false;
+        };
+        let has_unnamed_keys = ["EXEC", "EVAL", "EVALSHA", "FCALL"].iter().any(|name| command.is(0, name))
+            || command.is(command.len() - 1, CUT_MARK);
+        let is_among = |key: &[u8]| {
+            key.ends_with(CUT_MARK.as_bytes()) || lost.binary_search(&&*String::from_utf8_lossy(key)).is_ok()
+        };
+        request.has_changed_data == Some(true)
+            && request.received().is_some()
+            && (has_unnamed_keys || request.keys().any(is_among))
+    };
+    for number in Vec::from_iter(application.requests.all().iter().filter(is_lost).map(|it| it.number)) {
+        application.requests.get_mut(number).into_iter().for_each(|request| request.is_lost = true);
+    }
 }
 
 /// Adds the requests of an application to the figures of the clients.

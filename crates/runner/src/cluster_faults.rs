@@ -57,7 +57,10 @@ impl ClusterFaults {
 
     fn delay_ns(&mut self, fault: u32, timeline: &[PlannedEntry]) -> Option<u64> {
         let faults = timeline[self.entries..].iter().filter(|entry| entry.checks().is_none());
-        let delay_ns = |entry: &PlannedEntry| entry.basic().map_or(0, longest_delay_ns);
+        let delay_ns = |entry: &PlannedEntry| match &entry.action {
+            PlannedAction::Extension(Extension::LagReplicas { by, .. }) => by.as_nanos(),
+            _ => entry.basic().map_or(0, longest_delay_ns),
+        };
         self.delays_ns.extend(faults.map(|entry| disturbs(entry).then(|| delay_ns(entry))));
         self.entries = timeline.len();
         self.delays_ns[fault as usize]
@@ -69,10 +72,13 @@ pub(crate) fn disturbs(entry: &PlannedEntry) -> bool {
     if let PlannedAction::Extension(Extension::Session(session)) = &entry.action {
         return !session.commands().flatten().all(|line| is_ordinary(&line.words().concat()));
     }
-    let Some(action) = entry.basic() else { return entry.kind != ActionKind::Exec };
+    let Some(action) = entry.basic() else {
+        return !matches!(entry.kind, ActionKind::Exec | ActionKind::LoseReply | ActionKind::ResetConnection);
+    };
     match action {
         Action::Crash(who)
         | Action::Restart { who, .. }
+        | Action::Stop { who, .. }
         | Action::Slow { node: who, .. }
         | Action::Pause { who, .. }
         | Action::Resume(who) => may_be_node(who),
@@ -82,6 +88,7 @@ pub(crate) fn disturbs(entry: &PlannedEntry) -> bool {
         Action::Cut { from: one, to: other, .. }
         | Action::Network { between: (one, other), .. }
         | Action::Messages { between: (one, other), .. } => may_be_node(one) && may_be_node(other),
+        Action::Clock { node, .. } if !may_be_node(node) => false,
         Action::Clock { jump: Some(jump), drift: None, .. } => jump.by.as_millis() > Checks::TINY_JUMP_MS,
         Action::Command { argv, .. } => !is_ordinary(argv),
         // The faults that `heal` ends have their own records.

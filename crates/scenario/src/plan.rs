@@ -6,8 +6,8 @@ use std::sync::Arc;
 use rcsim_protocol::Model;
 
 use crate::model::{
-    Action, ActionKind, Aim, AuditDemand, Edge, Expectation, Extension, Origin, ProgramSpec, RestartChange,
-    Scenario, Span, Target, When,
+    Action, ActionKind, Aim, AuditDemand, Edge, Expectation, Extension, Origin, ProgramSpec, RequestFilter,
+    RestartChange, Scenario, Span, Target, When,
 };
 use crate::typed::Addition;
 
@@ -28,6 +28,8 @@ pub struct PlannedEntry {
     pub origin: Origin,
     /// When it acts.
     pub when: When,
+    /// The requests that it waits for, with the number of the one that triggers it.
+    pub request: Option<(RequestFilter, u32)>,
     /// The beginnings and ends that it waits for, each with the index of its entry.
     pub predecessors: Vec<(Edge, usize)>,
     /// The kind of its action, as the scenario spells it.

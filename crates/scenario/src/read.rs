@@ -12,6 +12,7 @@ mod expect;
 mod fault;
 mod lesson;
 mod nemesis;
+mod request;
 mod restart;
 mod rollout;
 mod root;
@@ -121,8 +122,9 @@ impl<'a> Reading<'a> {
 #[derive(Clone, Copy)]
 pub(crate) struct CurrentEntry {
     pub(crate) index: usize,
-    /// Whether an event triggers it, so that `it` means the node of that event.
+    /// Whether an event or a request triggers it, so that `it` means a node.
     pub(crate) is_triggered: bool,
+    pub(crate) has_request: bool,
 }
 
 /// An entry with the place where it stands; without the entry, if something in it was refused.

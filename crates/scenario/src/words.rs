@@ -43,6 +43,9 @@ pub(crate) fn target(text: &str) -> Result<Target, QuantityError> {
     if let Some((_, target)) = TARGET_WORDS.iter().find(|(word, _)| *word == text) {
         return Ok(target.clone());
     }
+    if text == crate::model::SENDER {
+        return Ok(Target::Terminal(text.to_owned()));
+    }
     let is_prefix = |word: &&str| word.ends_with("-of") || *word == "expendable";
     if text.split(':').take_while(is_prefix).nth(DEEPEST_TARGET).is_some() {
         return Err(QuantityError {

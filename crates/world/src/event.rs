@@ -1,7 +1,7 @@
 //! The events in the engine's queue.
 
 use rcsim_binary::{RequestId, SocketId};
-use rcsim_devices::{HostIx, NetworkEvent};
+use rcsim_devices::{ConnId, HostIx, NetworkEvent};
 use rcsim_engine::{Nanos, Span};
 use rcsim_node::{ConnectionId, Work};
 use rcsim_observe::Place;
@@ -68,6 +68,13 @@ pub enum WorldEvent {
     /// A waiting timeline entry checks its condition and its timeout.
     PollEntry {
         /// Index of the entry in the timeline.
+        entry: u32,
+    },
+    /// The commands that were held back on a connection may continue.
+    PassCommands(ConnId),
+    /// A fault in several steps looks whether it can take the next.
+    Procedure {
+        /// Index of its entry in the timeline.
         entry: u32,
     },
     /// A fault with a fixed duration ends.

@@ -26,13 +26,14 @@ const LAYERS: [&str; 16] = [
 ];
 
 /// The types that hold the state of a part, each with the file that declares it.
-const STATE_TYPES: [(&str, &str); 20] = [
+const STATE_TYPES: [(&str, &str); 21] = [
     ("servers/binaries.rs", "Binaries"),
     ("world/mod.rs", "World"),
     ("io/addresses.rs", "Addresses"),
     ("io/directory.rs", "Directory"),
     ("io/node_ids.rs", "NodeIds"),
     ("io/real_hosts.rs", "RealHosts"),
+    ("io/requests.rs", "Requests"),
     ("host/mod.rs", "Hosts"),
     ("host/mod.rs", "Host"),
     ("host/model/mod.rs", "ModelProcess"),

@@ -2,14 +2,12 @@
 
 use std::collections::VecDeque;
 
+use rcsim_protocol::conversation::{Asked, Conversation, Paired, is_subscription};
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
 use rcsim_protocol::settings::RenamedCommands;
 use rcsim_protocol::{Command, Reply};
 
 use super::Progress;
-
-/// After these commands the server no longer sends one reply for each command.
-const STREAMING_COMMANDS: [&str; 6] = ["subscribe", "psubscribe", "ssubscribe", "monitor", "psync", "sync"];
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Connection {
@@ -23,8 +21,8 @@ pub(super) struct Connection {
     unread: VecDeque<(u64, Command)>,
     /// Such commands since a MULTI whose EXEC has not arrived.
     deferred: Option<Vec<Command>>,
-    /// The unanswered commands, each with a flag for a recorded write.
-    unanswered: VecDeque<(Command, bool)>,
+    /// Each command has a flag for a recorded write.
+    conversation: Conversation<bool>,
     /// The commands that the server has answered with QUEUED, with the same flag.
     queued: Vec<(Command, bool)>,
     /// Replies to later commands cannot be matched.
@@ -50,10 +48,11 @@ impl Connection {
     /// Adds a decoded command; returns whether its reply will be seen.
     pub(super) fn enqueue(&mut self, command: Command, is_recorded_write: bool) -> bool {
         self.note_administration(&command);
-        self.is_streaming |= starts_streaming(&command);
-        if !self.is_streaming {
-            self.unanswered.push_back((command, is_recorded_write));
-        }
+        // A server under test may push anything after these, so that no later pair could be trusted.
+        self.is_streaming = self.is_streaming
+            || is_subscription(&command)
+            || command.is(0, "monitor")
+            || !self.conversation.ask(&command, is_recorded_write);
         !self.is_streaming
     }
 
@@ -86,14 +85,13 @@ impl Connection {
 
     /// Matches replies with their commands; returns the number of recorded writes among those commands.
     pub(super) fn send(&mut self, bytes: &[u8], mut on_progress: impl FnMut(Progress<'_>)) -> usize {
-        if self.is_streaming && self.unanswered.is_empty() {
+        if self.is_streaming && self.conversation.waiting().is_empty() {
             return 0;
         }
         let mut writes = 0;
         self.replies.feed(bytes);
         while let Ok(Some(reply)) = self.replies.decode() {
-            if !matches!(reply, Reply::Push(_))
-                && let Some((command, is_write)) = self.unanswered.pop_front()
+            if let Paired::Complete(Asked { command, note: is_write, .. }) = self.conversation.answer(&reply)
             {
                 writes += usize::from(is_write);
                 self.answer(command, is_write, &reply, &mut on_progress);
@@ -124,24 +122,19 @@ impl Connection {
     /// The commands that the server may have executed without having answered them.
     pub(super) fn commands_in_progress(&self) -> impl Iterator<Item = &Command> {
         let has_read_all = self.read_bytes == self.arrived_bytes;
-        self.queued.iter().chain(&self.unanswered).filter(move |_| has_read_all).map(|(command, _)| command)
+        let unanswered = self.conversation.waiting().iter().map(|asked| &asked.command);
+        self.queued.iter().map(|(command, _)| command).chain(unanswered).filter(move |_| has_read_all)
     }
 
     /// The only command in progress, if it is a recorded write. Its reply is not recorded any more.
     pub(super) fn take_sole_write(&mut self) -> Option<Command> {
         let is_sole = self.commands_in_progress().count() == 1;
-        let (command, is_write) = self.unanswered.front_mut().filter(|(_, is_write)| is_sole && *is_write)?;
-        *is_write = false;
-        Some(command.clone())
+        let asked = self.conversation.waiting_mut().front_mut().filter(|asked| is_sole && asked.note)?;
+        asked.note = false;
+        Some(asked.command.clone())
     }
 
     pub(super) fn unanswered_writes(&self) -> usize {
-        self.unanswered.iter().filter(|(_, is_write)| *is_write).count()
+        self.conversation.waiting().iter().filter(|asked| asked.note).count()
     }
-}
-
-fn starts_streaming(command: &Command) -> bool {
-    STREAMING_COMMANDS.iter().any(|name| command.is(0, name))
-        || (command.is(0, "client") && command.is(1, "reply") && !command.is(2, "on"))
-        || (command.is(0, "cluster") && command.is(1, "syncslots"))
 }

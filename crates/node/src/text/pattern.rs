@@ -10,8 +10,8 @@ const MOST_STEPS: u64 = 100_000_000;
 /// The further steps for each byte of a name, so that an ordinary pattern can search any number of keys.
 const STEPS_PER_BYTE: u64 = 64;
 
-/// Whether a glob pattern matches; see [`Glob`]. A match that exceeds the limit of steps counts as none.
-pub(crate) fn matches(pattern: &[u8], name: &[u8]) -> bool {
+/// Whether a glob pattern matches, as in KEYS. A match that exceeds the limit of steps counts as none.
+pub fn matches(pattern: &[u8], name: &[u8]) -> bool {
     Glob::new(pattern).matches(name)
 }
 

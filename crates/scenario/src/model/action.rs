@@ -123,8 +123,8 @@ variants! {
             "clock fault" where [KeyRule::AtLeastOne(&["jump", "drift"])] {
                 //! A faulty wall clock.
 
-                /// The node with the faulty clock.
-                node: Target = required("node", r#""n1""#),
+                /// The node or the program with the faulty clock.
+                node: Target = required("node", r#""n1""#).of(NODES_AND_APPLICATIONS),
                 /// A single jump, forward or back.
                 jump: Option<Shift> = optional("jump", r#""-10s""#),
                 /// How much too fast or too slow it runs.

@@ -41,7 +41,7 @@ object! {
     /// A process ends by SIGTERM.
     pub(super) struct Stopping = "stop" {
         /// Sends SIGTERM: the process waits for its replicas, saves as configured, and exits.
-        who: Target = required("stop", r#""all""#),
+        who: Target = required("stop", r#""all""#).of(NODES_AND_APPLICATIONS),
         /// How long it may take before it is killed.
         grace: Span = with_default("grace", r#""10s""#, r#""1s""#),
         away: Option<Span> = away(),

@@ -9,14 +9,16 @@
 //! | a [`Model`] without a [`Version`] | the closest version, and a row in a side table |
 //! | the end of an entry | `end-of:ID` in `since` |
 //! | the targets of an entry | `targets-of:ID` in [`Target::Node`] |
+//! | the sender of a request | `host-of:it` in [`Target::Terminal`] |
+//! | a [`RequestFilter`] | an [`EventFilter`] named `request`, whose reason is a JSON list of the fields |
 
 use std::collections::BTreeMap;
 
 use rcsim_protocol::{Gather, Model, Version};
 
 use super::{
-    Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, Extension, Origin, ROLLOUT, Scenario, Session,
-    Target, When,
+    Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, EventFilter, Extension, Origin, ROLLOUT,
+    RequestFilter, RequestMoment, Scenario, Session, Target, When,
 };
 use crate::json::Json;
 use crate::keys::KeyValue;
@@ -28,6 +30,9 @@ use crate::typed::Addition;
 pub const END_OF: &str = "end-of:";
 /// Before an id in [`Target::Node`]: the hosts that this entry selected when it last acted.
 pub(crate) const TARGETS_OF: &str = "targets-of:";
+/// In [`Target::Terminal`]: the host that has sent the triggering request.
+pub(crate) const SENDER: &str = "host-of:it";
+const REQUEST: &str = "request";
 const SESSION: &str = "session:";
 const UNTRACKED: &str = "random-";
 
@@ -41,7 +46,37 @@ pub(crate) fn split_edge(reference: &str) -> (Edge, &str) {
     reference.strip_prefix(END_OF).map_or((Edge::Begin, reference), |id| (Edge::End, id))
 }
 
+impl RequestFilter {
+    pub(super) fn encode(self) -> EventFilter {
+        let RequestFilter { command, key, key_prefix, key_pattern, host, moment } = self;
+        let fields =
+            serde_json::json!([command, key, key_prefix, key_pattern, host, moment.map(RequestMoment::word)]);
+        EventFilter { name: REQUEST.to_owned(), node: None, about: None, reason: Some(fields.to_string()) }
+    }
+
+    /// The requests that an entry waits for, with the number of the one that triggers it.
+    pub fn of(when: &When) -> Option<(RequestFilter, u32)> {
+        let (event, nth) = when.event().filter(|(event, _)| event.name == REQUEST)?;
+        let fields: serde_json::Value = serde_json::from_str(&event.reason?).ok()?;
+        let [command, key, key_prefix, key_pattern, host, moment] =
+            std::array::from_fn(|index| fields[index].as_str().map(str::to_owned));
+        let moment = moment.as_deref().and_then(RequestMoment::from_word);
+        Some((RequestFilter { command: command?, key, key_prefix, key_pattern, host, moment }, nth))
+    }
+
+    /// The trigger for the `nth` of these requests, from 1.
+    pub fn trigger(self, nth: u32) -> When {
+        When::OnEvent { event: self.encode(), nth, after: super::Span::ZERO }
+    }
+}
+
 impl Target {
+    /// Whether it stands for the host that has sent the triggering request.
+    #[doc(hidden)]
+    pub fn is_sender(&self) -> bool {
+        matches!(self, Target::Terminal(name) if name == SENDER)
+    }
+
     /// The id of the entry whose last targets it stands for, if it does.
     #[doc(hidden)]
     pub fn entry_id(&self) -> Option<&str> {
@@ -208,6 +243,7 @@ impl Scenario {
             id: id.clone(),
             origin: self.origin_of(id).clone(),
             when: when.clone(),
+            request: RequestFilter::of(when),
             predecessors: match when {
                 When::Following { since, .. } => since.iter().filter_map(predecessor).collect(),
                 _ => Vec::new(),

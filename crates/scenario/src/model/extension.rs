@@ -3,7 +3,8 @@
 //! This file has all that the scenario format needs to know of them. `crates/README.md` has the steps for a new one.
 
 use super::{
-    ActionKind, AuditDemand, AuditShutdown, CommandLine, ProgramSpec, Session, Span, Target, Variable,
+    ActionKind, AuditDemand, AuditShutdown, CommandLine, FailoverOption, ProgramSpec, Session, Span, Target,
+    Variable,
 };
 use crate::keys::{optional, required, variants, with_default};
 use crate::read::Reading;
@@ -46,6 +47,49 @@ variants! {
             /// Whether it may still run at the end, as a worker does.
             is_background: bool = with_default("background", "false", "true"),
         },
+        /// A lost reply.
+        LoseReply(
+            /// The node executes the request of `when`, but the connection is reset before the reply arrives.
+            bool = required("lose-reply", "true").of(ValueKind::Yes)
+        ),
+        /// A write that is acknowledged, and lost in a failover.
+        LoseWrite {
+            /// The master acknowledges the request of `when` and dies, and a replica that lacks the write takes over at
+            /// once. Only requests that change a key count.
+            is_set: bool = required("lose-write", "true").of(ValueKind::Yes),
+            /// How long the old master stays down; by default for good.
+            away: Option<Span> = optional("for", r#""5s""#),
+        },
+        /// A reset of one connection.
+        ResetConnection(
+            /// Resets the connection of the request of `when`.
+            bool = required("reset-connection", "true").of(ValueKind::Yes)
+        ),
+        /// The migration of one slot.
+        MoveSlot {
+            /// Moves the slot of the request of `when` to the next master. Only requests with a key count.
+            is_set: bool = required("move-slot", "true").of(ValueKind::Yes),
+            /// Whether the move stops after the request's first key, so that it gets ASK or TRYAGAIN.
+            is_half: bool = with_default("half", "false", "true"),
+            /// With `half`: how long the move stops; by default up to `until`.
+            stop: Option<Span> = optional("for", r#""1s""#),
+        },
+        /// A manual failover.
+        Failover {
+            /// Promotes this replica, or the first replica of this master, with CLUSTER FAILOVER.
+            who: Target = required("failover", r#""n1""#),
+            /// The option of that command.
+            option: FailoverOption = with_default("mode", r#""manual""#, r#""takeover""#),
+        },
+        /// Replicas that fall behind.
+        LagReplicas {
+            /// Delays the replication in the shards of these nodes.
+            who: Target = required("lag-replicas", r#""n1""#),
+            /// The delay.
+            by: Span = with_default("by", r#""1s""#, r#""200ms""#),
+            /// How long it lasts. By default, a `heal` or `until` ends it.
+            length: Option<Span> = optional("for", r#""5s""#),
+        },
     }
 }
 
@@ -53,7 +97,15 @@ variants! {
 macro_rules! length_of {
     ($action:expr) => {
         match $action {
-            Extension::Session(_) | Extension::Audit { .. } | Extension::Exec { .. } => None,
+            Extension::LagReplicas { length, .. }
+            | Extension::LoseWrite { away: length, .. }
+            | Extension::MoveSlot { stop: length, .. } => Some(length),
+            Extension::Session(_)
+            | Extension::Audit { .. }
+            | Extension::Exec { .. }
+            | Extension::LoseReply(_)
+            | Extension::ResetConnection(_)
+            | Extension::Failover { .. } => None,
         }
     };
 }
@@ -63,7 +115,13 @@ macro_rules! targets_of {
     ($action:expr) => {
         match $action {
             Extension::Session(Session { node, .. }) => vec![node],
-            Extension::Audit { .. } | Extension::Exec { .. } => Vec::new(),
+            Extension::Failover { who, .. } | Extension::LagReplicas { who, .. } => vec![who],
+            Extension::Audit { .. }
+            | Extension::Exec { .. }
+            | Extension::LoseReply(_)
+            | Extension::LoseWrite { .. }
+            | Extension::ResetConnection(_)
+            | Extension::MoveSlot { .. } => Vec::new(),
         }
     };
 }
@@ -74,6 +132,12 @@ impl Extension {
         match self {
             Extension::Session(session) => Some(session.to_string()),
             Extension::Audit { .. } | Extension::Exec { .. } => self.program().map(|program| program.title),
+            Extension::LoseReply(_) | Extension::LoseWrite { .. } | Extension::ResetConnection(_) => None,
+            Extension::MoveSlot { is_half, .. } => {
+                Some(if *is_half { "half of a slot" } else { "a slot" }.to_owned())
+            }
+            Extension::Failover { option, .. } => Some(option.command().to_string()),
+            Extension::LagReplicas { by, .. } => Some(format!("by {by}")),
         }
     }
 
@@ -81,7 +145,13 @@ impl Extension {
     pub(crate) fn check(&self, value: &TreeNode, reading: &mut Reading<'_>) {
         match self {
             Extension::Session(session) => reading.check_session(session, value),
-            Extension::Audit { .. } => (),
+            Extension::Audit { .. }
+            | Extension::LoseReply(_)
+            | Extension::LoseWrite { .. }
+            | Extension::ResetConnection(_)
+            | Extension::MoveSlot { .. }
+            | Extension::Failover { .. }
+            | Extension::LagReplicas { .. } => (),
             Extension::Exec { words, .. } => {
                 CommandLine::from_words(words)
                     .nodes()

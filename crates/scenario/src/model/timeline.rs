@@ -1,7 +1,9 @@
 //! Timeline entries.
 
 use super::event::{about, reason};
-use super::{Action, EventFilter, Extension, Origin, ROLLOUT, Span, State, Target};
+use super::{
+    Action, EventFilter, Extension, Origin, ROLLOUT, RequestFilter, RequestMoment, Span, State, Target,
+};
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, with_default};
 use crate::table::{KeyRule, NAME, TEXTS, Union, ValueKind};
@@ -113,7 +115,7 @@ object! {
         to: Option<Span> = optional("to", r#""60s""#),
         /// With `every`: the maximum number of repetitions.
         times: Option<u32> = optional("times", "3").of(ValueKind::Whole(1, 1_000_000)),
-        /// Acts once, when an event happens, a state is reached, or other entries have acted.
+        /// Acts once, when an event happens, a request is sent, a state is reached, or other entries have acted.
         when: Option<Trigger> = optional("when", r#"{ "event": "promoted" }"#),
         /// With `when`: the delay between the trigger and the action; by default none.
         after: Option<Span> = optional("after", r#""10s""#),
@@ -126,12 +128,16 @@ object! {
 }
 
 object! {
-    /// What an entry waits for: an event, a set of states or other entries.
+    /// What an entry waits for: an event, a request, a set of states or other entries.
     struct Trigger = "trigger" where [
-        KeyRule::AtLeastOne(&["event", "states", "since"]),
+        KeyRule::AtLeastOne(&["event", "states", "since", "command"]),
         KeyRule::Needs("about", "event"),
         KeyRule::Needs("reason", "event"),
-        KeyRule::Needs("nth", "event"),
+        KeyRule::Needs("key", "command"),
+        KeyRule::Needs("key-prefix", "command"),
+        KeyRule::Needs("key-pattern", "command"),
+        KeyRule::Needs("host", "command"),
+        KeyRule::Needs("moment", "command"),
     ] {
         /// The event to wait for.
         event: Option<String> = optional("event", r#""election-started""#).of(ValueKind::Event),
@@ -139,7 +145,20 @@ object! {
         node: Option<Target> = optional("node", r#""n4""#),
         about: Option<Target> = about(),
         reason: Option<String> = reason(),
-        /// Which of the matching events to wait for; 1 is the first.
+        /// Instead of an event: a request of an application or a served client with this command, such as `INCR` or
+        /// `CLUSTER SLOTS`. `*` is any write.
+        command: Option<String> = optional("command", r#""INCR""#),
+        /// Only requests with this argument count. Those of EXEC are the arguments of its transaction.
+        key: Option<String> = optional("key", r#""visits""#),
+        /// Only requests with a key that begins so count.
+        key_prefix: Option<String> = optional("key-prefix", r#""cart:""#),
+        /// Only requests with a key that matches this pattern count, as in KEYS. Without keys, any argument will do.
+        key_pattern: Option<String> = optional("key-pattern", r#""user:*:cart""#),
+        /// Only requests from this host count.
+        host: Option<String> = optional("host", r#""app""#).of(NAME),
+        /// When it acts on the request. The default depends on the action.
+        moment: Option<RequestMoment> = optional("moment", r#""before""#),
+        /// Which of the matching events or requests to wait for; 1 is the first.
         nth: u32 = with_default("nth", "1", "2").of(ValueKind::Whole(1, 1_000_000_000)),
         /// Instead of an event: states, as in `eventually`, that must hold at the same time. They are checked every 100
         /// ms.
@@ -203,9 +222,12 @@ impl EntryKeys {
 
 impl Trigger {
     fn when(self, after: Span) -> When {
-        let Trigger { event, node, about, reason, nth, states, since, within } = self;
+        let Trigger { event, node, about, reason, nth, states, since, within, .. } = self;
+        let Trigger { command, key, key_prefix, key_pattern, host, moment, .. } = self;
+        let request =
+            command.map(|command| RequestFilter { command, key, key_prefix, key_pattern, host, moment });
         let event = event.map(|name| EventFilter { name, node: node.clone(), about, reason });
-        let awaits = match event {
+        let awaits = match event.or(request.map(RequestFilter::encode)) {
             Some(event) if since.is_empty() && within.is_none() => {
                 return match event.is_plain() {
                     true => When::On { event: event.name, node: event.node, nth, after },
@@ -232,11 +254,29 @@ impl Trigger {
             }
             _ => (Vec::new(), event.as_ref().and_then(|event| event.node.clone())),
         };
-        let (event, about, reason) = match event {
+        let request = RequestFilter::of(when).map(|(request, _)| request);
+        let command = request.as_ref().map(|request| request.command.clone());
+        let RequestFilter { key, key_prefix, key_pattern, host, moment, .. } = request.unwrap_or_default();
+        let (event, about, reason) = match event.filter(|_| command.is_none()) {
             Some(EventFilter { name, about, reason, .. }) => (Some(name), about, reason),
             None => (None, None, None),
         };
-        Trigger { event, node, about, reason, nth: nth.unwrap_or(1), states, since, within }
+        Trigger {
+            event,
+            node,
+            about,
+            reason,
+            command,
+            key,
+            key_prefix,
+            key_pattern,
+            host,
+            moment,
+            nth: nth.unwrap_or(1),
+            states,
+            since,
+            within,
+        }
     }
 }
 

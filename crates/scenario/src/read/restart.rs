@@ -27,10 +27,9 @@ pub fn restart_after(fault: &Entry, away: Span) -> Option<Entry> {
             When::Following { since, awaits: Awaited::Nothing, within: None, after: away }
         }
     };
-    let who = match members(target)
-        .iter()
-        .all(|member| matches!(member, Target::Node(_) | Target::Terminal(_) | Target::All))
-    {
+    let who = match members(target).iter().all(|member| {
+        !member.is_sender() && matches!(member, Target::Node(_) | Target::Terminal(_) | Target::All)
+    }) {
         true => target.clone(),
         false => Target::Node(format!("{TARGETS_OF}{}", fault.id)),
     };
@@ -48,8 +47,7 @@ impl Reading<'_> {
     pub(super) fn restart_after(&mut self, fault: &Entry, length: &TreeNode) -> Option<Entry> {
         let away: Span = length.text()?.parse().ok()?;
         let target = *fault.action.targets().first()?;
-        let is_script =
-            |it: &Target| matches!(it, Target::Terminal(name) if !self.application_hosts.contains(name));
+        let is_script = |it: &Target| matches!(it, Target::Terminal(name) if !it.is_sender() && !self.application_hosts.contains(name));
         let (message, help) = if members(target).iter().any(is_script) {
             ("a killed program cannot be restarted", "remove \"for\", or use \"pause\"")
         } else if matches!(fault.when, When::Every { every, .. } if away >= every) {

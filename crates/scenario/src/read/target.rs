@@ -129,12 +129,16 @@ impl<'a> Reading<'a> {
                 let help = "a client can be paused, partitioned and cut off";
                 (format!("the client \"{name}\" is not allowed here: expected a node"), help)
             }
-            Target::Terminal(name) if self.application_hosts.contains(name) => {
+            sender if sender.is_sender() && !self.entry.is_some_and(|entry| entry.has_request) => {
+                let help = "name the host, or wait for a request with \"when\": { \"command\": … }";
+                (format!("\"{sender}\" is not allowed here: no request triggers this entry"), help)
+            }
+            host @ Target::Terminal(name) if host.is_sender() || self.application_hosts.contains(name) => {
                 if allowed.applications && matches!(target, Target::Terminal(_)) {
                     return;
                 }
-                let help =
-                    "an application can be crashed, restarted, paused, slowed, partitioned and cut off";
+                let help = "an application can be crashed, stopped, restarted, paused, slowed, partitioned, cut off, and given \
+                     a wrong clock";
                 (format!("the application \"{name}\" is not allowed here: expected a node"), help)
             }
             Target::Terminal(name) if !allowed.terminals || !matches!(target, Target::Terminal(_)) => {

@@ -74,8 +74,10 @@ impl Reading<'_> {
             self.check_event(trigger, "event");
             self.check_awaited(trigger);
         }
-        let is_triggered = trigger.is_some_and(|trigger| trigger.get("event").is_some());
-        self.entry = Some(CurrentEntry { index, is_triggered });
+        self.check_request(node, ActionKind::from_word(tag));
+        let has_request = trigger.is_some_and(|trigger| trigger.get("command").is_some());
+        let is_triggered = has_request || trigger.is_some_and(|trigger| trigger.get("event").is_some());
+        self.entry = Some(CurrentEntry { index, is_triggered, has_request });
         let (action, rollout) = match is_rollout(node) {
             true => (Some(Action::Check(Vec::new())), Some(Rollout::read(node, &Rollout::KIND, self))),
             false => {

@@ -9,20 +9,36 @@ use crate::quantities::duration_sampler;
 use crate::timeline::ClusterContext;
 use crate::view::EntryRun;
 
-/// Makes the clocks of the target nodes jump, drift, or both.
+/// Makes the clocks of the target nodes and programs jump, drift, or both.
 pub(super) fn start_clock_fault(
     who: &Target,
     jump: Option<Shift>,
     drift: Option<Ppm>,
     has_duration: bool,
     run: EntryRun,
-    cx: &mut ClusterContext<'_>,
+    FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
 ) -> Vec<Undo> {
-    let mut undo = Vec::new();
-    for place in select_target_nodes(who, run, cx) {
+    let (mut undo, mut places) = (Vec::new(), Vec::new());
+    let by_ns = jump.map_or(0, |jump| i64::try_from(jump.as_nanos()).unwrap_or(i64::MAX));
+    for host in select_target_hosts(who, run, cx) {
+        places.extend(cx.io.directory.place_of(host));
+        // A Rust host has no wall clock that rcsim could change.
+        if let HostRole::Terminal(terminal) = cx.io.directory.role(host)
+            && terminals[terminal].has_process()
+        {
+            terminals[terminal]
+                .with_application(cx, |it, cx| it.change_clock(by_ns, drift.map(|it| it.0), cx));
+            cx.ledger.count_effect(run.entry, "clocks", 1);
+            let back_ns = if has_duration { -by_ns } else { 0 };
+            undo.extend(
+                (has_duration || drift.is_some()).then_some(Undo::CorrectProgramClock(terminal, back_ns)),
+            );
+        }
+    }
+    cx.io.requests.set_misleading(run.entry, &places);
+    for place in places {
         cx.ledger.count_effect(run.entry, "clocks", 1);
-        if let Some(jump) = jump {
-            let by_ns = i64::try_from(jump.as_nanos()).unwrap_or(i64::MAX);
+        if jump.is_some() {
             cx.host(place).jump_clock(by_ns);
             // A clock jump without a duration is permanent.
             undo.extend(has_duration.then_some(Undo::JumpClock(place, -by_ns)));

@@ -5,17 +5,21 @@
 //! | `process` | crash, stop, power-off, restart, backup, pause |
 //! | `network` | partition, cut, degraded links |
 //! | `machine` | clock, disk, slow event loop |
+//! | `request` | those of a request's connection, write, slot or shard |
+//! | `procedure` | the steps of those that take several |
 //!
 //! A fault with a duration ends by itself; the final heal at the end of the run ends all others.
 
 mod entry_ids;
 mod machine;
 mod network;
+mod procedure;
 mod process;
+mod request;
 
 use std::collections::BTreeSet;
 
-use rcsim_devices::{DiskFaultId, HostIx, RuleId};
+use rcsim_devices::{Delivery, DiskFaultId, HostIx, RuleId};
 use rcsim_observe::{Event, Place};
 use rcsim_protocol::Command;
 use rcsim_scenario::{
@@ -24,11 +28,13 @@ use rcsim_scenario::{
 
 use crate::clients::Clients;
 use crate::event::{TerminalIx, WorldEvent};
-use crate::io::Io;
-use crate::terminals::{Terminals, expand_argument};
+use crate::io::{Io, host_of};
+use crate::payload::Payload;
+use crate::terminals::{Terminals, expand_argument, note_silent_nodes};
 use crate::timeline::ClusterContext;
 use crate::view::EntryRun;
 use entry_ids::EntryIds;
+use procedure::Procedure;
 
 /// The faults that have started, with the steps that will undo them.
 #[derive(Clone, Debug, Default)]
@@ -36,6 +42,7 @@ pub(crate) struct Faults {
     started: Vec<StartedFault>,
     /// The indexes of those that have not ended.
     active: BTreeSet<usize>,
+    procedures: Vec<Procedure>,
     /// The number of commands that `command` entries have sent to running nodes.
     console_command_count: u32,
     /// The generator of entry IDs; created when the first action is added during the run.
@@ -71,6 +78,10 @@ enum Undo {
     EndDiskFault(Place, DiskFaultId),
     EndSlowLoop(Place),
     EndSlowApplication(TerminalIx),
+    /// Ends the drift of a program's clock, and makes it jump by this many ns.
+    CorrectProgramClock(TerminalIx, i64),
+    /// Like [`Undo::KillIfRunning`], for the program that has got SIGTERM.
+    KillStoppingProgram(TerminalIx),
     /// Sends SIGKILL after the grace period of `stop`, if the process with this incarnation number still runs.
     KillIfRunning(Place, u32),
 }
@@ -78,15 +89,16 @@ enum Undo {
 impl Faults {
     /// Executes a timeline entry: starts its fault or its program, or sends its command.
     pub(crate) fn execute_entry(&mut self, run: EntryRun, cx: &mut FaultContext<'_>) {
-        if run.entry < self.refused_entries {
-            return;
-        }
         let cluster = &mut cx.cluster;
+        if run.entry < self.refused_entries {
+            return cluster.io.release_requests(run.entry, cluster.schedule);
+        }
         let plan = cluster.io.plan.clone();
         let entry = &plan[run.entry];
         cluster.triggers.on_entry_run(run, &plan, cluster.schedule);
         cluster.record_entry_start(run.entry);
         if let Some(program) = entry.program() {
+            cluster.io.release_requests(run.entry, cluster.schedule);
             // The entry ends when its program exits.
             return cx.terminals.submit_program(run.entry, program.terminal, cluster);
         }
@@ -98,7 +110,14 @@ impl Faults {
             PlannedAction::Extension(action) => self.perform_extension(action, run, cx),
         };
         cx.cluster.ledger.compare_targets(run.entry);
-        cx.terminals.note_fault(&mut cx.cluster);
+        note_silent_nodes(&mut cx.cluster);
+        if self.procedures.iter().any(|it| it.entry() == run.entry) {
+            return self.continue_procedure(run.entry, cx);
+        }
+        match request::pauses_its_request(run.entry, &undo, &cx.cluster) {
+            true => cx.cluster.io.hold_during_pause(run.entry, cx.cluster.schedule),
+            false => cx.cluster.io.release_requests(run.entry, cx.cluster.schedule),
+        }
         if undo.is_empty() {
             return cx.cluster.record_entry_end(run.entry);
         }
@@ -107,6 +126,28 @@ impl Faults {
         }
         self.active.insert(self.started.len());
         self.started.push(StartedFault { entry: run.entry, undo });
+    }
+
+    /// Executes the entries that wait for these replies, before their receiver can react to them.
+    pub(crate) fn execute_entries_after_replies(
+        &mut self,
+        delivery: &Delivery<Payload>,
+        cx: &mut FaultContext<'_>,
+    ) {
+        for entry in cx.cluster.io.requests.note_arrival(delivery.conn, &delivery.what, cx.cluster.schedule) {
+            let trigger_host = cx.cluster.io.requests.hit(entry).and_then(|hit| hit.node).map(host_of);
+            self.execute_entry(EntryRun { trigger_host, ..EntryRun::first(entry) }, cx);
+        }
+    }
+
+    /// Lets the fault of an entry take its next steps. The rounds of a repeating entry run one after the other.
+    pub(crate) fn continue_procedure(&mut self, entry: usize, cx: &mut FaultContext<'_>) {
+        while let Some(index) = self.procedures.iter().position(|it| it.entry() == entry)
+            && self.procedures[index].advance(&mut self.console_command_count, &mut cx.cluster)
+        {
+            self.procedures.remove(index);
+            cx.cluster.record_entry_end(entry);
+        }
     }
 
     /// Lets none of the timeline's present entries start any more.
@@ -146,7 +187,7 @@ impl Faults {
         }
         triggers.add_entries(first, &io.plan);
         let is_due = matches!(io.plan[first].when, When::At(_));
-        triggers.schedule_entries(first + usize::from(is_due), &io.plan, schedule);
+        triggers.schedule_entries(first + usize::from(is_due), io, schedule);
         if is_due {
             self.execute_entry(EntryRun::first(first), cx);
         }
@@ -163,6 +204,7 @@ impl Faults {
         let (entry, steps) = (self.started[index].entry, std::mem::take(&mut self.started[index].undo));
         if self.active.remove(&index) {
             steps.into_iter().for_each(|step| step.apply(entry, cx));
+            cx.cluster.io.requests.set_misleading(entry, &[]);
             cx.cluster.record_entry_end(entry);
         }
     }
@@ -181,6 +223,7 @@ impl Faults {
     pub(crate) fn end_all_faults(&mut self, cx: &mut FaultContext<'_>) -> bool {
         let was_active = self.has_active_fault();
         self.active.clone().into_iter().for_each(|index| self.end_fault(index, cx));
+        self.procedures.iter_mut().for_each(|procedure| procedure.hurry(&mut cx.cluster));
         if was_active {
             cx.cluster.record(None, Event::Healed);
         }
@@ -188,7 +231,7 @@ impl Faults {
     }
 
     pub(crate) fn has_active_fault(&self) -> bool {
-        !self.active.is_empty()
+        !self.active.is_empty() || !self.procedures.is_empty()
     }
 
     /// Performs an action, and returns the steps that will undo it. An action that is over at once returns none.
@@ -200,7 +243,7 @@ impl Faults {
             }
             Action::Crash(who) => process::crash_targets(who, run, cx),
             Action::PowerOff(who) => process::power_off_targets(who, run, cluster),
-            Action::Stop { who, .. } => return process::terminate_targets(who, run, cluster),
+            Action::Stop { who, .. } => return process::terminate_targets(who, run, cx),
             Action::Restart { who, disk, address } | Action::Upgrade { who, disk, address, .. } => {
                 process::restart_targets(who, *disk, *address, run, cx);
             }
@@ -214,14 +257,7 @@ impl Faults {
                 return network::degrade_links(action, between, *one_way, run, cluster);
             }
             Action::Clock { node, jump, drift, .. } => {
-                return machine::start_clock_fault(
-                    node,
-                    *jump,
-                    *drift,
-                    action.length().is_some(),
-                    run,
-                    cluster,
-                );
+                return machine::start_clock_fault(node, *jump, *drift, action.length().is_some(), run, cx);
             }
             Action::Disk { node, fsync, writes_stall, full, .. } => {
                 return machine::start_disk_fault(node, fsync.as_ref(), *writes_stall, *full, run, cluster);
@@ -249,11 +285,27 @@ impl Faults {
         cx: &mut FaultContext<'_>,
     ) -> Vec<Undo> {
         let cluster = &mut cx.cluster;
+        let mut procedure = None;
         match action {
             Extension::Session(session) => self.write_to_session(session, run, cluster),
+            Extension::LoseReply(_) | Extension::ResetConnection(_) => {
+                request::reset_connection(run, cluster)
+            }
+            Extension::LagReplicas { who, by, .. } => return request::lag_replicas(who, *by, run, cluster),
+            Extension::LoseWrite { away, .. } => procedure = Some(request::lose_write(*away, run, cluster)),
+            Extension::Failover { who, option } => {
+                procedure = Some(request::fail_over(who, *option, run, cluster))
+            }
+            Extension::MoveSlot { is_half, stop, .. } => {
+                procedure = Some(request::move_slot(*is_half, *stop, run, cluster))
+            }
             Extension::Audit { .. } | Extension::Exec { .. } => {
                 unreachable!("a program starts at its terminal")
             }
+        }
+        match procedure.transpose() {
+            Ok(procedure) => self.procedures.extend(procedure),
+            Err(obstacle) => cluster.ledger.note_obstacle(run.entry, obstacle),
         }
         Vec::new()
     }
@@ -275,6 +327,7 @@ impl Faults {
             cx.host(place).run_console_command(
                 run.entry as u32,
                 self.console_command_count,
+                None,
                 Command::new(&words),
             );
         }
@@ -352,6 +405,14 @@ impl Undo {
             }
             Undo::EndSlowApplication(terminal) => {
                 cx.terminals[terminal].with_application(cluster, |it, _| it.set_delay(entry, None));
+            }
+            Undo::CorrectProgramClock(terminal, by_ns) => {
+                cx.terminals[terminal]
+                    .with_application(cluster, |it, cx| it.change_clock(by_ns, Some(0), cx));
+            }
+            Undo::KillStoppingProgram(terminal) => {
+                let was_killed = cx.terminals[terminal].kill_if_stopping(cluster);
+                cluster.ledger.count_effect(entry, "processes_killed", was_killed.into());
             }
             Undo::KillIfRunning(place, incarnation) => {
                 let machine = cluster.hosts[place].machine();

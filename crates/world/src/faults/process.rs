@@ -33,12 +33,24 @@ pub(super) fn kill_children(who: &Target, run: EntryRun, cx: &mut ClusterContext
     }
 }
 
-/// Sends SIGTERM to the target nodes. The returned steps send SIGKILL after the grace period.
-pub(super) fn terminate_targets(who: &Target, run: EntryRun, cx: &mut ClusterContext<'_>) -> Vec<Undo> {
-    let mut places = select_target_nodes(who, run, cx);
+/// Sends SIGTERM to the target nodes and applications. The returned steps send SIGKILL after the grace period.
+pub(super) fn terminate_targets(
+    who: &Target,
+    run: EntryRun,
+    FaultContext { cluster: cx, terminals, .. }: &mut FaultContext<'_>,
+) -> Vec<Undo> {
+    let (mut places, mut kills) = (Vec::new(), Vec::new());
+    for host in select_target_hosts(who, run, cx) {
+        places.extend(cx.io.directory.place_of(host));
+        if let HostRole::Terminal(terminal) = cx.io.directory.role(host)
+            && terminals[terminal].terminate(run.entry, cx)
+        {
+            cx.ledger.count_effect(run.entry, "processes", 1);
+            kills.push(Undo::KillStoppingProgram(terminal));
+        }
+    }
     places.retain(|place| !cx.hosts[*place].machine().is_down());
     cx.triggers.end_entry_with_processes(run.entry, &places);
-    let mut kills = Vec::new();
     for place in places {
         kills.push(Undo::KillIfRunning(place, cx.hosts[place].machine().incarnation()));
         cx.host(place).terminate();

@@ -42,12 +42,11 @@ impl PendingCommand {
     /// Adds the command and its reply to the journal. `None` means that the node never answered.
     pub(super) fn report_result(self, reply: Option<Reply>, place: Place, io: &mut Io) {
         let node = io.directory.name(host_of(place)).to_owned();
-        io.journal.command_results.push(CommandResult {
-            entry: self.entry,
-            node,
-            at_ns: self.sent_ns,
-            reply,
-        });
+        let result = CommandResult { entry: self.entry, node, at_ns: self.sent_ns, reply };
+        match io.journal.awaited_results.iter_mut().find(|(entry, _)| *entry == self.entry) {
+            Some((_, awaited)) => *awaited = Some(result),
+            None => io.journal.command_results.push(result),
+        }
     }
 }
 
@@ -67,7 +66,7 @@ impl Machine {
 }
 
 impl HostContext<'_> {
-    /// Whether the next reply on a connection is that to the AUTH of a probe. Like redis-cli, the probe continues whatever
+    /// Whether the next reply on a connection is that to an AUTH. Like redis-cli, its sender continues whatever
     /// that reply is.
     pub(super) fn skip_login_reply(&mut self, connection: ConnectionId) -> bool {
         let logins = &mut self.machine.probe_logins;

@@ -122,14 +122,20 @@ impl<'a> HostHandle<'a> {
 
     /// Sends a command of a timeline entry directly to the process; the reply goes to the journal. `serial` must differ
     /// from command to command.
-    pub(crate) fn run_console_command(&mut self, entry: u32, serial: u32, command: Command) {
+    pub(crate) fn run_console_command(
+        &mut self,
+        entry: u32,
+        serial: u32,
+        login: Option<Command>,
+        command: Command,
+    ) {
         let pending = PendingCommand { entry, sent_ns: self.cx.now().0 };
         if self.process.get().is_none() {
             return pending.report_result(None, self.cx.place(), self.cx.io);
         }
         let connection = console_connection(serial);
         self.cx.machine.console_commands.insert(connection, pending);
-        self.call_process(|process, cx| process.run_console_commands(connection, vec![command], cx));
+        self.send_after_login(connection, login, command);
     }
 
     /// Writes commands to a console connection that stays open, or closes it if there are none. `serial` is as for
@@ -143,7 +149,15 @@ impl<'a> HostHandle<'a> {
     /// Sends the command of a liveness probe directly to the process, after its AUTH. `attempt` must differ from command
     /// to command.
     pub(crate) fn send_probe(&mut self, attempt: u32, login: Option<Command>, command: Command) {
-        let connection = probe_connection(attempt);
+        self.send_after_login(probe_connection(attempt), login, command);
+    }
+
+    fn send_after_login(
+        &mut self,
+        connection: rcsim_node::ConnectionId,
+        login: Option<Command>,
+        command: Command,
+    ) {
         self.cx.machine.probe_logins.extend(login.is_some().then_some(connection));
         let commands = login.into_iter().chain([command]).collect();
         self.call_process(|process, cx| process.run_console_commands(connection, commands, cx));

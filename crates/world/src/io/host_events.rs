@@ -51,6 +51,8 @@ pub enum HostEvent {
     Resumed,
     /// From now on its input is up to this late; zero ends that.
     Slowed(Span),
+    /// SIGTERM. Only programs get it; other applications are killed instead.
+    Terminated,
     /// The application is dead, and its connections are closed without further events.
     Killed,
     /// The application was dead, and has to start anew.

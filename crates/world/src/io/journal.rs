@@ -55,6 +55,8 @@ pub(crate) struct Journal {
     /// The input of the applications that a Rust test runs.
     pub(crate) host_events: Vec<(ApplicationHost, HostEvent)>,
     pub(crate) command_results: Vec<CommandResult>,
+    /// The results that a fault in several steps waits for, after its entry's index. They are not for the caller.
+    pub(crate) awaited_results: Vec<(u32, Option<CommandResult>)>,
     pub(crate) entry_edges: Vec<EntryEdge>,
     /// Timeline indexes of the `check` entries whose expectations have to be evaluated now.
     pub(crate) due_checks: Vec<u32>,

@@ -9,6 +9,7 @@
 //! | `real_hosts` | the hosts that represent real servers, and the roles that these servers announce |
 //! | `socket_use` | the purpose of a connection, stored in its label |
 //! | `replies` | batches the replies to a pipeline |
+//! | `requests` | records the requests of applications and served clients, and lets entries wait for them |
 //! | `journal`, `coverage` | everything that a run outputs; the number of events of each kind |
 //! | `host_events` | the output for the owners of applications |
 //! | `capture` | encodes messages as the bytes on the wire |
@@ -26,6 +27,7 @@ mod node_ids;
 mod port_moves;
 mod real_hosts;
 mod replies;
+mod requests;
 mod socket_use;
 
 use std::net::{IpAddr, SocketAddr};
@@ -59,6 +61,8 @@ pub(crate) use real_hosts::AnnouncedRole;
 use real_hosts::RealHosts;
 pub use real_hosts::RealServer;
 use replies::ReplyBatch;
+pub(crate) use requests::Hit;
+use requests::Requests;
 pub(crate) use socket_use::SocketUse;
 
 /// The network, the name tables and the journal, which all parts of the world use.
@@ -78,6 +82,7 @@ pub(crate) struct Io {
     pub(crate) node_ids: NodeIds,
     pub(crate) real_hosts: RealHosts,
     pub(crate) journal: Journal,
+    pub(crate) requests: Requests,
     /// The buffer into which a node writes its effects. All nodes share one buffer, so it stays in the CPU cache.
     pub(crate) effects: Effects,
     reply_batch: ReplyBatch,
@@ -114,6 +119,7 @@ impl Io {
             node_ids: NodeIds::default(),
             real_hosts: RealHosts::default(),
             journal: Journal::default(),
+            requests: Requests::default(),
             effects: Effects::new(),
             reply_batch: ReplyBatch::default(),
             binaries,

@@ -22,6 +22,12 @@ impl Io {
     /// Sends a node's reply. Replies to an external client are batched until [`Io::flush_replies`] is called.
     #[inline]
     pub(crate) fn send_reply(&mut self, conn: ConnId, reply: Reply, schedule: &mut Schedule) {
+        let reply = if self.requests.is_empty() {
+            Some(reply)
+        } else {
+            self.requests.pass_reply(conn, reply, schedule)
+        };
+        let Some(reply) = reply else { return };
         if self.reply_batch.conn != Some(conn) {
             self.flush_replies(schedule);
             if !self.is_from_external_client(conn) {

@@ -136,7 +136,7 @@ impl WarmUp {
             let command =
                 Command::new(["CONFIG", "SET", "masterauth", masterauth, "requirepass", requirepass]);
             // The timeline numbers its commands from 1, and the reply is discarded with the warm-up's journal.
-            cx.host(place).run_console_command(0, 0, command);
+            cx.host(place).run_console_command(0, 0, None, command);
         }
     }
 

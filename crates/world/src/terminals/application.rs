@@ -6,10 +6,8 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `stream` | one connection |
-//! | `conversation` | RESP on a connection, and the commands that have no reply yet |
 //! | `tally` | served and failed requests |
 
-mod conversation;
 mod stream;
 mod tally;
 
@@ -17,8 +15,9 @@ use std::collections::BTreeMap;
 use std::mem::take;
 use std::net::SocketAddr;
 
-use rcsim_devices::{End, Ended, HostIx, What};
-use rcsim_observe::{ClientFailureKind, Gap, Place, Receipt};
+use rcsim_devices::{End, Ended, HostIx, WallClock, What};
+use rcsim_observe::{ClientFailureKind, Gap, Place, Receipt, RequestEnd};
+use rcsim_protocol::conversation::Paired;
 use rcsim_protocol::resp::{ProtocolError, RespVersion};
 use rcsim_protocol::{Reply, SharedSort};
 use rcsim_scenario::Span;
@@ -26,17 +25,14 @@ use rcsim_scenario::Span;
 use super::script::resolve_localhost;
 use crate::event::{ApplicationTimer, TerminalIx, WorldEvent};
 use crate::host::Hosts;
-use crate::io::{HostEvent, Io, SocketUse, StreamError, StreamId, ephemeral_port, host_of};
+use crate::io::{HostEvent, Io, SocketUse, StreamError, StreamId, ephemeral_port};
 use crate::payload::Payload;
-use crate::quantities::longest_latency_ns;
 use crate::timeline::ClusterContext;
 use stream::Stream;
 pub use tally::Tally;
 
 /// Linux gives up connecting after this time.
 const CONNECT_TIMEOUT: Span = Span::from_secs(127);
-/// An answer is late if it takes this much longer than the slowest round trip without a fault, in ns.
-const LATE_NS: u64 = 50_000_000;
 /// At the end of a run, a request hangs if it is late by this much, in ns.
 const HANGING_NS: u64 = 1_000_000_000;
 /// A scan of ports would list thousands.
@@ -59,6 +55,10 @@ pub(crate) struct Application {
     events: Vec<HostEvent>,
     /// An answer that takes longer is late, in ns.
     late_ns: u64,
+    /// Only its error counts.
+    clock: WallClock,
+    /// The `stop` entry whose SIGTERM it has got.
+    stopped_by: Option<usize>,
     tally: Tally,
     notes: Vec<(u64, String)>,
     failed_children: Vec<(u64, i32)>,
@@ -76,6 +76,7 @@ enum State {
 /// The calls of the owner. Those for a stream that has ended do nothing.
 impl Application {
     pub(super) fn new(terminal: TerminalIx, host: HostIx, io: &mut Io) -> Application {
+        io.add_sender(host);
         Application {
             terminal,
             host,
@@ -85,7 +86,9 @@ impl Application {
             inbox: Vec::new(),
             delays: Vec::new(),
             events: Vec::new(),
-            late_ns: 2 * longest_latency_ns(&io.scenario) + LATE_NS,
+            late_ns: io.late_ns(),
+            clock: WallClock::new(0),
+            stopped_by: None,
             tally: Tally::new(io.scenario.clients.len() as u32 + io.directory.add_application(host)),
             notes: Vec::new(),
             failed_children: Vec::new(),
@@ -111,10 +114,13 @@ impl Application {
         let route = ip.and_then(|ip| cx.io.addresses.route_connection(own_ip, SocketAddr::new(ip, port)));
         let conn = route.map(|to| cx.io.connect(self.host, to, SocketUse::Application(id), cx.schedule));
         let node = route.and_then(|(host, _)| cx.io.directory.place_of(host));
+        if let Some(conn) = conn.filter(|_| node.is_some()) {
+            cx.io.requests.open(conn, self.host, (id.0, node), now_ns);
+        }
         self.streams.insert(id, Stream::new(conn, node, now_ns));
         match (ip, conn) {
-            (None, _) => self.end_stream(id, Some(StreamError::UnknownHost), now_ns),
-            (Some(ip), None) if ip.is_loopback() => self.end_stream(id, Some(StreamError::Refused), now_ns),
+            (None, _) => self.end_stream(id, Some(StreamError::UnknownHost), cx),
+            (Some(ip), None) if ip.is_loopback() => self.end_stream(id, Some(StreamError::Refused), cx),
             (_, None) => self.set_timer(CONNECT_TIMEOUT, ApplicationTimer::Connect(id.0), cx),
             (_, Some(_)) => {}
         }
@@ -125,9 +131,6 @@ impl Application {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         cx.schedule.fingerprint().mix_bytes(bytes);
         stream.write(bytes, cx);
-        if stream.waits_in_vain(self.host, cx.hosts, cx.io) || self.is_isolated(cx.io) {
-            self.tally.note_trouble(cx.schedule.now().0);
-        }
     }
 
     /// Half-closes a connection. The node sends the replies that are ready, and then closes its side.
@@ -145,11 +148,18 @@ impl Application {
             .is_some_and(|since_ns| now_ns - since_ns > self.late_ns)
         {
             let why = if stream.is_established { "no reply in time" } else { "no connection in time" };
-            self.tally.note_trouble(now_ns);
             self.count_unanswered(&stream, why, now_ns);
         }
         if let Some(conn) = stream.conn {
+            cx.io.abandon_requests(conn, cx.schedule);
             cx.io.network.close(conn, End::Opener, cx.schedule);
+        } else {
+            cx.io.requests.note_stray_connect(
+                self.host,
+                id.0,
+                (stream.opened_ns, now_ns),
+                RequestEnd::Abandoned,
+            );
         }
     }
 
@@ -179,14 +189,15 @@ impl Application {
         self.streams.get(&id)?.node
     }
 
-    /// Closes all connections of an application that has ended by itself. No `restart` starts it again.
+    /// Closes all connections of an application that has ended by itself. Unless it was asked to, no `restart` starts it again.
     pub(super) fn exit(&mut self, cx: &mut ClusterContext<'_>) {
         if self.is_alive() {
             while let Some(&id) = self.streams.keys().next() {
                 self.close(id, cx);
             }
             self.inbox.clear();
-            self.state = State::Exited;
+            self.state = if self.stopped_by.is_some() { State::Killed } else { State::Exited };
+            self.end_stop(cx);
         }
     }
 
@@ -221,7 +232,7 @@ impl Application {
     pub(crate) fn pause(&mut self, cx: &mut ClusterContext<'_>) -> Option<u32> {
         (self.state == State::Running).then(|| {
             self.state = State::Paused;
-            self.tally.note_trouble(cx.schedule.now().0);
+            cx.io.requests.note_trouble(self.host, cx.schedule.now().0);
             self.events.push(HostEvent::Paused);
             self.incarnation
         })
@@ -240,14 +251,52 @@ impl Application {
         self.is_alive().then(|| {
             (self.state, self.incarnation) = (State::Killed, self.incarnation + 1);
             while let Some(&id) = self.streams.keys().next() {
-                self.remove_stream(id);
+                if let Some(conn) = self.remove_stream(id).and_then(|stream| stream.conn) {
+                    cx.io.requests.close(conn, RequestEnd::Abandoned, cx.schedule.now().0);
+                }
             }
             self.tally.excuse_redirections(self.overdue_before_ns(cx.schedule.now().0));
             self.inbox.clear();
-            self.tally.note_trouble(cx.schedule.now().0);
+            cx.io.requests.note_trouble(self.host, cx.schedule.now().0);
             self.events.push(HostEvent::Killed);
+            self.end_stop(cx);
             cx.io.network.crash_process(self.host, cx.schedule)
         })
+    }
+
+    /// Sends the SIGTERM of a timeline entry, which kills it unless it is a program. Returns whether it was alive.
+    pub(super) fn terminate(&mut self, entry: usize, is_program: bool, cx: &mut ClusterContext<'_>) -> bool {
+        let is_alive = self.is_alive();
+        self.stopped_by = is_alive.then_some(entry);
+        if is_alive && is_program {
+            cx.io.requests.note_trouble(self.host, cx.schedule.now().0);
+            self.events.push(HostEvent::Terminated);
+        } else {
+            self.kill(cx);
+        }
+        is_alive
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        self.stopped_by.is_some()
+    }
+
+    /// For the entries that follow a `stop`, that ends with the process.
+    fn end_stop(&mut self, cx: &mut ClusterContext<'_>) {
+        if let Some(entry) = self.stopped_by.take() {
+            cx.triggers.on_entry_end(entry, &cx.io.plan, cx.schedule);
+        }
+    }
+
+    pub(crate) fn change_clock(&mut self, jump_ns: i64, drift_ppm: Option<i32>, cx: &mut ClusterContext<'_>) {
+        let now = cx.schedule.now();
+        self.clock.jump(now, jump_ns);
+        drift_ppm.into_iter().for_each(|ppm| self.clock.set_drift(now, ppm));
+        cx.io.requests.note_trouble(self.host, now.0);
+    }
+
+    pub(super) fn clock(&self) -> WallClock {
+        self.clock
     }
 
     /// Returns whether it had been killed.
@@ -267,19 +316,6 @@ impl Application {
         self.events.push(HostEvent::Slowed(self.delay().unwrap_or(Span::ZERO)));
     }
 
-    /// Notes whether a fault that has just started keeps a node from answering the application.
-    pub(super) fn note_fault(&mut self, cx: &ClusterContext<'_>) {
-        if self.streams.values().any(|stream| stream.waits_in_vain(self.host, cx.hosts, cx.io)) {
-            self.tally.note_trouble(cx.schedule.now().0);
-        }
-    }
-
-    /// Whether it is cut off from most nodes. A master on its side still answers, although it is being replaced.
-    fn is_isolated(&self, io: &Io) -> bool {
-        let cut_off = io.directory.places().filter(|node| io.network.is_cut(self.host, host_of(*node)));
-        cut_off.count() as u32 > io.directory.node_count() / 2
-    }
-
     pub(super) fn delay(&self) -> Option<Span> {
         self.delays.iter().map(|(_, delay)| *delay).max()
     }
@@ -294,7 +330,7 @@ impl Application {
         if self.state == State::Running && self.inbox.is_empty() {
             let Some(delay) = self.delay() else { return self.read(id, what, cx) };
             self.delays.iter().for_each(|(entry, _)| cx.ledger.count_effect(*entry, "turns_delayed", 1));
-            self.tally.note_trouble(cx.schedule.now().0);
+            cx.io.requests.note_trouble(self.host, cx.schedule.now().0);
             self.set_timer(delay, ApplicationTimer::Turn, cx);
         }
         self.inbox.push((id, what));
@@ -321,12 +357,7 @@ impl Application {
     fn read(&mut self, id: StreamId, what: What<Payload>, cx: &mut ClusterContext<'_>) {
         let Some(stream) = self.streams.get_mut(&id) else { return };
         let now_ns = cx.schedule.now().0;
-        if stream
-            .owed_since_ns(self.host, cx.hosts, cx.io)
-            .is_some_and(|since_ns| now_ns - since_ns > self.late_ns)
-        {
-            self.tally.note_trouble(now_ns);
-        }
+        stream.conn.into_iter().for_each(|conn| cx.io.note_input(conn, &what, now_ns));
         stream.active_ns = now_ns;
         match what {
             What::Connected => {
@@ -339,16 +370,13 @@ impl Application {
             What::Message(Payload::Reply(reply)) => self.read_replies(id, &[reply], cx),
             What::Message(Payload::Replies(replies)) => self.read_replies(id, &replies, cx),
             What::Closed(ended) | What::ConnectFailed(ended) => {
-                if stream.pending_request().is_some() {
-                    self.tally.note_trouble(now_ns);
-                }
                 let error = match ended {
                     Ended::Finished => None,
                     Ended::Reset => Some(StreamError::Reset),
                     Ended::Refused => Some(StreamError::Refused),
                     Ended::TimedOut => Some(StreamError::TimedOut),
                 };
-                self.end_stream(id, error, now_ns);
+                self.end_stream(id, error, cx);
             }
             What::Message(_) | What::Accepted { .. } => {}
         }
@@ -359,16 +387,15 @@ impl Application {
         let (mut bytes, received_ns) = (Vec::new(), cx.schedule.now().0);
         for reply in replies {
             let earlier_replies = conversation.reply_count();
-            let Some(request) = conversation.encode_reply(reply, &mut bytes) else { continue };
-            self.tally.count_reply(&request, reply, *node, received_ns, cx.io);
+            let meaning = conversation.answer(reply);
+            reply.write_resp(conversation.version(), &mut bytes);
+            let Paired::Complete(request) = meaning else { continue };
+            self.tally.count_reply(&request.command, reply, *node, received_ns);
             let replicas = match reply {
-                Reply::Integer(count) if request.name == "WAIT" => u32::try_from(*count).ok(),
+                Reply::Integer(count) if request.command.is(0, "WAIT") => u32::try_from(*count).ok(),
                 _ => None,
             };
-            if replicas == Some(0) {
-                self.tally.note_trouble(received_ns);
-            }
-            let (client, connection, sent_ns) = (self.tally.client(), id.0, request.sent_ns);
+            let (client, connection, sent_ns) = (self.tally.client(), id.0, request.note);
             let receipt =
                 |node| Receipt { client, connection, earlier_replies, node, sent_ns, received_ns, replicas };
             cx.io.journal.receipts.extend(node.map(receipt));
@@ -377,19 +404,21 @@ impl Application {
     }
 
     /// Tells the owner that a connection has ended, without an `error` in the orderly way.
-    fn end_stream(&mut self, id: StreamId, error: Option<StreamError>, now_ns: u64) {
+    fn end_stream(&mut self, id: StreamId, error: Option<StreamError>, cx: &mut ClusterContext<'_>) {
         let Some(stream) = self.remove_stream(id) else { return };
-        let why = match error {
-            None => "connection closed",
-            Some(StreamError::UnknownHost) => "unknown host name",
-            Some(StreamError::Refused) => "connection refused",
-            Some(StreamError::Reset) => "connection reset",
-            Some(StreamError::TimedOut) => "connection timed out",
+        let (why, end) = match error {
+            None => ("connection closed", RequestEnd::Closed),
+            Some(StreamError::UnknownHost) => ("unknown host name", RequestEnd::UnknownHost),
+            Some(StreamError::Refused) => ("connection refused", RequestEnd::Refused),
+            Some(StreamError::Reset) => ("connection reset", RequestEnd::Reset),
+            Some(StreamError::TimedOut) => ("connection timed out", RequestEnd::TimedOut),
         };
+        let now_ns = cx.schedule.now().0;
+        if stream.conn.is_none() {
+            cx.io.requests.note_stray_connect(self.host, id.0, (stream.opened_ns, now_ns), end);
+        }
         self.count_unanswered(&stream, why, now_ns);
-        if let Some(reply) =
-            stream.conversation.error().and_then(ProtocolError::reply).filter(|_| error.is_none())
-        {
+        if let Some(reply) = stream.error.and_then(ProtocolError::reply).filter(|_| error.is_none()) {
             let mut bytes = Vec::new();
             reply.write_resp(RespVersion::Resp2, &mut bytes);
             self.events.push(HostEvent::Data(id, bytes));
@@ -399,7 +428,7 @@ impl Application {
 
     fn remove_stream(&mut self, id: StreamId) -> Option<Stream> {
         let stream = self.streams.remove(&id)?;
-        stream.conversation.blocked_request().inspect(|request| self.tally.note_arrival(request));
+        stream.blocked_command().inspect(|request| self.tally.note_arrival(request));
         Some(stream)
     }
 
@@ -409,7 +438,7 @@ impl Application {
     }
 
     fn count_unanswered(&mut self, stream: &Stream, why: &str, now_ns: u64) {
-        let (count, kind) = match stream.conversation.requests().len() {
+        let (count, kind) = match stream.conversation.waiting().len() {
             _ if !stream.is_established => (1, ClientFailureKind::Failed),
             0 => return,
             count => (count as u64, ClientFailureKind::Unknown),
@@ -426,6 +455,7 @@ impl Application {
         (described.name, described.client) = (io.directory.name(self.host).to_owned(), self.tally.client());
         described.waiting.extend(self.streams.values().filter_map(Stream::pending_request));
         described.waiting.shared_sort_by_key(|request| request.since_ns);
+        described.requests = io.requests.log(self.host);
         described.gaps.clone_from(&self.gaps);
         described.notes.clone_from(&self.notes);
         described.failed_children.clone_from(&self.failed_children);
@@ -435,8 +465,9 @@ impl Application {
     /// Its requests, including those that hang at `now_ns`.
     pub(super) fn tally(&self, now_ns: u64, hosts: &Hosts, io: &Io) -> Tally {
         let (mut tally, limit_ns) = (self.tally.clone(), self.overdue_before_ns(now_ns));
+        io.requests.troubled_ns(self.host).into_iter().for_each(|at_ns| tally.note_trouble(at_ns));
         if self.is_alive() {
-            let blocked = self.streams.values().filter_map(|stream| stream.conversation.blocked_request());
+            let blocked = self.streams.values().filter_map(Stream::blocked_command);
             blocked.for_each(|request| tally.note_arrival(request));
             tally.excuse_redirections(limit_ns);
         }
@@ -448,7 +479,7 @@ impl Application {
                 continue;
             };
             let why = if stream.is_established { "no reply" } else { "no connection" };
-            let count = stream.conversation.requests().len().max(1) as u64;
+            let count = stream.conversation.waiting().len().max(1) as u64;
             tally.count_failures(count, ClientFailureKind::Hanging, stream.node, why, (since_ns, now_ns));
             tally.note_trouble(now_ns);
         }

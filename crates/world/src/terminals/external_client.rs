@@ -12,16 +12,16 @@ use rcsim_client::program::{ProgramEffect, ProgramInput};
 use rcsim_devices::{ConnId, Degradation, End};
 use rcsim_engine::{DurationSampler, Nanos, Span};
 use rcsim_node::{ConnectionId, StackStore};
-use rcsim_observe::Place;
+use rcsim_observe::{Place, RequestLog, RequestNotice};
 use rcsim_protocol::Command;
 use rcsim_protocol::resp::CommandLimits;
 use rcsim_protocol::served::{Room, Served};
 
+use super::silence::send_commands;
 use super::{Terminal, Terminals};
 use crate::event::TerminalIx;
 use crate::host::{Hosts, Socket};
 use crate::io::{Io, SocketUse, host_of};
-use crate::payload::Payload;
 use crate::timeline::ClusterContext;
 
 /// Identifies a client outside the simulation.
@@ -129,7 +129,7 @@ impl ExternalClientHandle<'_> {
     pub fn send_pipeline(&mut self, connection: u32, commands: Vec<Command>) {
         match self.terminal.connection(connection) {
             Some(conn) if commands.len() > 1 => {
-                self.cx.io.send(conn, End::Opener, Payload::Pipeline(commands.into()), self.cx.schedule);
+                send_commands(conn, commands, &mut self.cx);
             }
             _ => {
                 for command in commands {
@@ -144,9 +144,25 @@ impl ExternalClientHandle<'_> {
         self.terminal.take_external_input()
     }
 
+    /// Takes the notices about the requests of real clients since the last call.
+    pub fn take_notices(&mut self) -> Vec<RequestNotice> {
+        self.cx.io.requests.take_notices(self.terminal.host())
+    }
+
+    /// The last time, in ns, at which a real client fared worse than it would without faults.
+    pub fn troubled_ns(&self) -> Option<u64> {
+        self.cx.io.requests.troubled_ns(self.terminal.host())
+    }
+
+    /// The record of the latest requests of real clients.
+    pub fn requests(&self) -> RequestLog {
+        self.cx.io.requests.log(self.terminal.host())
+    }
+
     /// Declares that this client's connections mirror real sockets. Their Lua scripts run on stacks from `stacks`.
     pub fn admit_real_clients(&mut self, stacks: StackStore) {
         self.cx.io.directory.mark_as_host_of_real_clients(self.terminal.host(), stacks);
+        self.cx.io.add_sender(self.terminal.host());
         *self.cx.io.registry.served_mut() = Some(Served::at(self.cx.io.addresses.ip(self.terminal.host())));
         if self.cx.io.scenario.cluster.formed && self.cx.schedule.now() == Nanos::ZERO {
             self.spread_hostnames();
@@ -202,7 +218,7 @@ impl ExternalClientHandle<'_> {
     /// Half-closes a connection. The node sends the replies that are ready, and then closes its side.
     pub fn shut_down_writing(&mut self, connection: u32) {
         if let Some(conn) = self.terminal.connection(connection) {
-            self.cx.io.send(conn, End::Opener, Payload::EndOfInput, self.cx.schedule);
+            self.cx.io.end_commands(conn, self.cx.schedule);
         }
     }
 

@@ -8,6 +8,7 @@
 //! | `audit` | sets up the audit |
 //! | `application` | the byte streams and the faults of a user's own code |
 //! | `application_hosts` | the interface of applications for other crates |
+//! | `silence` | whether an application or a served client waits for a node that cannot answer |
 //! | `process` | a user's program on the simulated kernel |
 //! | `external_client` | clients outside the simulation, including those on real sockets |
 
@@ -18,6 +19,7 @@ mod command_line;
 mod external_client;
 mod process;
 mod script;
+mod silence;
 mod terminal;
 
 use std::net::IpAddr;
@@ -34,6 +36,7 @@ pub use application_hosts::{ApplicationsHandle, ApplicationsView};
 pub(crate) use command_line::expand_argument;
 pub use external_client::{ConnectOutcome, ConnectionStatus, ExternalClient, ExternalClientHandle};
 pub use process::ProgramFacts;
+pub(crate) use silence::note_silent_nodes;
 use terminal::Terminal;
 
 /// All terminals, indexed by `TerminalIx`.
@@ -91,13 +94,6 @@ impl Terminals {
             (self.find_or_add_terminal(terminal, cx.io), self.custom_programs.remove(&entry));
         cx.ledger.record_targets(entry, &[self[index].host()], cx.io);
         self[index].enqueue_program(entry, custom, cx);
-    }
-
-    /// Lets the applications note whether a fault that has just started concerns them.
-    pub(crate) fn note_fault(&mut self, cx: &mut ClusterContext<'_>) {
-        for terminal in &mut self.terminals {
-            terminal.with_application(cx, |application, cx| application.note_fault(cx));
-        }
     }
 
     /// Takes the snapshot and replication stream bytes that have arrived for real clients, with connection numbers.

@@ -154,6 +154,7 @@ impl Process {
     ) -> Result<Option<Ending>, String> {
         let now = cx.schedule.now();
         let wall_ns = cx.io.start_ms.saturating_mul(1_000_000).saturating_add_unsigned(now.0);
+        let wall_ns = wall_ns.saturating_add(application.clock().error_ns(now));
         let (clock, mut outputs) = (Clock { monotonic_ns: UPTIME_NS + now.0, wall_ns }, Vec::new());
         let mut events = application.take_events();
         self.timers.remove(&now);
@@ -198,6 +199,7 @@ impl Process {
     fn handle_event(&mut self, event: HostEvent) {
         match event {
             HostEvent::Paused => self.is_paused = true,
+            HostEvent::Terminated => self.program.0.push(Input::Terminate),
             HostEvent::Resumed => {
                 self.is_paused = false;
                 self.program.0.push(Input::Continue);

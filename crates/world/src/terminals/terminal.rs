@@ -23,6 +23,7 @@ use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
 use super::process::{Ending, Process, ProgramFacts, Start};
 use super::script::{answer_script_request, resolve_localhost, script_as_program};
+use super::silence::send_commands;
 use crate::event::{TerminalIx, WorldEvent};
 use crate::io::{ApplicationHost, HostEvent, Io, SocketUse, WireEncoder};
 use crate::payload::Payload;
@@ -30,6 +31,8 @@ use crate::timeline::ClusterContext;
 
 /// The exit status that a shell shows for a program killed by SIGKILL.
 const KILLED_STATUS: i32 = 128 + 9;
+/// The same for SIGTERM.
+const TERMINATED_STATUS: i32 = 128 + 15;
 
 /// A host that runs programs, or that carries the connections of an external client.
 #[derive(Clone, Debug)]
@@ -156,6 +159,21 @@ impl Terminal {
         Some(connections)
     }
 
+    /// Sends the SIGTERM of a timeline entry to its application. Returns whether that was alive.
+    pub(crate) fn terminate(&mut self, entry: usize, cx: &mut ClusterContext<'_>) -> bool {
+        let is_program = self.has_process();
+        self.with_application(cx, |it, cx| it.terminate(entry, is_program, cx)) == Some(true)
+    }
+
+    /// Kills a program that has outlived its SIGTERM. Returns whether there was one.
+    pub(crate) fn kill_if_stopping(&mut self, cx: &mut ClusterContext<'_>) -> bool {
+        self.application.as_ref().is_some_and(Application::is_stopping) && self.kill_program(cx).is_some()
+    }
+
+    pub(crate) fn has_process(&self) -> bool {
+        self.process.is_some()
+    }
+
     /// Starts the next queued program, unless the terminal is in use.
     fn start_next_program(&mut self, cx: &mut ClusterContext<'_>) {
         if self.running.is_some() || self.process.is_some() || self.external.is_some() {
@@ -244,6 +262,7 @@ impl Terminal {
             ProgramEffect::Send { conn, command } => return self.send_command(conn, command, cx),
             ProgramEffect::Close { conn: number } => {
                 if let Some(conn) = self.remove_connection(number, cx.io) {
+                    cx.io.abandon_requests(conn, cx.schedule);
                     cx.io.network.close(conn, End::Opener, cx.schedule);
                 }
             }
@@ -294,6 +313,9 @@ impl Terminal {
             }
             _ => return,
         };
+        self.connection(number)
+            .into_iter()
+            .for_each(|conn| cx.io.note_input(conn, &what, cx.schedule.now().0));
         let input = match what {
             What::Connected => match self.peer_ip(number, cx.io) {
                 Some(peer) => ProgramInput::Connected(number, peer),
@@ -339,6 +361,10 @@ impl Terminal {
         cx.io.journal.dialed_nodes.extend(program.zip(cx.io.directory.place_of(destination.0)));
         let conn = cx.io.connect(self.host, destination, SocketUse::ClientSide(number), cx.schedule);
         self.connections.insert(number, conn);
+        if self.external.is_some() {
+            let node = cx.io.directory.place_of(destination.0);
+            cx.io.requests.open(conn, self.host, (number, node), cx.schedule.now().0);
+        }
         if cx.io.addresses.ip(destination.0) != ip {
             self.dialed_ips.insert(number, ip);
         }
@@ -357,7 +383,10 @@ impl Terminal {
             cx.record(None, Event::ProgramAsked { fault: cx.ledger.fault_number(entry) });
         }
         let Some(conn) = self.connection(number) else { return Some(ProgramInput::Closed(number)) };
-        cx.io.send(conn, End::Opener, Payload::Command(command), cx.schedule);
+        match cx.io.directory.host_of_real_clients() == Some(self.host) {
+            true => send_commands(conn, vec![command], cx),
+            false => cx.io.send(conn, End::Opener, Payload::Command(command), cx.schedule),
+        }
         None
     }
 
@@ -456,10 +485,12 @@ impl Terminal {
         };
         let Some(ending) = process.run(application, cx) else { return };
         let start = process.start();
+        let status = if let Ending::Status(status) = ending { status } else { KILLED_STATUS };
+        let ending =
+            if application.is_stopping() && status == TERMINATED_STATUS { Ending::Killed } else { ending };
         application.exit(cx);
         self.past_processes.push((start, ending, process.files_read()));
         self.process = None;
-        let status = if let Ending::Status(status) = ending { status } else { KILLED_STATUS };
         self.record_end(start.entry, start.journal_index, status, cx);
     }
 

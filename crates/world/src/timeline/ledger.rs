@@ -32,6 +32,8 @@ pub(crate) struct Ledger {
 struct EntryEffects {
     started_ns: Vec<u64>,
     has_ended: bool,
+    /// Why a fault in several steps has given up.
+    obstacle: Option<String>,
     targets: Vec<String>,
     /// The targets of the latest execution, and of the one before.
     latest: Vec<String>,
@@ -99,6 +101,10 @@ impl Ledger {
         add_to_counter(&mut self.entries[entry].counts, name, amount);
     }
 
+    pub(crate) fn note_obstacle(&mut self, entry: usize, obstacle: String) {
+        self.entries[entry].obstacle = Some(obstacle);
+    }
+
     /// Adds the names of these hosts to an entry's list of targets, without duplicates.
     pub(crate) fn record_targets(&mut self, entry: usize, hosts: &[HostIx], io: &Io) {
         let effects = &mut self.entries[entry];
@@ -142,7 +148,14 @@ impl Ledger {
             must_fire: entry.must_fire,
             says: match &entry.action {
                 PlannedAction::Basic(action) => describe_action(action, entry.aim),
-                PlannedAction::Extension(action) => action.details(),
+                PlannedAction::Extension(action) => {
+                    let obstacle = effects.obstacle.as_ref().map(|it| format!("(given up: {it})"));
+                    action
+                        .details()
+                        .into_iter()
+                        .chain(obstacle)
+                        .reduce(|details, obstacle| format!("{details} {obstacle}"))
+                }
             },
             effect: effects.effect_counts_including_devices(hosts, io),
         })

@@ -43,12 +43,16 @@ impl ClusterContext<'_> {
     /// Records in the ledger and the journal that a timeline entry starts now.
     pub(crate) fn record_entry_start(&mut self, entry: usize) {
         self.ledger.record_start(entry, self.schedule.now());
+        if self.io.plan[entry].checks().is_none() {
+            self.io.requests.note_fault(entry, self.ledger.fault_number(entry));
+        }
         self.record_entry_start_or_end(entry, Edge::Begin, |fault| Event::FaultStarted { fault });
     }
 
     /// Records in the journal that the fault or program of a timeline entry ends now.
     pub(crate) fn record_entry_end(&mut self, entry: usize) {
         self.ledger.record_end(entry);
+        self.io.release_requests(entry, self.schedule);
         self.triggers.on_entry_end(entry, &self.io.plan, self.schedule);
         self.record_entry_start_or_end(entry, Edge::End, |fault| Event::FaultEnded { fault });
     }

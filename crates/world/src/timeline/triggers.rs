@@ -70,8 +70,10 @@ impl Triggers {
 
     /// Adds the entries from index `first` on. They can only follow each other.
     pub(crate) fn add_entries(&mut self, first: usize, timeline: &[PlannedEntry]) {
-        for (entry, PlannedEntry { when, predecessors, .. }) in (first as u32..).zip(&timeline[first..]) {
-            if let Some((filter, remaining)) = when.event() {
+        for (entry, PlannedEntry { when, request, predecessors, .. }) in
+            (first as u32..).zip(&timeline[first..])
+        {
+            if let Some((filter, remaining)) = when.event().filter(|_| request.is_none()) {
                 let waiters = self.event_waiters.entry(filter.name.clone()).or_default();
                 waiters.push(EventWaiter { entry, filter, remaining });
             }
@@ -90,16 +92,21 @@ impl Triggers {
 
     /// From index `first` on: schedules the entries that have a fixed time, and starts the wait of entries that have no
     /// predecessor.
-    pub(crate) fn schedule_entries(&mut self, first: usize, plan: &Plan, schedule: &mut Schedule) {
+    pub(crate) fn schedule_entries(&mut self, first: usize, io: &mut Io, schedule: &mut Schedule) {
+        let plan = io.plan.clone();
         for (entry, PlannedEntry { when, .. }) in (first as u32..).zip(&plan[first..]) {
             let at = match when {
                 When::At(at) | When::Every { from: at, .. } => Nanos(at.as_nanos()),
-                When::On { .. } | When::OnEvent { .. } | When::Following { .. } => continue,
+                When::OnEvent { .. } => {
+                    io.await_request(entry as usize);
+                    continue;
+                }
+                When::On { .. } | When::Following { .. } => continue,
             };
             schedule.at(at, WorldEvent::ExecuteEntry { entry, trigger_host: None, round: 0 });
         }
         for (entry, follower) in self.followers.range_mut(first as u32..) {
-            follower.start_waiting_if_ready(&plan[*entry as usize].when, *entry, schedule);
+            follower.start_waiting_if_ready(&plan[*entry as usize], *entry, schedule);
         }
     }
 
@@ -135,7 +142,7 @@ impl Triggers {
         for entry in entries {
             let Some(follower) = self.followers.get_mut(&entry) else { continue };
             follower.pending_predecessors -= 1;
-            follower.start_waiting_if_ready(&plan[entry as usize].when, entry, schedule);
+            follower.start_waiting_if_ready(&plan[entry as usize], entry, schedule);
         }
     }
 
@@ -241,14 +248,16 @@ impl EventListener for Triggers {
 
 impl Follower {
     /// Starts to wait for the entry's condition if all its predecessors have run.
-    fn start_waiting_if_ready(&mut self, when: &When, entry: u32, schedule: &mut Schedule) {
+    fn start_waiting_if_ready(&mut self, planned: &PlannedEntry, entry: u32, schedule: &mut Schedule) {
         if self.waiting_since.is_some() || self.pending_predecessors > 0 {
             return;
         }
         self.waiting_since = Some(schedule.now());
-        let first_poll = match when {
+        let first_poll = match &planned.when {
             // An entry that waits for an event needs polling only for its timeout.
-            When::Following { awaits: Awaited::Event { .. }, within, .. } => *within,
+            When::Following { awaits: Awaited::Event { .. }, within, .. } if planned.request.is_none() => {
+                *within
+            }
             _ => Some(Span::ZERO),
         };
         if let Some(delay) = first_poll {

@@ -57,7 +57,7 @@ impl<'a> Members<'a> {
     }
 
     /// The running masters that own slots, in ascending order.
-    pub(super) fn live_masters(self) -> Vec<HostIx> {
+    pub(crate) fn live_masters(self) -> Vec<HostIx> {
         let serves_slots = |node: &dyn NodeView| {
             node.peer(node.me()).is_some_and(|me| me.flags.any(NodeFlags::MASTER) && !me.slots.is_empty())
         };
@@ -69,7 +69,7 @@ impl<'a> Members<'a> {
     }
 
     /// The running node that believes it owns the slot. If several do, the node with the greatest config epoch.
-    pub(super) fn master_of_slot(self, slot: Slot) -> Option<HostIx> {
+    pub(crate) fn master_of_slot(self, slot: Slot) -> Option<HostIx> {
         let owners =
             self.live_members(|node| node.owner(slot) == Some(node.me()), |real| real.slots.contains(slot));
         owners.into_iter().max_by_key(|host| match self.announced_role(*host) {
@@ -79,13 +79,13 @@ impl<'a> Members<'a> {
     }
 
     /// The host of a replica's master; for a master or a node that is down, the given host itself.
-    pub(super) fn master_of_host(self, host: HostIx) -> HostIx {
+    pub(crate) fn master_of_host(self, host: HostIx) -> HostIx {
         let master = self.node_on(host).and_then(master_of).or_else(|| self.announced_role(host)?.master);
         master.and_then(|master| self.host_of_node(master)).unwrap_or(host)
     }
 
     /// The running replicas of the master on this host, even if that master is down.
-    pub(super) fn replicas_of_host(self, master: HostIx) -> Vec<HostIx> {
+    pub(crate) fn replicas_of_host(self, master: HostIx) -> Vec<HostIx> {
         let id =
             self.io.directory.place_of(master).and_then(|place| self.io.node_ids.latest_node_id_on(place));
         let Some(id) = id.or_else(|| Some(self.announced_role(master)?.node)) else { return Vec::new() };

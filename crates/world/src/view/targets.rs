@@ -52,6 +52,9 @@ impl Members<'_> {
                 Some(id) => self.io().last_targets.get(id).cloned().unwrap_or_default(),
                 None => named(name, |it| matches!(it, HostRole::Node(_) | HostRole::RealServer(_))),
             },
+            sender if sender.is_sender() => {
+                Vec::from_iter(self.io().requests.hit(run.entry).map(|hit| hit.host))
+            }
             Target::Client(name) => named(name, |it| matches!(it, HostRole::Client(_))),
             Target::Terminal(name) => {
                 named(name, |it| matches!(it, HostRole::Terminal(_) | HostRole::RealServer(_)))

@@ -46,6 +46,14 @@ impl EventHandler for World {
                 let (faults, mut cx) = self.split_into_parts(schedule);
                 faults.execute_entry(EntryRun { entry: entry as usize, round, trigger_host }, &mut cx);
             }
+            WorldEvent::PassCommands(conn) => self.io.pass_commands(conn, true, schedule),
+            WorldEvent::Procedure { entry } => {
+                let (faults, mut cx) = self.split_into_parts(schedule);
+                faults.continue_procedure(entry as usize, &mut cx);
+            }
+            WorldEvent::PollEntry { entry } if self.io.plan[entry as usize].request.is_some() => {
+                self.io.await_request(entry as usize)
+            }
             WorldEvent::PollEntry { entry } => {
                 let (when, view) =
                     (&self.io.plan[entry as usize].when, At::new(&self.hosts, &self.clients, &self.io, now));
@@ -147,7 +155,8 @@ impl World {
                 self.clients.receive(client, delivery.label, delivery.what, &mut self.io, schedule)
             }
             HostRole::Terminal(terminal) => {
-                let (_, mut cx) = self.split_into_parts(schedule);
+                let (faults, mut cx) = self.split_into_parts(schedule);
+                faults.execute_entries_after_replies(&delivery, &mut cx);
                 cx.terminals[terminal].receive(delivery.label, delivery.what, &mut cx.cluster);
             }
             HostRole::RealServer(server) => {

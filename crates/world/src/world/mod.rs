@@ -473,6 +473,7 @@ impl World {
         schedule: &mut Schedule,
     ) -> Option<u32> {
         let conn = self.terminals[client.0].release_connection(connection)?;
+        self.io.requests.forget(conn);
         Some(self.real_server_connections(schedule).adopt_replica_connection(conn, address, unread))
     }
 

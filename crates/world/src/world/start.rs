@@ -90,7 +90,7 @@ fn start_scenario(mut engine: Engine<World>) -> Engine<World> {
     world.hosts.start_prefetching(schedule);
     world.clients = Clients::start(&mut world.io, schedule);
     world.terminals = Terminals::for_timeline(&mut world.io);
-    world.triggers.schedule_entries(0, &world.io.plan, schedule);
+    world.triggers.schedule_entries(0, &mut world.io, schedule);
     engine.parts().0.zones = Zones::start(&mut cluster_of(&mut engine));
     engine.parts().0.probes = Probes::start(&mut cluster_of(&mut engine));
     engine

@@ -1,9 +1,10 @@
 //! Pairs the commands on a binary's console connections with their replies.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use rcsim_binary::SocketId;
 use rcsim_observe::binaries::Exchange;
+use rcsim_protocol::conversation::{Conversation, Paired};
 use rcsim_protocol::{Command, Reply};
 
 use crate::host::HostContext;
@@ -18,10 +19,8 @@ pub(super) struct OpenExchanges(BTreeMap<SocketId, Waiting>);
 struct Waiting {
     /// The index of the connection's first exchange. The number of its socket would come again after a restart.
     number: Option<u32>,
-    /// Indexes into the run's exchanges, the oldest first.
-    indexes: VecDeque<usize>,
-    /// Whether the connection's later commands are left out.
-    is_unpaired: bool,
+    /// Each command has its index among the run's exchanges, unless it is left out.
+    conversation: Conversation<Option<usize>>,
 }
 
 impl OpenExchanges {
@@ -30,10 +29,12 @@ impl OpenExchanges {
         let (now_ns, history) = (cx.now().0, cx.schedule.fingerprint().finish().0);
         let (waiting, exchanges) = (self.0.entry(socket).or_default(), cx.io.binaries.exchanges_mut());
         for command in commands {
-            waiting.is_unpaired |= ends_pairing(command);
-            if !waiting.is_unpaired {
+            waiting.conversation.ask(command, None);
+            if !waiting.conversation.is_irregular()
+                && let Some(asked) = waiting.conversation.waiting_mut().back_mut()
+            {
                 let connection = *waiting.number.get_or_insert(exchanges.len() as u32);
-                waiting.indexes.push_back(exchanges.len());
+                asked.note = Some(exchanges.len());
                 exchanges.push(Exchange::new(node.clone(), connection, now_ns, history, command.clone()));
             }
         }
@@ -44,10 +45,13 @@ impl OpenExchanges {
             return cx.transcribe(|_| Act::Reply(reply.clone()));
         };
         let (place, now) = (cx.place(), cx.now());
-        match waiting.indexes.pop_front() {
+        let is_irregular = waiting.conversation.is_irregular();
+        let index =
+            if let Paired::Complete(asked) = waiting.conversation.answer(reply) { asked.note } else { None };
+        match index {
             Some(index) => cx.io.binaries.exchanges_mut()[index].reply = Some((now.0, reply.clone())),
-            None if waiting.is_unpaired && is_message(reply) => cx.transcribe(|_| Act::Reply(reply.clone())),
-            None if waiting.is_unpaired => {}
+            None if is_irregular && is_message(reply) => cx.transcribe(|_| Act::Reply(reply.clone())),
+            None if is_irregular => {}
             None => {
                 cx.transcribe(|_| Act::Reply(reply.clone()));
                 cx.io.binaries.note_surplus_reply(place, now);
@@ -59,25 +63,4 @@ impl OpenExchanges {
 /// Whether it is a published message in RESP2.
 fn is_message(reply: &Reply) -> bool {
     matches!(reply, Reply::Array(items) if matches!(items.first(), Some(Reply::Bulk(kind)) if kind.ends_with(b"message")))
-}
-
-/// Whether the connection may not get exactly one reply for each command from this one on.
-fn ends_pairing(command: &Command) -> bool {
-    let name = command.name().to_ascii_lowercase();
-    name.ends_with(b"subscribe")
-        || [&b"monitor"[..], b"replconf", b"sync", b"psync"].contains(&&*name)
-        || (name == b"client" && command.is(1, "reply"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// In RESP3, a subscription is confirmed by a push, so it would take the reply to the next command.
-    #[test]
-    fn pairing_ends_at_a_command_that_may_have_no_reply_of_its_own() {
-        let ends = |line: &str| ends_pairing(&Command::new(line.split(' ')));
-        assert!(["SUNSUBSCRIBE", "subscribe c", "CLIENT REPLY skip", "REPLCONF ACK 1"].into_iter().all(ends));
-        assert!(!["CLIENT ID", "GET subscribe", "PUBLISH c m"].into_iter().any(ends));
-    }
 }

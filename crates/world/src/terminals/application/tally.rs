@@ -1,4 +1,4 @@
-//! Counts the requests of an application, and notes when it last felt a fault.
+//! Counts the requests of an application.
 //!
 //! The application's own operations are invisible, so a request is one command or one failed attempt to connect, and
 //! each retry counts. A redirection does not, unless nothing else follows for its slot.
@@ -6,26 +6,11 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::impact::Requests;
-use rcsim_observe::{ClientFailure, ClientFailureKind, EventKind, PendingRequest, Place};
-use rcsim_protocol::{Reply, key_slot};
+use rcsim_observe::{ClientFailure, ClientFailureKind, PendingRequest, Place};
+use rcsim_protocol::conversation::Rejection;
+use rcsim_protocol::{Command, Reply, key_slot};
 
-use super::conversation::Request;
 use crate::clients::ClientFailures;
-use crate::io::Io;
-
-/// The errors with which a node refuses a correct command, because of its own state or that of the cluster.
-const REFUSALS: [&str; 10] = [
-    "CLUSTERDOWN",
-    "TRYAGAIN",
-    "LOADING",
-    "MASTERDOWN",
-    "READONLY",
-    "NOREPLICAS",
-    "BUSY",
-    "OOM",
-    "MISCONF",
-    "UNBLOCKED",
-];
 
 /// The requests of one application so far.
 #[derive(Clone, Debug, Default)]
@@ -96,13 +81,9 @@ impl Tally {
     }
 
     /// Notes a request that a node has not redirected. Any of its arguments may be the key.
-    pub(super) fn note_arrival(&mut self, request: &Request) {
+    pub(super) fn note_arrival(&mut self, command: &Command) {
         if !self.redirections.is_empty() {
-            request
-                .command
-                .words()
-                .skip(1)
-                .for_each(|word| _ = self.redirections.remove(&key_slot(word).number()));
+            command.words().skip(1).for_each(|word| _ = self.redirections.remove(&key_slot(word).number()));
         }
     }
 
@@ -131,33 +112,21 @@ impl Tally {
         self.troubled_ns = Some(now_ns);
     }
 
-    pub(super) fn count_reply(
-        &mut self,
-        request: &Request,
-        reply: &Reply,
-        node: Option<Place>,
-        now_ns: u64,
-        io: &Io,
-    ) {
-        if let Some(slot) = redirected_slot(reply) {
+    pub(super) fn count_reply(&mut self, command: &Command, reply: &Reply, node: Option<Place>, now_ns: u64) {
+        if let Some(slot) = Rejection::of(reply).and_then(Rejection::slot) {
             let first = Redirections { count: 0, node, first_ns: now_ns, last_ns: now_ns };
             let known = self.redirections.entry(slot).or_insert(first);
             (known.count, known.last_ns) = (known.count + 1, now_ns);
         } else {
-            self.note_arrival(request);
+            self.note_arrival(command);
         }
         let Reply::Error(text) = reply else { return self.served += 1 };
         match text.split(' ').next().unwrap_or_default() {
-            // Until a slot moves, it only means that the application has no slot map yet.
-            "MOVED" if !io.journal.coverage.has(EventKind::SlotsMoved) => {}
-            "MOVED" | "ASK" => self.note_trouble(now_ns),
+            "MOVED" | "ASK" => {}
             // Libraries provoke these errors to learn what the server has.
             "NOSCRIPT" | "BUSYGROUP" | "NOPROTO" => self.served += 1,
-            "ERR" if request.name == "CLIENT" => self.served += 1,
-            code => {
-                if REFUSALS.contains(&code) {
-                    self.note_trouble(now_ns);
-                }
+            "ERR" if command.is(0, "CLIENT") => self.served += 1,
+            _ => {
                 self.count_failures(1, ClientFailureKind::Failed, node, text, (now_ns, now_ns));
             }
         }
@@ -179,9 +148,4 @@ impl Tally {
         let (client, why) = (self.client, why.into());
         self.failures.add_to_group(ClientFailure { client, node, why, kind, count, first_ns, last_ns });
     }
-}
-
-fn redirected_slot(reply: &Reply) -> Option<u16> {
-    let Reply::Error(text) = reply else { return None };
-    text.strip_prefix("MOVED ").or(text.strip_prefix("ASK "))?.split(' ').next()?.parse().ok()
 }

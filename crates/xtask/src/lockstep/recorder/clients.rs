@@ -1,16 +1,13 @@
 //! Finds the commands that concern the cluster protocol, on client connections and on the replication link.
 
-use std::collections::VecDeque;
-
+use rcsim_protocol::Command;
+use rcsim_protocol::conversation::{Asked, Conversation, Paired};
 use rcsim_protocol::resp::{CommandDecoder, CommandLimits, ReplyDecoder};
-use rcsim_protocol::{Command, Reply};
 
 use crate::lockstep::transcript::{ClientCommand, Event, Transcript};
 
 const LIMITS: CommandLimits = CommandLimits { bulk: u32::MAX as u64, buffer: u64::MAX, authenticated: true };
 const RECORDED: [&str; 5] = ["cluster", "config", "debug", "publish", "spublish"];
-/// After these commands the server no longer sends one reply for each command.
-const STREAMING: [&str; 6] = ["subscribe", "psubscribe", "ssubscribe", "monitor", "psync", "sync"];
 
 /// A client's connection.
 #[derive(Debug, Default)]
@@ -18,34 +15,27 @@ pub(super) struct Client {
     commands: CommandDecoder,
     replies: ReplyDecoder,
     /// For each unanswered command, its index in the transcript if it is recorded.
-    unanswered: VecDeque<Option<usize>>,
-    is_streaming: bool,
+    conversation: Conversation<Option<usize>>,
 }
 
 impl Client {
     pub(super) fn read(&mut self, bytes: &[u8], transcript: &mut Transcript, mut record: impl FnMut(Event)) {
         self.commands.feed(bytes);
         while let Ok(Some(command)) = self.commands.decode(&LIMITS) {
-            let is_among = |names: &[&str]| names.iter().any(|name| command.is(0, name));
-            let index = is_among(&RECORDED).then_some(transcript.commands.len());
-            self.is_streaming |= is_among(&STREAMING);
-            if !self.is_streaming {
-                self.unanswered.push_back(index);
-            }
+            let index = RECORDED.iter().any(|name| command.is(0, name)).then_some(transcript.commands.len());
+            self.conversation.ask(&command, index);
             transcript.commands.extend(index.map(|_| ClientCommand { command, reply: None }));
             record(index.map_or(Event::OtherCommand, Event::Command));
         }
     }
 
     pub(super) fn write(&mut self, bytes: &[u8], transcript: &mut Transcript) {
-        if self.unanswered.is_empty() {
+        if self.conversation.is_unpaired() && self.conversation.waiting().is_empty() {
             return;
         }
         self.replies.feed(bytes);
         while let Ok(Some(reply)) = self.replies.decode() {
-            if !matches!(reply, Reply::Push(_))
-                && let Some(Some(index)) = self.unanswered.pop_front()
-            {
+            if let Paired::Complete(Asked { note: Some(index), .. }) = self.conversation.answer(&reply) {
                 transcript.commands[index].reply = Some((transcript.turns.len(), reply));
             }
         }

@@ -1,0 +1,303 @@
+//! The path of every request of an application or a served client: records it, and lets timeline entries wait for it.
+//!
+//! Replies are paired with their commands where they leave the node, so the record has those that never arrive, too.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `sender` | the record of one host, its retries, and when it last felt a fault |
+//! | `excerpt` | shortens commands and replies for the record |
+//! | `waiters` | the entries that wait for a request |
+//! | `holding` | holds requests and replies back until the fault of such an entry is in place |
+
+mod excerpt;
+mod holding;
+mod sender;
+mod waiters;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rcsim_devices::{ConnId, Ended, HostIx, What};
+use rcsim_observe::{Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
+use rcsim_protocol::conversation::{Asked, Conversation, Paired, Rejection, may_block};
+use rcsim_protocol::{Command, Reply};
+
+use super::Io;
+use crate::payload::Payload;
+use crate::quantities::longest_latency_ns;
+use sender::Sender;
+pub(crate) use waiters::Hit;
+use waiters::Waiters;
+
+/// An answer is late if it takes this much longer than the slowest round trip without a fault, in ns.
+const LATE_NS: u64 = 50_000_000;
+/// The closed connections that are kept because a node may still execute their commands.
+const MOST_CLOSED: usize = 10_000;
+
+/// The requests of all applications and served clients.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Requests {
+    senders: Vec<Sender>,
+    connections: BTreeMap<ConnId, Connection>,
+    closed: VecDeque<ConnId>,
+    waiters: Waiters,
+    /// The nodes whose replies a fault changes without an error or a delay, each after the fault's entry.
+    misleading: Vec<(usize, Place)>,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Connection {
+    /// An index into the senders.
+    sender: usize,
+    number: u32,
+    node: Option<Place>,
+    is_established: bool,
+    /// When it was opened, or last had input, in ns.
+    active_ns: u64,
+    /// The commands that are held back.
+    unsent: VecDeque<(Command, Sent)>,
+    /// Whether the sender's half-close waits behind them.
+    has_unsent_end: bool,
+    /// Whether the first of them has triggered its entries.
+    has_triggered: bool,
+    /// The commands that the node has not answered.
+    conversation: Conversation<Sent>,
+    /// The replies that are held back.
+    held_replies: Vec<Reply>,
+    /// The meaning of each reply that the node has made and the sender has not read.
+    unread: VecDeque<Paired<Sent>>,
+    /// How many of those have reached the sender's host.
+    arrived: usize,
+    /// Whether it has had a write without a reply, whose changes look like those of the next command.
+    has_silent_write: bool,
+    /// Whether a fault has reset it. Nothing passes any more.
+    is_reset: bool,
+    is_closed: bool,
+}
+
+/// A command's note in its conversation.
+#[derive(Clone, Copy, Debug)]
+struct Sent {
+    /// As in the record.
+    number: u64,
+    at_ns: u64,
+}
+
+impl Io {
+    /// An answer that takes longer is late, in ns.
+    pub(crate) fn late_ns(&self) -> u64 {
+        2 * longest_latency_ns(&self.scenario) + LATE_NS
+    }
+
+    /// Follows the requests of a host from now on.
+    pub(crate) fn add_sender(&mut self, host: HostIx) {
+        if self.requests.sender(host).is_none() {
+            let is_served = self.directory.host_of_real_clients() == Some(host);
+            self.requests.senders.push(Sender::new(
+                host,
+                self.directory.name(host),
+                is_served,
+                self.late_ns(),
+            ));
+        }
+    }
+
+    /// Notes what the sender reads from a connection.
+    pub(crate) fn note_input(&mut self, conn: ConnId, what: &What<Payload>, now_ns: u64) {
+        let Requests { senders, connections, misleading, .. } = &mut self.requests;
+        let Some(connection) = connections.get_mut(&conn) else { return };
+        let sender = &mut senders[connection.sender];
+        sender.note_wait(connection.owed_since_ns(), now_ns);
+        if misleading.iter().any(|(_, node)| Some(*node) == connection.node) {
+            sender.note_trouble(now_ns);
+        }
+        match what {
+            What::Connected => (connection.is_established, connection.active_ns) = (true, now_ns),
+            What::Message(payload) => {
+                // Until a slot moves, MOVED only means that the sender has no slot map yet.
+                let have_slots_moved = self.journal.coverage.has(rcsim_observe::EventKind::SlotsMoved);
+                for reply in replies_of(payload) {
+                    if Rejection::of(reply)
+                        .is_some_and(|it| have_slots_moved || !matches!(it, Rejection::Moved(_)))
+                    {
+                        sender.note_trouble(now_ns);
+                    }
+                    connection.read(reply, sender, now_ns);
+                }
+            }
+            What::Closed(ended) | What::ConnectFailed(ended) => {
+                if connection.is_waiting() || connection.is_reset {
+                    sender.note_trouble(now_ns);
+                }
+                let end = match ended {
+                    Ended::Finished => RequestEnd::Closed,
+                    Ended::Reset => RequestEnd::Reset,
+                    Ended::Refused => RequestEnd::Refused,
+                    Ended::TimedOut => RequestEnd::TimedOut,
+                };
+                self.requests.close(conn, end, now_ns);
+            }
+            What::Accepted { .. } => {}
+        }
+    }
+}
+
+impl Requests {
+    /// Whether the run has no application and no served client.
+    #[inline]
+    pub(crate) fn is_empty(&self) -> bool {
+        self.senders.is_empty()
+    }
+
+    /// Follows a new connection to a node, if its host is a sender.
+    pub(crate) fn open(
+        &mut self,
+        conn: ConnId,
+        host: HostIx,
+        (number, node): (u32, Option<Place>),
+        active_ns: u64,
+    ) {
+        if let Some(sender) = self.senders.iter().position(|it| it.host() == host) {
+            self.connections
+                .insert(conn, Connection { sender, number, node, active_ns, ..Connection::default() });
+        }
+    }
+
+    /// Ends the requests of a connection for their sender. The node may still execute those that are on their way.
+    pub(crate) fn close(&mut self, conn: ConnId, end: RequestEnd, now_ns: u64) {
+        let Some(connection) = self.connections.get_mut(&conn).filter(|it| !it.is_closed) else { return };
+        let (sender, place) = (&mut self.senders[connection.sender], (connection.number, connection.node));
+        sender.note_wait(connection.owed_since_ns(), now_ns);
+        for (command, queued, sent) in connection.open_requests() {
+            sender.note_unanswered(sent.number, (command, queued), end, now_ns);
+        }
+        if !connection.is_established {
+            sender.note_event(RequestSubject::Connect, place, (connection.active_ns, now_ns), end);
+        } else if end != RequestEnd::Abandoned && connection.open_requests().next().is_none() {
+            sender.note_event(RequestSubject::Disconnect, place, (now_ns, now_ns), end);
+        }
+        (connection.is_closed, connection.unsent, connection.unread) =
+            (true, VecDeque::new(), VecDeque::new());
+        if connection.conversation.waiting().is_empty() {
+            return self.forget(conn);
+        }
+        self.closed.push_back(conn);
+        if self.closed.len() > MOST_CLOSED {
+            self.closed.pop_front().into_iter().for_each(|oldest| self.forget(oldest));
+        }
+    }
+
+    /// Stops following a connection.
+    pub(crate) fn forget(&mut self, conn: ConnId) {
+        self.connections.remove(&conn);
+    }
+
+    /// Records an attempt to connect to an address that no host has, with its start and its end in ns.
+    pub(crate) fn note_stray_connect(
+        &mut self,
+        host: HostIx,
+        number: u32,
+        times: (u64, u64),
+        end: RequestEnd,
+    ) {
+        if let Some(sender) = self.sender_mut(host) {
+            sender.note_wait(Some(times.0), times.1);
+            sender.note_event(RequestSubject::Connect, (number, None), times, end);
+        }
+    }
+
+    /// Notes that a simulated node has changed a key for the command whose reply comes after so many others.
+    pub(crate) fn note_change(&mut self, conn: ConnId, earlier_replies: u64) {
+        let Some(connection) = self.connections.get(&conn).filter(|it| !it.has_silent_write) else { return };
+        let ahead = earlier_replies.saturating_sub(connection.conversation.reply_count());
+        if let Some(asked) = connection.conversation.waiting().get(ahead as usize) {
+            self.senders[connection.sender].note_change(asked.note.number);
+        }
+    }
+
+    /// Notes that a host fares worse than it would without faults.
+    pub(crate) fn note_trouble(&mut self, host: HostIx, now_ns: u64) {
+        self.sender_mut(host).into_iter().for_each(|sender| sender.note_trouble(now_ns));
+    }
+
+    /// From now on the fault of an entry may change the replies of these nodes, and of no others.
+    pub(crate) fn set_misleading(&mut self, entry: usize, nodes: &[Place]) {
+        self.misleading.retain(|(other, _)| *other != entry);
+        self.misleading.extend(nodes.iter().map(|node| (entry, *node)));
+    }
+
+    /// The last time, in ns, at which a host fared worse than it would without faults.
+    pub(crate) fn troubled_ns(&self, host: HostIx) -> Option<u64> {
+        self.sender(host)?.troubled_ns()
+    }
+
+    pub(crate) fn log(&self, host: HostIx) -> RequestLog {
+        self.sender(host).map(|sender| sender.log().clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn take_notices(&mut self, host: HostIx) -> Vec<RequestNotice> {
+        self.sender_mut(host).map(Sender::take_notices).unwrap_or_default()
+    }
+
+    /// The hosts that wait for a node, each with that node, once for each connection.
+    pub(crate) fn waits(&self) -> impl Iterator<Item = (HostIx, Place)> {
+        let waiting = self.connections.values().filter(|it| !it.is_closed && it.is_waiting());
+        waiting.filter_map(|it| Some((self.senders[it.sender].host(), it.node?)))
+    }
+
+    fn sender(&self, host: HostIx) -> Option<&Sender> {
+        self.senders.iter().find(|sender| sender.host() == host)
+    }
+
+    fn sender_mut(&mut self, host: HostIx) -> Option<&mut Sender> {
+        self.senders.iter_mut().find(|sender| sender.host() == host)
+    }
+}
+
+impl Connection {
+    /// The commands whose reply the sender has not read, oldest first, each with those of its transaction.
+    fn open_requests(&self) -> impl Iterator<Item = (&Command, &[Command], Sent)> {
+        let asked = self.unread.iter().filter_map(completed).chain(self.conversation.waiting());
+        let unsent = self.unsent.iter().map(|(command, sent)| (command, &[][..], *sent));
+        asked.map(|it| (&it.command, &it.queued[..], it.note)).chain(unsent)
+    }
+
+    fn is_waiting(&self) -> bool {
+        !self.is_established || self.conversation.is_subscribed() || self.open_requests().next().is_some()
+    }
+
+    /// The time in ns since which a healthy node would owe an answer.
+    fn owed_since_ns(&self) -> Option<u64> {
+        if !self.is_established {
+            return Some(self.active_ns);
+        }
+        // A subscriber may have very many unread messages in front of its next reply.
+        if matches!(self.unread.front(), Some(Paired::Pushed)) {
+            return None;
+        }
+        let (command, _, sent) = self.open_requests().next()?;
+        (!may_block(command)).then_some(sent.at_ns.max(self.active_ns))
+    }
+
+    fn read(&mut self, reply: &Reply, sender: &mut Sender, now_ns: u64) {
+        (self.active_ns, self.arrived) = (now_ns, self.arrived.saturating_sub(1));
+        match self.unread.pop_front() {
+            Some(Paired::Complete(asked)) => sender.note_answer(&asked, reply, now_ns),
+            Some(Paired::Pushed | Paired::Surplus) => {
+                sender.note_push(reply, (self.number, self.node), now_ns)
+            }
+            Some(Paired::Partial) | None => {}
+        }
+    }
+}
+
+fn completed(meaning: &Paired<Sent>) -> Option<&Asked<Sent>> {
+    if let Paired::Complete(asked) = meaning { Some(asked) } else { None }
+}
+
+fn replies_of(payload: &Payload) -> &[Reply] {
+    match payload {
+        Payload::Reply(reply) => std::slice::from_ref(reply),
+        Payload::Replies(replies) => replies,
+        _ => &[],
+    }
+}

@@ -1,0 +1,81 @@
+//! Shortens commands and replies, so that a request takes a few hundred bytes of the record, whatever its size.
+
+use rcsim_observe::request::CUT_MARK;
+use rcsim_protocol::{Command, Reply};
+
+/// In bytes. A key is mostly shorter, and a value that is cut keeps less.
+const LONGEST_KEY: usize = 200;
+const LONGEST_VALUE: usize = 80;
+/// A command or a reply ends with the first part that takes it beyond this many bytes.
+const ROOM: usize = 240;
+
+/// The beginning of a command, with a bit for each of its words that is a key.
+pub(super) fn of_command(command: &Command) -> (Command, u32) {
+    let keys = rcsim_node::keys_of(command).unwrap_or_default();
+    let is_key = |word: &[u8]| keys.iter().take(u32::BITS as usize).any(|key| std::ptr::eq(*key, word));
+    let words = || (0..u32::BITS).zip(command.words());
+    let key_words = words().fold(0, |bits, (index, word)| bits | u32::from(is_key(word)) << index);
+    if command.resp_len() <= 2 * LONGEST_VALUE as u64 {
+        return (command.clone(), key_words);
+    }
+    let (mut kept, mut bytes) = (Vec::new(), 0);
+    for (_, word) in words().take(u32::BITS as usize - 1) {
+        let word = cut(word, if is_key(word) { LONGEST_KEY } else { LONGEST_VALUE });
+        bytes += word.len();
+        kept.push(word);
+        if bytes > ROOM {
+            break;
+        }
+    }
+    let key_words = key_words & !(u32::MAX << kept.len());
+    kept.extend((kept.len() < command.len()).then(|| CUT_MARK.into()));
+    (Command::new(kept), key_words)
+}
+
+pub(super) fn of_reply(reply: &Reply) -> Reply {
+    within(reply, &mut { ROOM })
+}
+
+fn within(reply: &Reply, room: &mut usize) -> Reply {
+    *room = room.saturating_sub(size_of::<Reply>());
+    let text = |text: &str, most| String::from_utf8_lossy(&cut(text.as_bytes(), most)).into_owned();
+    match reply {
+        Reply::Bulk(bytes) => {
+            *room = room.saturating_sub(bytes.len().min(LONGEST_VALUE));
+            Reply::Bulk(cut(bytes, LONGEST_VALUE))
+        }
+        Reply::Verbatim(all) => Reply::verbatim(text(all, LONGEST_VALUE)),
+        Reply::Simple(all) if all.len() > ROOM => Reply::simple(text(all, ROOM)),
+        Reply::Error(all) if all.len() > ROOM => Reply::error(text(all, ROOM)),
+        Reply::Array(items) => Reply::Array(first_items(&mut items.iter(), room)),
+        Reply::Set(items) => Reply::Set(first_items(&mut items.iter(), room)),
+        Reply::Push(items) => Reply::Push(first_items(&mut items.iter(), room)),
+        // A simulated node makes a map even for a client that gets it as a flat list.
+        Reply::Map(pairs) => {
+            Reply::Array(first_items(&mut pairs.iter().flat_map(|(key, value)| [key, value]), room))
+        }
+        _ => reply.clone(),
+    }
+}
+
+fn first_items(items: &mut dyn Iterator<Item = &Reply>, room: &mut usize) -> Vec<Reply> {
+    let mut kept = Vec::new();
+    for item in items {
+        if *room == 0 {
+            kept.push(Reply::simple(CUT_MARK));
+            break;
+        }
+        kept.push(within(item, room));
+    }
+    kept.shrink_to_fit();
+    kept
+}
+
+fn cut(bytes: &[u8], most: usize) -> Vec<u8> {
+    if bytes.len() <= most {
+        return bytes.to_vec();
+    }
+    // Not inside a character of UTF-8.
+    let end = (most - 3..=most).rfind(|at| bytes[*at] & 0xC0 != 0x80).unwrap_or(most);
+    [&bytes[..end], CUT_MARK.as_bytes()].concat()
+}

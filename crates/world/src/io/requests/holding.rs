@@ -1,0 +1,242 @@
+//! Passes requests and replies on, and holds them back while the fault that one has triggered is put in place.
+//!
+//! To its sender that looks like a slow network. All requests of the host wait, so that none overtakes the fault.
+
+use std::mem::take;
+
+use rcsim_devices::{ConnId, End, What};
+use rcsim_node::may_change_keys;
+use rcsim_observe::{Place, RequestEnd};
+use rcsim_protocol::{Command, Reply};
+use rcsim_scenario::{RequestMoment, Span};
+
+use super::waiters::Passing;
+use super::{Hit, Requests, completed, replies_of};
+use crate::event::{Schedule, WorldEvent};
+use crate::io::{Io, host_of};
+use crate::payload::Payload;
+
+/// The calls of a sender.
+impl Io {
+    /// Sends commands as one message, unless one of them triggers an entry.
+    pub(crate) fn send_commands(&mut self, conn: ConnId, commands: Vec<Command>, schedule: &mut Schedule) {
+        let Some(connection) = self.requests.connections.get_mut(&conn) else {
+            return self.send(conn, End::Opener, Payload::Pipeline(commands.into()), schedule);
+        };
+        let sender = &mut self.requests.senders[connection.sender];
+        for command in commands {
+            let sent = sender.note_command(&command, (connection.number, connection.node), schedule.now().0);
+            connection.unsent.push_back((command, sent));
+        }
+        self.pass_commands(conn, true, schedule);
+    }
+
+    /// Half-closes a connection after its commands.
+    pub(crate) fn end_commands(&mut self, conn: ConnId, schedule: &mut Schedule) {
+        match self.requests.connections.get_mut(&conn).filter(|it| !it.unsent.is_empty()) {
+            Some(connection) => connection.has_unsent_end = true,
+            None => self.send(conn, End::Opener, Payload::EndOfInput, schedule),
+        }
+    }
+
+    /// Call this before the sender closes a connection. What it has written is still sent.
+    pub(crate) fn abandon_requests(&mut self, conn: ConnId, schedule: &mut Schedule) {
+        self.pass_commands(conn, false, schedule);
+        self.requests.close(conn, RequestEnd::Abandoned, schedule.now().0);
+    }
+
+    /// Sends the commands up to the first that has to wait.
+    pub(crate) fn pass_commands(&mut self, conn: ConnId, may_wait: bool, schedule: &mut Schedule) {
+        let Requests { senders, connections, waiters, .. } = &mut self.requests;
+        let Some(connection) = connections.get_mut(&conn).filter(|it| !it.is_reset) else { return };
+        let (sender, node) = (&mut senders[connection.sender], connection.node);
+        let is_binary = node.is_none_or(|node| self.binaries.binary_of(node).is_some());
+        let mut batch = Vec::with_capacity(connection.unsent.len());
+        while let Some((command, sent)) = connection.unsent.front()
+            && !(may_wait && waiters.holds_requests_of(sender.host()))
+        {
+            let transaction = connection.conversation.transaction();
+            let queued = transaction.filter(|_| command.is(0, "EXEC"));
+            let (number, request) = (sent.number, (command, queued.unwrap_or_default()));
+            let is_only_queued = transaction.is_some() && queued.is_none();
+            if may_wait && !waiters.is_empty() && !is_only_queued && !connection.has_triggered {
+                let passing = Passing {
+                    moment: RequestMoment::Before,
+                    conn,
+                    node,
+                    sender,
+                    number,
+                    request,
+                    reply: None,
+                };
+                // The commands before it in a pipeline run first.
+                if !connection.conversation.waiting().is_empty() && waiters.would_trigger(passing) {
+                    break;
+                }
+                schedule_entries(waiters.count(passing), node, schedule);
+                connection.has_triggered = true;
+                continue;
+            }
+            let hides_changes = is_binary || connection.has_silent_write;
+            sender.note_departure(number, request, hides_changes);
+            if !connection.conversation.ask(command, *sent) && sender.note_silence(*sent, command) {
+                connection.has_silent_write = true;
+                let may_write = |it: &Command| may_change_keys(it) || it.is(0, "EXEC");
+                for asked in connection.conversation.waiting().iter().filter(|it| may_write(&it.command)) {
+                    sender.doubt_changes(asked.note.number);
+                }
+            }
+            connection.has_triggered = false;
+            batch.extend(connection.unsent.pop_front().map(|(command, _)| command));
+        }
+        let ends = connection.unsent.is_empty() && take(&mut connection.has_unsent_end);
+        if !batch.is_empty() {
+            self.send(conn, End::Opener, Payload::Pipeline(batch.into()), schedule);
+        }
+        if ends {
+            self.send(conn, End::Opener, Payload::EndOfInput, schedule);
+        }
+    }
+}
+
+/// The calls of the timeline and its faults.
+impl Io {
+    /// Lets an entry wait for its request from now on, if it has one.
+    pub(crate) fn await_request(&mut self, entry: usize) {
+        self.requests.waiters.add(entry, &self.plan[entry]);
+    }
+
+    /// The fault of an entry is in place: sends what was held back for it.
+    pub(crate) fn release_requests(&mut self, entry: usize, schedule: &mut Schedule) {
+        if self.requests.waiters.release(entry) {
+            self.pass_all(schedule);
+        }
+    }
+
+    /// An entry has paused the process that has its request or reply. Only what that process would send keeps waiting.
+    pub(crate) fn hold_during_pause(&mut self, entry: usize, schedule: &mut Schedule) {
+        if self.requests.hit(entry).is_some_and(|hit| hit.moment == RequestMoment::BeforeReply) {
+            self.requests.waiters.hold_only_reply(entry);
+            self.pass_all(schedule);
+        }
+    }
+
+    fn pass_all(&mut self, schedule: &mut Schedule) {
+        for conn in Vec::from_iter(self.requests.connections.keys().copied()) {
+            if !self.requests.waiters.holds_replies_on(conn) {
+                self.release_replies(conn, schedule);
+            }
+            self.pass_commands(conn, true, schedule);
+        }
+    }
+
+    pub(crate) fn release_replies(&mut self, conn: ConnId, schedule: &mut Schedule) {
+        let held = self.requests.connections.get_mut(&conn).map(|it| take(&mut it.held_replies));
+        if let Some(replies) = held.filter(|replies| !replies.is_empty()) {
+            self.send(conn, End::Acceptor, Payload::Replies(replies.into()), schedule);
+        }
+    }
+
+    /// Resets the connection of a request, and drops what is held back. Returns whether its sender still had it.
+    pub(crate) fn reset_connection(&mut self, hit: &Hit, schedule: &mut Schedule) -> bool {
+        let connection = self.requests.connections.get_mut(&hit.conn);
+        let Some(connection) = connection.filter(|it| !it.is_closed && !it.is_reset) else { return false };
+        if !take(&mut connection.held_replies).is_empty() {
+            self.requests.senders[connection.sender].note_lost_reply(hit.number);
+        }
+        // Before its first request, the node may not have accepted the connection yet.
+        connection.is_reset = [End::Acceptor, End::Opener]
+            .into_iter()
+            .any(|end| self.network.reset_after_sent(hit.conn, end, schedule));
+        connection.is_reset
+    }
+}
+
+impl Requests {
+    /// The request that has triggered an entry.
+    pub(crate) fn hit(&self, entry: usize) -> Option<&Hit> {
+        self.waiters.hit(entry)
+    }
+
+    /// Marks that request in the record.
+    pub(crate) fn note_fault(&mut self, entry: usize, fault: u32) {
+        if let Some(&Hit { host, number, .. }) = self.waiters.hit(entry) {
+            self.sender_mut(host).into_iter().for_each(|sender| sender.note_fault(number, fault));
+        }
+    }
+
+    /// Notes a reply that a node has made. Returns it, unless it is held back or dropped.
+    #[inline(never)]
+    pub(in crate::io) fn pass_reply(
+        &mut self,
+        conn: ConnId,
+        reply: Reply,
+        schedule: &mut Schedule,
+    ) -> Option<Reply> {
+        let Some(connection) = self.connections.get_mut(&conn) else { return Some(reply) };
+        let (meaning, node) = (connection.conversation.answer(&reply), connection.node);
+        if let Some(asked) = completed(&meaning) {
+            let (sender, number) = (&mut self.senders[connection.sender], asked.note.number);
+            sender.note_reply(number, &reply);
+            if !self.waiters.is_empty() && !connection.is_closed && !connection.is_reset {
+                let (moment, request) = (RequestMoment::BeforeReply, (&asked.command, &asked.queued[..]));
+                let passing = Passing { moment, conn, node, sender, number, request, reply: Some(&reply) };
+                schedule_entries(self.waiters.count(passing), node, schedule);
+            }
+            if !connection.unsent.is_empty() && connection.conversation.waiting().is_empty() {
+                schedule.after(Span::ZERO, WorldEvent::PassCommands(conn));
+            }
+        }
+        if !connection.is_closed {
+            connection.unread.push_back(meaning);
+        }
+        if !connection.is_reset && self.waiters.holds_replies_on(conn) {
+            connection.held_replies.push(reply);
+            return None;
+        }
+        (!connection.is_reset).then_some(reply)
+    }
+
+    /// Notes what reaches the sender's host. Returns the entries that must act before the sender reads it.
+    pub(crate) fn note_arrival(
+        &mut self,
+        conn: ConnId,
+        what: &What<Payload>,
+        schedule: &mut Schedule,
+    ) -> Vec<usize> {
+        let (What::Message(payload), Some(connection)) = (what, self.connections.get_mut(&conn)) else {
+            return Vec::new();
+        };
+        let (replies, mut due) = (replies_of(payload), Vec::new());
+        let (sender, node) = (&self.senders[connection.sender], connection.node);
+        for (reply, index) in replies.iter().zip(connection.arrived..) {
+            if self.waiters.is_empty() {
+                break;
+            }
+            let Some(asked) = connection.unread.get(index).and_then(completed) else { continue };
+            let (moment, number, request) =
+                (RequestMoment::After, asked.note.number, (&asked.command, &asked.queued[..]));
+            due.extend(self.waiters.count(Passing {
+                moment,
+                conn,
+                node,
+                sender,
+                number,
+                request,
+                reply: Some(reply),
+            }));
+        }
+        connection.arrived += replies.len();
+        schedule_entries(due.extract_if(.., |(_, delay)| *delay > Span::ZERO).collect(), node, schedule);
+        due.into_iter().map(|(entry, _)| entry).collect()
+    }
+}
+
+fn schedule_entries(due: Vec<(usize, Span)>, node: Option<Place>, schedule: &mut Schedule) {
+    for (entry, delay) in due {
+        schedule.after(
+            delay,
+            WorldEvent::ExecuteEntry { entry: entry as u32, trigger_host: node.map(host_of), round: 0 },
+        );
+    }
+}

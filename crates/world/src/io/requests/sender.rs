@@ -1,0 +1,223 @@
+//! One host that sends requests: their record, which of them are retries, and when it last felt a fault.
+
+use std::collections::BTreeSet;
+
+use rcsim_devices::HostIx;
+use rcsim_node::may_change_keys;
+use rcsim_observe::{LoggedRequest, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
+use rcsim_protocol::conversation::{Asked, Rejection, is_queued};
+use rcsim_protocol::key_hash::{digest, mix};
+use rcsim_protocol::{Command, Reply};
+
+use super::{Sent, excerpt};
+
+/// The requests that are kept of an application, and of served clients, whose run has no end.
+const MOST_REQUESTS: usize = 1 << 20;
+const MOST_SERVED_REQUESTS: usize = 1 << 15;
+/// The failed requests whose retry is awaited.
+const MOST_FAILED: usize = 100_000;
+
+/// A command, with those of its transaction if it is EXEC.
+pub(super) type WithQueued<'a> = (&'a Command, &'a [Command]);
+
+#[derive(Clone, Debug)]
+pub(super) struct Sender {
+    host: HostIx,
+    name: String,
+    is_served: bool,
+    log: RequestLog,
+    /// The requests that may be sent again: the hash of each, and its number.
+    failed: BTreeSet<(u64, u64)>,
+    late_ns: u64,
+    troubled_ns: Option<u64>,
+    notices: Vec<RequestNotice>,
+}
+
+impl Sender {
+    pub(super) fn new(host: HostIx, name: &str, is_served: bool, late_ns: u64) -> Sender {
+        let (log, failed, troubled_ns, notices) = Default::default();
+        Sender { host, name: name.to_owned(), is_served, log, failed, late_ns, troubled_ns, notices }
+    }
+
+    pub(super) fn host(&self) -> HostIx {
+        self.host
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.name
+    }
+
+    pub(super) fn log(&self) -> &RequestLog {
+        &self.log
+    }
+
+    pub(super) fn troubled_ns(&self) -> Option<u64> {
+        self.troubled_ns
+    }
+
+    pub(super) fn take_notices(&mut self) -> Vec<RequestNotice> {
+        std::mem::take(&mut self.notices)
+    }
+
+    pub(super) fn note_trouble(&mut self, now_ns: u64) {
+        self.troubled_ns = Some(now_ns);
+    }
+
+    /// Notes the end of a wait for an answer that was due.
+    pub(super) fn note_wait(&mut self, since_ns: Option<u64>, now_ns: u64) {
+        if since_ns.is_some_and(|since_ns| now_ns - since_ns > self.late_ns) {
+            self.note_trouble(now_ns);
+        }
+    }
+
+    /// Records a command that the host has written.
+    pub(super) fn note_command(
+        &mut self,
+        command: &Command,
+        place: (u32, Option<Place>),
+        at_ns: u64,
+    ) -> Sent {
+        let (excerpt, key_words) = excerpt::of_command(command);
+        let request = self.begin(RequestSubject::Command(excerpt), place, at_ns);
+        request.key_words = key_words;
+        Sent { number: request.number, at_ns }
+    }
+
+    /// Notes that a command is on its way. `hides_changes` if [`Sender::note_change`] will not be called for it.
+    pub(super) fn note_departure(&mut self, number: u64, request: WithQueued<'_>, hides_changes: bool) {
+        let previous_attempt = self.take_failed(request);
+        // Nodes report the changes of named keys only.
+        let is_hidden = |it: &Command| {
+            it.is(0, "FLUSHALL") || it.is(0, "FLUSHDB") || hides_changes && may_change_keys(it)
+        };
+        let is_unknown = is_hidden(request.0) || request.1.iter().any(is_hidden);
+        if (is_unknown || previous_attempt.is_some())
+            && let Some(logged) = self.log.get_mut(number)
+        {
+            (logged.previous_attempt, logged.has_changed_data) =
+                (previous_attempt, (!is_unknown).then_some(false));
+        }
+    }
+
+    /// Notes that no reply is due. Returns whether the command may be a write.
+    pub(super) fn note_silence(&mut self, sent: Sent, command: &Command) -> bool {
+        let may_write = may_change_keys(command) || command.is(0, "EXEC");
+        if let Some(logged) = self.end(sent.number, RequestEnd::NoReplyDue, sent.at_ns) {
+            logged.has_changed_data = (!may_write).then_some(false);
+        }
+        may_write
+    }
+
+    pub(super) fn note_change(&mut self, number: u64) {
+        self.log.get_mut(number).into_iter().for_each(|logged| logged.has_changed_data = Some(true));
+    }
+
+    pub(super) fn doubt_changes(&mut self, number: u64) {
+        self.log
+            .get_mut(number)
+            .into_iter()
+            .for_each(|logged| _ = logged.has_changed_data.take_if(|has| !*has));
+    }
+
+    /// Records the reply that the node has made.
+    pub(super) fn note_reply(&mut self, number: u64, reply: &Reply) {
+        let Some(logged) = self.log.get_mut(number) else { return };
+        logged.reply = Some(excerpt::of_reply(reply));
+        if logged.has_changed_data.is_none() && (is_queued(reply) || Rejection::of(reply).is_some()) {
+            logged.has_changed_data = Some(false);
+        }
+    }
+
+    /// Notes that the host has read a reply.
+    pub(super) fn note_answer(&mut self, asked: &Asked<Sent>, reply: &Reply, now_ns: u64) {
+        if matches!(reply, Reply::Integer(0)) && asked.command.is(0, "WAIT") {
+            self.note_trouble(now_ns);
+        }
+        let number = asked.note.number;
+        let is_retry =
+            self.end(number, RequestEnd::Answered, now_ns).is_some_and(|it| it.previous_attempt.is_some());
+        // Between two executions of a request there may be NOSCRIPT or EXECABORT.
+        if Rejection::of(reply).is_some() || is_retry && reply.is_error() {
+            self.add_failed(number, (&asked.command, &asked.queued));
+        } else if is_retry && self.is_served {
+            let matters =
+                |first: &LoggedRequest| first.fault.is_some() || first.has_changed_data == Some(true);
+            let again = self.log.get(number).filter(|it| self.log.earlier_execution(it).is_some_and(matters));
+            self.notices.extend(again.cloned().map(RequestNotice::RanAgain));
+        }
+    }
+
+    pub(super) fn note_unanswered(
+        &mut self,
+        number: u64,
+        request: WithQueued<'_>,
+        end: RequestEnd,
+        now_ns: u64,
+    ) {
+        self.end(number, end, now_ns);
+        self.add_failed(number, request);
+    }
+
+    pub(super) fn note_push(&mut self, message: &Reply, place: (u32, Option<Place>), now_ns: u64) {
+        let logged = self.begin(RequestSubject::Push, place, now_ns);
+        (logged.end, logged.ended_ns) = (RequestEnd::Answered, Some(now_ns));
+        logged.reply = Some(excerpt::of_reply(message));
+    }
+
+    pub(super) fn note_event(
+        &mut self,
+        subject: RequestSubject,
+        place: (u32, Option<Place>),
+        (since_ns, now_ns): (u64, u64),
+        end: RequestEnd,
+    ) {
+        let logged = self.begin(subject, place, since_ns);
+        (logged.end, logged.ended_ns) = (end, Some(now_ns));
+    }
+
+    pub(super) fn note_fault(&mut self, number: u64, fault: u32) {
+        self.log.get_mut(number).into_iter().for_each(|logged| _ = logged.fault.get_or_insert(fault));
+    }
+
+    pub(super) fn note_lost_reply(&mut self, number: u64) {
+        self.notices
+            .extend(self.log.get(number).filter(|_| self.is_served).cloned().map(RequestNotice::ReplyLost));
+    }
+
+    fn begin(
+        &mut self,
+        subject: RequestSubject,
+        place: (u32, Option<Place>),
+        at_ns: u64,
+    ) -> &mut LoggedRequest {
+        self.log.begin(
+            subject,
+            place,
+            at_ns,
+            if self.is_served { MOST_SERVED_REQUESTS } else { MOST_REQUESTS },
+        )
+    }
+
+    fn end(&mut self, number: u64, end: RequestEnd, now_ns: u64) -> Option<&mut LoggedRequest> {
+        let logged = self.log.get_mut(number)?;
+        (logged.end, logged.ended_ns) = (end, Some(now_ns));
+        Some(logged)
+    }
+
+    fn add_failed(&mut self, number: u64, request: WithQueued<'_>) {
+        if self.failed.len() >= MOST_FAILED {
+            self.failed.retain(|(_, other)| other.abs_diff(number) < MOST_FAILED as u64 / 4);
+        }
+        self.failed.insert((hash(request), number));
+    }
+
+    fn take_failed(&mut self, request: WithQueued<'_>) -> Option<u64> {
+        let hash = (!self.failed.is_empty()).then(|| hash(request))?;
+        let oldest = *self.failed.range((hash, 0)..=(hash, u64::MAX)).next()?;
+        self.failed.take(&oldest).map(|(_, number)| number)
+    }
+}
+
+fn hash((command, queued): WithQueued<'_>) -> u64 {
+    queued.iter().chain([command]).flat_map(Command::words).fold(0, |hash, word| mix(hash ^ digest(word)))
+}
