@@ -46,7 +46,7 @@ fn both_spellings_of_a_session_give_one_action_and_only_the_older_reads_the_name
 
 #[test]
 fn the_library_executes_each_extension() {
-    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension()) {
+    for kind in ActionKind::ALL.into_iter().filter(|kind| kind.is_extension() && !kind.needs_request()) {
         let example = serde_json::from_str(kind.help().example).expect("it is JSON");
         let entry = Scenario::named("x").entry_at(Span::ZERO, example, &rcsim_runner::vocabulary());
         if kind == ActionKind::Exec {

@@ -104,6 +104,7 @@ mod released_api;
 mod released_api_0_3;
 mod releases;
 mod repository;
+mod requests;
 mod scenarios;
 mod slot_migrations;
 mod transaction_walk;

@@ -47,6 +47,7 @@ pub(crate) struct FakeNode {
     pub(crate) are_writes_paused: bool,
     pub(crate) cluster_size: u32,
     pub(crate) replication_up: bool,
+    pub(crate) is_loading: bool,
     pub(crate) master_heard_ms: Option<i64>,
     pub(crate) is_in_full_sync: bool,
     pub(crate) has_saved_over_sync_file: bool,
@@ -187,6 +188,10 @@ impl NodeView for FakeNode {
     fn data(&self) -> Option<DataPoint> {
         self.data
     }
+    fn is_loading(&self) -> bool {
+        self.is_loading
+    }
+
     fn replication_up(&self) -> bool {
         self.replication_up
     }
@@ -366,6 +371,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         are_writes_paused: false,
         cluster_size: masters,
         replication_up: place >= masters,
+        is_loading: false,
         master_heard_ms: None,
         is_in_full_sync: false,
         has_saved_over_sync_file: false,

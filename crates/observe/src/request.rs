@@ -43,6 +43,8 @@ pub struct LoggedRequest {
     pub end: RequestEnd,
     /// Whether it has changed a key; `None` if that is unknown, as on a server binary. A transaction's changes belong to its EXEC.
     pub has_changed_data: Option<bool>,
+    /// The longest TTL that it has given a key, in ms. Only simulated nodes report it.
+    pub ttl_ms: Option<u32>,
     /// The number of the last equal command of this host, if that was redirected or refused, or got no reply.
     pub previous_attempt: Option<u64>,
     /// Whether a change was acknowledged, and lost later. Only reliable if the run's losses are known.
@@ -152,6 +154,7 @@ impl RequestLog {
             reply: None,
             end: RequestEnd::Waiting,
             has_changed_data: Some(false),
+            ttl_ms: None,
             previous_attempt: None,
             is_lost: false,
             fault: None,

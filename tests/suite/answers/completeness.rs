@@ -11,16 +11,17 @@ const NOT_DRAWN: &[(&str, &str)] = &[
     ("it changes nothing in a run", "$schema format description lesson log exercise wire timeline.origin"),
     (
         "it decides the verdict, and no figure of the closing lines",
-        "expect known-weaknesses timeline.check timeline.must-fire timeline.command.reply timeline.cli.exit timeline.cli.prints
+        "expect known-weaknesses timeline.check timeline.command.reply timeline.cli.exit timeline.cli.prints
          timeline.sh.exit timeline.sh.prints timeline.exec.exit timeline.exec.prints timeline.exec.background",
     ),
     (
         "it is another way to write entries or settings, and the oracle reads those and their times from the plan",
-        "nemesis include-bugs cluster.redis-conf timeline.every timeline.from timeline.to timeline.times timeline.when
+        "nemesis include-bugs cluster.redis-conf timeline.every timeline.from timeline.to timeline.times timeline.when.*
          timeline.after timeline.heal timeline.resume timeline.session timeline.audit timeline.rollout.pre-stop
          timeline.rollout.ready.sh timeline.rollout.ready.every timeline.rollout.ready.timeout timeline.cli.types
          timeline.exec.env cluster.config-file",
     ),
+    ("it sends the commands of the drawn half-moved slot and of the drawn reshard", "timeline.move-slot"),
     ("the client must see the whole run", "end budget cluster.formed"),
     ("only Rust code can drive such a host; it shares its ledger with `exec`", "hosts"),
     ("a cluster without a safeguard loses writes for no allowed cause", "cluster.without"),

@@ -76,6 +76,8 @@ pub(super) fn plan(seed: u64, is_model: bool) -> Value {
         add_machines_and_data(&mut plan, dice);
         timeline.extend(other_writers(dice));
         timeline.extend(operation(&mut plan, dice));
+        let has_application = timeline.iter().any(|entry| entry["id"] == application::HOST);
+        timeline.extend(has_application.then(|| fault_at_request(dice)));
     }
     plan["timeline"] = json!(timeline);
     plan
@@ -113,6 +115,20 @@ fn other_writers(dice: &mut Stream) -> impl Iterator<Item = Value> + use<> {
     let program =
         json!({ "id": application::HOST, "at": "1s", "exec": [application::PATH], "as": application::HOST });
     script.into_iter().chain(dice.chance(1, 5).then_some(program))
+}
+
+/// It comes early, while the cluster is whole.
+fn fault_at_request(dice: &mut Stream) -> Value {
+    let mut entry = match dice.below(6) {
+        0 => json!({ "lose-reply": true }),
+        1 => json!({ "reset-connection": true }),
+        2 => json!({ "failover": "it", "mode": pick(dice, &["manual", "takeover"]) }),
+        3 => json!({ "lag-replicas": "it", "by": "300ms", "for": "1s" }),
+        _ => json!({ "lose-write": true, "for": "500ms" }),
+    };
+    entry["when"] = json!({ "command": "*", "nth": dice.between(1, 3) });
+    entry["must-fire"] = json!(false);
+    entry
 }
 
 /// Maintenance, or an accident of an operator.

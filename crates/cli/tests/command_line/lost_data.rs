@@ -69,6 +69,20 @@ fn the_keys_of_a_script_are_lost_too_unless_it_removes_them() {
 }
 
 #[test]
+fn a_flush_does_not_hide_the_keys_that_were_lost_before_it() {
+    let timeline = json!([
+        { "at": "1s", "cli": "-h n1 MSET {b}1 x {b}2 y" },
+        { "at": "2s", "crash": "n1", "for": "1s" },
+        { "at": "7s", "sh": "redis-cli -h n1 SET b 1; redis-cli -h n1 FLUSHALL" },
+    ]);
+    let scenario = json!({ "name": "x", "timeline": timeline, "until": "9s" }).to_string();
+    assert_eq!(
+        object(&rcsim_reading(&scenario, &["run", "-", "-q", "--format", "json"]))["answer"]["lost_keys"],
+        2
+    );
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_repair_that_loses_the_data_set_says_so_and_comes_last() {
     let changes = [r#"timeline=[{ "at": "1s", "crash": ["n1", "n2"] }]"#, "cluster-replica-no-failover=yes"];

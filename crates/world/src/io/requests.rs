@@ -17,7 +17,7 @@ mod waiters;
 use std::collections::{BTreeMap, VecDeque};
 
 use rcsim_devices::{ConnId, Ended, HostIx, What};
-use rcsim_observe::{Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
+use rcsim_observe::{KeyWrite, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Conversation, Paired, Rejection, may_block};
 use rcsim_protocol::{Command, Reply};
 
@@ -67,8 +67,10 @@ struct Connection {
     unread: VecDeque<Paired<Sent>>,
     /// How many of those have reached the sender's host.
     arrived: usize,
-    /// Whether it has had a write without a reply, whose changes look like those of the next command.
-    has_silent_write: bool,
+    /// The changes of keys whose reply has not left the node: the number of earlier replies, and a new TTL in ms.
+    changes: VecDeque<(u64, Option<u32>)>,
+    /// The number of its first write without a reply. The changes of such a write look like those of the next command.
+    silent_write: Option<u64>,
     /// Whether a fault has reset it. Nothing passes any more.
     is_reset: bool,
     is_closed: bool,
@@ -170,6 +172,10 @@ impl Requests {
         for (command, queued, sent) in connection.open_requests() {
             sender.note_unanswered(sent.number, (command, queued), end, now_ns);
         }
+        // Its node may die before the replies show whose changes these are.
+        if !connection.changes.is_empty() {
+            connection.conversation.waiting().iter().for_each(|asked| sender.doubt_changes(asked));
+        }
         if !connection.is_established {
             sender.note_event(RequestSubject::Connect, place, (connection.active_ns, now_ns), end);
         } else if end != RequestEnd::Abandoned && connection.open_requests().next().is_none() {
@@ -205,12 +211,16 @@ impl Requests {
         }
     }
 
-    /// Notes that a simulated node has changed a key for the command whose reply comes after so many others.
-    pub(crate) fn note_change(&mut self, conn: ConnId, earlier_replies: u64) {
-        let Some(connection) = self.connections.get(&conn).filter(|it| !it.has_silent_write) else { return };
-        let ahead = earlier_replies.saturating_sub(connection.conversation.reply_count());
-        if let Some(asked) = connection.conversation.waiting().get(ahead as usize) {
-            self.senders[connection.sender].note_change(asked.note.number);
+    /// Notes that a simulated node has changed a key.
+    pub(crate) fn note_change(&mut self, conn: ConnId, write: &KeyWrite) {
+        let Some(connection) = self.connections.get_mut(&conn) else { return };
+        let [before, after] = [write.before, write.after].map(|state| state.map(|it| it.expires_ms));
+        let ttl_ms = after
+            .filter(|_| before != after)
+            .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms)).ok());
+        match connection.changes.back_mut() {
+            Some((replies, longest)) if *replies == write.earlier_replies => *longest = ttl_ms.max(*longest),
+            _ => connection.changes.push_back((write.earlier_replies, ttl_ms)),
         }
     }
 

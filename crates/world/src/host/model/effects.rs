@@ -271,7 +271,7 @@ impl ModelProcess {
     /// Adds a write of a real client, an operator or a program to the journal. Nodes report none of simulated clients.
     fn record_key_write(&self, client: ConnectionId, write: KeyWrite, cx: &mut HostContext<'_>) {
         if let Some(&conn) = self.sockets.clients.get(&client) {
-            cx.io.requests.note_change(conn, write.earlier_replies);
+            cx.io.requests.note_change(conn, &write);
         }
         let real_clients = cx.io.directory.host_of_real_clients();
         let opener =

@@ -5,7 +5,6 @@
 use std::mem::take;
 
 use rcsim_devices::{ConnId, End, What};
-use rcsim_node::may_change_keys;
 use rcsim_observe::{Place, RequestEnd};
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{RequestMoment, Span};
@@ -77,14 +76,10 @@ impl Io {
                 connection.has_triggered = true;
                 continue;
             }
-            let hides_changes = is_binary || connection.has_silent_write;
+            let hides_changes = is_binary || connection.silent_write.is_some();
             sender.note_departure(number, request, hides_changes);
             if !connection.conversation.ask(command, *sent) && sender.note_silence(*sent, command) {
-                connection.has_silent_write = true;
-                let may_write = |it: &Command| may_change_keys(it) || it.is(0, "EXEC");
-                for asked in connection.conversation.waiting().iter().filter(|it| may_write(&it.command)) {
-                    sender.doubt_changes(asked.note.number);
-                }
+                connection.silent_write.get_or_insert(number);
             }
             connection.has_triggered = false;
             batch.extend(connection.unsent.pop_front().map(|(command, _)| command));
@@ -178,6 +173,14 @@ impl Requests {
         if let Some(asked) = completed(&meaning) {
             let (sender, number) = (&mut self.senders[connection.sender], asked.note.number);
             sender.note_reply(number, &reply);
+            while let Some(&(earlier_replies, ttl_ms)) = connection.changes.front()
+                && earlier_replies < connection.conversation.reply_count()
+            {
+                connection.changes.pop_front();
+                if connection.silent_write.is_none_or(|first| number < first) {
+                    sender.note_change(number, ttl_ms);
+                }
+            }
             if !self.waiters.is_empty() && !connection.is_closed && !connection.is_reset {
                 let (moment, request) = (RequestMoment::BeforeReply, (&asked.command, &asked.queued[..]));
                 let passing = Passing { moment, conn, node, sender, number, request, reply: Some(&reply) };

@@ -101,22 +101,23 @@ impl Sender {
 
     /// Notes that no reply is due. Returns whether the command may be a write.
     pub(super) fn note_silence(&mut self, sent: Sent, command: &Command) -> bool {
-        let may_write = may_change_keys(command) || command.is(0, "EXEC");
+        let may_write = may_write(command);
         if let Some(logged) = self.end(sent.number, RequestEnd::NoReplyDue, sent.at_ns) {
             logged.has_changed_data = (!may_write).then_some(false);
         }
         may_write
     }
 
-    pub(super) fn note_change(&mut self, number: u64) {
-        self.log.get_mut(number).into_iter().for_each(|logged| logged.has_changed_data = Some(true));
+    pub(super) fn note_change(&mut self, number: u64, ttl_ms: Option<u32>) {
+        if let Some(logged) = self.log.get_mut(number) {
+            (logged.has_changed_data, logged.ttl_ms) = (Some(true), ttl_ms.max(logged.ttl_ms));
+        }
     }
 
-    pub(super) fn doubt_changes(&mut self, number: u64) {
-        self.log
-            .get_mut(number)
-            .into_iter()
-            .for_each(|logged| _ = logged.has_changed_data.take_if(|has| !*has));
+    pub(super) fn doubt_changes(&mut self, asked: &Asked<Sent>) {
+        if let Some(logged) = self.log.get_mut(asked.note.number).filter(|_| may_write(&asked.command)) {
+            logged.has_changed_data = None;
+        }
     }
 
     /// Records the reply that the node has made.
@@ -216,6 +217,10 @@ impl Sender {
         let oldest = *self.failed.range((hash, 0)..=(hash, u64::MAX)).next()?;
         self.failed.take(&oldest).map(|(_, number)| number)
     }
+}
+
+fn may_write(command: &Command) -> bool {
+    may_change_keys(command) || command.is(0, "EXEC")
 }
 
 fn hash((command, queued): WithQueued<'_>) -> u64 {
