@@ -274,9 +274,13 @@ pub(crate) struct RunArguments {
     /// for Wireshark, anything else for one JSON line per event followed by the summary
     #[arg(long, value_name = "FILE")]
     pub(crate) trace: Vec<PathBuf>,
-    /// Write all client operations to this file: as EDN for Jepsen if it ends in .edn, otherwise as JSON lines
+    /// Write all client operations to this file: as EDN for Jepsen if it ends in .edn, otherwise as JSON lines, which
+    /// have your program's requests too
     #[arg(long, value_name = "FILE")]
     pub(crate) history: Option<PathBuf>,
+    /// Print every request of your program with its reply, as text or with --format json
+    #[arg(long)]
+    pub(crate) requests: bool,
     /// Write the run to this file as an interactive web page
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,

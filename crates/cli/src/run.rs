@@ -7,6 +7,8 @@ use rcsim_lab::{Commands, Recording};
 use rcsim_logs::comparison;
 use rcsim_observe::{BinaryReport, Summary, Verdict};
 use rcsim_report::escape::in_line;
+use rcsim_report::failed_application::is_only_failure;
+use rcsim_report::requests::RunRequests;
 use rcsim_report::verdict::UNJUDGED_REASONS_IN_LINE;
 use rcsim_report::{
     Interest, RunInfo, UnjudgedGroup, human, human_within, to_json, write_history_edn, write_history_lines,
@@ -28,6 +30,11 @@ use crate::{advice, checks, debugger, header, interrupt, programs, reproduction,
 
 /// Runs the scenario and prints the report.
 pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if arguments.requests && !matches!(arguments.format, RunFormat::Human | RunFormat::Json) {
+        return Err(CommandError::Message(
+            "--requests needs --format human or json; with another format, use --history FILE".to_owned(),
+        ));
+    }
     let source = programs::find_source(
         arguments.scenario.as_deref(),
         (&arguments.common, &arguments.servers, &arguments.program),
@@ -37,6 +44,13 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let scenario = source::varied(scenario, seed, arguments.swarm)?;
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
+    if arguments.requests && !scenario.runs_programs() {
+        return Err(CommandError::Message(
+            "--requests lists the requests of your program, and this run has none; add `-- PROGRAM`, or use \
+             --history FILE for simulated clients"
+                .to_owned(),
+        ));
+    }
     let watched_servers = watched(servers.clone(), arguments, &scenario, terminal)?;
     let logs =
         arguments.logs.as_deref().map(|path| LogFolder::create(path, &scenario.node_names())).transpose()?;
@@ -103,15 +117,26 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let shows_advice =
         matches!(arguments.format, RunFormat::Human | RunFormat::Json) && terminal.level.is_some();
     let was_interrupted = !go_on();
-    if shows_advice && !arguments.swarm {
+    let is_short = arguments.format == RunFormat::Human
+        && terminal.level <= Some(Interest::Story)
+        && is_only_failure(&summary);
+    if shows_advice && !is_short && !arguments.swarm {
         advice::add(&mut summary, (&source, &arguments.common), &options, &servers, &go_on);
     }
     for file in event_files {
         file.write_trace(&scenario, &|sink| write_ndjson(sink, &summary, &binaries, wall_ms))?;
     }
+    if arguments.requests || history.is_some() {
+        RunRequests::of(&summary).omissions().iter().for_each(|it| terminal.warning(it));
+    }
     if let Some(history) = history {
         // The extension selects the format.
         let is_edn = history.path().extension().is_some_and(|end| end.eq_ignore_ascii_case("edn"));
+        if is_edn && scenario.runs_programs() {
+            terminal.warning(
+                "EDN has only the simulated clients; for your program's requests, name a .jsonl file",
+            );
+        }
         let write = if is_edn { write_history_edn } else { write_history_lines };
         history.write_by(|sink| write(sink, &summary))?;
     }
@@ -127,6 +152,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let compared = comparison::compare(&scenario.log, &summary);
     match arguments.format {
         RunFormat::Human => {
+            if arguments.requests {
+                terminal.exact(&(RunRequests::of(&summary).lines().join("\n") + "\n\n"))?;
+            }
             let mut options = header::options(&scenario, &source.name, seed, arguments.until);
             header::add_binaries(&mut options, &binaries, scenario.node_names().len());
             let reproduction = reproduction::of_run(arguments, seed);
@@ -144,6 +172,10 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             let mut object = to_json(&summary, &binaries, wall_ms);
             if !compared.is_empty() {
                 object["log"] = comparison::to_json(&compared);
+            }
+            if arguments.requests {
+                object["requests"] =
+                    RunRequests::of(&summary).all().into_iter().map(|it| it.to_json()).collect();
             }
             terminal.exact(&format!("{object}\n"))?;
         }

@@ -1,6 +1,7 @@
 // The health of the cluster at a moment. The corner of the stage and the headline both say it, so they cannot disagree.
 
-import { counted } from "lab/dom.js";
+import { overdueAt } from "lab/application-requests.js";
+import { counted, lasting } from "lab/dom.js";
 import { SLOTS, isMember, rangesOf } from "lab/states.js";
 import { subjects } from "lab/story.js";
 
@@ -20,7 +21,7 @@ import { subjects } from "lab/story.js";
  * @param {number} ms
  * @returns {Health}
  */
-export function healthOf({ nodes: names, answer, clients }, states, ms) {
+export function healthOf({ nodes: names, answer, clients, applications }, states, ms) {
   const running = states.filter((state) => state.process === "runs");
   // A spare node always reports its own cluster of one as down.
   const members = running.filter((state) => state.slots || isMember(state));
@@ -56,6 +57,11 @@ export function healthOf({ nodes: names, answer, clients }, states, ms) {
   if (disputed && !gap) return { mark: "warn", title: "! slots disputed", detail: "several masters claim them", sentence: disagreement };
   if (up < asked.length) return { mark: "bad", title: "✗ nodes disagree", detail: `${down} say: cluster down`, sentence: disagreement };
   if (gap) return { mark: "warn", title: "! partly down", detail: gap, sentence: `The cluster is partly down${because}` };
+  const overdue = overdueAt(applications?.requests ?? [], ms);
+  if (overdue) {
+    const wait = `${lasting(ms - overdue.from)} for ${names[overdue.node ?? -1] ?? "a connection"}`;
+    return { mark: "warn", title: "! a request waits", detail: wait, sentence: `The cluster is up, but ${overdue.who} has waited ${wait}${because}` };
+  }
   return { mark: "good", title: "✓ cluster up", detail, sentence: problems ? `The cluster is up, but ${problems}.` : `The cluster is up: ${rolesInWords(running)}.` };
 }
 

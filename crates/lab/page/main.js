@@ -1,6 +1,7 @@
 // Starts the page: creates its parts, connects them, and opens the first run.
 
 import { Address } from "lab/address.js";
+import { ApplicationPanel } from "lab/application-panel.js";
 import { Branches } from "lab/branches.js";
 import { Changes } from "lab/changes.js";
 import { listen } from "lab/controls.js";
@@ -26,6 +27,8 @@ import { drawCommand, offerToShare } from "lab/share.js";
 /** @typedef {import("./types.js").Plan} Plan */
 /** @typedef {import("./types.js").Start} Start */
 
+/** @type {ApplicationPanel | undefined} */
+let applicationPanel;
 const branches = new Branches();
 const screen = new Screen(
   branches,
@@ -60,7 +63,10 @@ const screen = new Screen(
       drawDiagnosis(screen);
       drawCommand(branches.now.plan);
     },
-    moved: () => lecture.draw(),
+    moved: () => {
+      lecture.draw();
+      applicationPanel?.draw();
+    },
     rested: () => address.remember(),
     ask: (question) => void questions.ask(screen.stage, question),
     stop: () => Math.min(branches.lesson?.stop ?? Infinity, lecture.stop),
@@ -118,7 +124,9 @@ async function openRecorded(plan, commands) {
   showCommands(commands);
   branches.open(plan);
   await screen.show(false);
-  if (!(await address.open())) screen.time.step(1);
+  const { applications } = screen.stage.run;
+  applicationPanel = applications && new ApplicationPanel(screen.stage, applications, (ms) => screen.time.seek(ms));
+  if (!(await address.open()) && !applicationPanel?.openWorst()) screen.time.step(1);
 }
 
 start().catch(report);

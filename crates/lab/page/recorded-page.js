@@ -7,15 +7,15 @@ export function isRecorded() {
   return document.body.dataset.recorded !== undefined;
 }
 
-/** @param {{ again: string, live: string | null, binaries: string[] }} commands */
-export function showCommands({ again, live, binaries }) {
+/** @param {NonNullable<import("./types.js").Start["recorded"]>} commands */
+export function showCommands({ again, live, binaries, programs }) {
   document.body.dataset.recorded = "";
   byId("outcome").popover = null;
   byId("verdict").addEventListener("click", () => byId("outcome").scrollIntoView());
   byId("command").textContent = again;
   byId("live-group").hidden = false;
   if (live === null) {
-    byId("live-group").textContent = `This page is a recording of one run of ${binaries.join(" and ")}, including the messages just before and after each event. The lab cannot repeat the run, because the lab runs only simulated nodes, not server binaries.`;
+    byId("live-group").textContent = `This page is a recording of one run of ${[...programs, ...binaries].join(" and ")}, including the messages just before and after each event. The lab cannot repeat the run, because the lab runs only simulated nodes, not ${programs.length ? "your programs" : "server binaries"}.`;
     return;
   }
   byId("live").textContent = live;

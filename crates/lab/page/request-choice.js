@@ -101,6 +101,8 @@ export function drawRequestLines(parent, run, requests, ms) {
   const words = (/** @type {string} */ who) => requests.filter((it) => it.who === who).map((it) => requestInWords(it, run.nodes, ms)).join("");
   const lines = run.clients.slice(0, MOST_CLIENTS).map(({ name, interval, ok, errors }) => {
     const sum = (/** @type {number[]} */ counts) => counts.slice(0, Math.floor(ms / interval)).reduce((a, b) => a + b, 0);
+    // The list has the exact requests of an application, and counts by interval would lag behind it.
+    if (run.applications?.names.includes(name)) return [name, "", words(name)];
     return [name, `${counted(sum(ok), "request")} answered, ${counted(sum(errors), "error")}`, words(name)];
   });
   const typed = requests.find((it) => it.sender === "terminal");

@@ -1,5 +1,6 @@
 // One run on the screen: its ring, its table of beliefs and its lanes, all at the same moment. Two can stand side by side.
 
+import { applicationRequestsAt } from "lab/application-requests.js";
 import { ballotsAt } from "lab/ballots.js";
 import { keysInWords, listKeys } from "lab/data-boxes.js";
 import { byId } from "lab/dom.js";
@@ -75,6 +76,8 @@ export class Stage {
     /** The news that the stage follows. @type {import("./types.js").Rumour | undefined} */
     this.rumour = undefined;
     this.requests = new RequestChoice();
+    /** The request that the reader chose in the list. It is shown until time moves. @type {import("./types.js").SentRequest | null} */
+    this.chosenRequest = null;
     /** The key that the reader looked for. It is shown until time moves. @type {import("./types.js").KeySearch | null} */
     this.search = null;
     /** The last second that was loaded. It stays on the stage while the next one loads. @type {import("./types.js").Period | undefined} */
@@ -119,6 +122,7 @@ export class Stage {
    */
   draw(ms, shown, plays) {
     this.ms = Math.min(ms, this.run.end);
+    if ((this.chosenRequest?.to ?? this.run.end) !== this.ms) this.chosenRequest = null;
     this.shown = shown;
     this.plays = plays;
     this.drawRing();
@@ -138,6 +142,7 @@ export class Stage {
     const known = [...earlier, ...(period?.requests ?? [])];
     const chosen = since === null ? this.requests.choose(known, clients, ms, this.plays) : this.requests.atStop(known, clients, since, ms);
     const requests = search?.request ? [search.request] : chosen.filter((it) => !isOutdated(it, this.history, ms));
+    requests.push(...applicationRequestsAt(run, this.chosenRequest, ms).filter((it) => this.chosenRequest || !isOutdated(it, this.history, ms)));
     const slots = period?.slots.findLast(([t]) => t <= ms + 1e-6)?.[1];
     const { states } = this;
     const { slot = null, holders: sampled = [] } = search ?? slots ?? {};
@@ -145,7 +150,7 @@ export class Stage {
     const holders = sampled.filter(({ node }) => states[node].process === "runs").map((it) => ({ ...it, owns: it.owns && states[it.node].master }));
     const epochs = states.map(({ process, slots, epoch }) => (this.details.epochs && process === "runs" && slots ? epoch : null));
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
-    const hosts = [...clients.map((name) => ({ name, kind: "client" })), ...terminals];
+    const hosts = [...clients.map((name) => ({ name, kind: run.applications?.names.includes(name) ? "program" : "client" })), ...terminals];
     const ballots = this.details.votes ? ballotsAt(electionAt(run, ms), ms) : [];
     const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, packets, shown, rumour, ballots, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
     this.ring.draw(states, scene, run.timeout);

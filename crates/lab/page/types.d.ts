@@ -43,6 +43,36 @@ export interface Run {
   goals: Goal[];
   /** From this time on the messages are missing, because there are too many. */
   messagesEnd: number | null;
+  applications?: Applications;
+}
+
+/** The user's own programs (crates/lab/src/applications.rs). Each is among the clients too. */
+export interface Applications {
+  names: string[];
+  failure: string | null;
+  requests: SentRequest[];
+  /** The index of the request that went wrong. */
+  worst: number | null;
+  output: { t: number; who: string; text: string }[];
+  /** What the page leaves out. */
+  omissions: string[];
+}
+
+export interface SentRequest {
+  who: string;
+  connection: number;
+  node: number | null;
+  from: number;
+  /** `null` if it still waits at the end. */
+  to: number | null;
+  asked: string;
+  outcome: string;
+  notes: string;
+  mark: "wrong" | "troubled" | null;
+  isAnswered: boolean;
+  isError: boolean;
+  isHandshake: boolean;
+  mayBlock: boolean;
 }
 
 /** A piece of news (crates/lab/src/news.rs). */
@@ -316,7 +346,7 @@ export interface Start {
   /** The address at which shared links point. */
   shareUrl?: string | null;
   /** The page holds one run: the commands that repeat it, and that open it in the lab. */
-  recorded?: { again: string; live: string | null; binaries: string[] };
+  recorded?: { again: string; live: string | null; binaries: string[]; programs: string[] };
 }
 
 /** An entry of a timeline. */

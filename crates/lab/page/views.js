@@ -128,7 +128,7 @@ export class Views {
     const { chosen, rumour, actions: { seek, ask, open } } = this;
     this.ms = ms;
     const hasDoubts = states.some((state) => state.process !== "runs" || /[PFm]/.test(state.thinks) || Object.keys(state.waits ?? {}).length);
-    byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !this.own && !hasDoubts);
+    byId("beliefs-panel").classList.toggle("calm-beliefs", chosen === VIEWS[0] && !this.isPinned && !this.own && (!hasDoubts || Boolean(run.applications)));
     if (chosen === VIEWS[0]) return;
     const body = (this.body ??= this.drawHead(run));
     if (chosen === NEWS) {
@@ -172,7 +172,7 @@ export class Views {
  */
 function firstView(run, { from, scenario: { exercise } }) {
   if (exercise) return ["drop", "delay"].some((it) => exercise.actions?.includes(it)) ? MESSAGES : VIEWS[0];
-  return !from && run.goals.some((goal) => !goal.met) ? GOALS : VIEWS[0];
+  return !from && !run.applications && run.goals.some((goal) => !goal.met) ? GOALS : VIEWS[0];
 }
 
 /**

@@ -20,6 +20,7 @@
 //! | [`lesson`] | the lessons of the course, for the page and for a terminal |
 //! | [`page`] | the files of the page, as text; and the page as one file |
 //! | [`Recording`] | one run as a page of its own, without an engine |
+//! | `applications` | the requests and the output of the user's programs in it |
 //! | `packet_log` | the bus messages in it |
 //! | `answers` | why things happened in it, and why not |
 //!
@@ -27,6 +28,7 @@
 //! show is that of a scenario and a seed, and `rcsim run` repeats it.
 
 mod answers;
+mod applications;
 mod client_counts;
 mod client_requests;
 mod diagnosis;

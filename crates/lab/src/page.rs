@@ -45,6 +45,8 @@ files! {
     "/style.css" STYLE "style.css"
     "/actors.js" SCRIPT "actors.js"
     "/address.js" SCRIPT "address.js"
+    "/application-panel.js" SCRIPT "application-panel.js"
+    "/application-requests.js" SCRIPT "application-requests.js"
     "/arrows.js" SCRIPT "arrows.js"
     "/ballots.js" SCRIPT "ballots.js"
     "/branches.js" SCRIPT "branches.js"

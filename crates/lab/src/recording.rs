@@ -6,10 +6,12 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::{BinaryReport, DetailKinds, Details, Observer, Operation, Record, Summary, WorldView};
 use rcsim_report::NodeStates;
+use rcsim_report::secrets::Secrets;
 use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
 use crate::answers::answers;
+use crate::applications;
 use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::StateFrames;
@@ -56,8 +58,8 @@ pub struct Recording {
 pub struct Commands {
     /// Repeats the run.
     pub again: String,
-    /// Opens it in the lab, where it can be changed. `None` for a run of server binaries: the lab would show a run of the
-    /// model instead.
+    /// Opens it in the lab, where it can be changed. `None` for a run of server binaries or programs, which the
+    /// lab does not start.
     pub live: Option<String>,
 }
 
@@ -135,14 +137,18 @@ impl Recording {
     ) -> String {
         let (packets, of) = (self.packets.take(), RunInput { scenario, seed: run.seed });
         let run = FinishedRun::of(of, run, report.clone(), self);
-        let told = run.until(run.summary.sim_ns);
+        let mut told = run.until(run.summary.sim_ns);
+        applications::add(&run.summary, &mut told);
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));
         start["glossary"] = glossary::to_json();
         let binaries: Vec<String> = report.binaries.iter().map(rcsim_report::binaries::identity).collect();
-        start["recorded"] = json!({ "again": commands.again, "live": commands.live, "binaries": binaries });
+        let programs = rcsim_report::applications::command_lines(&run.summary);
+        start["recorded"] = json!({ "again": commands.again, "live": commands.live, "binaries": binaries, "programs": programs });
         let packets = packets.map_or(Value::Null, |packets| packets.to_json(&seconds(&told)));
-        let why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
+        let mut why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
+        let secrets = Secrets::of(&run.summary);
+        [&mut told, &mut why].into_iter().for_each(|it| applications::mask(it, &secrets));
         let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
         page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))], Packing::Quick)

@@ -18,11 +18,20 @@ pub struct Circumstances {
     pub loads: Vec<(Place, Range<u64>)>,
     /// A run that keeps no records has none.
     pub values: Option<ScenarioValues>,
+    /// The entries that wait for a request: the id, the requests in words, and the number of the match that triggers it.
+    pub awaited_requests: Vec<(String, String, u32)>,
+    /// The names of the variables that programs inherit. Reports mask their values.
+    pub inherited_variables: Vec<String>,
 }
 
 impl Circumstances {
-    pub(crate) const NONE: Circumstances =
-        Circumstances { blocks: Vec::new(), loads: Vec::new(), values: None };
+    pub(crate) const NONE: Circumstances = Circumstances {
+        blocks: Vec::new(),
+        loads: Vec::new(),
+        values: None,
+        awaited_requests: Vec::new(),
+        inherited_variables: Vec::new(),
+    };
 
     /// Those of a finished run.
     pub fn of(run: &Summary) -> &Circumstances {

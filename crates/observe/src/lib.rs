@@ -28,6 +28,7 @@
 //! | [`client_failure`] | failed operations of clients, by reason |
 //! | [`application`] | the user's own programs and hosts: whether they met a fault, and what they wait for |
 //! | [`request`] | the record of their requests |
+//! | [`program_failure`] | the failed tests, exceptions and panics in their output |
 //! | [`consistency`] | the result of checking the client history |
 //! | [`loss`] | lost acknowledged writes, and their causes |
 //! | [`impact`] | what a run cost its users: time down, requests not served, and the share of each fault |
@@ -58,6 +59,7 @@ pub mod key_write;
 pub mod loss;
 pub mod observer;
 pub mod packet;
+pub mod program_failure;
 pub mod reason;
 pub mod reconfiguration;
 pub mod record;

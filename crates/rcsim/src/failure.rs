@@ -7,6 +7,8 @@ use std::path::PathBuf;
 
 use rcsim_observe::binaries::BinaryReport;
 use rcsim_observe::{Finding, FindingKind, Summary, Verdict};
+use rcsim_report::failed_application::ASSERTION_ID;
+use rcsim_report::requests::RunRequests;
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
 use rcsim_scenario::{Scenario, Span, When};
 
@@ -24,7 +26,8 @@ thread_local! {
 }
 
 /// A case or an assertion that failed. Its text is the report of the run: what happened, the findings with their
-/// causes, the verdict, and the command that repeats the run.
+/// causes, the verdict, and the command that repeats the run. With application hosts it is short, and about their
+/// requests. `{:#}`, or the variable `RCSIM_VERBOSE=1`, gives all details.
 pub struct Failure {
     /// The summary of the run.
     pub summary: Box<Summary>,
@@ -84,7 +87,7 @@ impl Failure {
 fn add_assertion(summary: &mut Summary, text: &str) {
     summary.verdict = summary.verdict.max(Verdict::Violated);
     summary.findings.push(Finding {
-        id: "assertion".to_owned(),
+        id: ASSERTION_ID.to_owned(),
         kind: FindingKind::Expectation,
         at_ns: summary.sim_ns,
         places: Vec::new(),
@@ -101,7 +104,13 @@ impl fmt::Display for Failure {
         if let Some(assertion) = &self.assertion {
             write!(formatter, "{assertion}\n\n")?;
         }
+        let is_verbose = formatter.alternate()
+            || std::env::var_os("RCSIM_VERBOSE").is_some_and(|it| !it.is_empty() && it != "0");
+        if is_verbose && !self.summary.judgement().applications().is_empty() {
+            write!(formatter, "{}\n\n", RunRequests::of(&self.summary).lines().join("\n"))?;
+        }
         formatter.write_str(&match self.assertion {
+            _ if is_verbose => human::without_next_steps(&self.summary, &about, Some(Interest::Detail)),
             Some(_) => human::without_next_steps(&self.summary, &about, Some(Interest::Story)),
             None => human(
                 &self.summary,

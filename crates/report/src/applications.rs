@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use rcsim_observe::program_failure::without_colours;
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{
     ActionKind, Application, AwaitedAnswer, Event, Finding, Loss, PendingRequest, Record, Summary,
@@ -11,9 +12,12 @@ use rcsim_protocol::phrases::{counted_with_commas, enumerated};
 use serde_json::{Value, json};
 
 use crate::answer::AnswerRow;
+use crate::failed_application::failures_of;
 use crate::narration::StoryLine;
 use crate::paint::Style;
 use crate::programs::cut;
+use crate::requests::RunRequests;
+use crate::secrets::Secrets;
 use crate::sentence::{Interest, Symbol, say};
 use crate::time::{millis_json, second_digits, stamp};
 use crate::verdict::status_in_words;
@@ -52,7 +56,7 @@ pub(crate) fn story(run: &Summary, level: Interest) -> Vec<StoryLine> {
                 again: 0,
             });
         };
-        let said = output(run, application);
+        let said = output(run, application, true);
         let is_long = level == Interest::Story && said.len() > 3 * LINES_AT_EACH_END;
         let hidden = if is_long { LINES_AT_EACH_END..said.len() - LINES_AT_EACH_END } else { 0..0 };
         for (index, (at_ns, text)) in said.into_iter().enumerate() {
@@ -171,11 +175,12 @@ fn programs<'a>(run: &'a Summary, application: &'a Application) -> impl Iterator
     })
 }
 
-/// The notes of an application and the lines of its programs, each after the time of its start in ns.
-fn output(run: &Summary, application: &Application) -> Vec<(u64, String)> {
-    let mut lines = application.notes.clone();
+/// The notes of an application and the lines of its programs, each after the time of its start in ns. Unless `is_whole`,
+/// the lines that a failure sums up are left out.
+pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(u64, String)> {
+    let mut all = application.notes.clone();
     for program in programs(run, application) {
-        let mut is_line_open = false;
+        let (mut lines, mut is_line_open) = (Vec::<(u64, String)>::new(), false);
         for said in &program.output {
             for piece in said.text.split_inclusive('\n') {
                 let text = piece.trim_end_matches(['\r', '\n']);
@@ -186,9 +191,36 @@ fn output(run: &Summary, application: &Application) -> Vec<(u64, String)> {
                 is_line_open = !piece.ends_with('\n');
             }
         }
+        for failure in if is_whole { Vec::new() } else { failures_of(run, program) } {
+            lines
+                .iter_mut()
+                .take(failure.span.end)
+                .skip(failure.span.start)
+                .for_each(|(_, line)| line.clear());
+        }
+        all.extend(lines);
     }
-    lines.retain(|(_, line)| !line.trim().is_empty());
-    lines
+    let secrets = Secrets::of(run);
+    all.iter_mut().for_each(|(_, line)| *line = secrets.masked(&without_colours(line)));
+    all.retain(|(_, line)| !line.trim().is_empty());
+    all
+}
+
+/// The beginning of the command line of each program.
+pub fn command_lines(run: &Summary) -> Vec<String> {
+    let entries = run.faults.iter().filter(|it| it.action_kind() == Some(ActionKind::Exec));
+    entries.filter_map(|it| it.says.as_deref()).map(crate::fault::beginning).collect()
+}
+
+/// A line of the story for each request.
+pub(crate) fn request_lines(run: &Summary) -> Vec<StoryLine> {
+    Vec::from_iter(RunRequests::of(run).all().into_iter().map(|it| {
+        let (verb, way) = if it.logged.command().is_some() { ("sends", "to") } else { ("gets", "from") };
+        let sentence =
+            say(Symbol::Rest, Interest::Trace, verb, format!("{way} {}", it.line(usize::MAX, None)), "");
+        let at_ns = it.logged.sent_ns;
+        StoryLine { at_ns, last_ns: at_ns, who: vec![it.application.name.clone()], sentence, again: 0 }
+    }))
 }
 
 /// The size and the first of each group of lost writes that have the same moment, node and cause.

@@ -15,13 +15,15 @@ use rcsim_observe::{Names, Operation, OperationKind, OperationOutcome, StreamEnt
 use rcsim_protocol::SharedSort;
 
 use crate::history::operation_json;
+use crate::requests::RunRequests;
 
-/// Writes the kept operations as JSON lines: one object per operation, in the order of their ends.
+/// Writes the kept operations as JSON lines: one object per operation, in the order of their ends. The requests of
+/// applications follow.
 pub fn write_history_lines(sink: &mut dyn Write, summary: &Summary) -> io::Result<()> {
     for operation in &summary.operations {
         writeln!(sink, "{}", operation_json(operation, &summary.names))?;
     }
-    Ok(())
+    RunRequests::of(summary).all().into_iter().try_for_each(|it| writeln!(sink, "{}", it.to_json()))
 }
 
 /// Writes the kept operations as EDN: one map per line.

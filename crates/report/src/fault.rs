@@ -1,7 +1,8 @@
 //! The sentences for faults, with the words of the timeline.
 
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{FaultLedger, Names};
-use rcsim_observe::{ActionKind, ActionSubject};
+use rcsim_observe::{ActionKind, ActionSubject, Summary};
 use rcsim_protocol::phrases::enumerated;
 
 use crate::passwords::without_passwords;
@@ -16,11 +17,17 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) 
         return say(Symbol::Fault, Interest::Story, "", format!("fault number {number} begins"), "");
     };
     let targets = names.now_ns.map_or(&ledger.targets[..], |now_ns| names.targets.at(number, ledger, now_ns));
+    if let Some(rest) = of_request_fault(ledger, kind, targets) {
+        return say(Symbol::Fault, Interest::Story, "", rest, named(ledger)).giving(WhyKind::Fault);
+    }
     let list = targets.join(" ");
     let (verb, rest) = kind.story();
     let (verb, rest) = match (kind, &ledger.says) {
         (ActionKind::Crash, Some(child)) => ("loses", format!("{child} (kill -9)")),
         (ActionKind::Command, None) => (verb, "a command from the operator".to_owned()),
+        (ActionKind::LoseWrite, _) => {
+            (verb, "killed after it has replied, and before it has replicated".to_owned())
+        }
         (ActionKind::Partition, _) => (verb, format!("{rest} between {}", sides(targets))),
         (_, Some(line)) if is_program(ledger) => (verb, beginning(line)),
         (_, Some(messages)) if verb.is_empty() => (verb, format!("{rest} for {messages}: {list}")),
@@ -37,6 +44,49 @@ pub(crate) fn started(ledger: Option<&FaultLedger>, number: u32, names: &Names) 
     let said = say(Symbol::Fault, interest, verb, rest.trim_end_matches(": "), reason(ledger, kind))
         .giving(why_kind(Some(ledger)));
     if verb.is_empty() { said } else { said.of(targets.to_vec()) }
+}
+
+/// The faults that are made for requests, if their targets are not the subject of the sentence.
+fn of_request_fault(ledger: &FaultLedger, kind: ActionKind, targets: &[String]) -> Option<String> {
+    if let Some(obstacle) = obstacle(ledger) {
+        return Some(format!("{} is tried, and given up because {obstacle}", ledger.kind));
+    }
+    let says = ledger.says.as_deref().unwrap_or_default();
+    Some(match (kind, targets) {
+        (ActionKind::LoseReply, [node, _, host]) => {
+            format!("the reply of {node} to {host} is lost, and the connection is reset")
+        }
+        (ActionKind::ResetConnection, [node, _, host]) => {
+            format!("the connection of {host} to {node} is reset")
+        }
+        (ActionKind::MoveSlot, [from, to]) => format!("{says} moves from {from} to {to}"),
+        (ActionKind::LagReplicas, _) => {
+            let sides =
+                targets.split(|it| it == "->").filter(|it| !it.is_empty()).map(|it| enumerated(it, "and"));
+            format!("replication lags {says} from {}", Vec::from_iter(sides).join(" to "))
+        }
+        _ => return None,
+    })
+}
+
+/// Why a fault in several steps has given up. The released ledger has no field for that.
+pub(crate) fn obstacle(ledger: &FaultLedger) -> Option<&str> {
+    ledger.action_kind().filter(|it| it.needs_request() || *it == ActionKind::Failover)?;
+    ledger.says.as_deref()?.split_once("(given up: ")?.1.strip_suffix(')')
+}
+
+/// Whether the end of an entry is that of its effect. A process that gets SIGTERM usually ends before its grace period,
+/// and a promotion stays.
+pub(crate) fn lasts_until_its_end(ledger: &FaultLedger) -> bool {
+    !matches!(ledger.action_kind(), Some(ActionKind::Stop | ActionKind::LoseWrite | ActionKind::Failover))
+}
+
+/// `  [jump 5s, for 6s]`, or nothing.
+pub(crate) fn parameters(run: &Summary, number: u32) -> String {
+    let is_stop = run.faults[number as usize].action_kind() == Some(ActionKind::Stop);
+    let keys = Circumstances::of(run).values.iter().filter_map(|it| it.faults.get(number as usize)).flatten();
+    let parts = Vec::from_iter(keys.map(|(key, value)| format!("{key} {value}")));
+    if parts.is_empty() || is_stop { String::new() } else { format!("  [{}]", parts.join(", ")) }
 }
 
 /// The sides of a partition, which the ledger separates with `|`: `[n1, c1] and [n2, n3]`.
@@ -112,6 +162,9 @@ pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
         Some(ledger) if ledger.action_kind() == Some(ActionKind::Partition) => {
             "the partition ends".to_owned()
         }
+        Some(ledger) if ledger.action_kind() == Some(ActionKind::MoveSlot) && obstacle(ledger).is_none() => {
+            "the whole slot has moved".to_owned()
+        }
         Some(ledger) if ledger.action_kind().is_some_and(ActionKind::is_fault) => {
             format!("the {} fault ends", ledger.kind)
         }
@@ -120,8 +173,7 @@ pub(crate) fn ended(ledger: Option<&FaultLedger>, number: u32) -> Sentence {
     };
     let why = ledger.map(named).unwrap_or_default();
     // The end of a program has its own record with the exit status, and so has each process that was told to stop.
-    let is_told =
-        ledger.is_some_and(|ledger| is_program(ledger) || ledger.action_kind() == Some(ActionKind::Stop));
+    let is_told = ledger.is_some_and(|ledger| is_program(ledger) || !lasts_until_its_end(ledger));
     let interest = if is_told { Interest::Trace } else { Interest::Story };
     say(Symbol::Fault, interest, "", rest, why).giving(why_kind(ledger))
 }

@@ -13,6 +13,7 @@ use crate::binaries;
 use crate::checks::CheckSummary;
 use crate::client_failures;
 use crate::escape::in_line;
+use crate::failed_application;
 use crate::failovers;
 use crate::fitted::{fitted, legend, wrap, wrap_all};
 use crate::history;
@@ -20,6 +21,7 @@ use crate::losses;
 use crate::narration::{StoryLine, listed, narrate, short_story, story};
 use crate::paint::{Paint, Plain, Style};
 use crate::programs;
+use crate::secrets::Secrets;
 use crate::sentence::{Interest, Symbol};
 use crate::similar_findings::{SimilarFindings, similar_findings};
 use crate::table::{Align, table, table_within};
@@ -92,6 +94,17 @@ pub fn check_summary(summary: &Summary, about: &RunInfo) -> CheckSummary {
 }
 
 fn report(page: &RunReport<'_>) -> String {
+    let mut sections = failed_application::sections(page.summary, page.width, page.paint);
+    if failed_application::is_only_failure(page.summary) && !page.has_details() {
+        sections.push(page.short_ending());
+    } else {
+        sections.extend(cluster_sections(page));
+    }
+    // The command must stay as it was typed.
+    Secrets::of(page.summary).masked(&joined(sections)) + &in_line(&page.about.reproduction) + "\n"
+}
+
+fn cluster_sections(page: &RunReport<'_>) -> Vec<Vec<String>> {
     let RunReport { summary, about, level, width, paint, .. } = *page;
     let mut sections = Vec::new();
     if let Some(level) = level {
@@ -113,7 +126,7 @@ fn report(page: &RunReport<'_>) -> String {
     sections.push(page.section("servers", binaries::lines(&about.binaries, &summary.names)));
     sections.extend(level.map(|_| page.fault_costs()));
     sections.push([page.verdict(), page.footer()].concat());
-    joined(sections)
+    sections
 }
 
 /// A short report for a newcomer: the story from the first crash on, the failovers, the nodes and the verdict.
@@ -362,6 +375,25 @@ impl RunReport<'_> {
         [self.answer(&text), wrap_all([text.idle_faults, steps].concat(), self.width)].concat()
     }
 
+    /// The verdict and the cluster's part, after the failure of an application.
+    fn short_ending(&self) -> Vec<String> {
+        let text = VerdictText::of(self.summary);
+        let verdict = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail(&text.reason));
+        let mut rows = failed_application::rows(self.summary);
+        let servers = Vec::from_iter(self.about.binaries.binaries.iter().map(binaries::identity));
+        rows.extend(
+            (!servers.is_empty()).then(|| answer::AnswerRow::listing("servers", Style::Heading, servers, "")),
+        );
+        let more = match self.has_next_steps {
+            true => "next: -v shows the whole output and the cluster's story, and --requests every request",
+            false => "next: RCSIM_VERBOSE=1 shows the cluster's story and every request",
+        };
+        let last =
+            vec![more.to_owned(), format!("fingerprint {}; to repeat the run:", self.summary.fingerprint)];
+        let last = wrap_all([text.idle_faults, last].concat(), self.width);
+        [wrap_all([verdict], self.width), answer::lines(&rows, self.width, self.paint), last].concat()
+    }
+
     fn answer(&self, text: &VerdictText) -> Vec<String> {
         let reason = text.short_sentence(self.summary);
         let line = format!("{} {}", self.paint.paint(text.style(), &text.head()), text.tail(&reason));
@@ -369,7 +401,7 @@ impl RunReport<'_> {
         [wrap_all([line], self.width), rows].concat()
     }
 
-    /// The size and speed of the run, and the command that repeats it. Only the first line differs between two runs.
+    /// The size and speed of the run. Only the first line differs between two runs.
     fn footer(&self) -> Vec<String> {
         let Summary { sim_ns, events, messages, fingerprint, .. } = self.summary;
         let wall_ns = (self.about.wall_ms.max(0.0) * 1e6) as u64;
@@ -381,7 +413,7 @@ impl RunReport<'_> {
             format!("fingerprint {fingerprint}; to repeat the run:"),
         ];
         let lines = crate::applications::inputs(self.summary).chain(lines);
-        [wrap_all(lines, self.width), vec![self.about.reproduction.clone()]].concat()
+        wrap_all(lines, self.width)
     }
 
     /// Whether the lines fit into a section without being wrapped.

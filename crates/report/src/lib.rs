@@ -23,6 +23,9 @@
 //! | `results` | findings, lost writes and the output of programs, for a page |
 //! | [`difference`] | compares two runs |
 //! | [`mod@human`] | the complete report for users |
+//! | [`failed_application`] | its start, if the user's own code has failed |
+//! | [`requests`] | the requests of applications |
+//! | [`secrets`] | masks the values that programs inherit |
 //! | [`answer`] | the last lines of a report: time down, requests served, writes lost, what is still wrong |
 //! | `outline` | the events that changed the outcome of a run |
 //! | [`binaries`] | the server binaries of a run, and their crashes |
@@ -69,6 +72,7 @@ pub mod ending;
 pub mod escape;
 pub mod explanation;
 pub mod export;
+pub mod failed_application;
 mod failed_operations;
 mod failovers;
 mod fault;
@@ -91,8 +95,10 @@ pub mod passwords;
 mod programs;
 pub mod reason_text;
 pub mod repairs;
+pub mod requests;
 mod results;
 pub mod screen;
+pub mod secrets;
 pub mod sentence;
 pub mod shell;
 mod similar_findings;
@@ -115,6 +121,8 @@ pub use narration::{StoryLine, narrate};
 pub use ndjson::write_ndjson;
 pub use node_states::{NodeStates, RecordedRun};
 pub use paint::{Paint, Plain, Style};
+pub use rcsim_observe::program_failure::ProgramFailure;
+pub use requests::around_fault;
 pub use results::results;
 pub use sentence::{Interest, Sentence, Symbol, sentence};
 pub use similar_findings::{case_of, crash_in, masked};

@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 
 use rcsim_observe::summary::FaultLedger;
-use rcsim_observe::{ActionKind, Event, Finding, Names, Place, Record, Summary};
+use rcsim_observe::{Event, Finding, Names, Place, Record, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::enumerated;
 
@@ -161,12 +161,8 @@ pub fn narrate(records: &[Record], names: &Names, faults: &[FaultLedger], level:
         if level == Interest::Story && batches.take(record, names, &mut lines) {
             continue;
         }
-        // A process that gets SIGTERM usually ends before the grace period is over.
-        let is_stop = |fault: u32| {
-            faults.get(fault as usize).and_then(FaultLedger::action_kind) == Some(ActionKind::Stop)
-        };
         if let Event::FaultStarted { fault } = record.event
-            && !is_stop(fault)
+            && faults.get(fault as usize).is_none_or(crate::fault::lasts_until_its_end)
         {
             said.why.push_str(&how_long(record.at_ns, ends_ns.get(&index).copied()));
         }
@@ -192,6 +188,9 @@ fn told_from(records: &[Record], summary: &Summary, level: Interest) -> Vec<Stor
     let mut lines = narrate(fewer.as_deref().unwrap_or(records), &summary.names, &summary.faults, level);
     lines.extend(client_failures::story(summary));
     lines.extend(crate::applications::story(summary, level));
+    if level == Interest::Trace {
+        lines.extend(crate::applications::request_lines(summary));
+    }
     lines.shared_sort_by_key(|line| line.at_ns);
     lines
 }

@@ -1,5 +1,6 @@
 //! Reports the output of programs, as their terminals showed it.
 
+use rcsim_observe::program_failure::without_colours;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Summary, Verdict};
 
@@ -57,7 +58,7 @@ pub(crate) fn printed(program: &ProgramRun, whole: bool, at_each_end: usize) -> 
 /// The same; `more` says how the reader gets the other lines.
 pub(crate) fn shortened(program: &ProgramRun, whole: bool, at_each_end: usize, more: &str) -> Vec<String> {
     let mut lines = Vec::new();
-    let output = program.shown();
+    let output = without_colours(&program.shown());
     let output: Vec<&str> = output.lines().collect();
     let hidden = output.len().saturating_sub(2 * at_each_end);
     let indented = |line: &&str| {

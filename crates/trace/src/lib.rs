@@ -12,7 +12,6 @@
 pub mod capture;
 pub mod format;
 pub mod perfetto;
-mod secrets;
 
 use std::fs::File;
 use std::io::{self, BufWriter};
@@ -22,7 +21,7 @@ use rcsim_observe::{Observer, Summary};
 pub use capture::PacketCapture;
 pub use format::TraceFormat;
 pub use perfetto::PerfettoTrace;
-pub use secrets::Secrets;
+pub use rcsim_report::secrets::Secrets;
 
 /// A file that is written while a run goes on.
 pub trait TraceFile: Observer {

@@ -11,7 +11,7 @@ const DEPRECATED: &str = "Deprecated";
 /// Each heading with the long names of its options, both in the order of the help.
 const HEADINGS: [(&str, &[&str]); 11] = [
     ("Scenario", &["set", "until", "swarm", "without"]),
-    ("Output", &["format", "out", "html", "trace", "history"]),
+    ("Output", &["format", "out", "html", "trace", "history", "requests"]),
     ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
     ("Your program", &["env", "allow-exec"]),
     ("Server binaries", &["server", "other-server", "logs", "debug-at", "include-bug"]),

@@ -8,8 +8,8 @@ pub(crate) struct ProgramArguments {
     /// Let the scenario run the programs of its `exec` entries. Read the file first: this is no sandbox
     #[arg(long)]
     pub(crate) allow_exec: bool,
-    /// Pass this environment variable on to PROGRAM; repeatable. Its value is not stored, and is masked in traces;
-    /// reports show what PROGRAM prints
+    /// Pass this environment variable on to PROGRAM; repeatable. Its value is not stored, and is masked in text
+    /// reports, requests, pages and traces
     #[arg(long = "env", value_name = "NAME", value_parser = variable_name, requires = "words")]
     pub(crate) variables: Vec<String>,
     /// Your application with its arguments, to run in virtual time on the host `app`; it must exit with 0. It finds the

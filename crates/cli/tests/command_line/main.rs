@@ -14,6 +14,7 @@
 //! | `serving`, `real_servers` | `rcsim serve`; with `--bus` |
 //! | `testing_clients` | `rcsim test-client` |
 //! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
+//! | `program_reports` | the report of a failed program, and `--requests` |
 //! | `programs` | `-- PROGRAM`, `--allow-exec` and `--env` |
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
@@ -61,6 +62,8 @@ mod options;
 mod overwriting;
 #[cfg(unix)]
 mod pages;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod program_reports;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;
 #[cfg(unix)]

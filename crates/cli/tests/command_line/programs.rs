@@ -44,7 +44,7 @@ fn a_failure_is_repeated_explained_and_shrunk_and_a_retry_repairs_it() {
     let timeline = r#"{ "at": "500ms", "pause": "n5", "for": "100ms" }, { "at": "1s", "crash": "n1" }"#;
     let folder = workplace("exec-fails", timeline);
     let failed = bash(&folder, &format!("rcsim run my.json -- {COUNTER} gives-up --seed 9"), 1);
-    assert_says(&failed, &["a program failed", "ConnectionRefusedError", "both runs have the fingerprint"]);
+    assert_says(&failed, &["app failed at", "ConnectionRefusedError", "both runs have the fingerprint"]);
     assert_eq!(bash(&folder, failed.last_line(), 1).stderr, failed.stderr);
     let explained = bash(&folder, &format!("rcsim explain my.json -- {COUNTER} gives-up"), 0);
     assert_says(&explained, &["app got \"connection refused\" on n1", "killed"]);
@@ -109,7 +109,7 @@ fn a_sweep_needs_no_scenario_and_stores_no_value_of_a_variable() {
     let folder = workplace("exec-sweep", "");
     let run = |command: &str, code| bash(&folder, &format!("export TOKEN=hush-hush; {command}"), code);
     let swept = run(&format!("rcsim explore --seeds 4 --out found --env TOKEN -- {COUNTER} gives-up"), 1);
-    assert_says(&run(swept.last_line(), 1), &["a program failed"]);
+    assert_says(&run(swept.last_line(), 1), &["app failed at"]);
     assert_eq!(run("grep -rq TOKEN found; grep -rl hush-hush found || true", 0).stdout, "");
     assert_says(&run("rcsim explore --resume found", 2), &["--allow-exec"]);
     run("rcsim explore --resume found --allow-exec", 1);

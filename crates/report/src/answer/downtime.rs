@@ -57,7 +57,9 @@ impl TimeDown<'_> {
 /// Whether a fault has made links slow or lossy, which can stop requests although no slot counts as down.
 pub fn has_degraded_links(run: &Summary) -> bool {
     let started = run.faults.iter().filter(|fault| !fault.started_ns.is_empty());
-    started.filter_map(|fault| fault.action_kind()?.harm()).any(|harm| harm == Harm::DegradesLinks)
+    started
+        .filter_map(|fault| fault.action_kind())
+        .any(|it| it.harm() == Some(Harm::DegradesLinks) && !it.needs_request())
 }
 
 pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {

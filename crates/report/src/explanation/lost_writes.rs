@@ -261,7 +261,9 @@ impl LossGroup<'_> {
 /// Whether a fault of this kind can make a request arrive, or be executed, late.
 fn delays_requests(kind: ActionKind) -> bool {
     match kind.harm() {
-        Some(Harm::DelaysProcess | Harm::BlocksPackets | Harm::DegradesLinks) => true,
+        Some(Harm::DelaysProcess | Harm::BlocksPackets | Harm::DegradesLinks) => {
+            !kind.needs_request() && kind != ActionKind::LagReplicas
+        }
         Some(Harm::KillsProcess | Harm::ImpairsProcess) | None => false,
     }
 }

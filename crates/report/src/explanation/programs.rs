@@ -6,6 +6,7 @@ use super::evidence::FindingEvidence;
 use super::lost_writes;
 use crate::causality::Execution;
 use crate::node_states::RecordedRun;
+use crate::requests::{RunRequests, Trouble};
 
 /// The number of groups of failed requests that are named.
 const FAILURES_NAMED: usize = 3;
@@ -30,6 +31,22 @@ pub(super) fn evidence(run: RecordedRun<'_>, application: &Application, at_ns: u
         ));
         records.extend(failure.node.and_then(|node| last_trouble(run, node, failure.last_ns.min(at_ns))));
     }
+    let requests = RunRequests::of(run.summary);
+    if let Some(worst) = requests
+        .worst()
+        .filter(|it| it.application.client == *client && it.trouble() >= Some(Trouble::Triggered))
+    {
+        remarks.push(format!(
+            "at {} {name} sent to {}",
+            run.time(worst.logged.sent_ns),
+            worst.line(usize::MAX, None)
+        ));
+    }
+    let triggered = Vec::from_iter(application.requests.all().iter().filter_map(|it| it.fault));
+    let is_aimed = |it: Execution<'_>| {
+        triggered.contains(&it.number) || it.kind.is_fault() && it.targets() == [name.clone()]
+    };
+    records.extend(Execution::last(run, at_ns, &is_aimed).map(|it| it.record));
     if !application.has_met_fault {
         records.clear();
         remarks

@@ -3,14 +3,21 @@
 //! The ledger of each kind of fault stays empty under few conditions (`crates/world/src/faults`). Where there are
 //! several, the state of the target at the start of the fault decides.
 
+use std::collections::BTreeMap;
+
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ActionKind, ActionSubject, Event, Place, Process, Record, Summary, Verdict};
+use rcsim_protocol::phrases::enumerated;
 
 use crate::narration::named;
 use crate::reason_text;
+use crate::requests::RunRequests;
 
 /// Maximum number of entries that get a line of their own.
 const LINES_SHOWN: usize = 5;
+/// The kinds of commands that are listed for an entry whose request never came.
+const COMMANDS_SHOWN: usize = 12;
 /// The separators between the sides of a network fault in its ledger.
 const SIGNS: [&str; 3] = ["|", "->", "<->"];
 
@@ -159,12 +166,27 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
     let start = run.records.iter().position(|record| is_start(&record.event));
     let plain = |cause: &str, remedy| (cause.to_owned(), remedy);
     let Some(kind) = fault.action_kind().filter(|_| !fault.started_ns.is_empty()) else {
-        return plain(
-            "the run ended before its start time or its trigger",
-            "check its trigger, or run for longer",
-        );
+        return missing_request(run, fault).unwrap_or_else(|| {
+            plain(
+                "the run ended before its start time or its trigger",
+                "check its trigger, or run for longer",
+            )
+        });
     };
+    if let Some(obstacle) = crate::fault::obstacle(fault) {
+        return plain(obstacle, "change the cluster or the earlier faults, or choose another fault");
+    }
     match kind.subject() {
+        ActionSubject::Network if kind.needs_request() => {
+            plain("the connection was closed already", "choose another request")
+        }
+        _ if kind == ActionKind::LagReplicas => plain(
+            "no replication was delayed",
+            "choose a shard that has a running replica and gets writes meanwhile",
+        ),
+        _ if kind.needs_request() || kind == ActionKind::Failover => {
+            plain("the run ended before it was in place", "run for longer")
+        }
         ActionSubject::Network if kind.is_fault() => network_fault(run, fault, start),
         ActionSubject::Network => {
             plain("no network fault was active", "schedule it during a partition, cut or network fault")
@@ -189,6 +211,39 @@ fn diagnose(run: &Summary, number: u32, fault: &FaultLedger) -> (String, &'stati
     }
 }
 
+/// An entry whose request never came. Libraries send other commands than their methods' names suggest.
+fn missing_request(run: &Summary, fault: &FaultLedger) -> Option<(String, &'static str)> {
+    let (_, awaited, nth) =
+        Circumstances::of(run).awaited_requests.iter().find(|(id, ..)| *id == fault.id)?;
+    let mut cause = match nth {
+        ..=1 => format!("no request matched `{awaited}` while it waited"),
+        _ => format!("fewer than {nth} requests matched `{awaited}` while it waited"),
+    };
+    let (requests, mut kinds) = (RunRequests::of(run), BTreeMap::new());
+    for request in requests.all() {
+        if let Some((name, key)) = request.name_and_key() {
+            kinds.entry((request.is_handshake(), name)).or_insert((key, 0)).1 += 1;
+        }
+    }
+    let mut sent = Vec::from_iter(kinds.iter().take(COMMANDS_SHOWN).map(
+        |((is_handshake, name), (key, count))| match (key, count) {
+            (Some(key), 1) => format!("{name} {key}"),
+            (Some(key), _) => format!("{name} ({count} times, first for {key})"),
+            _ if *is_handshake || *count == 1 => name.clone(),
+            _ => format!("{name} ({count} times)"),
+        },
+    ));
+    sent.extend((kinds.len() > COMMANDS_SHOWN).then(|| format!("{} more", kinds.len() - COMMANDS_SHOWN)));
+    if sent.is_empty() {
+        return Some((
+            cause,
+            "send it from a program, a Rust host or a served client; simulated clients do not count",
+        ));
+    }
+    cause += &format!("; the commands sent were {}", enumerated(&sent, "and"));
+    Some((cause, "name one of them in `when`"))
+}
+
 /// A fault whose targets are clients or terminals.
 fn other_host(run: &Summary, kind: ActionKind, target: &String) -> (String, &'static str) {
     let is_application = run.judgement().applications().iter().any(|it| it.name == *target);
@@ -199,7 +254,11 @@ fn other_host(run: &Summary, kind: ActionKind, target: &String) -> (String, &'st
         ActionKind::Slow if is_application => {
             (format!("{target} got no input"), "schedule it while it sends requests")
         }
-        ActionKind::Pause | ActionKind::Crash if is_application => {
+        ActionKind::Clock if is_application => (
+            format!("no program was running on {target}"),
+            "schedule it while one runs; a Rust host has no clock to shift",
+        ),
+        ActionKind::Stop | ActionKind::Pause | ActionKind::Crash if is_application => {
             (format!("{target} was not running"), "schedule it while the application runs")
         }
         ActionKind::Pause => (format!("{target} was already paused"), "add `resume` first"),

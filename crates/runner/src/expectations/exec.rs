@@ -3,6 +3,7 @@
 //! A program that a fault has killed has not failed. But if no program ends by itself, nothing was tested.
 
 use rcsim_observe::Application;
+use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_scenario::{ActionKind, PlannedEntry, ProgramSpec};
 use rcsim_world::ProgramFacts;
@@ -103,28 +104,16 @@ fn add_failure(
 fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {
     let ended = run.ended.filter(|ended| ended.status != i32::from(wanted))?;
     let (status, output) = (format!("it exited with {}", ended.status), run.shown());
-    let line = telling_line(&output);
+    let failure = ProgramFailure::all_in(&output).into_iter().next().unwrap_or_default();
+    let line = &failure.line;
     let quote: String = line.chars().take(LONGEST_QUOTE).collect();
     Some(Failure {
         miss: Miss::Broken,
         at_ns: ended.at_ns,
         effect: "a program failed",
         seen: if line.is_empty() { status.clone() } else { format!("{status}; it printed {quote:?}") },
-        case: format!("{status} {}", line.split_whitespace().find(names_exception).unwrap_or_default())
-            .trim_end()
-            .to_owned(),
+        case: failure.exception().map_or(status.clone(), |class| format!("{status} {class}:")),
     })
-}
-
-/// The last line that names an exception, or else the last one. Node.js, Java and pytest print more after an exception.
-fn telling_line(output: &str) -> &str {
-    let mut lines = output.lines().map(str::trim).rev().filter(|line| !line.is_empty());
-    let last = lines.clone().next().unwrap_or_default();
-    lines.find(|line| line.split_whitespace().any(|word| names_exception(&word))).unwrap_or(last)
-}
-
-fn names_exception(word: &&str) -> bool {
-    word.ends_with("Error:") || word.ends_with("Exception:")
 }
 
 fn unfinished(run: &ProgramRun, application: Option<&Application>, end: &RunEnd<'_>) -> Failure {

@@ -9,7 +9,7 @@ use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{Names, Summary, Verdict};
 use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Record};
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Expectation, Scenario};
+use rcsim_scenario::{Expectation, Extension, PlannedAction, Scenario};
 use rcsim_world::World;
 
 use super::JudgedRun;
@@ -151,8 +151,13 @@ impl Collected {
             .of_applications(applications)
             .of_invariants(applicable.map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
-        let judgement = Circumstances { blocks: view.blocks(), loads: view.loads(), values }
-            .attach_to(facts.attach_to(judgement));
+        let judgement = Circumstances {
+            blocks: view.blocks(),
+            loads: view.loads(),
+            values,
+            ..circumstances_of_plan(world)
+        }
+        .attach_to(facts.attach_to(judgement));
         let mut summary = Summary {
             scenario: scenario.name.clone(),
             seed: options.seed,
@@ -184,6 +189,19 @@ impl Collected {
         tallies.iter().for_each(|tally| applications::add_requests(tally, &mut summary));
         (summary, unjudged)
     }
+}
+
+fn circumstances_of_plan(world: &World) -> Circumstances {
+    let mut all = Circumstances::default();
+    for entry in world.plan().iter() {
+        let awaited = entry.request.iter().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), *nth));
+        all.awaited_requests.extend(awaited);
+        if let PlannedAction::Extension(Extension::Exec { variables, .. }) = &entry.action {
+            all.inherited_variables
+                .extend(variables.iter().filter(|it| it.value.is_none()).map(|it| it.name.clone()));
+        }
+    }
+    all
 }
 
 pub(super) fn expects_linearizability(scenario: &Scenario) -> bool {

@@ -101,7 +101,9 @@ fn the_lost_writes_of_a_host_are_known_with_the_reply_to_wait() -> Result {
         sim.run_for(ms(10_000))?;
         let summary = sim.cluster().summary();
         assert_eq!((summary.losses.len(), summary.losses[50].replicas), (51, Some(0)));
-        let report = sim.cluster().failure("its report").to_string();
+        let failure = sim.cluster().failure("its report");
+        assert!(failure.to_string().contains("INCR {b}n -> 1  [acknowledged, and LOST later"), "{failure}");
+        let report = format!("{failure:#}");
         assert!(report.contains("was cut off until"), "app reached n1 throughout: {report}");
         assert!(rcsim::keeps_confirmed_writes(&summary, 0).is_err());
         Ok(rcsim::keeps_confirmed_writes(&summary, 1)?)

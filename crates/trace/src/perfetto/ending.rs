@@ -6,9 +6,11 @@ use std::io::Write;
 use rcsim_observe::summary::FaultLedger;
 use rcsim_observe::{ClientFailure, ClientFailureKind, Event, Record, Summary};
 use rcsim_report::passwords::without_passwords;
+use rcsim_report::requests::RunRequests;
 
 use super::tracks::{Annotations, Lanes, number, text};
 use super::{PerfettoTrace, rank};
+use crate::Secrets;
 
 /// When each entry of the timeline acted.
 #[derive(Clone, Debug, Default)]
@@ -44,11 +46,14 @@ impl<W: Write> PerfettoTrace<W> {
         self.write_faults(summary);
         self.write_programs(summary);
         self.write_client_failures(summary);
+        self.write_requests(summary);
         if !summary.findings.is_empty() {
             let track = self.writer.track(Some(self.run), rank::FINDINGS, "findings");
             for finding in &summary.findings {
-                let annotations =
-                    vec![text("text", finding.text.as_str()), text("kind", finding.kind.name())];
+                let annotations = vec![
+                    text("text", Secrets::of(summary).masked(&finding.text)),
+                    text("kind", finding.kind.name()),
+                ];
                 self.writer.instant(track, finding.at_ns, &finding.id, annotations);
             }
         }
@@ -97,6 +102,32 @@ impl<W: Write> PerfettoTrace<W> {
                 end_ns,
                 &without_passwords(&program.line),
                 annotations,
+            );
+        }
+    }
+
+    /// In a pipeline, a slice begins where the previous one ends; each would need its own track otherwise.
+    fn write_requests(&mut self, summary: &Summary) {
+        let (requests, mut lanes, mut busy_ns) = (RunRequests::of(summary), BTreeMap::new(), BTreeMap::new());
+        for request in requests.all() {
+            let (client, logged, end_ns) = (request.application.client, request.logged, request.end_ns());
+            let own = self.client(client).own;
+            let lanes = lanes.entry(client).or_insert_with(|| Lanes::new(own, 0, "requests"));
+            let free_ns = busy_ns.insert((client, logged.connection), end_ns).unwrap_or(0);
+            let notes = request.notes().join("; ");
+            let mut about = vec![
+                text("node", request.node()),
+                text("outcome", request.outcome()),
+                number("connection", logged.connection.into()),
+                number("sent_ns", logged.sent_ns),
+            ];
+            about.extend((!notes.is_empty()).then(|| text("note", notes)));
+            lanes.slice(
+                &mut self.writer,
+                logged.sent_ns.max(free_ns).min(end_ns),
+                end_ns,
+                &request.asked(),
+                about,
             );
         }
     }

@@ -10,7 +10,7 @@ use rcsim_protocol::phrases::{agreeing, enumerated};
 
 use super::{Cause, SECOND_NS};
 use crate::causality::Execution;
-use crate::fault::beginning;
+use crate::fault::{beginning, obstacle};
 use crate::node_states::RecordedRun;
 use crate::time::length;
 
@@ -51,6 +51,16 @@ impl Execution<'_> {
         let sides: Vec<String> =
             self.sides().into_iter().filter(|it| !it.is_empty()).map(|it| self.hosts(it)).collect();
         match self.kind {
+            kind if obstacle(self.ledger).is_some() => format!("{} was tried and given up", kind.word()),
+            ActionKind::LoseReply => format!("a reply of {} was lost", sides.join(" to ")),
+            ActionKind::LoseWrite => format!("{who} was killed before it had replicated a write"),
+            ActionKind::ResetConnection => format!("a connection between {} was reset", sides.join(" and ")),
+            ActionKind::MoveSlot => {
+                format!("{} was moved from {}", says.unwrap_or_default(), targets.join(" to "))
+            }
+            ActionKind::LagReplicas => {
+                format!("replication lagged {} from {}", says.unwrap_or_default(), sides.join(" to "))
+            }
             ActionKind::Crash if says.is_some() => format!("the forked child of {who} was killed"),
             ActionKind::Crash => format!("{who} {was} killed"),
             ActionKind::PowerOff => format!("{who} lost power"),
@@ -68,7 +78,9 @@ impl Execution<'_> {
                 let messages = says.map(|says| format!(" for {says}")).unwrap_or_default();
                 format!("the links of {} were degraded{messages}", sides.join(" to "))
             }
-            ActionKind::Command | ActionKind::Session => format!("{who} got {}", says.unwrap_or_default()),
+            ActionKind::Command | ActionKind::Session | ActionKind::Failover => {
+                format!("{who} got {}", says.unwrap_or_default())
+            }
             ActionKind::Cli | ActionKind::Script => format!("the operator ran {}", says.unwrap_or_default()),
             ActionKind::Heal => "the network was healed".to_owned(),
             ActionKind::Check => "expectations were checked".to_owned(),

@@ -65,6 +65,7 @@ pub(in crate::explanation) fn of_stop(run: RecordedRun<'_>, place: Place, stop: 
         run.last_at(place, started..stop, |event| matches!(event, Event::ProbeFailed { restarts: true, .. }));
     let is_behind = |it: Execution<'_>| match (it.kind, event) {
         (ActionKind::Pause, Event::Paused)
+        | (ActionKind::LoseWrite, Event::Crashed)
         | (ActionKind::PowerOff, Event::PoweredOff)
         | (ActionKind::Stop, Event::Crashed | Event::Exited { .. }) => it.hits(place),
         (ActionKind::Crash, Event::Crashed) => it.hits(place) && it.ledger.says.is_none(),

@@ -1,7 +1,16 @@
-//! Keeps the values that a user's program has inherited out of traces. Each byte becomes `*`, so all lengths stay valid.
+//! Keeps the values that a user's program has inherited out of reports, pages and traces. In a trace each byte becomes `*`,
+//! so all lengths stay valid.
 
 use std::io::{self, Write};
 
+use rcsim_observe::Summary;
+use rcsim_observe::circumstances::Circumstances;
+use rcsim_observe::request::CUT_MARK;
+
+/// Stands for a credential in a text.
+pub(crate) const MASK: &str = "***";
+/// A shorter value, or beginning of one, is not masked in a request: `DEBUG=1` must not hide every 1. In bytes.
+const SHORTEST_MASKED: usize = 4;
 /// A shorter value, such as `1` or `test`, also occurs by chance. In bytes.
 const DISTINCTIVE_LENGTH: usize = 8;
 
@@ -19,6 +28,50 @@ impl Secrets {
         Secrets(values)
     }
 
+    /// Those of a run's programs. A run has only the names, so the values are read from the environment.
+    pub fn of(run: &Summary) -> Secrets {
+        let values = Circumstances::of(run).inherited_variables.iter().filter_map(std::env::var_os);
+        Secrets::new(values.map(|it| it.into_encoded_bytes()).collect())
+    }
+
+    /// The text without the distinctive values.
+    pub fn masked(&self, text: &str) -> String {
+        String::from_utf8_lossy(&self.without_distinctive(text.as_bytes())).into_owned()
+    }
+
+    /// An argument or a reply without the values, or the beginning of one at which the record has cut it.
+    pub(crate) fn masked_word(&self, word: &[u8]) -> Vec<u8> {
+        if word.len() >= SHORTEST_MASKED && self.0.iter().any(|value| value == word) {
+            return MASK.into();
+        }
+        let kept = word.strip_suffix(CUT_MARK.as_bytes()).unwrap_or_default();
+        let mut starts = 0..(kept.len() + 1).saturating_sub(SHORTEST_MASKED);
+        match starts.find(|at| self.0.iter().any(|value| value.starts_with(&kept[*at..]))) {
+            Some(at) => {
+                [&self.without_distinctive(&kept[..at])[..], MASK.as_bytes(), CUT_MARK.as_bytes()].concat()
+            }
+            None => self.without_distinctive(word),
+        }
+    }
+
+    /// Servers and reports cut what they quote, so a long beginning of a value counts as the value.
+    fn without_distinctive(&self, mut rest: &[u8]) -> Vec<u8> {
+        if self.is_empty() {
+            return rest.to_vec();
+        }
+        let mut shown = Vec::new();
+        while !rest.is_empty() {
+            let matches = self.0.iter().filter_map(|value| {
+                let length = value.iter().zip(rest).take_while(|(one, other)| one == other).count();
+                (length >= value.len().clamp(DISTINCTIVE_LENGTH, 3 * DISTINCTIVE_LENGTH)).then_some(length)
+            });
+            let (part, length) = matches.max().map_or((&rest[..1], 1), |length| (MASK.as_bytes(), length));
+            shown.extend(part);
+            rest = &rest[length..];
+        }
+        shown
+    }
+
     /// A writer that hides the distinctive values, also as JSON writes them. Flush it at the end.
     pub fn hidden_from<W: Write>(&self, sink: W) -> impl Write + use<W> {
         // Stars inside a number would make JSON invalid.
@@ -31,12 +84,13 @@ impl Secrets {
         MaskingWriter { sink, secrets: Secrets(forms.collect()), held: Vec::new() }
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether there is nothing to hide.
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Hides distinctive values anywhere, and the others where they are a whole string of RESP.
-    pub(crate) fn hide(&self, bytes: &mut [u8]) {
+    pub fn hide(&self, bytes: &mut [u8]) {
         for value in &self.0 {
             let head = if value.len() < DISTINCTIVE_LENGTH {
                 format!("${}\r\n", value.len())

@@ -1,0 +1,91 @@
+//! Finds the failures in a program's output. The judge and the reports quote the same ones.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `runners` | the failed tests in the output of test runners |
+//! | `traces` | exceptions and panics, with their stack traces |
+
+mod runners;
+mod traces;
+
+use std::ops::Range;
+
+/// A failed test, or the exception or panic that has ended a program.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ProgramFailure {
+    /// The test's name, if a runner has printed one.
+    pub test: Option<String>,
+    /// The line that says most: `AssertionError: counted twice`.
+    pub line: String,
+    /// `file:line`, outside of libraries if the trace has such a frame.
+    pub place: Option<String>,
+    /// Whether a check has failed. All messages of Go's tests count; Rust's `assert!` with its own text does not, since
+    /// it prints the same as `panic!`.
+    pub is_assertion: bool,
+    /// The source code at that place and the rest of the message, as far as they were printed.
+    pub details: Vec<String>,
+    /// The lines of the output that it sums up, counted from 0.
+    pub span: Range<usize>,
+}
+
+impl ProgramFailure {
+    /// The failures in the output of a program that is known to have failed. If none is recognised, its last line
+    /// stands for one; so there is none only for a blank output.
+    pub fn all_in(output: &str) -> Vec<ProgramFailure> {
+        let output = without_colours(output);
+        let lines = Vec::from_iter(output.lines().map(str::trim_end));
+        let tests = runners::failed_tests(&lines);
+        if !tests.is_empty() {
+            return tests;
+        }
+        Vec::from_iter(traces::last_in(&lines).or_else(|| {
+            let logged = lines.iter().rposition(|line| logged_exception(line).is_some());
+            let at = logged.or_else(|| lines.iter().rposition(|line| !line.is_empty()))?;
+            Some(ProgramFailure::saying(lines[at]))
+        }))
+    }
+
+    /// The class of the exception in its line.
+    pub fn exception(&self) -> Option<&str> {
+        traces::exception_at_start(&self.line).or_else(|| logged_exception(&self.line))
+    }
+
+    fn saying(line: &str) -> ProgramFailure {
+        let failure = ProgramFailure { line: line.trim().to_owned(), ..ProgramFailure::default() };
+        let is_check = |name: &str| name.contains("Assertion") || name.ends_with("ComparisonFailure");
+        let is_assertion = failure.exception().is_some_and(is_check)
+            || failure.line.contains(": Assertion `")
+            || ["assert ", "assertion ", "expect(", "Failed: DID NOT"]
+                .iter()
+                .any(|it| failure.line.starts_with(it));
+        ProgramFailure { is_assertion, ..failure }
+    }
+}
+
+/// The text without the escape sequences that set colours or move the cursor.
+pub fn without_colours(text: &str) -> String {
+    let mut parts = text.split("\u{1b}[");
+    let first = parts.next().into_iter();
+    let rest = parts.map(|part| {
+        let end = part.trim_start_matches(|it| matches!(it, ' '..='?'));
+        end.strip_prefix(|it| matches!(it, '@'..='~')).unwrap_or(part)
+    });
+    first.chain(rest).collect()
+}
+
+fn logged_exception(line: &str) -> Option<&str> {
+    let mut labels = line.split_whitespace().filter_map(|word| word.strip_suffix(':'));
+    labels.find(|word| word.ends_with("Error") || word.ends_with("Exception"))
+}
+
+fn indentation(line: &str) -> usize {
+    line.len() - line.trim_start().len()
+}
+
+fn trimmed(lines: &mut dyn Iterator<Item = &str>) -> Vec<String> {
+    lines.map(str::trim).filter(|line| !line.is_empty()).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,159 @@
+//! Reads the failed tests of pytest, unittest, go test, node --test, Vitest, Jest, JUnit and cargo test.
+
+use std::collections::BTreeMap;
+
+use super::traces::{self, is_own, place_at_start};
+use super::{ProgramFailure, indentation, trimmed};
+
+/// Reads the lines below a test's heading.
+type Reader = fn(&[&str]) -> Option<ProgramFailure>;
+
+/// The beginnings of the lines that end the text of a failed test.
+const ENDS: [&str; 7] = ["===", "⎯", "failures:", "Test Suites:", "ℹ ", "# Subtest", "1.."];
+
+pub(super) fn failed_tests(lines: &[&str]) -> Vec<ProgramFailure> {
+    // Node.js repeats its failures under this line.
+    let first = lines.iter().rposition(|it| *it == "✖ failing tests:").unwrap_or(0);
+    let is_end = |at: &usize| {
+        let line = lines[*at].trim_start();
+        heading(lines, *at).is_some()
+            || ENDS.iter().any(|it| line.starts_with(it))
+            || line.contains("- Captured ")
+    };
+    let mut failures = go_tests(lines);
+    for at in first..lines.len() {
+        let Some((name, read)) = heading(lines, at) else { continue };
+        // Vitest lists the tests that have the same error above it.
+        let start = (at + 1..lines.len()).find(|it| !lines[*it].starts_with(" FAIL ")).unwrap_or(lines.len());
+        let end = (start..lines.len()).find(is_end).unwrap_or(lines.len());
+        let (test, span) = (Some(name.trim().to_owned()), at..end);
+        failures.extend(read(&lines[start..end]).map(|it| ProgramFailure { test, span, ..it }));
+    }
+    if failures.is_empty() {
+        failures.extend(lines.iter().filter_map(|line| pytest_summary(line)));
+    }
+    failures
+}
+
+fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, Reader)> {
+    let line = lines[at].trim_start();
+    if line.starts_with('_') && line.ends_with('_') && line.contains(char::is_alphanumeric) {
+        return Some((line.trim_matches('_').strip_prefix(' ')?.strip_suffix(' ')?, pytest));
+    }
+    if let Some(rest) = line.strip_prefix("not ok ").filter(|it| !it.contains("# TODO")) {
+        return Some((rest.split_once(" - ")?.1, tap));
+    }
+    if let Some(name) = lines[at].strip_prefix("  ● ").filter(|it| *it != "Console") {
+        return Some((name, jest));
+    }
+    let is_below_rule = at > 0 && lines[at - 1].starts_with("======");
+    let unittest = line.strip_prefix("FAIL: ").or(line.strip_prefix("ERROR: ")).filter(|_| is_below_rule);
+    let node = || Some(line.strip_prefix("✖ ")?.strip_suffix("ms)")?.rsplit_once(" (")?.0);
+    let cargo = || line.strip_prefix("---- ")?.strip_suffix(" stdout ----");
+    let maven = || {
+        let test = line.strip_suffix("<<< FAILURE!").or(line.strip_suffix("<<< ERROR!"))?;
+        test.trim_start_matches("[ERROR] ").split(' ').next().filter(|it| *it != "Tests")
+    };
+    let junit = || {
+        let numbered = line.split_once(") ").filter(|(number, name)| {
+            number.parse::<u32>().is_ok() && name.ends_with(')') && !name.contains(' ')
+        });
+        numbered.map(|it| it.1).or(line.strip_prefix("JUnit Jupiter:"))
+    };
+    let vitest = lines[at].strip_prefix(" FAIL  ");
+    Some((unittest.or(vitest).or_else(node).or_else(cargo).or_else(maven).or_else(junit)?, traces::last_in))
+}
+
+fn pytest(lines: &[&str]) -> Option<ProgramFailure> {
+    let is_message = |line: &&str| *line == "E" || line.starts_with("E  ");
+    let Some(last) = lines.iter().rposition(is_message) else { return traces::last_in(lines) };
+    let first = lines[..last].iter().rposition(|it| !is_message(it)).map_or(0, |it| it + 1);
+    let frames = (0..lines.len()).rev().filter(|at| indentation(lines[*at]) == 0 && !is_message(&lines[*at]));
+    let frames = frames.filter(|at| place_at_start(lines[*at]).is_some_and(|it| it.contains(".py:")));
+    let frame = frames.clone().filter(|at| is_own(lines[*at])).chain(frames).next();
+    let source = frame.and_then(|at| match lines[at].contains(": in ") {
+        true => lines.get(at + 1).copied(),
+        false => lines[..at].iter().rev().find_map(|it| it.strip_prefix('>')),
+    });
+    Some(ProgramFailure {
+        place: frame.and_then(|at| place_at_start(lines[at])),
+        details: trimmed(&mut source.into_iter().chain(lines[first + 1..=last].iter().map(|it| &it[1..]))),
+        ..ProgramFailure::saying(&lines[first][1..])
+    })
+}
+
+/// All that `--tb=no` leaves.
+fn pytest_summary(line: &str) -> Option<ProgramFailure> {
+    let rest = line.strip_prefix("FAILED ")?.split_once(".py::")?.1;
+    let (test, message) = rest.split_once(" - ").unwrap_or((rest, line));
+    Some(ProgramFailure { test: Some(test.replace("::", ".")), ..ProgramFailure::saying(message) })
+}
+
+fn jest(lines: &[&str]) -> Option<ProgramFailure> {
+    let at = lines.iter().position(|it| !it.is_empty())?;
+    Some(traces::with_frames(lines[at], lines, at))
+}
+
+/// The YAML below a test, as Node.js writes it.
+fn tap(lines: &[&str]) -> Option<ProgramFailure> {
+    let depth = indentation(lines.first()?);
+    let field = |key: &str| -> Option<Vec<&str>> {
+        let at = lines.iter().position(|it| indentation(it) == depth && it[depth..].starts_with(key))?;
+        let block = lines[at + 1..].iter().copied().take_while(|it| it.is_empty() || indentation(it) > depth);
+        let value = lines[at][depth + key.len()..].trim();
+        let bare = ['\'', '"', '`'].iter().find_map(|it| value.strip_prefix(*it)?.strip_suffix(*it));
+        Some(if value == "|-" { block.collect() } else { vec![bare.unwrap_or(value)] })
+    };
+    if field("failureType:").is_some_and(|it| it == ["subtestsFailed"]) {
+        return None;
+    }
+    let message = field("error:")?;
+    let class = field("name:").map(|it| it.concat() + ": ").unwrap_or_default();
+    let frames = [field("stack:").unwrap_or_default(), field("location:").unwrap_or_default()].concat();
+    Some(ProgramFailure {
+        place: traces::place_among(&frames),
+        details: trimmed(&mut message.iter().copied().skip(1)),
+        ..ProgramFailure::saying(&(class + message.first()?.trim()))
+    })
+}
+
+/// A test's messages follow its result, or with `-v` precede it. Logs look like errors, so the last message counts.
+fn go_tests(lines: &[&str]) -> Vec<ProgramFailure> {
+    let (mut failed, mut messages, mut current) = (Vec::new(), BTreeMap::new(), "");
+    for (at, line) in lines.iter().map(|it| it.trim_start()).enumerate() {
+        if ["=== ", "--- FAIL: ", "--- PASS: ", "--- SKIP: "].iter().any(|it| line.starts_with(it)) {
+            current = line.split_whitespace().nth(2).unwrap_or_default();
+            failed.extend(line.starts_with("--- FAIL: ").then_some((current, at)));
+        } else if lines[at].starts_with("panic: ")
+            || lines[at].starts_with("    ") && line.split(' ').next().is_some_and(|it| it.contains(".go:"))
+        {
+            messages.insert(current, at);
+        }
+    }
+    let failure = |&(name, result): &(&str, usize)| {
+        let is_child = |other: &str| other.strip_prefix(name).is_some_and(|it| it.starts_with('/'));
+        let failure = match messages.get(name) {
+            _ if failed.iter().any(|(other, _)| is_child(other)) => return None,
+            Some(&at) if indentation(lines[at]) == 0 => traces::with_frames(lines[at], lines, at),
+            Some(&at) => go_message(lines, at),
+            None => ProgramFailure::saying(lines[result]),
+        };
+        Some(ProgramFailure { test: Some(name.to_owned()), ..failure })
+    };
+    failed.iter().filter_map(failure).collect()
+}
+
+fn go_message(lines: &[&str], at: usize) -> ProgramFailure {
+    let more =
+        lines[at + 1..].iter().take_while(|it| it.is_empty() || indentation(it) > indentation(lines[at]));
+    let span = at..at + 1 + more.count();
+    let first = lines[at].split_once(": ").map(|it| it.1);
+    let mut details = trimmed(&mut first.into_iter().chain(lines[at + 1..span.end].iter().copied()));
+    // Testify prints a table.
+    if let Some(row) = details.iter().position(|it| first.is_none() && it.starts_with("Error:")) {
+        details = trimmed(&mut details[row..].iter().map(|it| it.trim_start_matches("Error:")));
+    }
+    let length = if details.first().is_some_and(|it| it.ends_with(':')) { 2 } else { 1 };
+    let line = Vec::from_iter(details.drain(..length.min(details.len()))).join(" ");
+    ProgramFailure { test: None, line, place: place_at_start(lines[at]), is_assertion: true, details, span }
+}

@@ -1,0 +1,110 @@
+use super::ProgramFailure;
+
+/// Each failure is `test|line|place|is_assertion`.
+#[track_caller]
+fn check(output: &str, expected: &[&str]) {
+    let found = ProgramFailure::all_in(output).into_iter().map(|it| {
+        format!(
+            "{}|{}|{}|{}",
+            it.test.unwrap_or_default(),
+            it.line,
+            it.place.unwrap_or_default(),
+            it.is_assertion
+        )
+    });
+    assert_eq!(Vec::from_iter(found), expected);
+}
+
+#[test]
+fn a_traceback_has_its_place_in_the_users_code() {
+    let output = r#"ValueError: survived
+Traceback (most recent call last):
+  File "/a/job.py", line 7, in <module>
+    lock.release()
+  File "/v/site-packages/lock.py", line 9, in release
+    raise NotOwned("gone")
+lock.NotOwned: gone
+"#;
+    check(output, &["|lock.NotOwned: gone|/a/job.py:7|false"]);
+    let failure = &ProgramFailure::all_in(output)[0];
+    assert_eq!((failure.details.concat(), failure.span.clone()), ("lock.release()".to_owned(), 1..7));
+}
+
+#[test]
+fn each_failed_test_of_pytest_is_found_despite_colours() {
+    let output = "=== FAILURES ===
+\u{1b}[31m\u{1b}[1m___ test_sum ___\u{1b}[0m
+>       assert count == 1
+E       assert 2 == 1
+
+test_a.py:4: AssertionError
+--- Captured stdout call ---
+E   printed
+___ test_load ___
+test_a.py:6: in test_load
+    load()
+/usr/lib/python3/a.py:3: in load
+E   OSError: no
+=== short test summary info ===
+FAILED test_a.py::test_sum - assert 2 == 1";
+    check(output, &["test_sum|assert 2 == 1|test_a.py:4|true", "test_load|OSError: no|test_a.py:6|false"]);
+    check("FAILED test_a.py::test_sum - assert 2 == 1", &["test_sum|assert 2 == 1||true"]);
+}
+
+#[test]
+fn the_failures_of_node_and_its_runners_are_found() {
+    let error = "AssertionError [ERR_ASSERTION]: twice";
+    let plain =
+        format!("{error}\n    at file:///a/b.mjs:2:1 {{\n  lastNodeError: Error: x\n}}\n\nNode.js v20.1.0");
+    check(&plain, &[&format!("|{error}|/a/b.mjs:2|true")]);
+    let spec = format!("✖ sells (1.5ms)\n  {error}\n      at T.<anonymous> (/a/b.js:2:5)\n");
+    check(&format!("{spec}✖ failing tests:\n{spec}"), &[&format!("sells|{error}|/a/b.js:2|true")]);
+    let tap = "    not ok 1 - sells
+      ---
+      error: 'twice'
+      name: 'AssertionError'
+      stack: |-
+        T.<anonymous> (file:///a/b.mjs:2:53)
+      ...
+not ok 1 - seats
+  ---
+  failureType: 'subtestsFailed'
+  error: '1 subtest failed'";
+    check(tap, &["sells|AssertionError: twice|/a/b.mjs:2|true"]);
+    let vitest = " FAIL  b.ts > sells\nAssertionError: twice\n ❯ b.ts:2:34\n⎯⎯[1/1]⎯";
+    check(vitest, &["b.ts > sells|AssertionError: twice|b.ts:2|true"]);
+    let jest = "  ● sells\n\n    expect(a).toBe(b)\n\n      at Object.toBe (b.js:3:1)";
+    check(jest, &["sells|expect(a).toBe(b)|b.js:3|true"]);
+}
+
+#[test]
+fn the_failures_of_go_are_found_in_both_orders() {
+    let (results, message) =
+        ("--- FAIL: TestA (0.00s)\n    --- FAIL: TestA/b (0.00s)\n", "    a_test.go:9: got 2\n");
+    for output in
+        [format!("{results}    {message}FAIL"), format!("=== RUN   TestA/b\n{message}{results}FAIL")]
+    {
+        check(&output, &["TestA/b|got 2|a_test.go:9|true"]);
+    }
+    let panic =
+        "panic: no\n\ngoroutine 1:\npanic()\n\t/go/src/runtime/panic.go:8 +0x1\nmain.f()\n\t/a/b.go:5 +0x2";
+    check(&format!("--- FAIL: TestA (0.00s)\n{panic}"), &["TestA|panic: no|/a/b.go:5|false"]);
+}
+
+#[test]
+fn the_failures_of_java_and_rust_are_found() {
+    let java =
+        "java.lang.AssertionError: twice\n\tat org.junit.Assert.fail(Assert.java:8)\n\tat A.b(A.java:5)";
+    let found = "|java.lang.AssertionError: twice|A.java:5|true";
+    check(&format!("Exception in thread \"main\" {java}\nCaused by: a.IOException: x"), &[found]);
+    check(&format!("1) b(A)\n{java}"), &[&format!("b(A){found}")]);
+    let rust =
+        "---- a stdout ----\nthread 'a' (7) panicked at src/a.rs:3:5:\nassertion failed: x\n\nfailures:";
+    check(rust, &["a|assertion failed: x|src/a.rs:3|true"]);
+}
+
+#[test]
+fn any_other_output_is_quoted_by_its_last_line() {
+    check("one\r\ngave up\r\n\r\n", &["|gave up||false"]);
+    check(" \n", &[]);
+}

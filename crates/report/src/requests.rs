@@ -1,0 +1,232 @@
+//! Shows the requests of applications. Every output takes its text from here, so none has a credential.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `words` | commands and replies as text |
+//! | `trouble` | what went wrong with a request |
+//! | `excerpt` | the few requests around a fault, between the printed lines |
+
+mod excerpt;
+mod trouble;
+mod words;
+
+use rcsim_observe::summary::Millis;
+use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestSubject, Summary};
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::counted_with_commas;
+use serde_json::{Value, json};
+
+use crate::escape::in_line;
+use crate::secrets::Secrets;
+use crate::time::{millis_json, rounded, stamp};
+pub use excerpt::around_fault;
+pub(crate) use excerpt::excerpt;
+pub use trouble::Trouble;
+
+/// A wait of this length is noted, in ns.
+const LONG_WAIT_NS: u64 = 500_000_000;
+
+/// The requests of all applications of a run.
+pub struct RunRequests<'a> {
+    run: &'a Summary,
+    secrets: Secrets,
+}
+
+/// One of them.
+#[derive(Clone, Copy)]
+pub struct ShownRequest<'a> {
+    of: &'a RunRequests<'a>,
+    /// Its sender.
+    pub application: &'a Application,
+    /// Its record, which is not masked.
+    pub logged: &'a LoggedRequest,
+}
+
+impl<'a> RunRequests<'a> {
+    /// Those of a run.
+    pub fn of(run: &'a Summary) -> RunRequests<'a> {
+        RunRequests { run, secrets: Secrets::of(run) }
+    }
+
+    /// In the order in which they were sent.
+    pub fn all(&self) -> Vec<ShownRequest<'_>> {
+        let mut all = Vec::from_iter(self.run.judgement().applications().iter().flat_map(|application| {
+            application.requests.all().iter().map(move |logged| ShownRequest {
+                of: self,
+                application,
+                logged,
+            })
+        }));
+        all.shared_sort_by_key(|it| it.logged.sent_ns);
+        all
+    }
+
+    /// The request that a reader should see first, among those before an application's failure.
+    pub fn worst(&self) -> Option<ShownRequest<'_>> {
+        let end_ns = crate::failed_application::time_ns(self.run);
+        let before = self.all().into_iter().filter(|it| it.logged.sent_ns <= end_ns);
+        let troubled = Vec::from_iter(before.filter_map(|it| Some((it.trouble()?, it))));
+        let worst = troubled.iter().map(|(trouble, _)| *trouble).max()?;
+        let mut equals = troubled.iter().filter(|(trouble, _)| *trouble == worst).map(|(_, it)| *it);
+        // The application has outlived the earlier faults.
+        let last_ns = equals.clone().next_back()?.end_ns();
+        let since_ns =
+            excerpt::fault_starts(self.run).map(|(at_ns, _)| at_ns).filter(|it| *it <= last_ns).max();
+        equals.find(|it| Some(it.end_ns()) >= since_ns)
+    }
+
+    /// A sentence for each application whose record has dropped requests.
+    pub fn omissions(&self) -> Vec<String> {
+        let cut = self.run.judgement().applications().iter().filter(|it| it.requests.forgotten() > 0);
+        Vec::from_iter(cut.map(|it| {
+            format!(
+                "the record lacks the first {} of {}",
+                counted_with_commas(it.requests.forgotten(), "request"),
+                it.name
+            )
+        }))
+    }
+
+    /// The lines of `--requests`.
+    pub fn lines(&self) -> Vec<String> {
+        let digits = crate::time::second_digits(self.run);
+        let line = |it: ShownRequest<'_>| {
+            let LoggedRequest { sent_ns, connection, .. } = *it.logged;
+            let text = format!("{} #{connection} {}", it.application.name, it.line(usize::MAX, None));
+            format!(" {} {}", stamp(sent_ns, digits), in_line(&text))
+        };
+        let heading = "all requests (time, host, connection, node, command -> reply)".to_owned();
+        [heading].into_iter().chain(self.omissions()).chain(self.all().into_iter().map(line)).collect()
+    }
+}
+
+impl ShownRequest<'_> {
+    /// The name of its node, or `?` if no node has the address.
+    pub fn node(self) -> String {
+        self.logged.node.map_or("?".to_owned(), |node| self.of.run.names.place(node))
+    }
+
+    /// When it stopped waiting, or else the end of the run, in ns.
+    pub fn end_ns(self) -> u64 {
+        self.logged.ended_ns.unwrap_or(self.of.run.sim_ns)
+    }
+
+    /// The command, or what else has happened in brackets.
+    pub fn asked(self) -> String {
+        match self.logged.command() {
+            Some(command) => words::command_line(command, &self.of.secrets),
+            None => format!("({})", self.kind()),
+        }
+    }
+
+    /// The reply that the sender got, or why it got none.
+    pub fn outcome(self) -> String {
+        let why = match self.logged.end {
+            RequestEnd::Answered => return self.reply().unwrap_or_default(),
+            RequestEnd::Waiting => "still waiting at the end",
+            RequestEnd::NoReplyDue => "no reply is due",
+            RequestEnd::Abandoned => "connection closed by the sender",
+            RequestEnd::Closed => "connection closed by the node",
+            RequestEnd::Reset => "connection reset",
+            RequestEnd::Refused => "connection refused",
+            RequestEnd::TimedOut => "connection timed out",
+            RequestEnd::UnknownHost => "unknown host",
+            _ => "no reply",
+        };
+        why.to_owned()
+    }
+
+    /// What the sender cannot see of it, and whether it is a retry.
+    pub fn notes(self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.is_second_execution() {
+            notes.push("RAN TWICE: sent again after it had run".to_owned());
+        } else if self.logged.previous_attempt.is_some() {
+            notes.push("sent again".to_owned());
+        }
+        if self.has_unseen_result() {
+            let reply =
+                self.reply().map(|it| format!(" {}", words::cut(it, words::SHORT))).unwrap_or_default();
+            notes.push(format!("it RAN, but {} did not get the reply{reply}", self.application.name));
+        }
+        notes.extend(self.logged.is_lost.then(|| "acknowledged, and LOST later".to_owned()));
+        notes
+    }
+
+    /// An element of `requests` in the JSON of a run, and a line of `--history`.
+    pub fn to_json(self) -> Value {
+        let (logged, run) = (self.logged, self.of.run);
+        let millis = |ns| millis_json(Millis::from_ns(ns));
+        let words = logged.command().map(|command| words::command_words(command, &self.of.secrets));
+        let keys = (0..u32::BITS)
+            .zip(words.iter().flatten())
+            .filter(|(index, _)| logged.key_words >> index & 1 == 1);
+        let is_loss_known = logged.is_lost || run.judgement().why_losses_are_unknown().is_none();
+        json!({
+            "host": self.application.name,
+            "number": logged.number,
+            "connection": logged.connection,
+            "node": logged.node.map(|_| self.node()),
+            "kind": self.kind(),
+            "command": words,
+            "keys": Vec::from_iter(keys.map(|(_, key)| key)),
+            "sent_ms": millis(logged.sent_ns),
+            "ended_ms": logged.ended_ns.map(millis),
+            "end": end_word(logged.end),
+            "reply": self.reply(),
+            "changed_data": logged.has_changed_data,
+            "previous_attempt": logged.previous_attempt,
+            "ran_twice": self.is_second_execution(),
+            "lost": is_loss_known.then_some(logged.is_lost),
+            "fault": logged.fault.and_then(|it| run.faults.get(it as usize)).map(|it| &it.id),
+        })
+    }
+
+    /// `n1  INCR a -> 2  [sent again]`, with at most `longest` characters of the command and of the reply.
+    pub(crate) fn line(self, longest: usize, last_note: Option<String>) -> String {
+        let wait = (self.wait_ns() >= LONG_WAIT_NS).then(|| format!("after {}", rounded(self.wait_ns())));
+        let notes = Vec::from_iter(wait.into_iter().chain(self.notes()).chain(last_note)).join("; ");
+        let notes = if notes.is_empty() { notes } else { format!("  [{notes}]") };
+        let [asked, outcome] = [self.asked(), self.outcome()].map(|it| words::cut(it, longest));
+        format!("{}  {asked} -> {outcome}{notes}", self.node())
+    }
+
+    /// The name of its command in upper case, and its first key.
+    pub(crate) fn name_and_key(self) -> Option<(String, Option<String>)> {
+        let words = words::command_words(self.logged.command()?, &self.of.secrets);
+        let key =
+            words.get(self.logged.key_words.trailing_zeros() as usize).filter(|_| self.logged.key_words != 0);
+        Some((words.first()?.to_ascii_uppercase(), key.cloned()))
+    }
+
+    fn wait_ns(self) -> u64 {
+        self.end_ns().saturating_sub(self.logged.sent_ns)
+    }
+
+    fn reply(self) -> Option<String> {
+        Some(words::reply(self.logged.reply.as_ref()?, self.logged.command(), &self.of.secrets))
+    }
+
+    fn kind(self) -> &'static str {
+        match self.logged.subject {
+            RequestSubject::Command(_) => "command",
+            RequestSubject::Connect => "connect",
+            RequestSubject::Push => "message",
+            _ => "disconnect",
+        }
+    }
+}
+
+fn end_word(end: RequestEnd) -> &'static str {
+    match end {
+        RequestEnd::Waiting => "waiting",
+        RequestEnd::Answered => "answered",
+        RequestEnd::NoReplyDue => "no-reply-due",
+        RequestEnd::Abandoned => "abandoned",
+        RequestEnd::Reset => "reset",
+        RequestEnd::Refused => "refused",
+        RequestEnd::TimedOut => "timed-out",
+        RequestEnd::UnknownHost => "unknown-host",
+        _ => "closed",
+    }
+}
