@@ -9,6 +9,7 @@
 mod coverage;
 mod error;
 mod file;
+mod host_files;
 mod process;
 mod program;
 mod query;
@@ -17,6 +18,7 @@ mod socket;
 pub use coverage::{CodeLine, Coverage, SourceFile};
 pub use error::BinaryError;
 pub use file::{DATA_DIRECTORY, FileAnswer, FileError, FileId, FileRequest, OpenMode, RequestId};
+pub use host_files::{HostFiles, LeftFiles};
 pub use process::{
     Binary, BinaryProcess, Clock, Exit, HANG_STACK, Identity, Input, Launch, LoopStep, Output, SANITIZER_END,
     STACK_OVERFLOW, Task, Wait,

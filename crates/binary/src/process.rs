@@ -4,8 +4,8 @@ use std::fmt::Debug;
 use std::net::{IpAddr, SocketAddr};
 
 use crate::{
-    Awaited, BinaryError, Coverage, FileAnswer, FileError, FileRequest, FilesRead, Query, RequestId,
-    SocketError, SocketId, Tuning,
+    Awaited, BinaryError, Coverage, FileAnswer, FileError, FileRequest, FilesRead, LeftFiles, Query,
+    RequestId, SocketError, SocketId, Tuning,
 };
 
 /// The beginning of the last line in the log of a server that was ended, with SIGABRT, after the report of a sanitizer.
@@ -99,6 +99,19 @@ pub trait BinaryProcess: Debug + Send + Sync {
     /// The machine's files that it has read. A server reads none.
     fn files_read(&self) -> FilesRead {
         FilesRead::default()
+    }
+
+    /// The paths that [`HostFiles::written`](crate::HostFiles::written) would have now.
+    fn written_paths(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// A copy of a program's disk.
+    ///
+    /// # Errors
+    /// The process has no disk of its own, or the machine lacks the memory.
+    fn copy_files(&self) -> LeftFiles {
+        Err(BinaryError::Unsupported("only a running program has files of its own".to_owned()))
     }
 
     /// Creates a second process in the same state, by replaying all inputs. If that is impossible, for example without

@@ -2,8 +2,10 @@
 
 use std::fmt::Debug;
 use std::net::IpAddr;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
 
-use crate::{BinaryError, BinaryProcess, SocketId};
+use crate::{BinaryError, BinaryProcess, HostFiles, LeftFiles, SocketId};
 
 /// Starts programs of the real machine. A run that has no launcher executes none.
 pub trait Launcher: Debug + Send + Sync {
@@ -12,6 +14,9 @@ pub trait Launcher: Debug + Send + Sync {
     /// # Errors
     /// The program is missing, or cannot be simulated.
     fn start(&self, invocation: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError>;
+
+    /// Makes each process that starts from now on send its files when it is dropped; `None` ends that.
+    fn send_files_to(&self, _collector: Option<Sender<LeftFiles>>) {}
 
     /// What the programs that it has started depend on so far.
     fn dependencies(&self) -> Vec<Dependency>;
@@ -35,7 +40,7 @@ pub enum Dependency {
 }
 
 /// Everything that a program's process depends on, besides the machine's files.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Invocation {
     /// The name of the host.
     pub host_name: String,
@@ -49,6 +54,8 @@ pub struct Invocation {
     pub seed: u64,
     /// Whether to keep all inputs, which [`BinaryProcess::replay`] needs.
     pub keeps_inputs: bool,
+    /// The files of an earlier program, if this one starts with them.
+    pub files: Option<Arc<dyn HostFiles>>,
 }
 
 /// The machine's files that a program has read. They are an input of the run, like the seed.

@@ -299,6 +299,9 @@ pub(crate) struct RunArguments {
     /// Write the log, nodes.conf and data files of each server binary to this new or empty folder
     #[arg(long, value_name = "FOLDER", requires = "choices")]
     pub(crate) logs: Option<PathBuf>,
+    /// Save the files that PROGRAM has written, such as junit.xml, in this folder
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) keep_files: Option<PathBuf>,
     /// Stop at this virtual time, print a gdb command for each server binary, and wait for Enter
     #[arg(long, value_name = "TIME", value_parser = span, requires = "choices")]
     pub(crate) debug_at: Option<Span>,

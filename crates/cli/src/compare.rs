@@ -150,8 +150,15 @@ fn comparison(
     arguments: &CompareArguments,
     terminal: &Terminal,
 ) -> Result<(Comparison, Vec<Servers>), CommandError> {
-    let text =
-        source::readable(source::find(Some(&arguments.scenario))?, &arguments.common.compose, terminal)?;
+    let text = source::readable(
+        programs::find_source(
+            Some(&arguments.scenario),
+            (&arguments.common, &arguments.servers, &arguments.program),
+            terminal,
+        )?,
+        &arguments.common.compose,
+        terminal,
+    )?;
     let mut varied: Vec<(String, Vec<String>)> = Vec::new();
     for (path, values) in &arguments.vary {
         let values = listed_values(values);

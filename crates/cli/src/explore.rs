@@ -187,16 +187,14 @@ fn prepare(
         let builds = binaries.builds_for(&stored.scenario)?;
         return reopen(path, builds, terminal);
     }
-    let source = programs::find_source(
-        arguments.scenario_name(),
-        (&arguments.common, &arguments.servers, &arguments.program),
-        terminal,
-    )?;
+    let arguments = &mut arguments.clone();
+    let source = programs::find_source_with_faults(arguments, terminal)?;
     let (scenario, first) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let builds = binaries.builds_for(&scenario)?;
-    // Without a scenario, only a program that fails anyway gets no faults.
-    let is_hopeless =
-        arguments.scenario_name().is_none() && scenario.runs_programs() && scenario.nemesis.is_none();
+    // Only a program that fails anyway is spared the default faults.
+    let is_hopeless = (arguments.scenario_name().is_none() || arguments.program.default_faults)
+        && scenario.runs_programs()
+        && scenario.nemesis.is_none();
     let seeds = Seeds::new(first, if is_hopeless && arguments.shard.is_none() { 1 } else { arguments.seeds })
         .map_err(because)?;
     let (records, baseline) = binaries.records();

@@ -57,9 +57,12 @@ pub(crate) fn grade(arguments: &GradeArguments, terminal: &Terminal) -> Result<E
 /// Like [`source::find`], but also finds the built-in exercises.
 pub(crate) fn find(name: &str) -> Result<ScenarioSource, CommandError> {
     match BUILT_IN.iter().find(|(known, _)| *known == name) {
-        Some((_, text)) => {
-            Ok(ScenarioSource { name: name.to_owned(), text: (*text).to_owned(), imported: None })
-        }
+        Some((_, text)) => Ok(ScenarioSource {
+            name: name.to_owned(),
+            text: (*text).to_owned(),
+            imported: None,
+            defaults: Vec::new(),
+        }),
         None => source::find(Some(name)),
     }
 }

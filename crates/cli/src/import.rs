@@ -21,7 +21,7 @@ pub(crate) fn import(kind: &ImportKind, terminal: &Terminal) -> Result<Exit, Com
         ImportKind::Compose(ComposeArguments { file, out, compose }) => {
             let name = file.clone().unwrap_or_else(|| ".".to_owned());
             let source = match Path::new(&name).is_dir() {
-                true => ScenarioSource { name, text: String::new(), imported: None },
+                true => ScenarioSource { name, text: String::new(), imported: None, defaults: Vec::new() },
                 false => source::find_file(Path::new(&name))?,
             };
             (of_compose_file(&source, compose, terminal)?, out)
@@ -103,9 +103,14 @@ fn scenario_text(
         terminal.note(note);
     }
     let text = imported.scenario.to_json();
-    let imported =
-        Some(ImportedFile { creation: imported.creation, conditions: imported.conditions, is_compose });
-    Ok(ScenarioSource { name: source.name.clone(), text, imported })
+    let imported = Some(ImportedFile {
+        creation: imported.creation,
+        conditions: imported.conditions,
+        is_compose,
+        local_ports: imported.local_ports,
+        program_start: rcsim_scenario::Span::ZERO,
+    });
+    Ok(ScenarioSource { name: source.name.clone(), text, imported, defaults: Vec::new() })
 }
 
 /// Lists what was ignored, by file, with the line of the first occurrence.

@@ -28,7 +28,12 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
     }
     let source = match &arguments.scenario {
         Some(name) => crate::grade::find(name)?,
-        None => ScenarioSource { name: FIRST.0.to_owned(), text: FIRST.1.to_owned(), imported: None },
+        None => ScenarioSource {
+            name: FIRST.0.to_owned(),
+            text: FIRST.1.to_owned(),
+            imported: None,
+            defaults: Vec::new(),
+        },
     };
     let (mut scenario, seed) = source::scenario(&source, &arguments.common, terminal)?;
     // With options it is another scenario than the one of this name.

@@ -59,6 +59,7 @@ mod header;
 mod import;
 mod input_line;
 mod interrupt;
+mod kept_files;
 mod lab;
 mod layout;
 mod learn;

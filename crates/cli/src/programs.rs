@@ -1,96 +1,72 @@
 //! The user's own programs: adds `-- PROGRAM` to a scenario, and decides whether a file may run its own.
 
-use std::collections::BTreeSet;
-use std::sync::atomic::Ordering;
+mod default_faults;
+mod local_cluster;
 
-use rcsim_observe::{Event, Summary};
-use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario, Span, Variable};
 use serde_json::{Value, json};
 
-use crate::arguments::{ProgramArguments, ScenarioArguments, ServerArguments};
+use crate::arguments::{ExploreArguments, ProgramArguments, ScenarioArguments, ServerArguments};
 use crate::exit::CommandError;
 use crate::source::{self, ScenarioSource, ShownWarnings};
 use crate::terminal::Terminal;
-use crate::{interrupt, servers};
 
 /// The host of the program on the command line, and the id of its entry.
 const HOST: &str = "app";
 
-/// The default faults outlast a failover, so that no master comes back empty. In ms.
-const FAULT_MS: [u64; 2] = [6_000, 12_000];
-/// They are far enough apart for a full sync.
-const GAP_MS: u64 = 30_000;
-const LATEST_FIRST_FAULT_MS: u64 = 8_000;
+/// The options that decide how a program runs.
+type RunOptions<'a> = (&'a ScenarioArguments, &'a ServerArguments, &'a ProgramArguments);
 
-/// Like [`source::find`], but a program without a scenario gets random faults. A first run without any tells how long the
-/// program takes.
+/// Like [`source::find`], but a program without a scenario gets random faults, and one beside a compose file waits for
+/// the cluster.
 pub(crate) fn find_source(
     name: Option<&str>,
-    (common, servers, program): (&ScenarioArguments, &ServerArguments, &ProgramArguments),
+    options @ (common, _, program): RunOptions<'_>,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
-    if name.is_some() || program.words.is_empty() {
+    if program.words.is_empty() {
         return source::find(name);
     }
-    let as_source =
-        |json: &Value| ScenarioSource { name: "built in".to_owned(), text: json.to_string(), imported: None };
-    let mut json =
-        json!({ "name": "no faults", "cluster": { "settings": { "cluster-node-timeout": "2s" } } });
-    let mut common = common.clone();
-    common.set.retain(|(path, _)| path.split('.').next() != Some("nemesis"));
-    let (calm, _) = scenario(&as_source(&json), &common, program, terminal)?;
-    let (options, interrupted) = (Options { keep: Keep::Story, ..Options::seeded(1) }, interrupt::flag());
-    let go_on = || !interrupted.load(Ordering::Relaxed);
-    let (run, _) = rcsim_runner::run_with_servers(
-        &calm,
-        &options,
-        &servers::for_scenario(servers, &calm)?,
-        &go_on,
-        &mut (),
-    )?;
-    if run.expectations.iter().any(|expectation| expectation.held == Some(false)) {
-        terminal.warning("the program fails even without faults, so it gets none");
-    } else {
-        let ended = run.programs.iter().find(|it| it.terminal == HOST).and_then(|it| it.ended);
-        add_faults(
-            &mut json,
-            ended.map_or(calm.until, |end| Span::from_nanos(end.at_ns)),
-            &used_masters(&run),
-        );
+    if name.is_none() {
+        return default_faults::without_file(options, terminal);
     }
-    Ok(as_source(&json))
+    let mut source = source::readable(source::find(name)?, &common.compose, terminal)?;
+    local_cluster::wait_for_compose(&mut source, common, terminal)?;
+    if program.default_faults { default_faults::added_to(source, options, terminal) } else { Ok(source) }
 }
 
-/// The masters that got writes in a run without faults, or else all masters.
-fn used_masters(run: &Summary) -> Vec<String> {
-    let writes = run.records.iter().filter(|record| matches!(record.event, Event::KeysChanged { .. }));
-    let written = BTreeSet::from_iter(writes.filter_map(|record| Some(record.place?.index())));
-    let masters = run.nodes.iter().enumerate().filter(|(_, node)| node.master.is_none());
-    masters
-        .filter(|(index, _)| written.is_empty() || written.contains(index))
-        .map(|(_, node)| node.name.clone())
-        .collect()
+/// The same for a sweep, which turns on `--default-faults` if the file has no faults.
+pub(crate) fn find_source_with_faults(
+    arguments: &mut ExploreArguments,
+    terminal: &Terminal,
+) -> Result<ScenarioSource, CommandError> {
+    let options @ (common, _, program) = (&arguments.common, &arguments.servers, &arguments.program);
+    let source = find_source(arguments.scenario_name(), options, terminal)?;
+    if arguments.scenario_name().is_none()
+        || program.words.is_empty()
+        || program.default_faults
+        || default_faults::has_faults(
+            &scenario(&source, common, program, &quiet(terminal))?.0,
+            start(&source),
+        )
+    {
+        return Ok(source);
+    }
+    terminal.note(&format!("{} has no faults, so the program gets the default ones", source.name));
+    let source = default_faults::added_to(source, options, terminal)?;
+    arguments.program.default_faults = true;
+    Ok(source)
 }
 
-/// Adds a nemesis whose faults begin while a program of this duration runs, one at a time.
-fn add_faults(scenario: &mut Value, duration: Span, masters: &[String]) {
-    // Rounded, so that a small change of the program keeps the faults of each seed.
-    let from_us = (1_u64 << (duration.as_nanos() / 2_000).max(1).ilog2()).min(LATEST_FIRST_FAULT_MS * 1_000);
-    let further_faults = duration.as_millis() / GAP_MS;
-    let to_ms = (2 * from_us).div_ceil(1_000) + further_faults * GAP_MS + FAULT_MS[1];
-    let time = |ms| Span::from_millis(ms).to_string();
-    scenario["name"] = "faults that the cluster survives".into();
-    scenario["until"] = time(to_ms.next_multiple_of(GAP_MS) + GAP_MS).into();
-    scenario["nemesis"] = json!({
-        "from": Span::from_nanos(from_us * 1_000).to_string(),
-        "to": time(to_ms),
-        "faults": { "crash": 1, "power-off": 1, "stop": 1, "pause": 1, "partition": 1 },
-        "gap": ([GAP_MS; 2].map(time)),
-        "length": FAULT_MS.map(time),
-        // Few faults must not be wasted on nodes that the program does not use.
-        "nodes": if further_faults < 3 { json!(masters) } else { json!("all") },
-    });
+/// A terminal for a first reading of a file, whose warnings the second one prints.
+fn quiet(terminal: &Terminal) -> Terminal {
+    let mut quiet = terminal.clone();
+    quiet.level = None;
+    quiet
+}
+
+fn start(source: &ScenarioSource) -> Span {
+    source.imported.as_ref().map_or(Span::ZERO, |imported| imported.program_start)
 }
 
 /// Like [`source::for_many_seeds`], with the program of the command line.
@@ -123,13 +99,18 @@ pub(crate) fn variant(
         let is_passed = |it: &Variable| it.value.is_none() && program.variables.contains(&it.name);
         has_foreign_variables =
             replaced.as_ref().is_some_and(|(_, variables)| !variables.iter().all(is_passed));
-        common.set.splice(position..position, overrides(program, replaced));
+        common.set.splice(position..position, overrides(program, start(source), replaced));
+        common.set.splice(0..0, source.defaults.clone());
     }
-    let (scenario, seed) =
+    let (mut scenario, seed) =
         source::with_programs(source, &common, &rcsim_runner::vocabulary(), shown, terminal)?;
     let count = scenario.timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Exec).count();
     if !program.allow_exec && (has_foreign_variables || count > usize::from(!program.words.is_empty())) {
         return Err(not_allowed(&source.name));
+    }
+    local_cluster::publish_ports(&mut scenario, source);
+    if let Some(port) = program.port {
+        local_cluster::move_to_localhost(&mut scenario, port, source)?;
     }
     Ok((scenario, seed))
 }
@@ -154,7 +135,11 @@ fn entry_on_host(source: &ScenarioSource) -> Option<(String, Vec<Variable>)> {
 }
 
 /// The values of `--set` that put the program into the `replaced` entry, or into a new one.
-fn overrides(program: &ProgramArguments, replaced: Option<(String, Vec<Variable>)>) -> Vec<(String, String)> {
+fn overrides(
+    program: &ProgramArguments,
+    start: Span,
+    replaced: Option<(String, Vec<Variable>)>,
+) -> Vec<(String, String)> {
     let own =
         replaced.iter().flat_map(|(_, variables)| variables).map(|it| (it.name.clone(), json!(it.value)));
     let variables =
@@ -163,7 +148,7 @@ fn overrides(program: &ProgramArguments, replaced: Option<(String, Vec<Variable>
         Some((id, _)) => vec![(format!("{id}.exec"), json!(program.words)), (format!("{id}.env"), variables)],
         None => vec![(
             "+".to_owned(),
-            json!({ "id": HOST, "at": "0s", "exec": program.words, "as": HOST, "env": variables }),
+            json!({ "id": HOST, "at": start.to_string(), "exec": program.words, "as": HOST, "env": variables }),
         )],
     };
     changes.into_iter().map(|(path, value)| (format!("timeline.{path}"), value.to_string())).collect()

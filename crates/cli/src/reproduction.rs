@@ -61,7 +61,7 @@ fn of_piped_plan(
         scenario: Some("-".to_owned()),
         common: ScenarioArguments { set, ..ScenarioArguments::default() },
         program: ProgramArguments {
-            allow_exec: !arguments.program.to_words().is_empty(),
+            allow_exec: arguments.program.allow_exec || !arguments.program.words.is_empty(),
             ..ProgramArguments::default()
         },
         ..arguments.clone()

@@ -21,6 +21,7 @@ use rcsim_trace::TraceFormat;
 use crate::arguments::{RunArguments, RunFormat};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
+use crate::kept_files::KeptFiles;
 use crate::log_folder::LogFolder;
 use crate::observers::Observers;
 use crate::progress::RunProgress;
@@ -54,6 +55,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let watched_servers = watched(servers.clone(), arguments, &scenario, terminal)?;
     let logs =
         arguments.logs.as_deref().map(|path| LogFolder::create(path, &scenario.node_names())).transpose()?;
+    let kept = arguments.keep_files.as_deref().map(|path| KeptFiles::collect(path, &scenario)).transpose()?;
     let (mut event_files, mut streamed) = (Vec::new(), Vec::new());
     for path in &arguments.trace {
         let (destination, format) = (Destination::open(path)?, TraceFormat::of(path));
@@ -93,6 +95,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     let ran =
         rcsim_runner::run_with_repairs(&scenario, &options, &watched_servers, &may_go_on, &mut observers);
     observers.end_progress();
+    let kept = kept.map(KeptFiles::stop_collecting);
     if let Some(logs) = &logs {
         write_logs(logs, &ran, terminal)?;
     }
@@ -113,6 +116,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             compare(&mut summary, &again, terminal);
         }
     }
+    let saved = kept.map_or(Ok(()), |kept| kept.save(&mut summary, terminal));
     // `--swarm` would replace the advised settings with its own.
     let shows_advice =
         matches!(arguments.format, RunFormat::Human | RunFormat::Json) && terminal.level.is_some();
@@ -221,6 +225,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             _ => terminal.aside(&text),
         }
     }
+    saved?;
     if !go_on() && !was_interrupted {
         terminal.interrupted("the run and its report are complete, but no advice was tried");
         return Ok(Exit::Interrupted);

@@ -142,7 +142,7 @@ pub(crate) fn serve(arguments: &ServeArguments, terminal: &Terminal) -> Result<E
 /// The default cluster as a scenario, so that `--set` can change it.
 fn default() -> ScenarioSource {
     let text = rcsim_gateway::default_cluster().to_json();
-    ScenarioSource { name: "the default".to_owned(), text, imported: None }
+    ScenarioSource { name: "the default".to_owned(), text, imported: None, defaults: Vec::new() }
 }
 
 /// The addresses of the nodes, and how to use them.

@@ -5,7 +5,8 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use rcsim_scenario::{
-    Diagnostic, Diagnostics, Scenario, ScenarioFiles, Severity, TextRange, Vocabulary, code, read_limited,
+    Diagnostic, Diagnostics, PublishedPort, Scenario, ScenarioFiles, Severity, Span, TextRange, Vocabulary,
+    code, read_limited,
 };
 
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
@@ -24,6 +25,8 @@ pub(crate) struct ScenarioSource {
     pub(crate) text: String,
     /// What became of a file of another format; its text is that of a scenario.
     pub(crate) imported: Option<ImportedFile>,
+    /// Values of `--set` that rcsim has chosen for a program. The user's own come after them.
+    pub(crate) defaults: Vec<(String, String)>,
 }
 
 /// What a scenario does not say of the file that it was made of.
@@ -34,6 +37,10 @@ pub(crate) struct ImportedFile {
     /// The conditions that the import assumes and cannot check.
     pub(crate) conditions: Vec<String>,
     pub(crate) is_compose: bool,
+    /// The ports of `localhost` that lead to nodes, each after the name of its node.
+    pub(crate) local_ports: Vec<(String, PublishedPort)>,
+    /// When a program of the command line starts.
+    pub(crate) program_start: Span,
 }
 
 impl ScenarioSource {
@@ -56,7 +63,12 @@ pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
     }
     if library::find(wanted).is_none() {
         if compose::is_project(path) {
-            return Ok(ScenarioSource { name: wanted.to_owned(), text: String::new(), imported: None });
+            return Ok(ScenarioSource {
+                name: wanted.to_owned(),
+                text: String::new(),
+                imported: None,
+                defaults: Vec::new(),
+            });
         }
         let with_extension = format!("{wanted}.json");
         if Path::new(&with_extension).is_file() {
@@ -82,7 +94,12 @@ pub(crate) fn built_in(name: &str) -> Option<library::Embedded> {
 /// An embedded scenario that the command itself names, even if a file has the same name.
 pub(crate) fn embedded(name: &str) -> ScenarioSource {
     let found = library::find(name).expect("the command names only embedded scenarios");
-    ScenarioSource { name: found.name.to_owned(), text: found.text.to_owned(), imported: None }
+    ScenarioSource {
+        name: found.name.to_owned(),
+        text: found.text.to_owned(),
+        imported: None,
+        defaults: Vec::new(),
+    }
 }
 
 /// A file, or `-` for standard input.
@@ -95,7 +112,7 @@ fn standard_input() -> Result<ScenarioSource, CommandError> {
     let read = read_limited(std::io::stdin()).map_err(|error| error.to_string());
     let text = read.and_then(|bytes| rcsim_scenario::decode(&bytes).map_err(|error| error.to_string()));
     let text = text.map_err(|error| CommandError::Message(format!("cannot read standard input: {error}")))?;
-    Ok(ScenarioSource { name: "<stdin>".to_owned(), text, imported: None })
+    Ok(ScenarioSource { name: "<stdin>".to_owned(), text, imported: None, defaults: Vec::new() })
 }
 
 /// The name for a command that repeats the run. The pipe of a process substitution, `<(…)`, no longer exists then, so
@@ -114,9 +131,12 @@ pub(crate) fn read(path: &Path) -> Result<ScenarioSource, CommandError> {
     let name = path.display().to_string();
     let name = if is_passing(&name) { "<pipe>".to_owned() } else { name };
     match text_of(path) {
-        Ok(text) => {
-            used_files::protect(path, "an input").map(|()| ScenarioSource { name, text, imported: None })
-        }
+        Ok(text) => used_files::protect(path, "an input").map(|()| ScenarioSource {
+            name,
+            text,
+            imported: None,
+            defaults: Vec::new(),
+        }),
         Err(error) => Err(CommandError::Message(format!("cannot read {name}: {error}"))),
     }
 }
@@ -316,7 +336,12 @@ mod tests {
     #[test]
     fn a_misspelt_bug_to_include_is_an_error_of_the_file() {
         let text = r#"{ "name": "x", "nemesis": { "faults": "everything" }, "include-bugs": ["tied-sor"] }"#;
-        let source = ScenarioSource { name: "x".to_owned(), text: text.to_owned(), imported: None };
+        let source = ScenarioSource {
+            name: "x".to_owned(),
+            text: text.to_owned(),
+            imported: None,
+            defaults: Vec::new(),
+        };
         let (scenario, errors) = diagnosed(&source, &rcsim_runner::vocabulary(), &[]);
         assert!(scenario.is_none() && errors.to_string().contains("did you mean tied-sort?"), "{errors}");
     }

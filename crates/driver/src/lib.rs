@@ -27,7 +27,7 @@ use std::sync::Arc;
 pub use child::{ChildProcess, Pipes};
 pub use hangup::preserving_nohup;
 use rcsim_binary::{Binary, BinaryError};
-pub use rcsim_binary::{Dependency, Launcher};
+pub use rcsim_binary::{Dependency, Launcher, LeftFiles};
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 use linux::launcher as platform;

@@ -16,6 +16,9 @@ pub const EXECUTABLE_DESCRIPTOR: i32 = 3;
 pub const LIBRARY_DESCRIPTOR: i32 = 4;
 /// The descriptor from which a new process maps the [`Channel`].
 pub const CHANNEL_DESCRIPTOR: i32 = 5;
+/// After the channel, its file has a window of this many bytes for each file that a program maps with MAP_SHARED. The
+/// driver answers such an `mmap` with the window's number.
+pub const FILE_WINDOW: u64 = 1 << 40;
 
 /// The size of each stack in bytes: the default of Linux.
 pub const STACK_LIMIT: u64 = 8 << 20;
@@ -442,6 +445,11 @@ pub mod request {
     pub const MEMORY_READ: i64 = -10;
     /// The main thread is about to call `epoll_wait` with the descriptor in argument 0.
     pub const POLLS: i64 = -11;
+    /// `sendmsg` on a Unix socket; EAFNOSUPPORT on other files. The arguments are those of `send`, and then the lengths of
+    /// the address and of the control data, which precede the bytes in the buffer.
+    pub const SEND_MESSAGE: i64 = -46;
+    /// The same for `recvmsg`. The arguments are those of `readv`, the flags, and the `msghdr` or null.
+    pub const RECEIVE_MESSAGE: i64 = -47;
 }
 
 /// The values of [`Order::query`].

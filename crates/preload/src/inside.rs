@@ -30,6 +30,7 @@ mod shortcuts;
 pub mod start;
 mod threads;
 mod trap;
+mod unix_messages;
 mod user_program;
 
 use core::cell::Cell;

@@ -140,7 +140,7 @@ pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
             .flat_map(|it| waits(run, it).into_iter().map(|wait| format!("{}, for {wait}", it.name))),
     );
     let waiting = (!lines.is_empty()).then_some(AnswerRow { label: "waiting", lines, style: Style::Doubt });
-    untested.into_iter().chain(waiting).collect()
+    untested.into_iter().chain(waiting).chain(crate::discarded_files::row(run)).collect()
 }
 
 pub(crate) fn json(run: &Summary) -> Value {
@@ -159,6 +159,7 @@ pub(crate) fn json(run: &Summary) -> Value {
             application.notes.iter().map(|(at_ns, text)| json!({ "at_ms": millis(*at_ns), "text": text }));
         json!({
             "name": application.name,
+            "discarded_files": application.discarded_files,
             "met_fault": application.has_met_fault,
             "waiting": Value::from_iter(application.waiting.iter().map(wait)),
             "files_read": application.files_read.map(|(count, digest)| json!({ "count": count, "digest": format!("{digest:016x}") })),

@@ -68,6 +68,7 @@ pub mod causality;
 pub mod checks;
 mod client_failures;
 pub mod difference;
+mod discarded_files;
 pub mod ending;
 pub mod escape;
 pub mod explanation;

@@ -6,7 +6,7 @@ use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::{FaultLedger, Summary};
 use rcsim_observe::{Application, LoggedRequest, Loss};
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Extension, PlannedAction, PlannedEntry, Span};
+use rcsim_scenario::{ActionKind, Extension, PlannedAction, PlannedEntry, Span};
 use rcsim_world::{Tally, World};
 
 use crate::cluster_faults::disturbs;
@@ -49,6 +49,7 @@ pub(crate) fn describe(
     let entries = world.plan().iter().filter(|entry| entry.checks().is_none()).zip(faults);
     let harmful =
         entries.filter(|(entry, _)| !tallies.is_empty() && (entry.kind.is_fault() || disturbs(entry)));
+    let harmful = harmful.filter(|(entry, _)| !creates_cluster(entry, world));
     let first_fault_ns = harmful.filter_map(|(_, ledger)| ledger.started_ns.first().copied()).min();
     let mut applications = world.applications().describe();
     for (application, tally) in applications.iter_mut().zip(tallies) {
@@ -59,6 +60,18 @@ pub(crate) fn describe(
         application.only_redirected = tally.only_redirected();
     }
     applications
+}
+
+/// Whether an entry is a script that a new cluster runs before the first `exec`, as those of a compose file are.
+fn creates_cluster(entry: &PlannedEntry, world: &World) -> bool {
+    let is_exec = |id: &str| world.plan().iter().any(|it| it.id == id && it.kind == ActionKind::Exec);
+    let first_exec = || world.programs().iter().position(|run| is_exec(&run.id));
+    !world.scenario().cluster.formed
+        && world
+            .programs()
+            .iter()
+            .rposition(|run| run.id == entry.id)
+            .is_some_and(|last| Some(last) < first_exec())
 }
 
 /// The replies to a pipeline arrive together, so its writes are told apart by their keys.

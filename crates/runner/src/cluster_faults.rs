@@ -68,7 +68,7 @@ impl ClusterFaults {
 }
 
 /// Whether an entry can disturb a node or the traffic between two nodes.
-pub(crate) fn disturbs(entry: &PlannedEntry) -> bool {
+pub fn disturbs(entry: &PlannedEntry) -> bool {
     if let PlannedAction::Extension(Extension::Session(session)) = &entry.action {
         return !session.commands().flatten().all(|line| is_ordinary(&line.words().concat()));
     }

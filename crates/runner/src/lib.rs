@@ -52,6 +52,7 @@ mod verdict;
 pub use advice::{ChangedScenario, try_advice};
 pub use bench::faults::{BenchFault, bench_scenario};
 pub use bench::{BenchCluster, BenchRun};
+pub use cluster_faults::disturbs;
 pub use everything::{Steering, draw_everything};
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};
 pub use judged_run::JudgedRun;

@@ -10,7 +10,8 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
-    Action, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Origin, Scenario, Span, Target, When,
+    Action, ActionKind, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Origin, Scenario, Span,
+    Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -81,7 +82,8 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
         members.iter().all(|node| may_hit(&nemesis, node))
     };
     let allowed: Vec<usize> = (0..units.len()).filter(is_allowed).collect();
-    let from = if scenario.runs_programs() { pick_first_start(&nemesis, &streams) } else { nemesis.from };
+    let from =
+        if scenario.runs_programs() { pick_first_start(&nemesis, scenario, &streams) } else { nemesis.from };
     let mut entries =
         plan_faults(&Nemesis { from, ..nemesis.clone() }, generator, (&allowed, max_victims), &streams);
     if let Some(zones) = &zones {
@@ -117,9 +119,16 @@ pub(crate) fn idle_ledger() -> FaultLedger {
 
 /// A time between `from` and twice that. A program does the same at the same time with every seed, so a fixed time would
 /// always hit the same line of it.
-fn pick_first_start(nemesis: &Nemesis, streams: &Streams) -> Span {
+fn pick_first_start(nemesis: &Nemesis, scenario: &Scenario, streams: &Streams) -> Span {
     let from_ns = nemesis.from.as_nanos();
-    let most_ns = from_ns.min(nemesis.to.as_nanos().saturating_sub(from_ns) / 2);
+    // The time that a program waits for the creation of the cluster does not count.
+    let leads_ns = scenario.timeline.iter().filter_map(|entry| match entry.when {
+        When::At(at) if !scenario.cluster.formed && entry.action.kind() == ActionKind::Exec => {
+            from_ns.checked_sub(at.as_nanos())
+        }
+        _ => None,
+    });
+    let most_ns = leads_ns.max().unwrap_or(from_ns).min(nemesis.to.as_nanos().saturating_sub(from_ns) / 2);
     Span::from_nanos(from_ns + streams.stream("nemesis-start", &[]).between(0, most_ns))
 }
 

@@ -22,6 +22,7 @@ const NOT_DRAWN: &[(&str, &str)] = &[
          timeline.exec.env cluster.config-file",
     ),
     ("it sends the commands of the drawn half-moved slot and of the drawn reshard", "timeline.move-slot"),
+    ("it changes only the files that a program finds", "timeline.exec.persistent"),
     ("the client must see the whole run", "end budget cluster.formed"),
     ("only Rust code can drive such a host; it shares its ledger with `exec`", "hosts"),
     ("a cluster without a safeguard loses writes for no allowed cause", "cluster.without"),

@@ -1,5 +1,7 @@
 //! Small C programs as `exec` entries: their kernel, their disk, their host's faults, and what is refused.
 
+mod files;
+
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::PathBuf;
 use std::process::Command;

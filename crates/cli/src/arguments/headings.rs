@@ -5,6 +5,7 @@
 
 use clap::{Arg, ArgAction, Command};
 
+const PROGRAM: &str = "Your program";
 const COMPOSE: &str = "Compose";
 const DEPRECATED: &str = "Deprecated";
 
@@ -13,7 +14,7 @@ const HEADINGS: [(&str, &[&str]); 11] = [
     ("Scenario", &["set", "until", "swarm", "without"]),
     ("Output", &["format", "out", "html", "trace", "history", "requests"]),
     ("Verdict", &["known-weaknesses", "require-judged", "twice"]),
-    ("Your program", &["env", "allow-exec"]),
+    (PROGRAM, &["port", "env", "keep-files", "default-faults", "allow-exec"]),
     ("Server binaries", &["server", "other-server", "logs", "debug-at", "include-bug"]),
     ("Testing a patch", &["baseline", "require-same", "fail-fast", "shrink-runs", "patch"]),
     ("Long sweeps", &["resume", "resume-if-same", "shard"]),
@@ -32,7 +33,10 @@ pub(super) fn with_headings(root: Command) -> Command {
 
 fn sorted(mut command: Command) -> Command {
     let name = command.get_name().to_owned();
-    for (heading, options) in HEADINGS {
+    // The `--port` of other commands is a real one.
+    let takes_program = command.get_arguments().any(|it| it.get_long() == Some("allow-exec"));
+    for (heading, options) in HEADINGS.into_iter().filter(|(heading, _)| takes_program || *heading != PROGRAM)
+    {
         for (position, long) in options.iter().enumerate() {
             let option = command.get_arguments().find(|it| it.get_long() == Some(long));
             // The runs of `shrink` belong to no exhaustive search.

@@ -12,6 +12,12 @@ pub(crate) struct ProgramArguments {
     /// reports, requests, pages and traces
     #[arg(long = "env", value_name = "NAME", value_parser = variable_name, requires = "words")]
     pub(crate) variables: Vec<String>,
+    /// Put the nodes on 127.0.0.1, from this port on, where a project expects its local cluster
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) port: Option<u16>,
+    /// Add the random faults that PROGRAM gets without a scenario. `explore` does that for a file without faults
+    #[arg(long, requires = "words")]
+    pub(crate) default_faults: bool,
     /// Your application with its arguments, to run in virtual time on the host `app`; it must exit with 0. It finds the
     /// nodes as n1:6379 and in RCSIM_NODES. Needs Linux
     #[arg(last = true, value_name = "PROGRAM")]
@@ -23,6 +29,8 @@ impl ProgramArguments {
     pub(crate) fn to_words(&self) -> Vec<String> {
         let mut words = Vec::from_iter(self.allow_exec.then(|| "--allow-exec".to_owned()));
         words.extend(self.variables.iter().flat_map(|name| ["--env".to_owned(), name.clone()]));
+        words.extend(self.port.iter().flat_map(|port| ["--port".to_owned(), port.to_string()]));
+        words.extend(self.default_faults.then(|| "--default-faults".to_owned()));
         words.extend((!self.words.is_empty()).then(|| "--".to_owned()));
         [words, self.words.clone()].concat()
     }

@@ -152,14 +152,14 @@ pub(crate) struct ExploreArguments {
         value_parser = ServerChoice::parse_baseline,
         value_hint = clap::ValueHint::ExecutablePath,
         requires = "choices",
-        conflicts_with_all = ["exhaustive", "guided", "known_weaknesses", "words", "allow_exec"]
+        conflicts_with_all = ["exhaustive", "guided", "known_weaknesses", "words", "allow_exec", "port"]
     )]
     pub(crate) baseline: Option<ServerChoice>,
     /// With --baseline: stop at the first confirmed regression
     #[arg(long, requires = "baseline")]
     pub(crate) fail_fast: bool,
     /// With --baseline: fail on any difference between the two builds, as for a refactoring
-    #[arg(long, requires = "baseline", conflicts_with_all = ["resume", "exhaustive", "guided", "known_weaknesses", "words", "allow_exec"])]
+    #[arg(long, requires = "baseline", conflicts_with_all = ["resume", "exhaustive", "guided", "known_weaknesses", "words", "allow_exec", "port"])]
     pub(crate) require_same: bool,
     /// With --baseline: the number of smaller scenarios to try for each result; 0 switches shrinking off
     #[arg(long, value_name = "N", default_value_t = SHRINK_RUNS, requires = "baseline")]
@@ -184,7 +184,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, requires = "out", conflicts_with_all = ["swarm", "shard", "resume"])]
     pub(crate) guided: bool,
     /// Instead of trying seeds, try the possible message orders of one election systematically
-    #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume", "words", "allow_exec"])]
+    #[arg(long, conflicts_with_all = ["seeds", "swarm", "guided", "shard", "resume", "words", "allow_exec", "port"])]
     pub(crate) exhaustive: bool,
     /// With --exhaustive: the maximum number of runs
     #[arg(long, value_name = "N", default_value = "100000", requires = "exhaustive")]
@@ -203,7 +203,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, requires = "out", conflicts_with_all = ["exhaustive", "resume"])]
     pub(crate) resume_if_same: bool,
     /// Resume the interrupted search whose results are in this folder
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without", "include_bug", "words"])]
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["set", "without", "include_bug", "words", "port"])]
     pub(crate) resume: Option<PathBuf>,
     /// Also write the results to this file as a web page with plots
     #[arg(long, value_name = "FILE", conflicts_with = "exhaustive")]
@@ -273,7 +273,7 @@ pub(crate) struct ShrinkArguments {
         value_parser = ServerChoice::parse_baseline,
         value_hint = clap::ValueHint::ExecutablePath,
         requires = "choices",
-        conflicts_with_all = ["known_weaknesses", "words", "allow_exec"]
+        conflicts_with_all = ["known_weaknesses", "words", "allow_exec", "port"]
     )]
     pub(crate) baseline: Option<ServerChoice>,
     /// The failure that the small scenario must keep, by its code from the report, such as S11 or 'L4 as EL-05'

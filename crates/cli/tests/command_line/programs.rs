@@ -1,5 +1,7 @@
 //! `-- PROGRAM`, `--allow-exec` and `--env`. The programs need `python3` and `cc`.
 
+mod projects;
+
 use std::path::PathBuf;
 
 use crate::binary::{CommandOutput, bash, empty_folder, object};

@@ -21,6 +21,7 @@ mod pseudo_files;
 mod scheduler;
 mod signals;
 mod sockets;
+mod unix;
 mod user_program;
 mod waits;
 
@@ -36,6 +37,7 @@ use polling::EventLoop;
 use processes::ProcessTable;
 use scheduler::{Answer, Threads};
 use sockets::Network;
+use unix::UnixNames;
 use user_program::UserProgram;
 pub(super) use user_program::{TEMPORARY_DIRECTORY, USER_NAME};
 
@@ -48,6 +50,7 @@ pub(super) struct Kernel {
     open_files: OpenFiles,
     inodes: Inodes,
     network: Network,
+    unix_names: UnixNames,
     event_loop: EventLoop,
     /// The memory writes of the call that returns next.
     stores: Stores,
@@ -71,6 +74,7 @@ impl Kernel {
             open_files,
             inodes: Inodes::default(),
             network: Network::new(launch.ip, launch.tuning),
+            unix_names: UnixNames::default(),
             event_loop: EventLoop::default(),
             stores: Stores::default(),
             outputs: Vec::new(),

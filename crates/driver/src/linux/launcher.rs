@@ -6,10 +6,13 @@ use std::fs::File;
 use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::{self, Path, PathBuf};
+use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex};
 use std::{env, fmt};
 
-use rcsim_binary::{BinaryError, BinaryProcess, Dependency, Invocation, Launch, Launcher, Tuning};
+use rcsim_binary::{
+    BinaryError, BinaryProcess, Dependency, HostFiles, Invocation, Launch, Launcher, LeftFiles, Tuning,
+};
 
 use super::dependencies::Project;
 use super::executable::Executable;
@@ -54,6 +57,7 @@ pub(crate) struct Programs {
     files: Arc<MachineFiles>,
     /// The file that each name of a program or an interpreter first stood for.
     commands: Mutex<BTreeMap<String, PathBuf>>,
+    collector: Mutex<Option<Sender<LeftFiles>>>,
 }
 
 /// What a user's program needs beyond its [`Launch`].
@@ -64,6 +68,8 @@ pub(super) struct Surroundings {
     pub(super) directory: String,
     pub(super) variables: BTreeMap<String, OsString>,
     pub(super) files: Arc<MachineFiles>,
+    /// The disk that an earlier program has left for this one.
+    pub(super) earlier_files: Option<Arc<dyn HostFiles>>,
 }
 
 /// A command line whose program is no script.
@@ -105,7 +111,8 @@ fn environment(
 
 impl Launcher for Programs {
     fn start(&self, invocation: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {
-        let Invocation { host_name, ip, words, variables, seed, keeps_inputs } = invocation;
+        let Invocation { host_name, ip, words, variables, seed, keeps_inputs, files: earlier_files } =
+            invocation;
         let Command { executable, path, arguments, chain } = Command::find(&words)?;
         for (name, file) in chain {
             self.files.note_loaded(&without_links(&file)?);
@@ -116,6 +123,7 @@ impl Launcher for Programs {
             directory: without_links(Path::new("."))?,
             variables: environment(&path, variables)?,
             files: Arc::clone(&self.files),
+            earlier_files,
         };
         let launch = Launch {
             host_name,
@@ -126,12 +134,14 @@ impl Launcher for Programs {
             keeps_inputs,
             reports_steps: false,
         };
-        Ok(Box::new(Server::start_in(
-            Some(surroundings),
-            &Arc::new(executable),
-            &path.to_string_lossy(),
-            launch,
-        )?))
+        Ok(Box::new(
+            Server::start_in(Some(surroundings), &Arc::new(executable), &path.to_string_lossy(), launch)?
+                .sending_files_to(lock(&self.collector).clone()),
+        ))
+    }
+
+    fn send_files_to(&self, collector: Option<Sender<LeftFiles>>) {
+        *lock(&self.collector) = collector;
     }
 
     fn dependencies(&self) -> Vec<Dependency> {

@@ -2,28 +2,54 @@
 //!
 //! Except in [`Overlay::resolve`], paths are absolute, and only their last name can be a link.
 
+mod contents;
+mod written;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_binary::{FileAnswer, FileError, FileId, FileRequest, FilesRead, OpenMode};
 
 use super::machine_files::{Content, Entry, MachineFiles, Status};
+use contents::{Window, Windows};
 
 const ROOT: FileId = FileId(0);
 /// Linux follows this many links in one path.
 const MOST_LINKS: u32 = 40;
-/// In bytes. Files are kept in memory whole.
-const LARGEST_FILE: u64 = 1 << 30;
 
 type Answer<T> = Result<T, FileError>;
 
 pub(super) struct Overlay {
     machine: Arc<MachineFiles>,
     /// By file ID.
-    files: Vec<File>,
+    nodes: Vec<Node>,
+    /// The IDs of deleted files, which new ones get.
+    unused: Vec<FileId>,
+    /// The sum of [`Node::own_bytes`].
+    used_bytes: u64,
+    windows: Windows,
     files_read: FilesRead,
 }
 
+/// A file, which is freed when it has no name and is not open.
+#[derive(Clone)]
+struct Node {
+    file: File,
+    names: u32,
+    openings: u32,
+    /// Whether a program has created or changed it.
+    is_changed: bool,
+    /// The place of its bytes, once it has a shared mapping.
+    window: Option<Window>,
+}
+
+impl Node {
+    fn new(file: File) -> Self {
+        Self { file, names: 0, openings: 0, is_changed: false, window: None }
+    }
+}
+
+#[derive(Clone)]
 pub(super) enum File {
     Directory(Directory),
     Link(String),
@@ -33,10 +59,13 @@ pub(super) enum File {
         status: Status,
         content: Option<Arc<Content>>,
     },
-    Written(Vec<u8>),
+    /// Copies of the disk share the bytes until one changes them.
+    Written(Arc<Vec<u8>>),
+    /// The name of a Unix socket.
+    Socket,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Directory {
     /// The machine's directory that shows through, with a slash at its end.
     real_path: Option<String>,
@@ -45,6 +74,10 @@ pub(super) struct Directory {
 }
 
 impl File {
+    pub(super) fn with_text(text: &str) -> Self {
+        Self::Written(Arc::new(text.into()))
+    }
+
     pub(super) fn empty_directory() -> Self {
         Self::Directory(Directory::default())
     }
@@ -56,7 +89,14 @@ impl File {
 
 impl Overlay {
     pub(super) fn new(machine: Arc<MachineFiles>) -> Self {
-        Self { machine, files: vec![File::real_directory("")], files_read: FilesRead::default() }
+        Self {
+            machine,
+            nodes: vec![Node { names: 1, ..Node::new(File::real_directory("")) }],
+            unused: Vec::new(),
+            used_bytes: 0,
+            windows: Windows::default(),
+            files_read: FilesRead::default(),
+        }
     }
 
     pub(super) fn files_read(&self) -> FilesRead {
@@ -99,7 +139,7 @@ impl Overlay {
     /// Creates a file, in place of any other.
     pub(super) fn put(&mut self, path: &str, file: File) -> Answer<FileId> {
         let file = self.add(file);
-        self.set_name(path, Some(file)).map(|()| file)
+        self.set_name(path, Some(file)).map(|()| file).inspect_err(|_| self.free_if_unused(file))
     }
 
     pub(super) fn create(&mut self, path: &str, file: File) -> Answer<FileId> {
@@ -119,27 +159,22 @@ impl Overlay {
         match request {
             FileRequest::Open { path, mode } => return self.open(&path, mode).map(FileAnswer::Opened),
             FileRequest::Read { file, offset, length } => {
-                let rest = self.bytes(file)?.get(offset as usize..).unwrap_or_default();
-                return Ok(FileAnswer::Bytes(rest[..rest.len().min(length as usize)].to_vec()));
+                return self.read(file, offset, length).map(FileAnswer::Bytes);
             }
             FileRequest::FileStatus { file } => return Ok(self.status(file)),
             FileRequest::PathStatus { path } => return self.find(&path).map(|file| self.status(file)),
             FileRequest::List { path } => return self.list(&path).map(FileAnswer::Names),
-            FileRequest::Write { file, offset, bytes } => {
-                let content = self.bytes_mut(file)?;
-                let start = offset.map_or(content.len(), |offset| offset as usize);
-                if (start + bytes.len()) as u64 > LARGEST_FILE {
-                    return Err(FileError::NoSpace);
-                }
-                content.resize(content.len().max(start + bytes.len()), 0);
-                content[start..][..bytes.len()].copy_from_slice(&bytes);
-            }
-            FileRequest::Truncate { file, length } => self.bytes_mut(file)?.resize(length as usize, 0),
+            FileRequest::Write { file, offset, bytes } => self.write(file, offset, &bytes)?,
+            FileRequest::Truncate { file, length } => self.resize(file, length)?,
             FileRequest::Rename { from, to } => self.rename(&from, &to)?,
             FileRequest::Unlink { path } => self.remove(&path, false)?,
             FileRequest::RemoveDirectory { path } => self.remove(&path, true)?,
             FileRequest::MakeDirectory { path } => _ = self.create(&path, File::empty_directory())?,
-            FileRequest::Sync { .. } | FileRequest::Close { .. } => {}
+            FileRequest::Close { file } => {
+                self.node(file).openings -= 1;
+                self.free_if_unused(file);
+            }
+            FileRequest::Sync { .. } => {}
         }
         Ok(FileAnswer::Done)
     }
@@ -149,26 +184,26 @@ impl Overlay {
             Err(FileError::NotFound) if mode.creates && mode.needs_directory => {
                 return Err(FileError::IsDirectory);
             }
-            Err(FileError::NotFound) if mode.creates => return self.put(path, File::Written(Vec::new())),
+            Err(FileError::NotFound) if mode.creates => {
+                let file = self.put(path, File::with_text(""))?;
+                self.node(file).is_changed = true;
+                file
+            }
             Ok(_) if mode.creates && mode.is_exclusive => return Err(FileError::Exists),
             found => found?,
         };
         match self.is_directory(file) {
             true if mode.writes || mode.creates || mode.truncates => return Err(FileError::IsDirectory),
             false if mode.needs_directory => return Err(FileError::NotDirectory),
-            false if mode.truncates => *self.file(file) = File::Written(Vec::new()),
+            false if mode.truncates => self.resize(file, 0)?,
             _ => {}
         }
+        self.node(file).openings += 1;
         Ok(file)
     }
 
     fn status(&mut self, file: FileId) -> FileAnswer {
-        let length = match self.file(file) {
-            File::Directory(_) => 0,
-            File::Link(target) => target.len() as u64,
-            File::Real { status, .. } => status.length,
-            File::Written(bytes) => bytes.len() as u64,
-        };
+        let length = self.node(file).length();
         FileAnswer::Status { is_directory: self.is_directory(file), length }
     }
 
@@ -199,29 +234,6 @@ impl Overlay {
         }
     }
 
-    fn bytes(&mut self, file: FileId) -> Answer<&[u8]> {
-        match &mut self.files[file.0 as usize] {
-            File::Written(bytes) => Ok(bytes),
-            File::Real { status, .. } if status.length > LARGEST_FILE => Err(FileError::NoSpace),
-            File::Real { path, content, .. } => {
-                if content.is_none() {
-                    let digest = content.insert(self.machine.content(path).ok_or(FileError::Io)?).digest;
-                    self.files_read.count += 1;
-                    self.files_read.digest = self.files_read.digest.wrapping_add(digest);
-                }
-                Ok(content.as_ref().map_or(&[][..], |content| &content.bytes))
-            }
-            File::Directory(_) | File::Link(_) => Err(FileError::IsDirectory),
-        }
-    }
-
-    fn bytes_mut(&mut self, file: FileId) -> Answer<&mut Vec<u8>> {
-        if matches!(self.file(file), File::Real { .. }) {
-            *self.file(file) = File::Written(self.bytes(file)?.to_vec());
-        }
-        if let File::Written(bytes) = self.file(file) { Ok(bytes) } else { Err(FileError::IsDirectory) }
-    }
-
     fn find(&mut self, path: &str) -> Answer<FileId> {
         path.split('/')
             .filter(|name| !name.is_empty())
@@ -240,27 +252,61 @@ impl Overlay {
             Entry::File(status) => File::Real { path, status, content: None },
         });
         self.directory(parent)?.names.insert(name.to_owned(), Some(file));
+        self.node(file).names = 1;
         Ok(file)
     }
 
     fn set_name(&mut self, path: &str, file: Option<FileId>) -> Answer<()> {
         let (parent, name) = path.rsplit_once('/').unwrap_or_default();
         let parent = self.find(parent)?;
-        self.directory(parent)?.names.insert(name.to_owned(), file);
+        let Directory { real_path, names } = self.directory(parent)?;
+        let old = if file.is_none() && real_path.is_none() {
+            names.remove(name)
+        } else {
+            names.insert(name.to_owned(), file)
+        };
+        file.into_iter().for_each(|file| self.node(file).names += 1);
+        old.into_iter().flatten().for_each(|old| self.drop_name(old));
         Ok(())
     }
 
+    fn drop_name(&mut self, file: FileId) {
+        self.node(file).names -= 1;
+        self.free_if_unused(file);
+    }
+
+    fn free_if_unused(&mut self, file: FileId) {
+        let node @ Node { names: 0, openings: 0, .. } = self.node(file) else { return };
+        let node = std::mem::replace(node, Node::new(File::empty_directory()));
+        self.unused.push(file);
+        self.used_bytes -= node.own_bytes();
+        node.window.into_iter().for_each(|window| self.windows.abandon(window));
+        if let File::Directory(directory) = node.file {
+            directory.names.into_values().flatten().for_each(|inner| self.drop_name(inner));
+        }
+    }
+
     fn add(&mut self, file: File) -> FileId {
-        self.files.push(file);
-        FileId(self.files.len() as u32 - 1)
+        let node = Node::new(file);
+        self.used_bytes += node.own_bytes();
+        let Some(id) = self.unused.pop() else {
+            self.nodes.push(node);
+            return FileId(self.nodes.len() as u32 - 1);
+        };
+        *self.node(id) = node;
+        id
+    }
+
+    fn node(&mut self, file: FileId) -> &mut Node {
+        &mut self.nodes[file.0 as usize]
     }
 
     fn file(&mut self, file: FileId) -> &mut File {
-        &mut self.files[file.0 as usize]
+        &mut self.node(file).file
     }
 
     fn is_directory(&self, file: FileId) -> bool {
-        matches!(self.files[file.0 as usize], File::Directory(_))
+        matches!(self.nodes[file.0 as usize].file, File::Directory(_))
     }
 
     fn directory(&mut self, file: FileId) -> Answer<&mut Directory> {

@@ -1,11 +1,12 @@
 //! A running server or user's program: the loop that passes calls to the kernel and orders to the processes.
 
 use std::fmt;
+use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rcsim_binary::{
-    Awaited, BinaryError, BinaryProcess, Clock, Exit, FilesRead, HANG_STACK, Input, Launch, Output, Query,
-    STACK_OVERFLOW, SocketId, Wait,
+    Awaited, BinaryError, BinaryProcess, Clock, Exit, FilesRead, HANG_STACK, Input, Launch, LeftFiles,
+    Output, Query, STACK_OVERFLOW, SocketId, Wait,
 };
 use rcsim_preload::channel::{CallHeader, request};
 
@@ -24,6 +25,8 @@ pub(super) struct Server {
     launch: Launch,
     /// `None` for a server.
     surroundings: Option<Surroundings>,
+    /// Gets the files of a user's program when it is dropped.
+    collector: Option<Sender<LeftFiles>>,
     /// Behind a lock only because [`BinaryProcess::query`] takes `&self`.
     state: Mutex<State>,
 }
@@ -75,6 +78,7 @@ impl Server {
         }
         let arguments = [program.to_owned()].into_iter().chain(launch.arguments.iter().cloned()).collect();
         let processes = Processes::start(executable, arguments, &variables, kernel.server_id())?;
+        processes.mapped_memory().into_iter().for_each(|memory| kernel.map_files_in(memory));
         let history = launch.keeps_inputs.then(Vec::new);
         let state = State {
             kernel,
@@ -91,8 +95,14 @@ impl Server {
             program: program.to_owned(),
             launch,
             surroundings,
+            collector: None,
             state: state.into(),
         })
+    }
+
+    pub(super) fn sending_files_to(mut self, collector: Option<Sender<LeftFiles>>) -> Self {
+        self.collector = collector;
+        self
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -165,6 +175,14 @@ impl BinaryProcess for Server {
         self.lock().kernel.files_read()
     }
 
+    fn written_paths(&self) -> Vec<String> {
+        self.lock().kernel.written_paths()
+    }
+
+    fn copy_files(&self) -> LeftFiles {
+        self.lock().kernel.copy_files()
+    }
+
     fn replay(&self) -> Box<dyn BinaryProcess> {
         match self.try_replay() {
             Ok(copy) => Box::new(copy),
@@ -174,6 +192,15 @@ impl BinaryProcess for Server {
 
     fn real_process_id(&self) -> u32 {
         self.lock().processes.server_id()
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        if let Some(collector) = &self.collector {
+            // A command that has failed no longer waits for the files.
+            let _ = collector.send(self.copy_files());
+        }
     }
 }
 
@@ -205,6 +232,7 @@ impl State {
             while let Some(slot) = self.kernel.take_ended_slot() {
                 self.processes.kill(slot);
             }
+            self.kernel.free_unmapped_files(|slots| self.processes.mapped_windows(slots));
             let Some(turn) = turn else { return Ok(()) };
             if turn.is_main_thread() {
                 self.queries.begin_turn(&mut self.letter);

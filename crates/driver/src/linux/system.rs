@@ -6,6 +6,7 @@
 mod affinity;
 mod family;
 mod limits;
+mod mapped_memory;
 mod real;
 mod shared_memory;
 mod spawn;
@@ -26,6 +27,7 @@ use super::letter::Letter;
 use super::sanitizer::Sanitizer;
 use affinity::Placement;
 use family::{ChildState, Family, ProcessId};
+pub(super) use mapped_memory::MappedMemory;
 use real::Linux;
 use shared_memory::SharedMemory;
 
@@ -40,6 +42,8 @@ const LONGEST_QUOTE: u64 = 4096;
 #[derive(Debug)]
 pub(super) struct Processes {
     memory: SharedMemory,
+    /// The file of that memory; `None` for a server.
+    channel: Option<Arc<File>>,
     family: Family<Linux>,
     /// Whether a child may exist whose ID is unknown.
     has_strays: bool,
@@ -98,6 +102,7 @@ impl Processes {
         let id = spawn::spawn(executable, &channel, &errors, arguments, variables)?;
         Ok(Self {
             memory,
+            channel: executable.is_user_program.then(|| Arc::new(channel)),
             family: Family::new(Linux, ProcessId::new(id).expect("a new process has an ID above 1")),
             has_strays: false,
             calls: Vec::new(),

@@ -6,7 +6,8 @@ use std::net::{IpAddr, Ipv4Addr};
 use litemap::LiteMap;
 use rcsim_protocol::Gather;
 use rcsim_scenario::{
-    Action, Cluster, ConfigFile, Entry, NodeOverride, Scenario, Script, Span, When, code, is_host_name,
+    Action, Cluster, ConfigFile, Entry, NodeOverride, PublishedPort, Scenario, Script, Span, When, code,
+    is_host_name,
 };
 
 use super::container::{Container, ContainerServer, Project, project};
@@ -57,6 +58,7 @@ pub(super) fn scenario(file: &File, name: &str, import: &mut Import<'_>) -> Opti
     let mut scenario = Scenario::named(&title);
     let programs = project.programs(import);
     scenario.cluster = cluster(&project, &programs);
+    import.local_ports = local_ports(&project);
     scenario.timeline = programs.into_iter().map(|program| entry(&program.id, program.script)).collect();
     if let Some(script) = project.earlier_cluster(import) {
         add_creator(&mut scenario, &script);
@@ -289,6 +291,22 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
         settings: shared,
         ..Cluster::default()
     }
+}
+
+/// The ports of the machine's `localhost` that lead to the client port of a node.
+fn local_ports(project: &Project<'_>) -> Vec<(String, PublishedPort)> {
+    let port_of = |node: &ContainerServer| node.configured.settings.port;
+    let listed = project.file.services.iter().flat_map(|service| &service.ports).map(|port| port.published);
+    // A node in the machine's network needs no `ports`.
+    let ports = listed.chain(project.nodes.iter().map(port_of)).collect();
+    let open = project.published_at(&BTreeSet::from([Ipv4Addr::LOCALHOST.into()]), ports);
+    Vec::from_iter(open.into_iter().filter_map(|(namespace, port)| {
+        let node = project
+            .nodes
+            .iter()
+            .find(|it| (project.namespace_of(it), port_of(it)) == (namespace, port.to))?;
+        Some((node.name.clone(), PublishedPort { address: Ipv4Addr::UNSPECIFIED.into(), ..port }))
+    }))
 }
 
 /// The settings of a node. The machine that runs Docker has an address here instead of its name.

@@ -79,7 +79,8 @@ use std::collections::BTreeSet;
 
 use litemap::LiteMap;
 use rcsim_scenario::{
-    Code, Diagnostic, Diagnostics, Scenario, SourceText, TextRange, TreeNode, code, without_mark,
+    Code, Diagnostic, Diagnostics, PublishedPort, Scenario, SourceText, TextRange, TreeNode, code,
+    without_mark,
 };
 
 pub use self::loader::MAIN_FILES;
@@ -148,6 +149,8 @@ pub struct Imported {
     pub conditions: Vec<String>,
     /// The command that creates the cluster with Docker, if nothing in the file does.
     pub creation: Option<String>,
+    /// The ports at which a program beside Docker reaches nodes as `localhost`, each after the name of its node.
+    pub local_ports: Vec<(String, PublishedPort)>,
 }
 
 impl Imported {
@@ -251,7 +254,8 @@ impl ComposeProject {
         for (place, cause) in std::mem::take(&mut import.possible_causes) {
             import.diagnostics.add_note(place, &cause);
         }
-        let Import { mut diagnostics, mut ignored, mut notes, mut conditions, creation, .. } = import;
+        let Import { mut diagnostics, mut ignored, mut notes, mut conditions, creation, local_ports, .. } =
+            import;
         let passwords = passwords::hide(&mut diagnostics, &expanded);
         for text in
             notes.iter_mut().chain(&mut conditions).chain(ignored.iter_mut().map(|ignored| &mut ignored.what))
@@ -261,7 +265,7 @@ impl ComposeProject {
         let scenario = scenario.filter(|_| !diagnostics.has_errors());
         debug_assert!(scenario.is_some() || diagnostics.has_errors(), "a file was refused without a word");
         let mut imported =
-            scenario.map(|scenario| Imported { scenario, ignored, notes, conditions, creation });
+            scenario.map(|scenario| Imported { scenario, ignored, notes, conditions, creation, local_ports });
         if let Some(imported) = imported.as_mut().filter(|_| !self.keeps_passwords) {
             imported.replace_passwords_among(&passwords.words, &self.typed);
         }
@@ -277,6 +281,7 @@ struct Import<'s> {
     notes: Vec<String>,
     conditions: Vec<String>,
     creation: Option<String>,
+    local_ports: Vec<(String, PublishedPort)>,
     /// The entries of `ignored`, for looking them up.
     already_ignored: BTreeSet<String>,
     /// The positions of the line ends in each source, so that finding a line does not read the source again.
@@ -320,6 +325,7 @@ impl<'s> Import<'s> {
             notes: Vec::new(),
             conditions: Vec::new(),
             creation: None,
+            local_ports: Vec::new(),
             already_ignored: BTreeSet::new(),
             line_ends: LiteMap::new(),
             variables: variables::Variables::default(),

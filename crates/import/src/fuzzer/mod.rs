@@ -81,6 +81,7 @@ pub fn import_fuzzer(text: &str, name: &str) -> (Option<Imported>, Diagnostics) 
             notes,
             conditions: Vec::new(),
             creation: None,
+            local_ports: Vec::new(),
         }),
         diagnostics,
     )

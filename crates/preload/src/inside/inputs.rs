@@ -31,7 +31,14 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
     };
     let [first, second, third, ..] = *arguments;
     match number {
-        WRITE | PWRITE | SENDTO => [sized(1, third), NONE],
+        WRITE | PWRITE | request::SEND_MESSAGE => [sized(1, third), NONE],
+        SENDTO => [sized(1, third), sized(4, u64::from(arguments[5] as u32).min(128))],
+        RECVFROM if arguments[4] != 0 => [sized(5, 4), NONE],
+        request::RECEIVE_MESSAGE => [sized(1, u64::from(third as u32) * 16), sized(4, 56)],
+        GETSOCKOPT => [sized(4, 4), NONE],
+        SENDFILE => [sized(2, 8), NONE],
+        // The commands for record locks.
+        FCNTL if matches!(second as u32, 5..=7 | 36..=38) => [sized(2, 32), NONE],
         CONNECT | BIND => [sized(1, u64::from(third as u32)), NONE],
         OPEN | STAT | LSTAT | ACCESS | TRUNCATE | CHDIR | MKDIR | RMDIR | UNLINK | CHMOD | READLINK
         | EXECVE => [string(0), NONE],

@@ -29,6 +29,7 @@ pub(super) const MADVISE: i64 = 28;
 pub(super) const NANOSLEEP: i64 = 35;
 pub(super) const SETITIMER: i64 = 38;
 pub(super) const GETPID: i64 = 39;
+pub(super) const SENDFILE: i64 = 40;
 pub(super) const SOCKET: i64 = 41;
 pub(super) const CONNECT: i64 = 42;
 pub(super) const ACCEPT: i64 = 43;

@@ -7,6 +7,7 @@ use super::Global;
 use super::linux::{self, system_call};
 use crate::channel::{MEMORY, STACK_LIMIT};
 
+pub(super) const MAP_SHARED: u64 = 1;
 pub(super) const MAP_ANONYMOUS: u64 = 0x20;
 pub(super) const NO_MEMORY: &str = "the machine refuses it more memory; raise `ulimit -v` and `ulimit -d` (AddressSanitizer needs \
     both unlimited), free some memory, or use fewer --jobs";
@@ -14,7 +15,7 @@ pub(super) const NO_MEMORY: &str = "the machine refuses it more memory; raise `u
 /// The next free address. Linux maps nothing here by itself, and addresses are never used twice.
 static NEXT: Global<u64> = Global::new(0x2000_0000_0000);
 
-/// An anonymous `mmap`. The simulated machine refuses only what exceeds its memory, so that a refusal of the real one
+/// An `mmap` of memory. The simulated machine refuses only what exceeds its memory, so that a refusal of the real one
 /// never reaches the server.
 ///
 /// # Safety

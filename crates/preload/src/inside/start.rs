@@ -62,10 +62,12 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     linux::set_attribute(PR_SET_NAME, unsafe { *arguments } as u64);
     // A limit of 1 byte also stops core dumps that go to a pipe, which ignore a limit of 0.
     let core_limit = [1_u64, 1];
+    // A user's program maps files through the channel's descriptor.
+    let first_unused = CHANNEL_DESCRIPTOR as u64 + u64::from(user_program::is_running());
     // SAFETY: the array has the layout of `rlimit`, and nothing uses the descriptors that rcsim has leaked to us.
     unsafe {
         system_call(linux::SETRLIMIT, [RLIMIT_CORE, core_limit.as_ptr() as u64]);
-        system_call(linux::CLOSE_RANGE, [CHANNEL_DESCRIPTOR as u64, u32::MAX.into()]);
+        system_call(linux::CLOSE_RANGE, [first_unused, u32::MAX.into()]);
     }
     debugging::publish_library_path();
     threads::register_main();

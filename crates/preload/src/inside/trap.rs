@@ -8,7 +8,7 @@ use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
 use super::{clock, counters, hang, memory, queries, real_clocks, threads, user_program};
-use crate::channel::{HANG_SIGNAL, request};
+use crate::channel::{CHANNEL_DESCRIPTOR, HANG_SIGNAL, request};
 
 const SIGCHLD: u64 = 17;
 const SIGSYS: i32 = 31;
@@ -110,6 +110,11 @@ fn filter_program() -> ([Instruction; 64], usize) {
     append(&require(ADDRESS, JUMP_IF_EQUAL, address as u32, TRAP));
     append(&require(ADDRESS + 4, JUMP_IF_EQUAL, (address >> 32) as u32, TRAP));
     append(&[load(NUMBER)]);
+    if user_program::is_running() {
+        // Its shared mappings of files are parts of the channel's file.
+        append(&[Instruction(JUMP_IF_EQUAL, 0, 3, linux::MMAP as u32), load(ARGUMENTS + 8 * 4)]);
+        append(&[Instruction(JUMP_IF_EQUAL, 0, 1, CHANNEL_DESCRIPTOR as u32), ALLOW, load(NUMBER)]);
+    }
     for (number, condition) in OWN_CALLS {
         append(&[Instruction(JUMP_IF_EQUAL, 0, if condition.is_some() { 4 } else { 1 }, number as u32)]);
         if let Some((index, test, value)) = condition {

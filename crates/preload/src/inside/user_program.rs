@@ -2,21 +2,11 @@
 
 use super::forward::{self, Interruption, SEND_VECTORS};
 use super::linux::{self, pad, system_call};
+use super::unix_messages::{self, Message};
 use super::{Global, memory, threads};
+use crate::channel::{CHANNEL_DESCRIPTOR, FILE_WINDOW};
 
 static IS_RUNNING: Global<bool> = Global::new(false);
-
-/// `msghdr`.
-#[repr(C)]
-struct Message {
-    name: u64,
-    name_length: u32,
-    vectors: u64,
-    vector_count: u64,
-    control: u64,
-    control_length: u64,
-    flags: u32,
-}
 
 pub(super) fn begin() {
     IS_RUNNING.set(true);
@@ -49,7 +39,17 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
             })
         };
         let message = second as *mut Message;
+        if let Some(result) = unix_messages::call(number, arguments, interruption) {
+            return result;
+        }
         match number {
+            linux::MMAP if fourth & memory::MAP_SHARED != 0 => match forward(number, arguments) {
+                error @ ..0 => error,
+                window => {
+                    let offset = window as u64 * FILE_WINDOW + arguments[5];
+                    memory::map([arguments[0], second, third, fourth, CHANNEL_DESCRIPTOR as u64, offset])
+                }
+            },
             linux::MMAP => map_file(arguments),
             // Handlers run on the library's stack for signals, and Go must know that stack.
             linux::SIGALTSTACK => {
@@ -99,7 +99,7 @@ unsafe fn for_each_vector(arguments: &[u64; 6], transfer: &dyn Fn(u64, u64, u64)
     done
 }
 
-/// Maps anonymous memory and reads the file into it, so the process needs no real descriptor. Changes never reach the file.
+/// A private mapping: maps anonymous memory and reads the file into it, so the process needs no real descriptor.
 ///
 /// # Safety
 /// The arguments must be valid for `mmap`.

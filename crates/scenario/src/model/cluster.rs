@@ -139,7 +139,7 @@ object! {
     /// A port forwarded to a node.
     #[derive(Clone, Copy, Debug, PartialEq, Eq)]
     pub struct PublishedPort = "published port" {
-        /// The address that forwards to the node.
+        /// The address that forwards to the node. `0.0.0.0` stands for `localhost` on each host that runs no node.
         pub address: IpAddr = required("address", r#""192.0.2.10""#),
         /// The port at that address.
         pub port: u16 = required("port", "7001").of(ValueKind::Whole(1, 65_535)),

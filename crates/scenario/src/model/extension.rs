@@ -46,6 +46,8 @@ variants! {
             prints: Vec<String> = optional("prints", r#"["done"]"#).of(TEXTS),
             /// Whether it may still run at the end, as a worker does.
             is_background: bool = with_default("background", "false", "true"),
+            /// Whether the files that it writes stay on its host, for its restart and for later programs there.
+            is_persistent: bool = with_default("persistent", "false", "true"),
         },
         /// A lost reply.
         LoseReply(

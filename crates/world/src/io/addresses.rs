@@ -24,7 +24,7 @@ impl Ports {
         Ports { client: settings.port, bus: settings.bus_port() }
     }
 
-    fn contains(self, port: u16) -> bool {
+    pub(crate) fn contains(self, port: u16) -> bool {
         self.client == port || self.bus == port
     }
 }
@@ -142,10 +142,17 @@ impl Addresses {
 
     /// The host and port that a connection to the address `to` reaches. `localhost` means the machine at `from`.
     pub(crate) fn route_connection(&self, from: IpAddr, to: SocketAddr) -> Option<(HostIx, u16)> {
-        if let Some(published) = self.published.get(&to) {
+        if let Some(published) = self.published.get(&to).filter(|_| !to.ip().is_unspecified()) {
             return Some(*published);
         }
         let is_local = to.ip().is_loopback() || to.ip().is_unspecified();
+        // Inside a node's container, `localhost` does not lead to the ports that Docker publishes.
+        if is_local
+            && let Some(published) = self.published.get(&(Ipv4Addr::UNSPECIFIED, to.port()).into())
+            && !self.ips[..self.node_ports.len()].contains(&from)
+        {
+            return Some(*published);
+        }
         if is_local && !self.hosts.contains_key(&ip_as_integer(to.ip())) {
             let local = self.host_at(SocketAddr::new(from, to.port()))?;
             // If the local machine runs no node, the caller has to refuse the connection itself.

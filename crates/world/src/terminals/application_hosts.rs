@@ -110,6 +110,7 @@ impl<'a> ApplicationsView<'a> {
     pub fn describe(self) -> Vec<rcsim_observe::Application> {
         let describe = |terminal: &Terminal| {
             let mut described = terminal.application()?.describe(self.io);
+            described.discarded_files = terminal.discarded_files();
             described.files_read = terminal.files_read();
             described.is_deadlocked = terminal.is_deadlocked();
             Some(described)

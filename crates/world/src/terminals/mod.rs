@@ -18,6 +18,7 @@ mod audit;
 mod command_line;
 mod external_client;
 mod process;
+mod program_files;
 mod script;
 mod silence;
 mod terminal;

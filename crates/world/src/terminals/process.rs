@@ -4,8 +4,9 @@ mod output;
 mod sockets;
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use rcsim_binary::{BinaryProcess, Clock, Exit, FilesRead, Input, Invocation, Output};
+use rcsim_binary::{BinaryProcess, Clock, Exit, FilesRead, HostFiles, Input, Invocation, Output};
 use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::Place;
@@ -85,6 +86,7 @@ impl Process {
         start: Start,
         host: HostIx,
         seed: u64,
+        files: Option<Arc<dyn HostFiles>>,
         cx: &mut ClusterContext<'_>,
     ) -> Result<Process, i32> {
         let mut printer = Printer::new(start.journal_index);
@@ -97,7 +99,7 @@ impl Process {
             );
             return Err(CANNOT_EXECUTE);
         };
-        let program = launcher.start(invocation(start.entry, host, seed, cx.io));
+        let program = launcher.start(invocation(start.entry, host, seed, files, cx.io));
         let program = Replayable(program.map_err(|error| fail_run(start, error.to_string(), cx))?);
         Ok(Process {
             start,
@@ -107,6 +109,10 @@ impl Process {
             timers: BTreeSet::new(),
             is_paused: false,
         })
+    }
+
+    pub(super) fn program(&self) -> &dyn BinaryProcess {
+        &*self.program.0
     }
 
     pub(super) fn start(&self) -> Start {
@@ -184,7 +190,6 @@ impl Process {
                 }
             }
             let until_ns = wait.map_err(|error| error.to_string())?.until_ns;
-            self.printer.check_amount()?;
             events = application.take_events();
             if events.is_empty() && !has_input {
                 if let Some(ns) = until_ns {
@@ -218,7 +223,13 @@ impl Process {
     }
 }
 
-fn invocation(entry: usize, host: HostIx, seed: u64, io: &Io) -> Invocation {
+fn invocation(
+    entry: usize,
+    host: HostIx,
+    seed: u64,
+    files: Option<Arc<dyn HostFiles>>,
+    io: &Io,
+) -> Invocation {
     let PlannedAction::Extension(Extension::Exec { words, variables, .. }) = &io.plan[entry].action else {
         panic!("entry {entry} was started as a process but is no exec")
     };
@@ -233,6 +244,7 @@ fn invocation(entry: usize, host: HostIx, seed: u64, io: &Io) -> Invocation {
             .collect(),
         seed,
         keeps_inputs: io.binaries.keeps_inputs(),
+        files,
     }
 }
 

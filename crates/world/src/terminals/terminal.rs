@@ -22,6 +22,7 @@ use super::application::Application;
 use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
 use super::process::{Ending, Process, ProgramFacts, Start};
+use super::program_files::ProgramFiles;
 use super::script::{answer_script_request, resolve_localhost, script_as_program};
 use super::silence::send_commands;
 use crate::event::{TerminalIx, WorldEvent};
@@ -57,6 +58,7 @@ pub(crate) struct Terminal {
     external: Option<ExternalInput>,
     /// Set once the user's own code has run here.
     application: Option<Application>,
+    files: ProgramFiles,
     /// The running program of an `exec` entry.
     process: Option<Process>,
     /// The processes that have ended here, in order.
@@ -98,6 +100,7 @@ impl Terminal {
             inbox: Vec::new(),
             external: None,
             application: None,
+            files: ProgramFiles::default(),
             process: None,
             past_processes: Vec::new(),
         }
@@ -469,7 +472,7 @@ impl Terminal {
     fn start_process(&mut self, entry: usize, line: String, cx: &mut ClusterContext<'_>) {
         let journal_index = self.record_start(entry, line, cx);
         let start = Start { terminal: self.index, incarnation: self.incarnation, entry, journal_index };
-        match Process::new(start, self.host, self.random.next_u64(), cx) {
+        match Process::new(start, self.host, self.random.next_u64(), self.files.for_next_program(), cx) {
             Ok(process) => {
                 self.process = Some(process);
                 self.start_application(cx);
@@ -488,6 +491,7 @@ impl Terminal {
         let status = if let Ending::Status(status) = ending { status } else { KILLED_STATUS };
         let ending =
             if application.is_stopping() && status == TERMINATED_STATUS { Ending::Killed } else { ending };
+        self.files.note_end(start, process.program(), cx);
         application.exit(cx);
         self.past_processes.push((start, ending, process.files_read()));
         self.process = None;
@@ -502,6 +506,10 @@ impl Terminal {
         let (_, ending, _) =
             self.past_processes.iter().find(|(start, ..)| start.journal_index == journal_index)?;
         Some(ProgramFacts { was_killed: *ending == Ending::Killed, ..ProgramFacts::default() })
+    }
+
+    pub(super) fn discarded_files(&self) -> Vec<String> {
+        self.files.discarded(self.process.as_ref().map(Process::program))
     }
 
     pub(super) fn is_deadlocked(&self) -> bool {

@@ -30,8 +30,8 @@ impl Call<'_> {
     }
 }
 
-/// The most input of one call: a buffer, and a small structure such as a timeout.
-const LARGEST_INPUT: usize = LARGEST_TRANSFER + 64;
+/// The most input of one call: a buffer, and a small structure such as an address.
+const LARGEST_INPUT: usize = LARGEST_TRANSFER + 128;
 
 /// The calls in a mailbox, up to the first that is malformed.
 pub(in crate::linux) struct Calls<'a>(&'a [u8]);

@@ -13,6 +13,7 @@ use super::pipes::{EventCounter, Pipe};
 use super::polling::Poller;
 use super::pseudo_files::PseudoFile;
 use super::sockets::Socket;
+use super::unix::UnixSocket;
 
 /// The limit on descriptors with which a server starts.
 pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
@@ -30,6 +31,8 @@ pub(super) enum Object {
     Pseudo(PseudoFile),
     File(DiskFile),
     Socket(Socket),
+    /// A Unix socket of a user's program.
+    Unix(Box<UnixSocket>),
     PipeReader(Pipe),
     /// Refers to the reading end while that is open.
     PipeWriter(Option<Handle>),
@@ -102,7 +105,7 @@ impl OpenFiles {
             Object::File(_) | Object::Pseudo(_) => flags & libc::O_ACCMODE,
             Object::PipeReader(_) => libc::O_RDONLY,
             Object::PipeWriter(_) | Object::Log | Object::ErrorLog => libc::O_WRONLY,
-            Object::Socket(_) | Object::EventCounter(_) | Object::Poller(_) => libc::O_RDWR,
+            Object::Socket(_) | Object::Unix(_) | Object::EventCounter(_) | Object::Poller(_) => libc::O_RDWR,
         };
         let (is_nonblocking, appends) = (flags & libc::O_NONBLOCK != 0, flags & libc::O_APPEND != 0);
         let file =
@@ -119,6 +122,11 @@ impl OpenFiles {
     pub(super) fn inherit(&mut self, descriptors: &Descriptors) -> Descriptors {
         descriptors.handles.iter().flatten().for_each(|&handle| self[handle].references += 1);
         descriptors.clone()
+    }
+
+    /// Adds a reference that no descriptor has yet.
+    pub(super) fn hold(&mut self, handle: Handle) {
+        self[handle].references += 1;
     }
 
     /// The open files of all processes, except one.
@@ -227,6 +235,7 @@ impl Kernel {
         }
         let handle = self.handle(descriptor)?;
         self.process_mut().descriptors.handles[descriptor as usize] = None;
+        self.unlock_on_close(handle);
         self.report_close(handle);
         match self.drop_reference(handle) {
             Some(Object::File(file)) => self.ask_disk(file.close_request()).map(|_| 0),
@@ -255,6 +264,11 @@ impl Kernel {
                 Object::PipeWriter(reader) if *reader == Some(handle) => *reader = None,
                 _ => {}
             }
+        }
+        match &file.object {
+            Object::File(_) => self.unlock_open_file(handle),
+            Object::Unix(socket) => self.unlink_unix_socket(handle, socket),
+            _ => {}
         }
         Some(file.object)
     }
@@ -289,6 +303,7 @@ impl Kernel {
         if let Some(old) =
             self.process_mut().descriptors.handles.get_mut(target as usize).and_then(Option::take)
         {
+            self.unlock_on_close(old);
             self.release(old);
         }
         self.duplicate(descriptor, target, flags)
@@ -321,6 +336,7 @@ impl Kernel {
             libc::FIONREAD => {
                 let unread = match &self.open_files[handle].object {
                     Object::Socket(socket) => socket.connection().map_or(0, |it| it.unread().len()),
+                    Object::Unix(socket) => socket.unread_bytes(),
                     Object::PipeReader(pipe) => pipe.unread_bytes(),
                     _ => return Err(Stop::unsimulated("ioctl (FIONREAD of a file)")),
                 };
@@ -350,6 +366,7 @@ impl Kernel {
         let length = LARGEST_TRANSFER.min(length as usize);
         let outcome = match &mut self.open_files[handle].object {
             Object::Socket(socket) => socket.read(address, length, &mut self.stores, &mut self.outputs),
+            Object::Unix(_) => return self.read_unix(handle, address, length),
             Object::PipeReader(pipe) => pipe.read(address, length, &mut self.stores),
             Object::EventCounter(counter) => counter.read(address, length, &mut self.stores),
             Object::Pseudo(file) => file.read(address, length, &mut self.machine, &mut self.stores),
@@ -364,6 +381,9 @@ impl Kernel {
     pub(super) fn write(&mut self, descriptor: i32, bytes: &[u8], flags: i32) -> Outcome {
         let (handle, earlier) = (self.handle(descriptor)?, self.threads.current().written);
         let file = &self.open_files[handle];
+        if matches!(file.object, Object::Unix(_)) {
+            return self.write_unix(handle, bytes, flags);
+        }
         let takes_all =
             !file.is_nonblocking && matches!(file.object, Object::Socket(_) | Object::PipeWriter(_));
         let outcome = match self.write_what_fits(handle, &bytes[earlier..]) {
@@ -391,10 +411,12 @@ impl Kernel {
         }
         match &mut file.object {
             Object::Log => {
+                self.count_output(bytes)?;
                 self.outputs.push(Output::Log(bytes.to_vec()));
                 Ok(bytes.len() as i64)
             }
             Object::ErrorLog => {
+                self.count_output(bytes)?;
                 self.outputs.push(Output::ErrorLog(bytes.to_vec()));
                 Ok(bytes.len() as i64)
             }
@@ -413,7 +435,7 @@ impl Kernel {
             }
             Object::Pseudo(_) => Ok(bytes.len() as i64),
             Object::File(_) => self.write_file(handle, bytes, None),
-            Object::PipeReader(_) | Object::Poller(_) => fail(libc::EINVAL),
+            Object::Unix(_) | Object::PipeReader(_) | Object::Poller(_) => fail(libc::EINVAL),
         }
     }
 
@@ -421,8 +443,11 @@ impl Kernel {
     pub(super) fn block_if_necessary(&mut self, handle: Handle, outcome: Outcome, option: i32) -> Outcome {
         let file = &self.open_files[handle];
         if outcome == fail(libc::EAGAIN) && !file.is_nonblocking {
-            let timeout_ns =
-                if let Object::Socket(socket) = &file.object { socket.timeout_ns(option) } else { None };
+            let timeout_ns = match &file.object {
+                Object::Socket(socket) => socket.timeout_ns(option),
+                Object::Unix(socket) => socket.timeout_ns(option),
+                _ => None,
+            };
             self.block_for(Blocker::Transfer, timeout_ns)?;
         }
         outcome

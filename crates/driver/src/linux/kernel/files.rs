@@ -13,6 +13,7 @@ use super::inodes::{Attributes, Inode};
 use super::machine::USER_ID;
 use super::pseudo_files::PseudoFile;
 use super::scheduler::Answer;
+use crate::linux::overlay::File;
 
 /// The disk keeps files in memory and has no holes, so a garbage offset or length would exhaust the machine's memory.
 const FARTHEST_POSITION: u64 = 1 << 30;
@@ -20,14 +21,15 @@ const FARTHEST_POSITION: u64 = 1 << 30;
 /// The longest name of a file, in bytes.
 const LONGEST_NAME: usize = 255;
 
-const NOT_ON_DISK: Attributes = Attributes { number: 1, links: 1, permissions: None, modified_ns: 0 };
+const NOT_ON_DISK: Attributes =
+    Attributes { device: 1, number: 1, links: 1, permissions: None, modified_ns: 0, accessed_ns: None };
 
 pub(super) struct DiskFile {
-    id: FileId,
+    pub(super) id: FileId,
     path: String,
     pub(super) inode: Inode,
     /// `None` at the end of the file, after a write with O_APPEND.
-    offset: Option<u64>,
+    pub(super) offset: Option<u64>,
     /// LOCK_SH or LOCK_EX.
     pub(super) lock: Option<i32>,
     /// The names in a directory that the process has yet to read.
@@ -118,6 +120,9 @@ impl Kernel {
             return self.open_object(self.open_pseudo_file(&path)?, flags);
         }
         let has = |flag: i32| flags & flag != 0;
+        if !has(libc::O_EXCL) && self.is_socket_file(&path) {
+            return fail(libc::ENXIO);
+        }
         let mode = OpenMode {
             creates: has(libc::O_CREAT),
             is_exclusive: has(libc::O_EXCL),
@@ -135,6 +140,10 @@ impl Kernel {
         }
         let file = DiskFile { id, path, inode, offset: Some(0), lock: None, listing: None };
         self.open_object(Object::File(file), flags)
+    }
+
+    fn is_socket_file(&mut self, path: &str) -> bool {
+        self.own_disk().is_some_and(|disk| matches!(disk.get(path), Ok(File::Socket)))
     }
 
     /// The file of `pread` or `pwrite`.
@@ -186,7 +195,7 @@ impl Kernel {
         self.advance(handle, bytes.len(), position)
     }
 
-    fn advance(&mut self, handle: Handle, length: usize, position: Option<u64>) -> Outcome {
+    pub(super) fn advance(&mut self, handle: Handle, length: usize, position: Option<u64>) -> Outcome {
         if let (None, Some(offset)) = (position, &mut self.disk_file(handle)?.offset) {
             *offset += length as u64;
         }
@@ -285,7 +294,7 @@ impl Kernel {
     }
 
     /// The file type and the length.
-    fn ask_status(&mut self, request: FileRequest) -> Outcome<(u32, u64)> {
+    pub(super) fn ask_status(&mut self, request: FileRequest) -> Outcome<(u32, u64)> {
         let FileAnswer::Status { is_directory, length } = self.ask_disk(request)? else {
             return fail(libc::EIO);
         };
@@ -309,6 +318,7 @@ impl Kernel {
             ((file_type(&self.open_pseudo_file(&path)?), 0), NOT_ON_DISK)
         } else {
             let status = self.ask_status(FileRequest::PathStatus { path: path.clone() })?;
+            let status = if self.is_socket_file(&path) { (libc::S_IFSOCK, 0) } else { status };
             let inode = self.inode_at(&path, None);
             (status, self.inodes.attributes(inode))
         };
@@ -391,7 +401,7 @@ fn without_dots(path: &str) -> String {
 fn file_type(object: &Object) -> u32 {
     match object {
         Object::Pseudo(file) => file.file_type(),
-        Object::Socket(_) => libc::S_IFSOCK,
+        Object::Socket(_) | Object::Unix(_) => libc::S_IFSOCK,
         _ => libc::S_IFIFO,
     }
 }
@@ -411,7 +421,7 @@ impl From<FileError> for Stop {
     }
 }
 
-/// Writes a `stat`. Its three times are all that of the last change.
+/// Writes a `stat`.
 pub(super) fn store_status(
     (file_type, length): (u32, u64),
     attributes: Attributes,
@@ -419,11 +429,11 @@ pub(super) fn store_status(
     stores: &mut Stores,
 ) -> Outcome {
     const BLOCK_SIZE: u64 = 4096;
-    let Attributes { number, links, permissions, modified_ns } = attributes;
-    let (device, owner) = (1, USER_ID as u64);
+    let Attributes { device, number, links, permissions, modified_ns, accessed_ns } = attributes;
+    let owner = USER_ID as u64;
     let mode =
         u64::from(file_type | permissions.unwrap_or(if file_type == libc::S_IFDIR { 0o755 } else { 0o644 }));
-    let time = [modified_ns as u64 / SECOND_NS, modified_ns as u64 % SECOND_NS];
+    let time = |ns: i64| [ns.div_euclid(SECOND_NS as i64) as u64, ns.rem_euclid(SECOND_NS as i64) as u64];
     let mut words = [0; size_of::<libc::stat>() / 8];
     words[..9].copy_from_slice(&[
         device,
@@ -436,7 +446,9 @@ pub(super) fn store_status(
         BLOCK_SIZE,
         length.div_ceil(512),
     ]);
-    words[9..15].copy_from_slice([time; 3].as_flattened());
+    words[9..15].copy_from_slice(
+        [accessed_ns.unwrap_or(modified_ns), modified_ns, modified_ns].map(time).as_flattened(),
+    );
     stores.put_words(address, words);
     Ok(0)
 }

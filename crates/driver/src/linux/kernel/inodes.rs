@@ -12,21 +12,28 @@ use crate::linux::overlay::File;
 /// The bits of a mode that are not the file type.
 const PERMISSIONS: u32 = 0o7777;
 
+/// No real device has this number. The loader takes two libraries with equal device and inode for one, and it has seen
+/// the real numbers of those that it loaded at the start.
+const PROGRAM_DEVICE: u64 = 1 << 32;
+
 /// Identifies a file under any name. It is never used twice.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Inode(usize);
 
 #[derive(Clone, Copy)]
 pub(super) struct Attributes {
+    pub(super) device: u64,
     pub(super) number: u64,
     pub(super) links: u64,
     /// `None` for the usual ones of the file type.
     pub(super) permissions: Option<u32>,
     /// CLOCK_REALTIME in ns.
     pub(super) modified_ns: i64,
+    /// The time of the last access, if a program has set it. Reading leaves it alone, as with `noatime`.
+    pub(super) accessed_ns: Option<i64>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Inodes {
     by_path: BTreeMap<String, Inode>,
     all: Vec<Attributes>,
@@ -34,12 +41,19 @@ pub(super) struct Inodes {
 
 impl Inodes {
     /// The file at a path that exists. The other arguments describe it if it is new.
-    fn at(&mut self, path: &str, permissions: Option<u32>, wall_ns: i64) -> Inode {
+    fn at(&mut self, device: u64, path: &str, permissions: Option<u32>, wall_ns: i64) -> Inode {
         if let Some(inode) = self.by_path.get(path) {
             return *inode;
         }
         let (inode, permissions) = (Inode(self.all.len()), permissions.map(|mode| mode & PERMISSIONS));
-        self.all.push(Attributes { number: inode.0 as u64 + 1, links: 1, permissions, modified_ns: wall_ns });
+        self.all.push(Attributes {
+            device,
+            number: inode.0 as u64 + 1,
+            links: 1,
+            permissions,
+            modified_ns: wall_ns,
+            accessed_ns: None,
+        });
         self.by_path.insert(path.to_owned(), inode);
         inode
     }
@@ -50,6 +64,13 @@ impl Inodes {
 
     pub(super) fn note_change(&mut self, inode: Inode, wall_ns: i64) {
         self.all[inode.0].modified_ns = wall_ns;
+    }
+
+    /// `None` keeps a time.
+    pub(super) fn set_times(&mut self, inode: Inode, [accessed_ns, modified_ns]: [Option<i64>; 2]) {
+        let file = &mut self.all[inode.0];
+        file.accessed_ns = accessed_ns.or(file.accessed_ns).or(Some(file.modified_ns));
+        file.modified_ns = modified_ns.unwrap_or(file.modified_ns);
     }
 
     pub(super) fn link(&mut self, inode: Inode, path: String) {
@@ -83,11 +104,12 @@ impl Inodes {
 impl Kernel {
     /// The file at a path that exists. It gets the permissions if it is new.
     pub(super) fn inode_at(&mut self, path: &str, permissions: Option<u32>) -> Inode {
+        let device = if self.is_user_program() { PROGRAM_DEVICE } else { 1 };
         match self.own_disk().map(|disk| disk.get(path)) {
             Some(Ok(&File::Real { status, .. })) => {
-                self.inodes.at(path, Some(status.mode), status.modified_ns)
+                self.inodes.at(device, path, Some(status.mode), status.modified_ns)
             }
-            _ => self.inodes.at(path, permissions, self.clock.wall_ns),
+            _ => self.inodes.at(device, path, permissions, self.clock.wall_ns),
         }
     }
 

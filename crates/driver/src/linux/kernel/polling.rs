@@ -92,6 +92,7 @@ impl Kernel {
     fn readiness(&self, handle: Handle) -> i32 {
         match &self.open_files[handle].object {
             Object::Socket(socket) => socket.readiness(),
+            Object::Unix(socket) => self.unix_readiness(socket),
             Object::PipeReader(pipe) => pipe.readiness(),
             Object::PipeWriter(reader) => self.pipe_writer_readiness(*reader),
             Object::EventCounter(counter) => counter.readiness(),

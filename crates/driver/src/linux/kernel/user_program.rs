@@ -3,7 +3,11 @@
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
 
+mod file_calls;
+mod host_disk;
 mod links;
+mod output;
+mod record_locks;
 mod system_files;
 
 use libc::*;
@@ -26,6 +30,10 @@ const CLOCK_TICK_NS: u64 = 10_000_000;
 
 pub(super) struct UserProgram {
     disk: Overlay,
+    /// The working directory at the start.
+    project: String,
+    locks: record_locks::RecordLocks,
+    printed: output::Printed,
 }
 
 /// Ends the run, because the program did something that only works outside the simulation.
@@ -36,8 +44,12 @@ pub(super) fn refuse<T>(deed: &str) -> Outcome<T> {
 impl Kernel {
     /// Turns the kernel of a server that has not run yet into that of a user's program.
     pub(in crate::linux) fn prepare_user_program(&mut self, surroundings: &Surroundings, launch: &Launch) {
-        self.user_program =
-            Some(UserProgram { disk: system_files::create_disk(surroundings, launch, self.server_id()) });
+        self.user_program = Some(UserProgram {
+            disk: self.create_disk(surroundings, launch),
+            project: surroundings.directory.clone(),
+            locks: record_locks::RecordLocks::default(),
+            printed: output::Printed::default(),
+        });
         self.process_mut().directory.clone_from(&surroundings.directory);
         self.threads.schedule_at_random(launch.seed);
         let errors = self.handle(STDERR_FILENO).expect("a new process has a standard error");
@@ -53,7 +65,7 @@ impl Kernel {
         self.user_program.as_mut().map(|program| &mut program.disk)
     }
 
-    fn disk(&mut self) -> &mut Overlay {
+    pub(super) fn disk(&mut self) -> &mut Overlay {
         self.own_disk().expect("only a user's program makes these calls")
     }
 
@@ -62,7 +74,9 @@ impl Kernel {
     }
 
     pub(super) fn dispatch_for_user_program(&mut self, call: &Call<'_>) -> Outcome {
-        let outcome = (self.further_descriptor_call(call))
+        let outcome = (self.unix_call(call))
+            .or_else(|| self.further_file_call(call))
+            .or_else(|| self.further_descriptor_call(call))
             .or_else(|| self.further_task_call(call))
             .or_else(|| self.link_call(call))
             .or_else(|| self.constant_call(call));
@@ -74,7 +88,7 @@ impl Kernel {
             Err(Stop::Errno(EAGAIN)) if call.number == SYS_clone => {
                 refuse("has more than 1,024 threads or 15 processes")
             }
-            Err(Stop::Errno(ENOSPC)) => refuse("uses a file of more than 1 GiB"),
+            Err(Stop::Errno(ENOSPC)) => refuse("has more in its files than 1 GiB, or than `ulimit` allows"),
             outcome => outcome,
         }
     }
@@ -86,7 +100,6 @@ impl Kernel {
             SYS_sendto => self.send(call),
             SYS_epoll_pwait if call.arguments[4] == 0 => self.epoll_wait(call),
             SYS_socket => return self.create_other_socket(call),
-            SYS_socketpair => self.create_socket_pair(call),
             SYS_connect => return self.check_destination(call).err().map(Err),
             SYS_shutdown if call.int(1) != SHUT_RDWR => self.shut_down_one_direction(call),
             SYS_close_range if call.int(2) == 0 => {
@@ -100,16 +113,6 @@ impl Kernel {
                 // There are no terminals, devices or network interfaces.
                 _ => self.handle(descriptor).and(fail(ENOTTY)),
             },
-            // Record locks exclude only other processes.
-            SYS_fcntl
-                if matches!(call.int(1), F_GETLK | F_SETLK | F_SETLKW)
-                    && self.processes.iter().count() == 1 =>
-            {
-                if call.int(1) == F_GETLK {
-                    self.stores.put(call.arguments[2], &(F_UNLCK as i16).to_ne_bytes());
-                }
-                self.handle(descriptor).map(|_| 0)
-            }
             _ => return None,
         })
     }
@@ -126,13 +129,6 @@ impl Kernel {
             SYS_clone if first & CLONE_VFORK != 0 => refuse("starts a subprocess"),
             SYS_clone if first & (CLONE_THREAD | CLONE_CHILD_CLEARTID) == CLONE_THREAD => {
                 refuse("starts a thread without the C library (as Go does without CGO_ENABLED=1)")
-            }
-            // Memory that is shared after a fork has the same address in each process. A needless wake-up is allowed.
-            SYS_futex if call.int(1) == FUTEX_WAKE => {
-                let slots: Vec<usize> = self.processes.iter().map(|(slot, _)| slot).collect();
-                let wake =
-                    |slot| self.threads.wake_futex(slot, call.arguments[0], call.int(2) as usize) as i64;
-                Ok(slots.into_iter().map(wake).sum())
             }
             SYS_alarm => Ok(self.alarm(first as u32)),
             SYS_getitimer if first == ITIMER_REAL => {
@@ -177,7 +173,7 @@ impl Kernel {
             SYS_fchown | SYS_lchown | SYS_fchownat | SYS_mlock | SYS_munlock | SYS_sync => {}
             SYS_prctl if matches!(call.int(0), PR_SET_DUMPABLE | PR_SET_PDEATHSIG | PR_SET_TIMERSLACK) => {}
             SYS_setxattr..=SYS_fremovexattr | SYS_fallocate => return Some(fail(EOPNOTSUPP)),
-            SYS_sendfile | SYS_splice => return Some(fail(EINVAL)),
+            SYS_splice => return Some(fail(EINVAL)),
             // Runtimes try these, and fall back to older calls or do without.
             SYS_capget | SYS_close_range | SYS_copy_file_range | SYS_epoll_pwait2 | SYS_get_mempolicy
             | SYS_io_uring_setup | SYS_mbind | SYS_membarrier | SYS_memfd_create | SYS_mincore

@@ -1,28 +1,23 @@
-//! Records what a user's program prints.
+//! Records what a user's program prints. Its kernel limits the amount.
 
 use rcsim_observe::summary::Said;
 
 use crate::timeline::ClusterContext;
-
-/// In bytes. All of the output is kept, because an expectation may look for any part.
-const MOST_OUTPUT: usize = 64 << 20;
 
 #[derive(Clone, Debug)]
 pub(super) struct Printer {
     journal_index: usize,
     /// For standard output and standard error, the first bytes of a character that a write has split.
     unfinished: [Vec<u8>; 2],
-    bytes: usize,
 }
 
 impl Printer {
     pub(super) fn new(journal_index: usize) -> Printer {
-        Printer { journal_index, unfinished: Default::default(), bytes: 0 }
+        Printer { journal_index, unfinished: Default::default() }
     }
 
     pub(super) fn print(&mut self, bytes: &[u8], is_error: bool, cx: &mut ClusterContext<'_>) {
         cx.schedule.fingerprint().mix_bytes(bytes);
-        self.bytes += bytes.len();
         let buffer = &mut self.unfinished[usize::from(is_error)];
         buffer.extend_from_slice(bytes);
         let end = match std::str::from_utf8(buffer) {
@@ -35,15 +30,6 @@ impl Printer {
         match output.last_mut() {
             Some(last) if (last.at_ns, last.is_error) == (at_ns, is_error) => last.text += &text,
             _ => output.push(Said { at_ns, is_error, text }),
-        }
-    }
-
-    pub(super) fn check_amount(&self) -> Result<(), String> {
-        match self.bytes {
-            ..=MOST_OUTPUT => Ok(()),
-            _ => {
-                Err(format!("the program has printed more than {} MiB; let it print less", MOST_OUTPUT >> 20))
-            }
         }
     }
 }

@@ -117,7 +117,9 @@ impl Sockets {
 fn belongs_to_cluster(address: SocketAddr, application: &Application, cx: &ClusterContext<'_>) -> bool {
     let Io { addresses, directory, .. } = &*cx.io;
     let route = addresses.route_connection(addresses.ip(application.host()), address);
-    route.is_some_and(|(host, _)| directory.place_of(host).is_some())
+    // Nodes on 127.0.0.1 share that address with the program's other services.
+    let is_own_port = |place, port| !address.ip().is_loopback() || addresses.ports(place).contains(port);
+    route.is_some_and(|(host, port)| directory.place_of(host).is_some_and(|place| is_own_port(place, port)))
         || addresses.current_ip_of_former_owner(address.ip()).is_some()
         // Nodes list a peer whose address they have lost with this port.
         || address.port() == 0

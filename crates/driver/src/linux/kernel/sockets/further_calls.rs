@@ -12,15 +12,11 @@ use crate::linux::kernel::descriptors::{Handle, Object};
 use crate::linux::kernel::user_program::refuse;
 use crate::linux::kernel::{Kernel, address};
 
-/// Libraries try these Unix sockets, and do without them.
-const OPTIONAL_SERVICES: [&str; 4] = ["/dev/log", "/run/systemd/", "/run/uuidd/", "/var/run/nscd/"];
-
 impl Kernel {
     /// `socket`; `None` for the kinds that servers have too.
     pub(in crate::linux::kernel) fn create_other_socket(&mut self, call: &Call<'_>) -> Option<Outcome> {
         let (family, flags) = (call.int(0), call.int(1));
         Some(match (flags & 0xf, call.int(2)) {
-            _ if family == libc::AF_UNIX => return None,
             _ if family != libc::AF_INET && family != address::family_of(self.network.own_ip) => {
                 fail(libc::EAFNOSUPPORT)
             }
@@ -50,14 +46,7 @@ impl Kernel {
                 address::decode_for(socket.family, call.inputs[0])?
             ));
         }
-        if socket.family != libc::AF_UNIX {
-            return Ok(());
-        }
-        let name = String::from_utf8_lossy(call.inputs[0].get(2..).unwrap_or_default());
-        match name.split('\0').find(|part| !part.is_empty()).unwrap_or_default() {
-            path if OPTIONAL_SERVICES.iter().any(|known| path.starts_with(known)) => Ok(()),
-            path => refuse(&format!("connects to another service at the Unix socket {path:?}")),
-        }
+        Ok(())
     }
 
     pub(in crate::linux::kernel) fn send(&mut self, call: &Call<'_>) -> Outcome {
@@ -104,7 +93,12 @@ impl Kernel {
     }
 
     /// Makes the file non-blocking for one transfer, if the flags ask for that.
-    fn with_flags(&mut self, handle: Handle, flags: i32, transfer: &dyn Fn(&mut Self) -> Outcome) -> Outcome {
+    pub(in crate::linux::kernel) fn with_flags(
+        &mut self,
+        handle: Handle,
+        flags: i32,
+        transfer: &dyn Fn(&mut Self) -> Outcome,
+    ) -> Outcome {
         let was_nonblocking = self.open_files[handle].is_nonblocking;
         self.open_files[handle].is_nonblocking |= flags & MSG_DONTWAIT != 0;
         let outcome = transfer(self);

@@ -1,4 +1,4 @@
-//! The connections of a user's program to itself: socket pairs, and TCP to its own ports. The host never sees them.
+//! The TCP connections of a user's program to its own ports. The host never sees them.
 //!
 //! They are ordinary connections, whose outputs become the inputs of the other end between two calls.
 
@@ -8,10 +8,9 @@ use std::net::SocketAddr;
 use rcsim_binary::{Input, Output, SocketError, SocketId};
 
 use super::ports::EPHEMERAL_PORTS;
-use super::{Connection, Options, Phase, Role, Socket};
-use crate::linux::kernel::call::{Call, Outcome, Stop};
+use super::{Phase, Socket};
+use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::{Handle, Object};
-use crate::linux::kernel::{Kernel, address};
 
 #[derive(Default)]
 pub(in crate::linux::kernel) struct Loopback {
@@ -40,29 +39,6 @@ impl Loopback {
 }
 
 impl Kernel {
-    pub(in crate::linux::kernel) fn create_socket_pair(&mut self, call: &Call<'_>) -> Outcome {
-        let (family, flags) = (call.int(0), call.int(1));
-        if (family, flags & 0xf) != (libc::AF_UNIX, libc::SOCK_STREAM) {
-            return Err(Stop::unsimulated("socketpair (other than for a Unix stream)"));
-        }
-        self.free_descriptor(self.free_descriptor(0)? + 1)?;
-        let local = SocketAddr::new(address::unspecified(family), 0);
-        for (id, offset) in self.network.loopback.connect(self.network.opened).into_iter().zip([0, 4]) {
-            let role = Role::Connection(Connection::new(
-                id,
-                local,
-                Phase::Established,
-                self.network.tuning.send_buffer,
-            ));
-            let socket = Socket { family, local, role, options: Options::default() };
-            let descriptor = self.open_object(Object::Socket(socket), flags)? as i32;
-            self.network.connections.insert(id, self.handle(descriptor)?);
-            self.stores.put_int(call.arguments[3].wrapping_add(offset), descriptor);
-        }
-        self.network.opened += 1;
-        Ok(0)
-    }
-
     /// The connection of a file, if it leads to another host.
     pub(in crate::linux::kernel) fn remote_connection(&self, handle: Handle) -> Option<SocketId> {
         match &self.open_files[handle].object {
@@ -126,8 +102,6 @@ impl Kernel {
                 self.network.loopback.peers.remove(&id);
                 return self.update_connection(peer, |connection| {
                     connection.has_received_end |= connection.phase == Phase::Established;
-                    // Unlike TCP, a socket pair, which has no ports, knows at once that nobody reads any more.
-                    connection.has_sent_end |= connection.remote.port() == 0;
                 });
             }
             _ => return,

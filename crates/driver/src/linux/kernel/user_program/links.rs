@@ -3,7 +3,7 @@
 use libc::*;
 
 use crate::linux::kernel::Kernel;
-use crate::linux::kernel::call::{Call, Outcome, Stop, fail, timespec_ns, word};
+use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, word};
 use crate::linux::kernel::files::store_status;
 use crate::linux::overlay::File;
 
@@ -34,7 +34,7 @@ impl Kernel {
                 self.path(directory, path).and_then(|path| self.chmod(path.as_bytes(), third as u32))
             }
             SYS_fchdir => self.path(directory, b".").and_then(|path| self.change_directory(path.as_bytes())),
-            SYS_utimensat => self.set_times(directory, call.inputs),
+            SYS_utimensat => self.set_times(directory, call.inputs, call.int(3)),
             _ => return None,
         })
     }
@@ -88,21 +88,25 @@ impl Kernel {
         if wanted & X_OK == 0 || is_executable { Ok(0) } else { fail(EACCES) }
     }
 
-    /// Only the time of the last change is kept.
-    fn set_times(&mut self, directory: i32, [path, times]: [&[u8]; 2]) -> Outcome {
+    fn set_times(&mut self, directory: i32, [path, times]: [&[u8]; 2], flags: i32) -> Outcome {
         let inode = if path.is_empty() {
             self.disk_file(self.handle(directory)?)?.inode
+        } else if let Some((link, _)) =
+            self.find_link(directory, path).filter(|_| flags & AT_SYMLINK_NOFOLLOW != 0)
+        {
+            self.inode_at(&link, Some(0o777))
         } else {
             self.stat(directory, path, 0)?;
             let path = self.path(directory, path)?;
             self.inode_at(&path, None)
         };
-        let time = times.get(size_of::<timespec>()..).unwrap_or_default();
-        match (word(time, 1) as i64, timespec_ns(time)) {
-            (UTIME_OMIT, _) => {}
-            (UTIME_NOW, _) | (_, None) => self.inodes.note_change(inode, self.clock.wall_ns),
-            (_, Some(ns)) => self.inodes.note_change(inode, ns as i64),
-        }
+        let time = |index: usize| match word(times, index + 1) as i64 {
+            UTIME_OMIT => Ok(None),
+            ns if ns == UTIME_NOW || times.is_empty() => Ok(Some(self.clock.wall_ns)),
+            ns if ns as u64 >= SECOND_NS => fail(EINVAL),
+            ns => Ok(Some((word(times, index) as i64).saturating_mul(SECOND_NS as i64).saturating_add(ns))),
+        };
+        self.inodes.set_times(inode, [time(0)?, time(2)?]);
         Ok(0)
     }
 }

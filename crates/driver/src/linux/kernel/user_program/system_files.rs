@@ -1,7 +1,5 @@
 //! The files that describe the simulated machine to a user's program, in place of the real machine's.
 
-use std::sync::Arc;
-
 use rcsim_binary::Launch;
 use rcsim_preload::channel::STACK_LIMIT;
 
@@ -13,11 +11,11 @@ pub(in crate::linux) const USER_NAME: &str = "app";
 /// Empty at the start, unlike `/tmp`, which may hold the program itself.
 pub(in crate::linux) const TEMPORARY_DIRECTORY: &str = "/rcsim-tmp";
 
-pub(super) fn create_disk(surroundings: &Surroundings, launch: &Launch, process_id: i32) -> Overlay {
+pub(super) fn add_to(disk: &mut Overlay, surroundings: &Surroundings, launch: &Launch, process_id: i32) {
     let Launch { host_name, ip, arguments, .. } = launch;
     let (executable, memory_kib) = (&surroundings.executable, MEMORY >> 10);
     let home = surroundings.variables.get("HOME").map_or("/".into(), |home| home.to_string_lossy());
-    let directories = ["/dev", "/dev/shm", "/proc", "/proc/self", "/sys", TEMPORARY_DIRECTORY];
+    let directories = ["/dev", "/dev/shm", "/proc", "/proc/self", "/sys"];
     let links: [(&str, &str); _] = [
         ("/etc/localtime", "/usr/share/zoneinfo/UTC"),
         ("/proc/self/exe", executable),
@@ -51,18 +49,16 @@ pub(super) fn create_disk(surroundings: &Surroundings, launch: &Launch, process_
     ];
     let files = (directories.map(|path| (path, File::empty_directory())).into_iter())
         .chain(links.map(|(path, target)| (path, File::Link(target.to_owned()))))
-        .chain(texts.map(|(path, text)| (path, File::Written(text.into()))));
-    let mut disk = Overlay::new(Arc::clone(&surroundings.files));
+        .chain(texts.map(|(path, text)| (path, File::with_text(text))));
     for (path, file) in files {
         // A machine without `/etc` has nothing to hide there.
         let _ = disk.put(path, file);
     }
-    disk
 }
 
 /// The C library finds the main thread's stack in this file.
 pub(super) fn describe_stack(disk: &mut Overlay, near_top: u64) {
     let top = (near_top | 0xfff).saturating_add(1);
     let line = format!("{:x}-{top:x} rw-p 00000000 00:00 0 [stack]\n", top.saturating_sub(STACK_LIMIT));
-    let _ = disk.put("/proc/self/maps", File::Written(line.into()));
+    let _ = disk.put("/proc/self/maps", File::with_text(&line));
 }

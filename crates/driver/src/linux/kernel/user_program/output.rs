@@ -1,0 +1,36 @@
+//! Limits what a program prints. The run keeps all of it, because an expectation may look for any part.
+
+use rcsim_binary::BinaryError;
+
+use crate::linux::kernel::Kernel;
+use crate::linux::kernel::call::{Outcome, Stop};
+
+const MOST_MIB: usize = 64;
+/// A line, or a write of a part of one, takes more memory in a report than its text.
+const MOST_MILLION_LINES: usize = 2;
+
+#[derive(Default)]
+pub(super) struct Printed {
+    bytes: usize,
+    lines: usize,
+}
+
+impl Kernel {
+    pub(in crate::linux::kernel) fn count_output(&mut self, bytes: &[u8]) -> Outcome<()> {
+        let Some(printed) = self.user_program.as_mut().map(|program| &mut program.printed) else {
+            return Ok(());
+        };
+        printed.bytes += bytes.len();
+        printed.lines += bytes.split_inclusive(|&byte| byte == b'\n').count().max(1);
+        let amount = if printed.bytes > MOST_MIB << 20 {
+            format!("{MOST_MIB} MiB")
+        } else if printed.lines > MOST_MILLION_LINES * 1_000_000 {
+            format!("{MOST_MILLION_LINES} million lines or parts of lines")
+        } else {
+            return Ok(());
+        };
+        Err(Stop::Refused(BinaryError::Unsupported(format!(
+            "the program has printed more than {amount}; let it print less"
+        ))))
+    }
+}
