@@ -35,6 +35,31 @@ expect 0 "7 passed" quiet.json python/bin/pytest --quiet test_standard_library.p
 expect 1 " of them never done" pause.json node jobs.mjs
 expect 0 "40 jobs acknowledged, 0 of" pause.json node confirmed-jobs.mjs
 
+npm pkg set scripts.test='node --test one.test.cjs'
+echo 'require("node:test")("runs in a child", () => {})' >one.test.cjs
+expect 0 "pass 1" quiet.json npm test
+
+# A failure repeats for a plain user in a container, with other paths for the project, Node.js and HOME.
+second=$place/a/second/folder
+mkdir -p "$second"
+cp lost_reply.mjs quiet.json "$(node --print process.execPath)" "$second"
+cp "$RCSIM" "$second/rcsim"
+cc -o in_container in_container.c
+chmod a+x "$place"
+chmod -R a+rX a
+# failure RCSIM...: prints the fingerprint of a run that ends with exit code 1.
+failure() {
+  local status=0
+  "$@" run quiet.json --seed 1 --set 'timeline=[{"at":"1s","crash":"n1"}]' -- node lost_reply.mjs >report 2>&1 || status=$?
+  if [[ $status != 1 ]] || ! grep --quiet "lost n1 after" report; then
+    cat report >&2
+    return 1
+  fi
+  grep '^fingerprint' report
+}
+failure "$RCSIM" >first
+(cd "$second" && HOME=/elsewhere PATH=$second:$PATH failure "$place/in_container" ./rcsim) | diff first -
+
 if [[ ${1:-} == --measure ]]; then
   "${install[@]}" valkey-glide==2.6.2
   for release in 6.0.0 6.1.0; do

@@ -189,6 +189,8 @@ pub enum Input {
     /// From now on an iteration of the event loop takes this many ns: `epoll_wait` returns no earlier than that after
     /// its previous return.
     IterationDuration(u64),
+    /// All host names with their addresses, for a program's `/etc/hosts`.
+    HostNames(std::collections::BTreeMap<String, IpAddr>),
     /// SIGTERM.
     Terminate,
     /// SIGKILL for the forked children of the server.
@@ -239,8 +241,10 @@ pub enum Output {
     Log(Vec<u8>),
     /// Writes to a program's standard error.
     ErrorLog(Vec<u8>),
-    /// A child of a program has crashed, or has exited with a status other than 0.
+    /// A child of a program has crashed, or a worker has exited with a status other than 0.
     ChildFailed(Exit),
+    /// A fact about a program for the report.
+    Note(crate::Note),
     /// A step of the event loop that has no other output; only with [`Launch::reports_steps`].
     Step(LoopStep),
     /// The server has ended, and its children with it. This is the last output.

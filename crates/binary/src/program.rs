@@ -67,6 +67,36 @@ pub struct FilesRead {
     pub digest: u64,
 }
 
+/// A fact about a program for the report. It does not change the run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Note {
+    /// This system call, or form of one, has failed with ENOSYS.
+    UnknownCall(String),
+    /// This option was accepted, and has no effect.
+    IgnoredOption(String),
+    /// A subprocess cannot be simulated.
+    RefusedProgram {
+        /// Its file.
+        path: String,
+        /// The cause and the next step.
+        reason: String,
+    },
+    /// The program has started.
+    Started {
+        /// The working directory.
+        directory: String,
+        /// The value of HOME.
+        home: Option<String>,
+    },
+    /// A process uses a connection to another host for the first time.
+    UsesNetwork {
+        /// The path of its executable.
+        path: String,
+        /// The length of that file in bytes.
+        length: u64,
+    },
+}
+
 /// What the threads of a blocked process wait for.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Awaited {

@@ -35,6 +35,7 @@ mod advice;
 mod arguments;
 mod bench;
 mod bugs;
+mod build_tools;
 mod call;
 mod check;
 mod checks;

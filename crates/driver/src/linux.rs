@@ -10,6 +10,7 @@ mod letter;
 mod machine_files;
 mod overlay;
 mod queries;
+mod runnable;
 mod sanitizer;
 mod server;
 // Processes, shared memory and futexes have no safe interface.

@@ -23,6 +23,8 @@ pub struct Application {
     pub notes: Vec<(u64, String)>,
     /// For a program, the number of real files that it has read and a hash of their bytes. They are an input, like the seed.
     pub files_read: Option<(u32, u64)>,
+    /// For a program, where it ran on the real machine.
+    pub installation: Option<Installation>,
     /// The child processes that crashed or exited with an error: the time in ns, and the status as a shell shows it.
     pub failed_children: Vec<(u64, i32)>,
     /// The longest of its waits that a healthy node would have ended over a second ago, or whose node is out of reach.
@@ -59,6 +61,36 @@ pub enum Gap {
         /// The cause and the next step.
         reason: String,
     },
+}
+
+/// What has happened, and the next step if there is one.
+impl std::fmt::Display for Gap {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Gap::SystemCall(name) => write!(f, "the system call {name} failed with ENOSYS"),
+            Gap::IgnoredOption(name) => write!(f, "{name} had no effect"),
+            Gap::Service(address) if address.ip().is_loopback() || address.ip().is_unspecified() => write!(
+                f,
+                "nothing listens at {address}; if the cluster is expected there, add `--port {}`",
+                address.port()
+            ),
+            Gap::Service(address) => write!(f, "nothing listens at {address}"),
+            Gap::HostName(name) => write!(f, "the host {name:?} was not found"),
+            Gap::Program { path, reason } => write!(f, "{path:?} was not started: {reason}"),
+        }
+    }
+}
+
+/// The paths that a program sees. They move objects in its memory, which can change a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[non_exhaustive]
+pub struct Installation {
+    /// The working directory.
+    pub directory: String,
+    /// The value of HOME.
+    pub home: Option<String>,
+    /// The executables that have used the network, each with its length in bytes.
+    pub executables: Vec<(String, u64)>,
 }
 
 /// The oldest request on a connection that has no answer yet.

@@ -39,7 +39,7 @@ pub const SANITIZER_OPTIONS: &str = "\
     UBSAN_OPTIONS=print_stacktrace=1:print_summary=1:report_error_type=1:symbolize=0:color=never:use_sigaltstack=0\0";
 
 /// The maximum number of processes that share a channel; each has a slot, and the server has slot 0.
-pub const SLOTS: usize = 16;
+pub const SLOTS: usize = 128;
 /// The maximum number of threads in a process.
 pub const THREADS: usize = 1024;
 /// Descriptors below this number can have a [`Shortcut`].
@@ -189,7 +189,7 @@ impl Area {
     }
 }
 
-/// Facts that do not change while a server runs.
+/// Facts that a process needs from its start.
 #[repr(C)]
 pub struct Setup {
     /// The real process ID of the driver.
@@ -198,6 +198,8 @@ pub struct Setup {
     pub saves_counts: u64,
     /// Not 0 if the process is a user's program, and no server.
     pub is_user_program: u64,
+    /// The slot of the process that starts next. After `execve` it is that of the caller.
+    pub slot: usize,
     /// The sanitizers that the program is built with.
     pub sanitizers: Sanitizers,
     /// The address of each [`Function`] minus the address of the entry point; 0 if the server does not have it.
@@ -317,6 +319,8 @@ pub struct Delivery {
     pub code: i32,
     /// `si_pid`.
     pub sender: i32,
+    /// `si_value`, or `si_status`.
+    pub value: u64,
     /// The signal mask to restore after the handler.
     pub mask: u64,
 }
@@ -450,6 +454,10 @@ pub mod request {
     pub const SEND_MESSAGE: i64 = -46;
     /// The same for `recvmsg`. The arguments are those of `readv`, the flags, and the `msghdr` or null.
     pub const RECEIVE_MESSAGE: i64 = -47;
+    /// Waits until the child of `vfork` with the ID in argument 0 has called `execve`, or has ended.
+    pub const AWAIT_EXEC: i64 = -20;
+    /// The child of `vfork` has changed the 4 bytes at the address in argument 0 to argument 1. Its parent must see that.
+    pub const WRITE_TO_PARENT: i64 = -21;
 }
 
 /// The values of [`Order::query`].

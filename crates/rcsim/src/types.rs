@@ -6,7 +6,7 @@
 pub use rcsim_client::program::{
     HostRequest, Outlet, OutputWriter, ProcessState, ProgramEffect, ProgramFuture, ProgramInput,
 };
-pub use rcsim_observe::application::{Application, AwaitedAnswer, Gap, PendingRequest};
+pub use rcsim_observe::application::{Application, AwaitedAnswer, Gap, Installation, PendingRequest};
 pub use rcsim_observe::binaries::{Omission, OmissionKind};
 pub use rcsim_observe::event::Topic;
 pub use rcsim_observe::impact::{

@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 
 use crate::answer::AnswerRow;
 use crate::failed_application::failures_of;
+use crate::gaps;
 use crate::narration::StoryLine;
 use crate::paint::Style;
 use crate::programs::cut;
@@ -29,7 +30,7 @@ const WAITS_SHOWN: usize = 3;
 
 /// The next step if two runs of a program with one seed differ.
 pub const WHY_RUNS_DIFFER: &str = "a program does not repeat if it takes random numbers from the processor (RDRAND), or if \
-    a container does not let rcsim switch off address space randomisation";
+    it depends on addresses of code or of the stack, which a container can keep random";
 
 /// Whether a story with applications leaves a record out: each of their writes has one, and an exit follows the output.
 pub(crate) fn replaces(record: &Record, run: &Summary) -> bool {
@@ -119,8 +120,9 @@ pub(crate) fn inputs(run: &Summary) -> impl Iterator<Item = String> {
         let (count, digest) = application.files_read?;
         let files = counted_with_commas(count.into(), "file");
         Some(format!(
-            "{} read {files} (digest {digest:016x}); with other files the run may differ",
-            application.name
+            "{} read {files} (digest {digest:016x}){}; with other files or paths the run may differ",
+            application.name,
+            gaps::installation_in_words(application)
         ))
     })
 }
@@ -140,7 +142,12 @@ pub(crate) fn rows(run: &Summary) -> Vec<AnswerRow> {
             .flat_map(|it| waits(run, it).into_iter().map(|wait| format!("{}, for {wait}", it.name))),
     );
     let waiting = (!lines.is_empty()).then_some(AnswerRow { label: "waiting", lines, style: Style::Doubt });
-    untested.into_iter().chain(waiting).chain(crate::discarded_files::row(run)).collect()
+    untested
+        .into_iter()
+        .chain(waiting)
+        .chain(gaps::row(applications))
+        .chain(crate::discarded_files::row(run))
+        .collect()
 }
 
 pub(crate) fn json(run: &Summary) -> Value {
@@ -163,6 +170,8 @@ pub(crate) fn json(run: &Summary) -> Value {
             "met_fault": application.has_met_fault,
             "waiting": Value::from_iter(application.waiting.iter().map(wait)),
             "files_read": application.files_read.map(|(count, digest)| json!({ "count": count, "digest": format!("{digest:016x}") })),
+            "installation": gaps::installation_json(application),
+            "gaps": gaps::json(application),
             "notes": Value::from_iter(notes),
         })
     };

@@ -79,6 +79,7 @@ mod failovers;
 mod fault;
 pub mod fields;
 pub mod fitted;
+mod gaps;
 mod history;
 pub mod human;
 pub mod json;

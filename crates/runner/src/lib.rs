@@ -34,6 +34,7 @@ mod cluster_faults;
 mod everything;
 mod expectations;
 mod failovers;
+mod gaps;
 mod impact;
 mod judge;
 mod judged_run;

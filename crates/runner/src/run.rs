@@ -58,7 +58,7 @@ pub fn run_with_servers(
     observer: &mut dyn Observer,
 ) -> Result<(Summary, BinaryReport), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
-    Ok(finish(&mut run, is_complete))
+    finish(&mut run, is_complete)
 }
 
 /// Like [`run_with_servers`], with the transcript of [`Servers::keeping_transcript`].
@@ -73,7 +73,7 @@ pub fn run_with_transcript(
     observer: &mut dyn Observer,
 ) -> Result<((Summary, BinaryReport), Transcript), ServerError> {
     let (mut run, is_complete) = execute(scenario, options, servers, go_on, observer)?;
-    Ok((finish(&mut run, is_complete), run.world().binaries().transcript().clone()))
+    Ok((finish(&mut run, is_complete)?, run.world().binaries().transcript().clone()))
 }
 
 /// Like [`run_with_servers`]. If the cluster is broken at the end, the summary also has the repairs that worked on forks
@@ -98,7 +98,7 @@ pub fn run_with_repairs(
     let judged_by_ns =
         (is_complete && !scenario.runs_programs()).then(|| time_to_judge_sync(&run, go_on)).flatten();
     let copy = (needs_repair && servers.is_empty()).then(|| run.clone());
-    let (mut summary, binaries) = finish(&mut run, is_complete);
+    let (mut summary, binaries) = finish(&mut run, is_complete)?;
     Impact::amend(&mut summary, |impact| impact.judged_by_ns = judged_by_ns);
     if needs_repair && Impact::of(&summary).why_downtime_is_unknown.is_none() {
         // A binary is forked by running it again, which spares all other runs the memory for its inputs.
@@ -148,12 +148,13 @@ fn execute(
     Ok((run, is_complete))
 }
 
-fn finish(run: &mut JudgedRun, is_complete: bool) -> (Summary, BinaryReport) {
+fn finish(run: &mut JudgedRun, is_complete: bool) -> Result<(Summary, BinaryReport), ServerError> {
     let mut summary = run.finish();
     if !is_complete {
         summary.verdict = summary.verdict.max(Verdict::Unknown);
     }
-    (summary, run.binary_report())
+    crate::gaps::check(&summary)?;
+    Ok((summary, run.binary_report()))
 }
 
 /// Why a run stopped before its end.

@@ -16,6 +16,7 @@
 //! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
 //! | `program_reports` | the report of a failed program, and `--requests` |
 //! | `programs` | `-- PROGRAM`, `--allow-exec` and `--env` |
+//! | `programs_with_children` | subprocesses, gaps, and a seed in other surroundings |
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
 //! | `compose_projects` | `-f`, `COMPOSE_FILE`, links out of mounts, passwords in all outputs |
@@ -66,6 +67,8 @@ mod pages;
 mod program_reports;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod programs;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod programs_with_children;
 #[cfg(unix)]
 #[path = "../../../../tests/support/real_server.rs"]
 mod real_server;

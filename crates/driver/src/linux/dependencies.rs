@@ -11,7 +11,17 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::machine_files::{Entry, MachineFiles};
 
 /// A change of these selects other files, while those that were read stay as they are.
-const VARIABLES: [&str; 4] = ["CLASSPATH", "LD_LIBRARY_PATH", "NODE_PATH", "PYTHONPATH"];
+const VARIABLES: [&str; 9] = [
+    "CLASSPATH",
+    "GEM_HOME",
+    "GEM_PATH",
+    "LD_LIBRARY_PATH",
+    "NODENV_VERSION",
+    "NODE_PATH",
+    "PYENV_VERSION",
+    "PYTHONPATH",
+    "RBENV_VERSION",
+];
 /// A new file with such an ending may be one more test, or hide a module.
 const SOURCE_ENDINGS: [&str; 8] = [".py", ".js", ".mjs", ".cjs", ".ts", ".jar", ".class", ".so"];
 const CACHES: [&str; 3] = ["__pycache__", ".pytest_cache", "ld.so.cache"];

@@ -2,25 +2,33 @@
 //!
 //! A call either has a result at once, or blocks its thread. A blocked call is kept and executed again whenever it might
 //! succeed, so no call has to remember how far it got. Each submodule implements one family of calls; `dispatch` is the
-//! table of all of them, except for those that `user_program` adds.
+//! table of all of them, except for those that `program_calls` and `user_program` add.
 
 mod address;
+mod arguments;
 mod awaited;
 mod call;
+mod call_trace;
+mod children;
 mod deadlock;
 mod descriptors;
 mod dispatch;
+mod exec;
 mod files;
 mod inodes;
 mod machine;
 mod mailbox;
+mod own_files;
+mod pacing;
 mod pipes;
 mod polling;
 mod processes;
+mod program_calls;
 mod pseudo_files;
 mod scheduler;
 mod signals;
 mod sockets;
+mod timers;
 mod unix;
 mod user_program;
 mod waits;
@@ -31,6 +39,7 @@ use call::Stores;
 pub(super) use call::{Call, Calls};
 use deadlock::SleepsInARow;
 use descriptors::OpenFiles;
+pub(super) use exec::Load;
 use inodes::Inodes;
 use machine::Machine;
 use polling::EventLoop;
@@ -52,6 +61,9 @@ pub(super) struct Kernel {
     network: Network,
     unix_names: UnixNames,
     event_loop: EventLoop,
+    timers: timers::Timers,
+    /// The lines about calls that have not been printed; `None` if calls are not traced.
+    call_trace: Option<Vec<String>>,
     /// The memory writes of the call that returns next.
     stores: Stores,
     outputs: Vec<Output>,
@@ -76,6 +88,8 @@ impl Kernel {
             network: Network::new(launch.ip, launch.tuning),
             unix_names: UnixNames::default(),
             event_loop: EventLoop::default(),
+            timers: Default::default(),
+            call_trace: None,
             stores: Stores::default(),
             outputs: Vec::new(),
             reports_steps: launch.reports_steps,
@@ -91,6 +105,12 @@ impl Kernel {
     pub(super) fn set_clock(&mut self, clock: Clock) {
         if clock.monotonic_ns != self.clock.monotonic_ns {
             self.threads.note_that_time_passed();
+        }
+        let offset = |clock: Clock| clock.wall_ns.wrapping_sub_unsigned(clock.monotonic_ns);
+        let step_ns = offset(clock).wrapping_sub(offset(self.clock));
+        if step_ns != 0 && self.is_user_program() {
+            self.threads.follow_wall_clock(step_ns);
+            self.timers.follow_wall_clock(step_ns);
         }
         self.clock = clock;
         self.probe_idle_connections();
@@ -114,6 +134,7 @@ impl Kernel {
             Input::Resolved(request, ip) => drop(self.threads.deliver(request, Answer::Address(ip))),
             Input::Forked(request) => drop(self.threads.deliver(request, Answer::Forked)),
             Input::IterationDuration(ns) => self.event_loop.set_iteration_duration(ns),
+            Input::HostNames(names) => self.list_hosts(&names),
             Input::Terminate => self.signal_from_outside(libc::SIGTERM),
             Input::KillChildren => self.kill_children(),
             Input::Continue => self.threads.interrupt_polling(),

@@ -18,23 +18,29 @@ use super::dependencies::Project;
 use super::executable::Executable;
 use super::kernel::{TEMPORARY_DIRECTORY, USER_NAME};
 use super::machine_files::{MachineFiles, lock};
+use super::runnable;
 use super::server::Server;
 use crate::needs_serve;
 
 /// The variables that a program inherits, because its runtime finds code with them.
-const SEARCH_PATHS: [&str; 9] = [
+const SEARCH_PATHS: [&str; 14] = [
     "CLASSPATH",
+    "GEM_HOME",
+    "GEM_PATH",
     "HOME",
     "JAVA_HOME",
     "LD_LIBRARY_PATH",
+    "NODENV_VERSION",
     "NODE_PATH",
+    "PYENV_VERSION",
     "PYTHONHOME",
     "PYTHONPATH",
     "PYTHONUSERBASE",
+    "RBENV_VERSION",
     "VIRTUAL_ENV",
 ];
 
-const DEFAULT_VARIABLES: [(&str, &str); 6] = [
+const DEFAULT_VARIABLES: [(&str, &str); 7] = [
     // Go would interrupt threads between system calls, and ask name servers itself.
     ("GODEBUG", "asyncpreemptoff=1,netdns=cgo"),
     ("LANG", "C.UTF-8"),
@@ -44,19 +50,21 @@ const DEFAULT_VARIABLES: [(&str, &str); 6] = [
     ("PYTHONUNBUFFERED", "1"),
     ("TMPDIR", TEMPORARY_DIRECTORY),
     ("USER", USER_NAME),
+    // npm would ask its registry for a newer release of itself.
+    ("npm_config_update_notifier", "false"),
 ];
 
-/// Interpreters whose scripts exist to start other programs.
-const SHELLS: [&str; 5] = ["sh", "bash", "dash", "ksh", "zsh"];
 /// Linux follows this many `#!` lines, and reads this many bytes of each.
-const MOST_INTERPRETERS: usize = 4;
-const LONGEST_FIRST_LINE: u64 = 256;
+pub(super) const MOST_INTERPRETERS: usize = 4;
+pub(super) const LONGEST_FIRST_LINE: u64 = 256;
+/// PATH is padded to a multiple of this many bytes.
+const PATH_ROOM: usize = 2048;
 
 #[derive(Default)]
 pub(crate) struct Programs {
     files: Arc<MachineFiles>,
     /// The file that each name of a program or an interpreter first stood for.
-    commands: Mutex<BTreeMap<String, PathBuf>>,
+    commands: Arc<Mutex<BTreeMap<String, PathBuf>>>,
     collector: Mutex<Option<Sender<LeftFiles>>>,
 }
 
@@ -70,6 +78,17 @@ pub(super) struct Surroundings {
     pub(super) files: Arc<MachineFiles>,
     /// The disk that an earlier program has left for this one.
     pub(super) earlier_files: Option<Arc<dyn HostFiles>>,
+    commands: Arc<Mutex<BTreeMap<String, PathBuf>>>,
+}
+
+impl Surroundings {
+    /// Notes a subprocess that was found in PATH, because another PATH may lead to another file.
+    pub(super) fn note_command(&self, path: &str) {
+        let name = path.rsplit('/').next().unwrap_or_default();
+        if search(name).is_ok_and(|found| found == Path::new(path)) {
+            lock(&self.commands).entry(name.to_owned()).or_insert_with(|| path.into());
+        }
+    }
 }
 
 /// A command line whose program is no script.
@@ -82,16 +101,15 @@ struct Command {
     chain: Vec<(String, PathBuf)>,
 }
 
-fn environment(
-    program: &Path,
-    given: Vec<(String, Option<String>)>,
-) -> Result<BTreeMap<String, OsString>, BinaryError> {
+fn environment(given: Vec<(String, Option<String>)>) -> Result<BTreeMap<String, OsString>, BinaryError> {
     let mut all = BTreeMap::new();
     all.extend(DEFAULT_VARIABLES.map(|(name, value)| (name.to_owned(), value.into())));
     all.extend(SEARCH_PATHS.iter().filter_map(|&name| Some((name.to_owned(), env::var_os(name)?))));
-    // The real PATH differs between terminals, and would move the program's heap.
-    let folder = program.parent().unwrap_or(program).display();
-    all.insert("PATH".to_owned(), format!("{folder}:/usr/local/bin:/usr/bin:/bin").into());
+    // The length of PATH differs between terminals, and would move the program's heap.
+    let mut path = env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
+    path.push(":/rcsim-padding");
+    path.push("/".repeat(path.len().next_multiple_of(PATH_ROOM) - path.len()));
+    all.insert("PATH".to_owned(), path);
     for (name, value) in given {
         let value = value.map(OsString::from).or_else(|| env::var_os(&name)).ok_or_else(|| {
             BinaryError::Unsupported(format!(
@@ -100,8 +118,7 @@ fn environment(
         })?;
         all.insert(name, value);
     }
-    // Either would run code outside the simulation.
-    match ["LD_PRELOAD", "LD_AUDIT"].into_iter().find(|name| all.contains_key(*name)) {
+    match runnable::LOADER_HOOKS.into_iter().find(|name| all.contains_key(*name)) {
         Some(name) => Err(needs_serve(&format!(
             "the program cannot have {name}, because rcsim must load its own library first"
         ))),
@@ -121,9 +138,10 @@ impl Launcher for Programs {
         let surroundings = Surroundings {
             executable: without_links(&path)?,
             directory: without_links(Path::new("."))?,
-            variables: environment(&path, variables)?,
+            variables: environment(variables)?,
             files: Arc::clone(&self.files),
             earlier_files,
+            commands: Arc::clone(&self.commands),
         };
         let launch = Launch {
             host_name,
@@ -186,15 +204,9 @@ impl Command {
             chain.push((name.clone(), path.clone()));
             let refuse = |reason: &str| needs_serve(&format!("cannot run {}: {reason}", path.display()));
             let Some((interpreter, options)) = read_interpreter(&path) else {
-                let executable = Executable::open_user_program(&path).map_err(|reason| refuse(&reason))?;
+                let executable = runnable::open(&path, &name).map_err(|reason| refuse(&reason))?;
                 return Ok(Self { executable, path, arguments, chain });
             };
-            if SHELLS.iter().any(|shell| Path::new(&interpreter).ends_with(shell)) {
-                return Err(refuse(
-                    "it is a shell script, and subprocesses are not simulated; name the program that it starts, such as \
-                     .venv/bin/python or \"$(pyenv which python3)\"",
-                ));
-            }
             arguments = [options, vec![path.display().to_string()], arguments].concat();
             name = interpreter;
         }

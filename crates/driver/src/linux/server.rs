@@ -1,6 +1,7 @@
 //! A running server or user's program: the loop that passes calls to the kernel and orders to the processes.
 
 use std::fmt;
+use std::io::Write;
 use std::sync::mpsc::Sender;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -14,10 +15,12 @@ use super::executable::Executable;
 use super::kernel::{Calls, Kernel};
 use super::launcher::Surroundings;
 use super::letter::Letter;
-use super::machine_files::MachineFiles;
 use super::queries::{Queries, Question};
 use super::sanitizer::REPORTED;
 use super::system::{Loss, Processes, overwritten};
+
+/// Names the host whose system calls are printed.
+const TRACE_VARIABLE: &str = "RCSIM_TRACE_CALLS";
 
 pub(super) struct Server {
     executable: Arc<Executable>,
@@ -39,7 +42,7 @@ struct State {
     /// Whether the library has yet to report that it is ready.
     is_loading: bool,
     /// `None` for a server.
-    machine_files: Option<Arc<MachineFiles>>,
+    surroundings: Option<Surroundings>,
     /// The reason why the server cannot be run any further.
     failure: Option<BinaryError>,
     /// Everything that has reached the server, if it is kept.
@@ -70,6 +73,9 @@ impl Server {
         launch: Launch,
     ) -> Result<Self, BinaryError> {
         let mut kernel = Kernel::new(&launch, program);
+        if std::env::var_os(TRACE_VARIABLE).is_some_and(|host| host == *launch.host_name) {
+            kernel.start_call_trace();
+        }
         let mut variables = Vec::new();
         if let Some(surroundings) = &surroundings {
             kernel.prepare_user_program(surroundings, &launch);
@@ -86,7 +92,7 @@ impl Server {
             letter: Letter::default(),
             queries: Queries::default(),
             is_loading: true,
-            machine_files: surroundings.as_ref().map(|it| Arc::clone(&it.files)),
+            surroundings: surroundings.clone(),
             failure: None,
             history,
         };
@@ -146,6 +152,7 @@ impl BinaryProcess for Server {
         state.record(|| Step::Run(clock));
         if state.failure.is_none() {
             state.failure = state.run(clock).err();
+            state.print_call_trace();
         }
         state.kernel.move_outputs_to(outputs);
         if let Some(error) = &state.failure {
@@ -217,15 +224,23 @@ impl State {
         }
     }
 
+    fn print_call_trace(&mut self) {
+        for line in self.kernel.take_call_trace() {
+            // A closed pipe must not end the run.
+            let _ = std::io::stderr().write_all((line + "\n").as_bytes());
+        }
+    }
+
     fn run(&mut self, clock: Clock) -> Result<(), BinaryError> {
         self.kernel.set_clock(clock);
         if std::mem::take(&mut self.is_loading) {
             let outcome = self.processes.wait(0);
             self.receive(0, outcome)?;
-            self.machine_files.iter().for_each(|files| files.note_mapped(self.processes.server_id()));
+            self.surroundings.iter().for_each(|it| it.files.note_mapped(self.processes.server_id()));
         }
         loop {
             let turn = self.kernel.next_turn()?;
+            self.print_call_trace();
             if turn.is_none() {
                 self.kernel.end_if_deadlocked();
             }
@@ -238,7 +253,15 @@ impl State {
                 self.queries.begin_turn(&mut self.letter);
             }
             self.kernel.write_letter(&turn, &mut self.letter);
-            let outcome = self.processes.resume(turn.slot, &self.letter);
+            let outcome = match self.kernel.take_load().zip(self.surroundings.as_ref()) {
+                Some((load, surroundings)) => {
+                    surroundings.note_command(&load.name);
+                    self.processes
+                        .replace(turn.slot, *load, &self.letter)
+                        .map(|id| surroundings.files.note_mapped(id))
+                }
+                None => self.processes.resume(turn.slot, &self.letter),
+            };
             self.receive(turn.slot, outcome)?;
             if self.kernel.has_just_reported_polling() {
                 return Ok(());

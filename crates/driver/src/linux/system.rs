@@ -23,6 +23,7 @@ use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 use rcsim_preload::channel::{BATON, HANG_TRACED, SANITIZER_OPTIONS, SLOTS, Setup};
 
 use super::executable::{Executable, function_at};
+use super::kernel::Load;
 use super::letter::Letter;
 use super::sanitizer::Sanitizer;
 use affinity::Placement;
@@ -30,6 +31,7 @@ use family::{ChildState, Family, ProcessId};
 pub(super) use mapped_memory::MappedMemory;
 use real::Linux;
 use shared_memory::SharedMemory;
+pub(super) use spawn::has_capabilities;
 
 /// The real time between two checks of a process that holds the baton.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -150,6 +152,29 @@ impl Processes {
         word.store(BATON, Ordering::Release);
         futex(word, libc::FUTEX_WAKE, 1);
         self.wait(slot)
+    }
+
+    /// Starts a program in place of the process in a slot, and returns its real ID when its library is ready.
+    pub(super) fn replace(&mut self, slot: usize, load: Load, letter: &Letter) -> Result<u32, Loss> {
+        let (Load { executable, command, .. }, group) = (load, self.family.group().get());
+        self.calls.clear();
+        self.memory.write_setup(setup(&executable, slot));
+        self.memory.write_letter(letter);
+        let channel = self.channel.as_ref().expect("only a user's program calls execve");
+        let id = spawn::spawn_in_group(
+            group,
+            &executable,
+            channel,
+            &self.errors,
+            command.arguments,
+            command.variables,
+        )
+        .map_err(|error| {
+            Loss::Failed(BinaryError::System(limits::explain_start(executable.noun(), &error)))
+        })?;
+        self.family.replace(slot, ProcessId::new(id).expect("a new process has an ID above 1"));
+        self.placement.forget(slot);
+        self.wait(slot).map(|()| id)
     }
 
     /// Waits for the baton from the process in a slot.
@@ -338,15 +363,20 @@ pub(super) fn save_counts(
 
 fn create_channel(executable: &Executable, saves_counts: bool) -> io::Result<(SharedMemory, File)> {
     let (mut memory, channel) = SharedMemory::create()?;
-    memory.write_setup(Setup {
-        driver_id: std::process::id().into(),
-        saves_counts: saves_counts.into(),
-        is_user_program: executable.is_user_program.into(),
-        sanitizers: executable.sanitizer.kinds,
-        functions: executable.functions,
-    });
+    memory.write_setup(Setup { saves_counts: saves_counts.into(), ..setup(executable, 0) });
     memory.write_counter_spans(&executable.counters.spans);
     Ok((memory, channel))
+}
+
+fn setup(executable: &Executable, slot: usize) -> Setup {
+    Setup {
+        driver_id: std::process::id().into(),
+        saves_counts: 0,
+        is_user_program: executable.is_user_program.into(),
+        slot,
+        sanitizers: executable.sanitizer.kinds,
+        functions: executable.functions,
+    }
 }
 
 /// The beginning of what a process has written to its real standard error.

@@ -13,6 +13,7 @@ pub(super) const FORK_FLAGS: u64 = 0x8000 | 0x10_0000 | 17;
 
 static CHANNEL: Global<*mut Channel> = Global::new(null_mut());
 static SLOT: Global<usize> = Global::new(0);
+static IS_LENT: Global<bool> = Global::new(false);
 static DRIVER_ID: Global<u64> = Global::new(0);
 
 /// Maps the channel. A new server holds the baton.
@@ -26,6 +27,7 @@ pub(super) fn connect() {
         linux::fail(super::memory::NO_MEMORY);
     }
     CHANNEL.set(address as *mut Channel);
+    SLOT.set(with_mailbox(|mailbox| mailbox.setup.slot));
     DRIVER_ID.set(with_mailbox(|mailbox| mailbox.setup.driver_id));
 }
 
@@ -38,11 +40,25 @@ pub(super) fn is_connected() -> bool {
     !CHANNEL.get().is_null()
 }
 
-/// Lends the mailbox. `action` must neither pass the baton nor call this function.
+/// Lends the mailbox.
+///
+/// # Panics
+/// `action` passes the baton, or calls this function.
 pub(super) fn with_mailbox<T>(action: impl FnOnce(&mut Mailbox) -> T) -> T {
+    assert!(!IS_LENT.replace(true), "the mailbox is lent twice");
     // SAFETY: the channel stays mapped, and the others leave it alone while this process holds the baton. Code of this
-    // process runs only then, unless the server has overwritten a futex word.
-    action(unsafe { &mut (*CHANNEL.get()).mailbox })
+    // process runs only then, unless the server has overwritten a futex word. `IS_LENT` excludes a second reference.
+    let result = action(unsafe { &mut (*CHANNEL.get()).mailbox });
+    IS_LENT.set(false);
+    result
+}
+
+/// Takes the mailbox from an action that a real signal has interrupted, as after an invalid pointer in a call.
+///
+/// # Safety
+/// If there is such an action, the process must be about to crash or to be ended.
+pub(super) unsafe fn reclaim_mailbox() {
+    IS_LENT.set(false);
 }
 
 fn batons() -> &'static Batons {
@@ -53,6 +69,7 @@ fn batons() -> &'static Batons {
 /// Passes the baton to the driver, and waits until it comes back.
 pub(super) fn pass() {
     const FUTEX_WAKE: u64 = 1;
+    assert!(!IS_LENT.get(), "the baton is passed while the mailbox is lent");
     let word = &batons().driver;
     word.store(BATON, Ordering::Release);
     // SAFETY: the address is that of a futex word.

@@ -22,8 +22,11 @@ const FREE_REPEATS: u64 = 32;
 const REPEAT_STEP_NS: u64 = 8_000;
 const HIGHEST_PRICE_NS: u64 = 50_000_000;
 
-/// Two reads of a user's program differ by at least this, which a `double` with the seconds since 1970 can still show.
+/// Two reads of the wall clock differ by at least this, which a `double` with the seconds since 1970 can still show.
 const TICK_NS: u64 = 250;
+/// Runtimes read the monotonic clock whenever they compile or collect garbage, which one more print changes. So such a read
+/// takes only 1 ns, until the process has had to wait this many times in a row.
+const WAITS_WITH_SHORT_TICKS: u64 = 2;
 /// The most that its clocks are ahead. No message is that fast, so times on different hosts keep their order.
 const LONGEST_LEAD_NS: u64 = 16_000;
 /// After this many waits in a row, each is longer by [`LONGEST_LEAD_NS`].
@@ -45,12 +48,12 @@ const BOOTTIME: i32 = 7;
 
 /// The time of a clock in ns; `None` for clocks that the driver answers. `frame` is an address on the caller's stack.
 pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
-    let mut lead_ns = 0;
+    let (is_wall, mut lead_ns) = (matches!(clock, REALTIME | REALTIME_COARSE), 0);
     match clock {
         REALTIME | MONOTONIC | MONOTONIC_RAW | BOOTTIME | REALTIME_COARSE | MONOTONIC_COARSE
             if user_program::is_running() =>
         {
-            lead_ns = tick()
+            lead_ns = tick(is_wall)
         }
         REALTIME => charge(None),
         MONOTONIC | MONOTONIC_RAW | BOOTTIME => charge(Some(frame)),
@@ -58,7 +61,6 @@ pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
         REALTIME_COARSE | MONOTONIC_COARSE => {}
         _ => return None,
     }
-    let is_wall = matches!(clock, REALTIME | REALTIME_COARSE);
     Some(
         with_mailbox(|mailbox| if is_wall { mailbox.wall_ns } else { mailbox.monotonic_ns as i64 })
             + lead_ns as i64,
@@ -66,7 +68,7 @@ pub(super) fn read(clock: i32, frame: usize) -> Option<i64> {
 }
 
 /// Advances the clocks of a user's program, and returns how far they are ahead of virtual time.
-fn tick() -> u64 {
+fn tick(is_wall: bool) -> u64 {
     let now = || with_mailbox(|mailbox| mailbox.monotonic_ns);
     if LAST_SHOWN_NS.get() < now() {
         WAITS_IN_A_ROW.set(0);
@@ -78,7 +80,8 @@ fn tick() -> u64 {
         );
         WAITS_IN_A_ROW.set(waits);
     }
-    LAST_SHOWN_NS.set(now().max(LAST_SHOWN_NS.get() + TICK_NS));
+    let tick_ns = if is_wall || WAITS_IN_A_ROW.get() >= WAITS_WITH_SHORT_TICKS { TICK_NS } else { 1 };
+    LAST_SHOWN_NS.set(now().max(LAST_SHOWN_NS.get() + tick_ns));
     LAST_SHOWN_NS.get() - now()
 }
 

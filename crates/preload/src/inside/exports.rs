@@ -210,13 +210,3 @@ pub unsafe extern "C" fn getifaddrs(list: *mut *mut c_void) -> i32 {
     unsafe { *list = core::ptr::null_mut() };
     0
 }
-
-/// The original calls `clone` first, so the driver could not tell which program it refuses.
-#[cfg_attr(preloaded, unsafe(no_mangle))]
-pub unsafe extern "C" fn posix_spawn(_: *mut i32, path: *const c_char) -> i64 {
-    if !baton::is_connected() {
-        return linux::EINVAL;
-    }
-    // SAFETY: the driver reads only the path, and never lets the call succeed.
-    -unsafe { forward::call(linux::EXECVE, linux::pad([path as u64]), Interruption::NONE) }
-}

@@ -5,7 +5,7 @@ use core::{mem, slice};
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, Context, SignalInfo};
-use super::{inputs, queries, sanitizer, shortcuts, threads};
+use super::{inputs, queries, sanitizer, shortcuts, subprocesses, threads};
 use crate::channel::{Area, CallHeader, Delivery, LARGEST_TRANSFER, Order, request};
 
 /// `writev` with the flags of `send` as its fourth argument. The driver never sees this number.
@@ -79,6 +79,9 @@ pub(super) unsafe fn append(calls: &mut Area, number: i64, arguments: &[u64; 6],
             part
         });
         calls.push_all([&header[..]].into_iter().chain(parts));
+    } else if number == linux::EXECVE && super::user_program::is_running() {
+        // SAFETY: as above.
+        unsafe { subprocesses::append_execve(calls, header) };
     } else {
         // SAFETY: as above.
         let inputs = unsafe { inputs::of_call(number, arguments) };
@@ -173,6 +176,7 @@ fn apply_stores(mut stores: &[u8]) {
 fn run_handler(signal: Delivery, Interruption { mut info, mut context }: Interruption) {
     let mut own_info = SignalInfo { number: signal.number, errno: 0, code: signal.code, fields: [0; 29] };
     own_info.fields[1] = signal.sender;
+    (own_info.fields[3], own_info.fields[4]) = (signal.value as i32, (signal.value >> 32) as i32);
     // SAFETY: `info` is null or comes from Linux.
     if unsafe { info.as_ref() }.is_none_or(|info| info.number != signal.number) {
         info = &raw mut own_info;

@@ -6,7 +6,7 @@ use core::slice;
 use super::baton::with_mailbox;
 use super::forward::Interruption;
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{Global, forward};
+use super::{Global, forward, user_program};
 use crate::channel::request;
 
 /// The functions of the vDSO, with the system calls that do the same.
@@ -79,9 +79,10 @@ pub(super) unsafe fn handle_fault(info: &SignalInfo, Context { registers, .. }: 
 unsafe fn emulate_vdso(offset: u64, registers: &mut [u64; 23]) {
     let number = system_call_at(offset).unwrap_or(request::REAL_CLOCK);
     let arguments = Context::ARGUMENTS.map(|index| registers[index]);
+    let call = if user_program::is_running() { user_program::call } else { forward::call };
     // SAFETY: the first three arguments of the function are those of the call, and the stack has the return address.
     unsafe {
-        registers[Context::RAX] = forward::call(number, arguments, Interruption::NONE) as u64;
+        registers[Context::RAX] = call(number, arguments, Interruption::NONE) as u64;
         registers[Context::RIP] = *(registers[Context::RSP] as *const u64);
     }
     registers[Context::RSP] += 8;

@@ -4,7 +4,9 @@ use core::ffi::c_char;
 
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
-use super::{counters, debugging, forward, queries, real_clocks, sanitizer, threads, trap, user_program};
+use super::{
+    counters, debugging, forward, openssl, queries, real_clocks, sanitizer, threads, trap, user_program,
+};
 use crate::channel::{CHANNEL_DESCRIPTOR, LOADER_VARIABLES, STACK_LIMIT, request};
 
 const AT_EXECFN: u64 = 31;
@@ -78,6 +80,9 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     real_clocks::forbid(vdso);
     trap::install();
     forward::request(request::START, arguments as u64);
+    if user_program::is_running() {
+        openssl::replace_generator();
+    }
 }
 
 /// The stack limit decides the size of thread stacks and the layout of memory, so a process that has inherited an unusual

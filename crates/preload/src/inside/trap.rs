@@ -7,10 +7,9 @@ use core::ptr::null_mut;
 use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{clock, counters, hang, memory, queries, real_clocks, threads, user_program};
+use super::{clock, counters, hang, memory, queries, real_clocks, subprocesses, threads, user_program};
 use crate::channel::{CHANNEL_DESCRIPTOR, HANG_SIGNAL, request};
 
-const SIGCHLD: u64 = 17;
 const SIGSYS: i32 = 31;
 /// SIGILL, SIGTRAP, SIGBUS, SIGFPE and SIGSEGV.
 const FAULTS: [i32; 5] = [4, 5, 7, 8, 11];
@@ -143,6 +142,8 @@ fn install_filter() {
 }
 
 extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Context) {
+    // SAFETY: while the mailbox is lent, only a sanitizer makes system calls, for its fatal report.
+    unsafe { baton::reclaim_mailbox() };
     // SAFETY: Linux passes a valid context.
     let registers = unsafe { (*context).registers };
     let number = registers[Context::RAX] as i64;
@@ -154,16 +155,15 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
         // SAFETY: as above.
         linux::MMAP if arguments[3] & memory::MAP_ANONYMOUS != 0 => unsafe { memory::map(arguments) },
         // SAFETY: as above.
+        _ if user_program::is_running() && subprocesses::is_special_fork(number, &arguments) => unsafe {
+            subprocesses::fork(number, &arguments, context)
+        },
+        // SAFETY: as above.
         linux::CLONE => unsafe { finish_clone(forward(), &arguments, registers[Context::RIP]) },
         linux::EXIT => {
             threads::clear_id();
             forward()
         }
-        // SAFETY: this is an ordinary fork, after which the driver learns the name of the program to execute.
-        linux::VFORK if user_program::is_running() => unsafe {
-            let arguments = linux::pad([SIGCHLD]);
-            finish_clone(forward::call(linux::CLONE, arguments, Interruption::NONE), &arguments, 0)
-        },
         // SAFETY: the program has made this call with these arguments.
         _ if user_program::is_running() => unsafe {
             user_program::call(number, arguments, Interruption { info, context })
@@ -178,7 +178,7 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
 ///
 /// # Safety
 /// The arguments must be valid for `clone`, and `entry` must be the instruction after that call.
-unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
+pub(super) unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
     const CLONE_THREAD: u64 = 0x1_0000;
     const CLONE_CHILD_SETTID: u64 = 0x100_0000;
     if result < 0 {
@@ -201,6 +201,8 @@ unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
 }
 
 extern "C" fn on_fault(signal: i32, info: *mut SignalInfo, context: *mut Context) {
+    // SAFETY: while the mailbox is lent, this is an invalid pointer, or a step of a hung process.
+    unsafe { baton::reclaim_mailbox() };
     // SAFETY: Linux passes valid pointers.
     if unsafe { hang::handle_step(signal, &*context) || real_clocks::handle_fault(&*info, &mut *context) } {
         return;

@@ -3,13 +3,20 @@
 use super::forward::{self, Interruption, SEND_VECTORS};
 use super::linux::{self, pad, system_call};
 use super::unix_messages::{self, Message};
-use super::{Global, memory, threads};
+use super::{Global, memory, subprocesses, threads};
 use crate::channel::{CHANNEL_DESCRIPTOR, FILE_WINDOW};
 
 static IS_RUNNING: Global<bool> = Global::new(false);
 
 pub(super) fn begin() {
+    const PRIVATE_AND_FIXED: u64 = 0x12;
     IS_RUNNING.set(true);
+    // With a page in the way of `brk`, whose address is random in a container, `malloc` uses mappings that we place.
+    // SAFETY: nothing lies just above the heap.
+    unsafe {
+        let end = (system_call(linux::BRK, []) as u64).next_multiple_of(4096);
+        memory::map([end, 4096, 0, PRIVATE_AND_FIXED | memory::MAP_ANONYMOUS, u64::MAX, 0]);
+    }
 }
 
 /// Whether this process is a user's program, and no server.
@@ -58,6 +65,22 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
                 }
                 0
             }
+            linux::EXECVE if subprocesses::is_too_long(&arguments) => -linux::E2BIG,
+            linux::EXIT_GROUP => {
+                subprocesses::copy_frame_to_parent();
+                forward(number, arguments)
+            }
+            linux::RT_SIGSUSPEND | linux::PPOLL | linux::EPOLL_PWAIT | linux::PSELECT => {
+                forward(number, with_mask_by_value(number, arguments))
+            }
+            // Go calls the vDSO itself. Each reading must show a later time there too.
+            linux::CLOCK_GETTIME => match super::clock::read(descriptor as i32, 0) {
+                Some(ns) => {
+                    *(second as *mut [i64; 2]) = [ns.div_euclid(1_000_000_000), ns.rem_euclid(1_000_000_000)];
+                    0
+                }
+                None => forward(number, arguments),
+            },
             // These two have shortcuts.
             linux::SENDTO if (fourth, fifth) == (0, 0) => forward(linux::WRITE, arguments),
             linux::RECVFROM if (fourth, fifth) == (0, 0) => forward(linux::READ, arguments),
@@ -76,6 +99,25 @@ pub(super) unsafe fn call(number: i64, arguments: [u64; 6], interruption: Interr
             _ => forward(number, arguments),
         }
     }
+}
+
+/// Moves the signal mask with which a call waits to argument 5. That is 0 only if there is none.
+///
+/// # Safety
+/// The arguments must be valid for the call.
+unsafe fn with_mask_by_value(number: i64, mut arguments: [u64; 6]) -> [u64; 6] {
+    /// No mask can block this signal.
+    const SIGKILL_BIT: u64 = 1 << 8;
+    // SAFETY: the caller vouches for the pointers.
+    let read = |address: u64| unsafe { (address as *const u64).as_ref().copied() };
+    let address = match number {
+        linux::RT_SIGSUSPEND => arguments[0],
+        linux::PPOLL => core::mem::take(&mut arguments[3]),
+        linux::EPOLL_PWAIT => core::mem::take(&mut arguments[4]),
+        _ => read(arguments[5]).unwrap_or(0),
+    };
+    arguments[5] = read(address).map_or(0, |mask| mask | SIGKILL_BIT);
+    arguments
 }
 
 /// Transfers one buffer after the other, until one is not filled. `transfer` gets its address, its length, and the bytes

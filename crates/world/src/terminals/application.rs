@@ -16,6 +16,7 @@ use std::mem::take;
 use std::net::SocketAddr;
 
 use rcsim_devices::{End, Ended, HostIx, WallClock, What};
+use rcsim_observe::application::Installation;
 use rcsim_observe::{ClientFailureKind, Gap, Place, Receipt, RequestEnd};
 use rcsim_protocol::conversation::Paired;
 use rcsim_protocol::resp::{ProtocolError, RespVersion};
@@ -61,6 +62,7 @@ pub(crate) struct Application {
     stopped_by: Option<usize>,
     tally: Tally,
     notes: Vec<(u64, String)>,
+    installation: Option<Installation>,
     failed_children: Vec<(u64, i32)>,
     gaps: Vec<Gap>,
 }
@@ -91,6 +93,7 @@ impl Application {
             stopped_by: None,
             tally: Tally::new(io.scenario.clients.len() as u32 + io.directory.add_application(host)),
             notes: Vec::new(),
+            installation: None,
             failed_children: Vec::new(),
             gaps: Vec::new(),
         }
@@ -205,6 +208,10 @@ impl Application {
     pub(super) fn add_note(&mut self, text: &str, cx: &mut ClusterContext<'_>) {
         cx.schedule.fingerprint().mix_bytes(text.as_bytes());
         self.notes.push((cx.schedule.now().0, text.to_owned()));
+    }
+
+    pub(super) fn installation_mut(&mut self) -> &mut Installation {
+        self.installation.get_or_insert_default()
     }
 
     pub(super) fn note_failed_child(&mut self, now_ns: u64, status: i32) {
@@ -458,6 +465,7 @@ impl Application {
         described.requests = io.requests.log(self.host);
         described.gaps.clone_from(&self.gaps);
         described.notes.clone_from(&self.notes);
+        described.installation.clone_from(&self.installation);
         described.failed_children.clone_from(&self.failed_children);
         described
     }

@@ -3,13 +3,14 @@
 mod output;
 mod sockets;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::sync::Arc;
 
-use rcsim_binary::{BinaryProcess, Clock, Exit, FilesRead, HostFiles, Input, Invocation, Output};
+use rcsim_binary::{BinaryProcess, Clock, Exit, FilesRead, HostFiles, Input, Invocation, Note, Output};
 use rcsim_devices::HostIx;
 use rcsim_engine::{Nanos, Span};
-use rcsim_observe::Place;
+use rcsim_observe::{Gap, Place};
 use rcsim_scenario::{Extension, MemberRole, PlannedAction};
 
 use super::application::Application;
@@ -68,6 +69,8 @@ pub(super) struct Process {
     printer: Printer,
     /// The times of the timers in the event queue.
     timers: BTreeSet<Nanos>,
+    /// Those that the program has got last.
+    host_names: BTreeMap<String, IpAddr>,
     is_paused: bool,
 }
 
@@ -107,6 +110,7 @@ impl Process {
             sockets: Sockets::default(),
             printer,
             timers: BTreeSet::new(),
+            host_names: BTreeMap::new(),
             is_paused: false,
         })
     }
@@ -164,6 +168,10 @@ impl Process {
         let (clock, mut outputs) = (Clock { monotonic_ns: UPTIME_NS + now.0, wall_ns }, Vec::new());
         let mut events = application.take_events();
         self.timers.remove(&now);
+        if self.host_names != *cx.io.registry.host_names() {
+            self.host_names.clone_from(cx.io.registry.host_names());
+            self.program.0.push(Input::HostNames(self.host_names.clone()));
+        }
         loop {
             if events.iter().any(|event| matches!(event, HostEvent::Killed)) {
                 return Ok(Some(Ending::Killed));
@@ -178,6 +186,7 @@ impl Process {
                     Output::Log(bytes) => self.printer.print(&bytes, false, cx),
                     Output::ErrorLog(bytes) => self.printer.print(&bytes, true, cx),
                     Output::ChildFailed(exit) => application.note_failed_child(now.0, exit_status(exit)?),
+                    Output::Note(note) => take_note(note, application),
                     Output::Exit(exit) => {
                         return exit_status(exit).map(|status| Some(Ending::Status(status)));
                     }
@@ -255,6 +264,24 @@ fn node_addresses(io: &Io) -> Vec<String> {
     let address =
         |place| format!("{}:{}", io.directory.name(host_of(place)), io.addresses.ports(place).client);
     members.filter_map(|member| io.directory.find_node(&member.name)).map(address).collect()
+}
+
+fn take_note(note: Note, application: &mut Application) {
+    match note {
+        Note::UnknownCall(name) => application.note_gap(Gap::SystemCall(name)),
+        Note::IgnoredOption(name) => application.note_gap(Gap::IgnoredOption(name)),
+        Note::RefusedProgram { path, reason } => application.note_gap(Gap::Program { path, reason }),
+        Note::Started { directory, home } => {
+            let installation = application.installation_mut();
+            (installation.directory, installation.home) = (directory, home);
+        }
+        Note::UsesNetwork { path, length } => {
+            let executables = &mut application.installation_mut().executables;
+            if executables.iter().all(|(known, _)| *known != path) {
+                executables.push((path, length));
+            }
+        }
+    }
 }
 
 fn exit_status(exit: Exit) -> Result<i32, String> {

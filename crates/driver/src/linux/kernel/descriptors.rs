@@ -63,7 +63,7 @@ pub(super) struct OpenFiles {
 #[derive(Clone, Default)]
 pub(super) struct Descriptors {
     handles: Vec<Option<Handle>>,
-    /// Those with FD_CLOEXEC. Nothing is ever executed, so the flag has no effect.
+    /// Those with FD_CLOEXEC.
     closed_on_exec: BTreeSet<usize>,
 }
 
@@ -170,6 +170,10 @@ impl IndexMut<Handle> for OpenFiles {
 impl Descriptors {
     pub(super) fn as_slice(&self) -> &[Option<Handle>] {
         &self.handles
+    }
+
+    pub(super) fn closed_on_exec(&self) -> Vec<usize> {
+        self.closed_on_exec.iter().copied().collect()
     }
 
     pub(super) fn into_handles(self) -> impl Iterator<Item = Handle> {

@@ -1,4 +1,4 @@
-//! The table of system calls. A call that is missing here ends the run with its name.
+//! The table of system calls. A call that is missing here ends a server's run with its name.
 
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
@@ -17,7 +17,8 @@ const YIELD_NS: u64 = 10_000;
 
 impl Kernel {
     pub(super) fn dispatch(&mut self, call: &Call<'_>) -> Outcome {
-        if self.is_user_program() { self.dispatch_for_user_program(call) } else { self.dispatch_common(call) }
+        let execute = if self.is_user_program() { Self::dispatch_noting_gaps } else { Self::dispatch_common };
+        if self.call_trace.is_some() { self.trace(call, execute) } else { execute(self, call) }
     }
 
     pub(super) fn dispatch_common(&mut self, call: &Call<'_>) -> Outcome {
@@ -118,7 +119,7 @@ impl Kernel {
             SYS_clone => self.clone_task(call),
             SYS_exit => self.exit_thread(call.int(0)),
             SYS_exit_group => self.exit_process(call.int(0)),
-            SYS_wait4 => self.wait_for_child(call),
+            SYS_wait4 => self.wait4(call.at(0), call.at(1), call.at(2), call.at(3)),
             SYS_getrlimit => self.exchange_limits(call.int(0), &[], second),
             SYS_setrlimit => self.exchange_limits(call.int(0), call.inputs[0], 0),
             SYS_prlimit64 => self.exchange_limits(call.int(1), call.inputs[0], call.arguments[3]),

@@ -61,30 +61,46 @@ pub(super) fn move_bytes(
     length
 }
 
-pub(super) struct EventCounter(u64);
+pub(super) struct EventCounter {
+    count: u64,
+    /// The ID of the timer whose expirations it counts.
+    timer: Option<i32>,
+}
 
 impl EventCounter {
+    pub(super) fn of_timer(id: i32) -> Self {
+        Self { count: 0, timer: Some(id) }
+    }
+
+    pub(super) fn timer(&self) -> Option<i32> {
+        self.timer
+    }
+
+    pub(super) fn add(&mut self, count: u64) {
+        self.count = self.count.saturating_add(count);
+    }
+
     pub(super) fn read(&mut self, address: u64, length: usize, stores: &mut Stores) -> Outcome {
         if length < 8 {
             return fail(libc::EINVAL);
         }
-        if self.0 == 0 {
+        if self.count == 0 {
             return fail(libc::EAGAIN);
         }
-        stores.put_words(address, [std::mem::take(&mut self.0)]);
+        stores.put_words(address, [std::mem::take(&mut self.count)]);
         Ok(8)
     }
 
     pub(super) fn write(&mut self, bytes: &[u8]) -> Outcome {
-        if bytes.len() < 8 || word(bytes, 0) == u64::MAX {
+        if bytes.len() < 8 || word(bytes, 0) == u64::MAX || self.timer.is_some() {
             return fail(libc::EINVAL);
         }
-        self.0 = self.0.saturating_add(word(bytes, 0));
+        self.add(word(bytes, 0));
         Ok(8)
     }
 
     pub(super) fn readiness(&self) -> i32 {
-        if self.0 == 0 { EPOLLOUT } else { EPOLLOUT | EPOLLIN }
+        (if self.count == 0 { 0 } else { EPOLLIN }) | if self.timer.is_some() { 0 } else { EPOLLOUT }
     }
 }
 
@@ -101,7 +117,14 @@ impl Kernel {
         if flags & libc::EFD_SEMAPHORE != 0 {
             return Err(Stop::unsimulated("eventfd (with EFD_SEMAPHORE)"));
         }
-        self.open_object(Object::EventCounter(EventCounter(value.into())), flags)
+        self.open_object(Object::EventCounter(EventCounter { count: value.into(), timer: None }), flags)
+    }
+
+    pub(super) fn pipe_capacity(&self, descriptor: i32) -> Outcome {
+        match self.open_files[self.handle(descriptor)?].object {
+            Object::PipeReader(_) | Object::PipeWriter(_) => Ok(CAPACITY as i64),
+            _ => fail(libc::EBADF),
+        }
     }
 
     /// Takes as many bytes as fit.

@@ -12,8 +12,6 @@ use super::descriptors::{Handle, Object};
 const FREE_BUSY_POLLS: u64 = 16;
 const BUSY_POLL_STEP_NS: u64 = 2000;
 const LONGEST_BUSY_POLL_NS: u64 = 10_000_000;
-/// A user's program polls in this way between pieces of real work, where long waits would cause false timeouts.
-const LONGEST_USER_POLL_NS: u64 = 20_000;
 
 /// An epoll instance.
 #[derive(Default)]
@@ -82,8 +80,8 @@ impl EventLoop {
         watches.filter(|watch| watch.events & EPOLLIN != 0).map(|watch| watch.descriptor).chain(self.accepted)
     }
 
-    fn busy_poll_ns(&self, longest_ns: u64) -> u64 {
-        (self.busy_polls.saturating_sub(FREE_BUSY_POLLS) * BUSY_POLL_STEP_NS).min(longest_ns)
+    fn busy_poll_ns(&self) -> u64 {
+        (self.busy_polls.saturating_sub(FREE_BUSY_POLLS) * BUSY_POLL_STEP_NS).min(LONGEST_BUSY_POLL_NS)
     }
 }
 
@@ -112,13 +110,23 @@ impl Kernel {
     fn new_events(&self, watch: &Watch) -> i32 {
         match watch.reported_at {
             Some(_) if watch.events & libc::EPOLLONESHOT != 0 => 0,
-            Some(edges)
-                if watch.events & libc::EPOLLET != 0 && edges == self.open_files[watch.handle].edges =>
-            {
-                0
-            }
+            Some(edges) if watch.events & libc::EPOLLET != 0 && edges == self.edges(watch.handle) => 0,
             _ => self.ready_events(watch.handle, watch.events),
         }
+    }
+
+    /// An epoll instance has the edges of the files that it watches.
+    fn edges(&self, handle: Handle) -> u64 {
+        match &self.open_files[handle].object {
+            Object::Poller(poller) => poller.watched().map(|(_, inner)| 1 + self.edges(inner)).sum(),
+            _ => self.open_files[handle].edges,
+        }
+    }
+
+    /// Whether a file is an epoll instance that watches another, perhaps through further ones.
+    fn watches(&self, handle: Handle, other: Handle) -> bool {
+        matches!(&self.open_files[handle].object, Object::Poller(poller)
+            if poller.watched().any(|(_, inner)| inner == other || self.watches(inner, other)))
     }
 
     fn poller_mut(&mut self, descriptor: i32) -> Outcome<&mut Poller> {
@@ -145,8 +153,8 @@ impl Kernel {
         if handle == self.handle(call.int(0))? {
             return fail(libc::EINVAL);
         }
-        if matches!(self.open_files[handle].object, Object::Poller(_)) {
-            return Err(Stop::unsimulated("epoll_ctl (of another epoll instance)"));
+        if call.int(1) == libc::EPOLL_CTL_ADD && self.watches(handle, self.handle(call.int(0))?) {
+            return fail(libc::ELOOP);
         }
         let watches = &mut self.poller_mut(call.int(0))?.watches;
         match (call.int(1), watches.iter().position(|it| (it.descriptor, it.handle) == (descriptor, handle)))
@@ -174,11 +182,10 @@ impl Kernel {
         }
         let (now, timeout_ms) = (self.now(), call.int(3));
         let is_main = self.threads.current().task() == Task::MainThread;
-        let longest_ns = if self.is_user_program() { LONGEST_USER_POLL_NS } else { LONGEST_BUSY_POLL_NS };
-        let timeout_ns = if timeout_ms == 0 {
-            Some(self.event_loop.busy_poll_ns(longest_ns))
-        } else {
-            milliseconds(timeout_ms)
+        let timeout_ns = match timeout_ms {
+            0 if self.is_user_program() => Some(self.threads.current().pace.busy_poll_ns()),
+            0 => Some(self.event_loop.busy_poll_ns()),
+            _ => milliseconds(timeout_ms),
         };
         let deadline = self.threads.deadline(now, timeout_ns);
         if is_main {
@@ -204,6 +211,7 @@ impl Kernel {
             event_loop.last_return_ns = now;
             event_loop.busy_polls = if timeout_ms == 0 { event_loop.busy_polls + 1 } else { 0 };
         }
+        self.threads.current_mut().pace.note_poll(timeout_ms == 0);
         Ok(count as i64)
     }
 
@@ -225,7 +233,7 @@ impl Kernel {
         self.event_loop.reported.truncate(capacity);
         for watch in watches.iter_mut().filter(|it| it.events & (libc::EPOLLET | libc::EPOLLONESHOT) != 0) {
             if self.event_loop.reported.iter().any(|(_, reported)| reported.descriptor == watch.descriptor) {
-                watch.reported_at = Some(self.open_files[watch.handle].edges);
+                watch.reported_at = Some(self.edges(watch.handle));
             }
         }
         self.poller_mut(descriptor)?.watches = watches;

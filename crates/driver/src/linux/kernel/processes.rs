@@ -4,15 +4,18 @@ use rcsim_binary::{DATA_DIRECTORY, Exit, Output};
 use rcsim_preload::channel::query::SNAPSHOT_SLOT;
 
 use super::Kernel;
-use super::call::{Blocker, Call, Outcome, Stop, fail, word};
+use super::call::{Call, Outcome, Stop, fail, word};
+use super::children::{Children, Zombie};
 use super::descriptors::Descriptors;
+use super::exec::{Image, Load};
 use super::machine::{MEMORY, resource_limit};
 use super::signals::ProcessSignals;
 
 /// The number of resources that have a limit.
 const RESOURCES: usize = 16;
 /// The signals with which a program ends its children on purpose.
-const STOP_SIGNALS: [i32; 5] = [libc::SIGHUP, libc::SIGINT, libc::SIGQUIT, libc::SIGKILL, libc::SIGTERM];
+const STOP_SIGNALS: [i32; 6] =
+    [libc::SIGPIPE, libc::SIGHUP, libc::SIGINT, libc::SIGQUIT, libc::SIGKILL, libc::SIGTERM];
 
 pub(super) struct Process {
     pub(super) id: i32,
@@ -22,30 +25,39 @@ pub(super) struct Process {
     pub(super) directory: String,
     pub(super) signals: ProcessSignals,
     pub(super) umask: u32,
-    /// Whether it tried to become a tool that rcsim hides, so that its failure is not that of the program.
-    pub(super) lacks_tool: bool,
+    pub(super) session: i32,
+    pub(super) image: Image,
+    /// Set from `execve` until the next turn.
+    pub(super) load: Option<Box<Load>>,
+    /// Whether it is a child of `vfork` that has not called `execve`.
+    pub(super) suspends_parent: bool,
+    /// Whether it is a further process of its parent's program, and that is no shell.
+    pub(super) is_worker: bool,
+    pub(super) has_used_network: bool,
     /// The soft and the hard limit of each resource. Only that on descriptors has an effect.
     limits: [[u64; 2]; RESOURCES],
 }
 
 impl Process {
+    /// Whether a child's end deserves a warning. Tools such as `grep` answer with their status.
+    fn is_failure(&self, exit: Exit) -> bool {
+        match exit {
+            Exit::Status(status) => status != 0 && (self.is_worker || self.has_used_network),
+            Exit::Signal(signal) => !STOP_SIGNALS.contains(&signal),
+            Exit::Spinning | Exit::Deadlocked => false,
+        }
+    }
+
     pub(super) fn descriptor_limit(&self) -> u64 {
         self.limits[libc::RLIMIT_NOFILE as usize][0]
     }
-}
-
-/// A child that has ended, and that its parent has not waited for.
-struct Zombie {
-    id: i32,
-    parent_id: i32,
-    status: i32,
 }
 
 pub(super) struct ProcessTable {
     server_id: i32,
     /// By slot.
     live: Vec<Option<Process>>,
-    zombies: Vec<Zombie>,
+    pub(super) children: Children,
     /// Slots whose real process must be killed.
     ended_slots: Vec<usize>,
 }
@@ -62,10 +74,15 @@ impl ProcessTable {
             directory,
             signals,
             umask: 0o022,
-            lacks_tool: false,
+            session: server_id,
+            image: Image::default(),
+            load: None,
+            suspends_parent: false,
+            is_worker: false,
+            has_used_network: false,
             limits,
         };
-        Self { server_id, live: vec![Some(server)], zombies: Vec::new(), ended_slots: Vec::new() }
+        Self { server_id, live: vec![Some(server)], children: Children::default(), ended_slots: Vec::new() }
     }
 
     pub(super) fn server_id(&self) -> i32 {
@@ -94,10 +111,6 @@ impl ProcessTable {
 
     pub(super) fn slot_of(&self, id: i32) -> Option<usize> {
         self.iter().find(|(_, process)| process.id == id).map(|(slot, _)| slot)
-    }
-
-    pub(super) fn is_zombie(&self, id: i32) -> bool {
-        self.zombies.iter().any(|zombie| zombie.id == id)
     }
 
     fn free_slot(&mut self) -> Option<usize> {
@@ -132,6 +145,16 @@ impl Kernel {
         Ok(process.group.into())
     }
 
+    pub(super) fn create_session(&mut self) -> Outcome {
+        let process = self.process_mut();
+        (process.session, process.group) = (process.id, process.id);
+        Ok(process.id.into())
+    }
+
+    pub(in crate::linux) fn take_load(&mut self) -> Option<Box<Load>> {
+        self.process_mut().load.take()
+    }
+
     pub(in crate::linux) fn take_ended_slot(&mut self) -> Option<usize> {
         self.processes.ended_slots.pop()
     }
@@ -152,7 +175,7 @@ impl Kernel {
             thread.exit_futex = exit_futex;
             (index, thread.id)
         } else if flags & libc::CLONE_VM == 0 {
-            self.fork()?
+            self.fork(flags & libc::CLONE_VFORK != 0)?
         } else {
             return Err(Stop::unsimulated("vfork"));
         };
@@ -162,7 +185,7 @@ impl Kernel {
         Ok((place as i64) << 32 | i64::from(id))
     }
 
-    fn fork(&mut self) -> Outcome<(usize, i32)> {
+    fn fork(&mut self, suspends_parent: bool) -> Outcome<(usize, i32)> {
         let slot = self.processes.free_slot().ok_or(Stop::Errno(libc::EAGAIN))?;
         let id = self.threads.create(slot, self.threads.current().index).id;
         let parent = self.processes.get(self.threads.current().slot);
@@ -174,7 +197,12 @@ impl Kernel {
             directory: parent.directory.clone(),
             signals: parent.signals.inherit(),
             umask: parent.umask,
-            lacks_tool: false,
+            session: parent.session,
+            image: parent.image.clone(),
+            load: None,
+            suspends_parent,
+            is_worker: !suspends_parent && !parent.image.is_shell(),
+            has_used_network: false,
             limits: parent.limits,
         });
         Ok((slot, id))
@@ -205,48 +233,24 @@ impl Kernel {
             self.outputs.push(Output::Exit(exit));
             return;
         }
-        let Some(Process { id, parent_id, descriptors, lacks_tool, .. }) = self.processes.live[slot].take()
-        else {
-            return;
-        };
+        let Some(process) = self.processes.live[slot].take() else { return };
+        let has_failed = self.is_user_program() && process.is_failure(exit);
+        let Process { id, parent_id, group, descriptors, .. } = process;
         self.threads.remove(|thread| thread.slot == slot);
         descriptors.into_handles().for_each(|handle| self.release(handle));
-        let status = match exit {
-            Exit::Status(status) => status << 8,
-            Exit::Signal(signal) => signal,
-            Exit::Spinning | Exit::Deadlocked => libc::SIGKILL,
-        };
-        if self.is_user_program() && status != 0 && !STOP_SIGNALS.contains(&status) && !lacks_tool {
+        self.timers.remove_those_of(id);
+        if has_failed {
             self.outputs.push(Output::ChildFailed(exit));
         }
         self.processes.ended_slots.push(slot);
-        if let Some(parent) = self.processes.slot_of(parent_id) {
-            if self.processes.get(parent).signals.waits_for_children() {
-                self.processes.zombies.push(Zombie { id, parent_id, status });
-            }
-            self.signal_process(parent, libc::SIGCHLD, id);
+        for orphan in self.processes.live.iter_mut().flatten().filter(|it| it.parent_id == id) {
+            orphan.parent_id = 1;
         }
+        self.tell_parent(Zombie { id, parent_id, group, exit });
     }
 
     pub(super) fn kill_children(&mut self) {
         (1..self.processes.live.len()).for_each(|slot| self.end_process(slot, Exit::Signal(libc::SIGKILL)));
-    }
-
-    pub(super) fn wait_for_child(&mut self, call: &Call<'_>) -> Outcome {
-        let own_id = self.process().id;
-        let is_wanted = |id, parent_id| parent_id == own_id && (call.int(0) <= 0 || call.int(0) == id);
-        if let Some(position) = self.processes.zombies.iter().position(|it| is_wanted(it.id, it.parent_id)) {
-            let zombie = self.processes.zombies.remove(position);
-            self.stores.put_int(call.arguments[1], zombie.status);
-            self.stores.put(call.arguments[3], &[0; size_of::<libc::rusage>()]);
-            Ok(zombie.id.into())
-        } else if !self.processes.iter().any(|(_, it)| is_wanted(it.id, it.parent_id)) {
-            fail(libc::ECHILD)
-        } else if call.int(2) & libc::WNOHANG != 0 {
-            Ok(0)
-        } else {
-            Err(Stop::Blocked(Blocker::Transfer, None))
-        }
     }
 
     /// Stores the limits of a resource at an address, and replaces them unless `new` is empty.

@@ -22,6 +22,7 @@ const TEXTS: &[(&str, &str)] = &[
 
 pub(super) enum PseudoFile {
     Null,
+    Zero,
     Random,
     Text {
         bytes: Vec<u8>,
@@ -39,7 +40,7 @@ fn owns(path: &str) -> bool {
 impl PseudoFile {
     pub(super) fn file_type(&self) -> u32 {
         match self {
-            Self::Null | Self::Random => libc::S_IFCHR,
+            Self::Null | Self::Zero | Self::Random => libc::S_IFCHR,
             Self::Text { .. } => libc::S_IFREG,
             Self::Directory(_) => libc::S_IFDIR,
         }
@@ -54,6 +55,10 @@ impl PseudoFile {
     ) -> Outcome {
         match self {
             Self::Null => Ok(0),
+            Self::Zero => {
+                stores.put(address, &vec![0; length]);
+                Ok(length as i64)
+            }
             Self::Random => machine.random_bytes(address, length as u64, stores),
             Self::Text { bytes, offset } => {
                 let rest = bytes.get(*offset as usize..).unwrap_or_default();
@@ -80,6 +85,7 @@ impl Kernel {
         let mut threads = self.threads.iter().filter(|thread| thread.slot == slot);
         Ok(Object::Pseudo(match path.as_str() {
             "/dev/stderr" if self.is_user_program() => return Ok(Object::ErrorLog),
+            "/dev/zero" if self.is_user_program() => PseudoFile::Zero,
             "/dev/stdout" | "/dev/stderr" => return Ok(Object::Log),
             "/dev/null" => PseudoFile::Null,
             "/dev/random" | "/dev/urandom" => PseudoFile::Random,

@@ -5,31 +5,22 @@
 use std::mem::{replace, take};
 use std::net::IpAddr;
 
-use rand::{Rng, SeedableRng};
-use rand_chacha::ChaCha8Rng;
 use rcsim_binary::{BinaryError, FileAnswer, FileError, Output, RequestId, Task, Wait};
 use rcsim_preload::channel::{CallHeader, Delivery, Order, THREADS, request};
 
 use super::Kernel;
 use super::call::{Blocker, Call, Calls, Outcome, Stop};
+use super::pacing::{Pacing, Subject, ThreadPace};
 use super::signals::ThreadSignals;
+use super::waits::waits_for_wall_clock;
 
 /// After this many calls at one instant, a thread is charged [`BUSY_NS`], so that no loop of calls stops virtual time.
 const CALLS_PER_INSTANT: u32 = 20_000;
 const BUSY_NS: u64 = 10_000_000;
-/// In a user's program, one in this many calls ends the time slice of its thread, which may be polling until another one
-/// has run. With a fixed count, a loop could always be stopped while it holds the same lock.
-const CALLS_PER_SLICE: u32 = 64;
-/// The price of a slice. It rises by the step with each further one that the thread uses up without waiting.
-const SLICE_NS: u64 = 64_000;
-const SLICE_STEP_NS: u64 = 1000;
 
 /// The name of jemalloc's thread. Its timers depend on the state of the heap, which queries change, so they never wake
 /// the process; they fire when it runs anyway.
 const ALLOCATOR_THREAD: &[u8] = b"jemalloc_bg_thd";
-
-/// The timers of a user's program fire between one and two times this late, as on Linux. Shorter ones are exact.
-const TIMER_SLACK_NS: u64 = 50_000;
 
 const NO_THREAD: usize = usize::MAX;
 
@@ -49,8 +40,7 @@ pub(super) struct Thread {
     /// The bytes that its blocked write has passed on so far.
     pub(super) written: usize,
     state: State,
-    /// The slices that it has used up since it last waited.
-    slices: u64,
+    pub(super) pace: ThreadPace,
     /// The encoded call in which the thread is blocked.
     call: Vec<u8>,
     /// The time at which that call times out.
@@ -68,6 +58,8 @@ enum State {
     Ready(i64),
     /// Its call is executed at this time.
     Delayed(u64),
+    /// Its call is executed when no other thread can run.
+    Yielding,
     Blocked(Blocker, Option<u64>),
 }
 
@@ -99,7 +91,7 @@ pub(super) struct Threads {
     futex_waits: u64,
     calls_at_this_instant: u32,
     /// `None` for a server.
-    random: Option<ChaCha8Rng>,
+    pacing: Option<Pacing>,
 }
 
 impl Thread {
@@ -113,7 +105,7 @@ impl Thread {
             exit_futex: 0,
             written: 0,
             state,
-            slices: 0,
+            pace: ThreadPace::default(),
             call: Vec::new(),
             deadline: None,
             answer: None,
@@ -160,13 +152,13 @@ impl Threads {
             last_request: 0,
             futex_waits: 0,
             calls_at_this_instant: 0,
-            random: None,
+            pacing: None,
         }
     }
 
     /// Lets the seed decide when time slices end, and how late timers fire.
     pub(super) fn schedule_at_random(&mut self, seed: u64) {
-        self.random.insert(ChaCha8Rng::seed_from_u64(seed)).set_stream(1);
+        self.pacing = Some(Pacing::new(seed));
     }
 
     pub(super) fn current(&self) -> &Thread {
@@ -224,14 +216,48 @@ impl Threads {
     }
 
     /// The time in ns for which the current thread loses the processor before its call, if it does.
-    fn pick_delay(&mut self) -> Option<u64> {
-        let Some(random) = &mut self.random else {
-            return (self.calls_at_this_instant > CALLS_PER_INSTANT).then_some(BUSY_NS);
-        };
-        random.next_u32().is_multiple_of(CALLS_PER_SLICE).then(|| {
-            self.current_mut().slices += 1;
-            (SLICE_NS + self.current().slices * SLICE_STEP_NS).min(BUSY_NS)
-        })
+    fn pick_delay(&mut self, subject: Subject) -> Option<u64> {
+        match &mut self.pacing {
+            Some(pacing) => pacing.pick_delay(&mut self.all[self.current].pace, subject),
+            None => (self.calls_at_this_instant > CALLS_PER_INSTANT).then_some(BUSY_NS),
+        }
+    }
+
+    /// Returns whether any thread was yielding.
+    fn end_yielding(&mut self) -> bool {
+        let mut has_any = false;
+        for thread in self.all.iter_mut().filter(|thread| thread.state == State::Yielding) {
+            (thread.state, has_any) = (State::Delayed(0), true);
+        }
+        has_any
+    }
+
+    fn note_that_none_can_run(&mut self) {
+        let waits = |thread: &Thread| thread.blocker().is_some_and(|(blocker, _)| blocker != Blocker::Work);
+        if let Some(pacing) = self.pacing.as_mut().filter(|_| self.all.iter().all(waits)) {
+            pacing.note_that_all_wait();
+        }
+    }
+
+    /// After `execve` the caller is the main thread of its process.
+    pub(super) fn make_current_the_only_one(&mut self, process_id: i32, name: Vec<u8>) {
+        let (id, slot) = (self.current().id, self.current().slot);
+        self.remove(|thread| thread.slot == slot && thread.id != id);
+        let thread = self.current_mut();
+        (thread.id, thread.index, thread.name, thread.exit_futex) = (process_id, 0, name, 0);
+        thread.pace.note_wait();
+    }
+
+    /// Moves the waits for a time of day, because the wall clock was set forward or back.
+    pub(super) fn follow_wall_clock(&mut self, step_ns: i64) {
+        for thread in &mut self.all {
+            if let Some((blocker, Some(until))) = thread.blocker()
+                && thread.blocked_call().is_some_and(|call| waits_for_wall_clock(&call))
+            {
+                thread.deadline = Some(until.saturating_add_signed(-step_ns));
+                thread.state = State::Blocked(blocker, thread.deadline);
+            }
+        }
     }
 
     pub(super) fn new_request(&mut self) -> RequestId {
@@ -257,9 +283,10 @@ impl Threads {
     pub(super) fn deadline(&mut self, now: u64, timeout_ns: Option<u64>) -> Option<u64> {
         let thread = &mut self.all[self.current];
         if let (None, Some(timeout)) = (thread.deadline, timeout_ns) {
-            let random = self.random.as_mut().filter(|_| timeout >= TIMER_SLACK_NS);
-            let slack = random.map_or(0, |random| TIMER_SLACK_NS + random.next_u64() % TIMER_SLACK_NS);
-            thread.deadline = Some(now.saturating_add(timeout).saturating_add(slack));
+            thread.deadline = Some(match &self.pacing {
+                Some(pacing) => pacing.pick_deadline(thread.id, &mut thread.pace, now, timeout),
+                None => now.saturating_add(timeout),
+            });
         }
         thread.deadline
     }
@@ -303,11 +330,14 @@ impl Kernel {
             return self.execute_predicted(call);
         }
         self.deliver_on_loopback();
-        let delay_ns = self.threads.pick_delay().filter(|_| call.number != request::COMPUTE);
+        let subject = if self.is_user_program() { self.subject_of(call) } else { Subject::Other };
+        let delay_ns = self.threads.pick_delay(subject).filter(|_| call.number != request::COMPUTE);
         // The copy of a futex word is true only now, so a later start of the wait could miss its wake-up. If the call does
         // not block, it has no effect and can be repeated.
         let is_futex_wait = call.number == libc::SYS_futex && !call.inputs[0].is_empty();
-        if delay_ns.is_none() || is_futex_wait {
+        if self.yields_before(call) {
+            self.threads.current_mut().state = State::Yielding;
+        } else if delay_ns.is_none() || is_futex_wait {
             self.attempt(call)?;
         }
         if let Some(ns) = delay_ns.filter(|_| self.threads.current().blocker().is_none()) {
@@ -344,7 +374,7 @@ impl Kernel {
                 let thread = self.threads.current_mut();
                 thread.state = State::Blocked(blocker, until);
                 if blocker != Blocker::Work {
-                    thread.slices = 0;
+                    thread.pace.note_wait();
                 }
             }
             Err(Stop::Ended) => self.stores.clear(),
@@ -356,13 +386,15 @@ impl Kernel {
     /// Chooses the thread that runs next; `None` if all are blocked.
     pub(in crate::linux) fn next_turn(&mut self) -> Result<Option<Turn>, BinaryError> {
         self.fire_alarms();
+        self.fire_timers();
         self.deliver_on_loopback();
         loop {
             let is_ready = |thread: &Thread| matches!(thread.state, State::Ready(_));
             if !self.threads.all.get(self.threads.current).is_some_and(is_ready) && !self.wake_oldest()? {
-                if self.deliver_on_loopback() {
+                if self.deliver_on_loopback() || self.threads.end_yielding() {
                     continue;
                 }
+                self.threads.note_that_none_can_run();
                 return Ok(None);
             }
             // A signal can end the thread instead, and then another one is chosen.
@@ -396,10 +428,16 @@ impl Kernel {
         let is_due = |until: Option<u64>| until.is_some_and(|until| until <= now);
         let is_signalled = thread.signals.has_deliverable();
         let must_retry = match thread.state {
-            State::New | State::Running | State::Ready(_) => false,
+            State::New | State::Running | State::Ready(_) | State::Yielding => false,
             State::Delayed(until) => until <= now,
             State::Blocked(Blocker::Host(_), _) => thread.answer.is_some(),
             State::Blocked(Blocker::Work, until) => is_due(until),
+            // A result comes before a signal: `wait4` returns the child whose end has raised SIGCHLD.
+            State::Blocked(Blocker::Transfer | Blocker::Poll | Blocker::EventLoop, _)
+                if self.is_user_program() =>
+            {
+                true
+            }
             State::Blocked(blocker, until) if is_signalled => {
                 self.interrupt(blocker, until);
                 false
@@ -417,6 +455,12 @@ impl Kernel {
             self.attempt(&Calls::new(&bytes).next().expect("a blocked thread has a call"))?;
             if let Some(thread) = self.threads.all.get_mut(self.threads.current) {
                 thread.call = bytes;
+                if let Some((blocker, until)) = thread.blocker().filter(|_| thread.signals.has_deliverable())
+                    && !matches!(blocker, Blocker::Work | Blocker::Host(_))
+                    && self.is_user_program()
+                {
+                    self.interrupt(blocker, until);
+                }
             }
         }
         Ok(())
@@ -439,11 +483,12 @@ impl Kernel {
     }
 
     fn prepare_order(&mut self) -> Option<Order> {
+        let is_replaced = self.process().load.is_some();
         let thread = self.threads.current_mut();
         let index = thread.index;
         let (result, signal) = match replace(&mut thread.state, State::Running) {
             // After `clone` the library must first create the thread or the process.
-            State::Ready(result) if result > u32::MAX.into() => (result, Delivery::default()),
+            State::Ready(result) if is_replaced || result > u32::MAX.into() => (result, Delivery::default()),
             State::Ready(result) => (result, self.take_signal().ok()?),
             _ => (0, Delivery::default()),
         };
@@ -462,6 +507,7 @@ impl Kernel {
         Wait {
             until_ns: wake_times
                 .chain(self.next_alarm())
+                .chain(self.timers.next_due_ns())
                 .chain(self.next_probe())
                 .min()
                 .filter(|&ns| ns < NEVER_NS),

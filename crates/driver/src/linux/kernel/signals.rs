@@ -5,7 +5,9 @@ use rcsim_binary::Exit;
 use rcsim_preload::channel::Delivery;
 
 use super::Kernel;
-use super::call::{Call, Outcome, SECOND_NS, Stop, fail, timeval_ns, word};
+use super::arguments::{Out, Stored};
+use super::call::{Blocker, Call, Outcome, SECOND_NS, Stop, fail, timeval_ns, word};
+use super::machine::USER_ID;
 
 const SIGNALS: usize = 64;
 const SI_USER: i32 = 0;
@@ -35,17 +37,29 @@ pub(super) struct ProcessSignals {
     has_crashed: bool,
 }
 
-#[derive(Clone, Copy)]
-struct Pending {
-    number: i32,
-    code: i32,
-    sender: i32,
+/// `siginfo_t`.
+#[derive(Clone, Copy, Default)]
+pub(super) struct SignalInfo {
+    pub(super) number: i32,
+    pub(super) code: i32,
+    pub(super) sender: i32,
+    /// `si_value`, or `si_status`.
+    pub(super) value: u64,
+}
+
+impl Stored for SignalInfo {
+    fn to_bytes(&self) -> Vec<u8> {
+        let head = [self.number, 0, self.code, 0, self.sender, USER_ID as i32].map(i32::to_ne_bytes);
+        [head.as_flattened(), &self.value.to_ne_bytes()].concat()
+    }
 }
 
 #[derive(Default)]
 pub(super) struct ThreadSignals {
     mask: u64,
-    pending: Vec<Pending>,
+    /// The usual mask, while a call such as `sigsuspend` waits with another.
+    saved_mask: Option<u64>,
+    pending: Vec<SignalInfo>,
 }
 
 fn bit(signal: i32) -> u64 {
@@ -74,6 +88,13 @@ impl ProcessSignals {
         Self { actions: self.actions, ..Self::default() }
     }
 
+    /// After `execve`, ignored signals stay ignored, and the alarm stays set.
+    pub(super) fn reset_handlers(&mut self) {
+        for action in self.actions.iter_mut().filter(|action| action.handler != SIG_IGN as u64) {
+            *action = Action::default();
+        }
+    }
+
     /// Whether children that have ended stay until the process waits for them.
     pub(super) fn waits_for_children(&self) -> bool {
         let action = self.actions[libc::SIGCHLD as usize];
@@ -88,7 +109,7 @@ impl ProcessSignals {
 
 impl ThreadSignals {
     pub(super) fn inherit(&self) -> Self {
-        Self { mask: self.mask, pending: Vec::new() }
+        Self { mask: self.mask, ..Self::default() }
     }
 
     pub(super) fn mask(&self) -> u64 {
@@ -97,6 +118,15 @@ impl ThreadSignals {
 
     pub(super) fn set_mask(&mut self, mask: u64) {
         self.mask = mask & !bit(SIGKILL) & !bit(SIGSTOP);
+    }
+
+    pub(super) fn wait_with_mask(&mut self, mask: u64) {
+        self.saved_mask.get_or_insert(self.mask);
+        self.set_mask(mask);
+    }
+
+    pub(super) fn restore_mask(&mut self) {
+        self.mask = self.saved_mask.take().unwrap_or(self.mask);
     }
 
     pub(super) fn has_deliverable(&self) -> bool {
@@ -144,7 +174,7 @@ impl Kernel {
         check_signal(signal)?;
         match self.processes.slot_of(id) {
             Some(slot) => self.signal_process(slot, signal, self.process().id),
-            None if self.processes.is_zombie(id) => {}
+            None if self.processes.children.is_zombie(id) => {}
             None => return fail(libc::ESRCH),
         }
         if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
@@ -166,7 +196,10 @@ impl Kernel {
     pub(super) fn kill_thread(&mut self, id: i32, signal: i32) -> Outcome {
         check_signal(signal)?;
         self.threads.find_mut(id).ok_or(Stop::Errno(libc::ESRCH))?;
-        self.signal_thread(id, Pending { number: signal, code: SI_TKILL, sender: self.process().id });
+        self.signal_thread(
+            id,
+            SignalInfo { number: signal, code: SI_TKILL, sender: self.process().id, value: 0 },
+        );
         if self.threads.has_current_ended() { Err(Stop::Ended) } else { Ok(0) }
     }
 
@@ -181,7 +214,11 @@ impl Kernel {
             self.end_process(thread.slot, Exit::Signal(signal));
             return Err(Stop::Ended);
         }
-        self.threads.current_mut().signals.pending.insert(0, Pending { number: signal, code: 1, sender: 0 });
+        self.threads
+            .current_mut()
+            .signals
+            .pending
+            .insert(0, SignalInfo { number: signal, code: 1, sender: 0, value: 0 });
         Ok(0)
     }
 
@@ -189,19 +226,57 @@ impl Kernel {
         self.signal_process(0, signal, 1);
     }
 
+    fn signal_process(&mut self, slot: usize, number: i32, sender: i32) {
+        self.send_to_process(slot, SignalInfo { number, code: SI_USER, sender, value: 0 });
+    }
+
     /// Sends a signal to the oldest thread of a process that does not block it.
-    pub(super) fn signal_process(&mut self, slot: usize, number: i32, sender: i32) {
-        let threads = self.threads.iter().filter(|thread| thread.slot == slot);
+    pub(super) fn send_to_process(&mut self, slot: usize, signal: SignalInfo) {
+        let (threads, number) = (self.threads.iter().filter(|thread| thread.slot == slot), signal.number);
         if let Some(thread) = threads.min_by_key(|it| number != 0 && it.signals.mask & bit(number) != 0) {
-            self.signal_thread(thread.id, Pending { number, code: SI_USER, sender });
+            self.signal_thread(thread.id, signal);
         }
     }
 
-    fn signal_thread(&mut self, id: i32, signal: Pending) {
+    /// The signals for the current thread or its whole process, each after the ID of the thread that holds it.
+    fn pending_signals(&self) -> impl Iterator<Item = (i32, SignalInfo)> {
+        let current = self.threads.current();
+        let threads = self.threads.iter().filter(|thread| thread.slot == current.slot);
+        let all = threads.flat_map(|thread| thread.signals.pending.iter().map(|&signal| (thread.id, signal)));
+        all.filter(|(id, signal)| *id == current.id || signal.code != SI_TKILL)
+    }
+
+    pub(super) fn sigpending(&mut self, set: Out<u64>) -> Outcome {
+        let pending = self.pending_signals().fold(0, |all, (_, signal)| all | bit(signal.number));
+        self.stores.write(set, pending & self.threads.current().signals.mask);
+        Ok(0)
+    }
+
+    pub(super) fn sigtimedwait(
+        &mut self,
+        set: u64,
+        info: Out<SignalInfo>,
+        timeout_ns: Option<u64>,
+    ) -> Outcome {
+        let Some((id, signal)) = self.pending_signals().find(|(_, it)| set & bit(it.number) != 0) else {
+            return self.block_for(Blocker::Poll, timeout_ns).and(fail(libc::EAGAIN));
+        };
+        if let Some(thread) = self.threads.find_mut(id) {
+            thread.signals.pending.retain(|it| it.number != signal.number);
+        }
+        self.stores.write(info, signal);
+        Ok(signal.number.into())
+    }
+
+    pub(super) fn signal_thread(&mut self, id: i32, signal: SignalInfo) {
+        let can_be_awaited = self.is_user_program();
         let Some(thread) = self.threads.find_mut(id).filter(|_| signal.number != 0) else { return };
         let (slot, signals) = (thread.slot, &mut thread.signals);
         let action = self.processes.get(slot).signals.actions[signal.number as usize];
-        if action.ignores(signal.number) || signals.pending.iter().any(|it| it.number == signal.number) {
+        let is_kept = can_be_awaited && signals.mask & bit(signal.number) != 0;
+        if action.ignores(signal.number) && !is_kept
+            || signals.pending.iter().any(|it| it.number == signal.number)
+        {
             return;
         }
         if action.handler == SIG_DFL as u64 && signals.mask & bit(signal.number) == 0 {
@@ -222,8 +297,11 @@ impl Kernel {
     /// The signal that the current thread handles before it continues. The signal may instead end the process.
     pub(super) fn take_signal(&mut self) -> Outcome<Delivery> {
         let thread = self.threads.current_mut();
-        let Some(position) = thread.signals.first_deliverable() else { return Ok(Delivery::default()) };
-        let Pending { number, code, sender } = thread.signals.pending.remove(position);
+        let Some(position) = thread.signals.first_deliverable() else {
+            thread.signals.restore_mask();
+            return Ok(Delivery::default());
+        };
+        let SignalInfo { number, code, sender, value } = thread.signals.pending.remove(position);
         let (slot, mask) = (thread.slot, thread.signals.mask);
         let process = &mut self.processes.get_mut(slot).signals;
         let action = process.actions[number as usize];
@@ -240,7 +318,8 @@ impl Kernel {
         }
         let own_bit = if action.has_flag(libc::SA_NODEFER) { 0 } else { bit(number) };
         thread.signals.set_mask(mask | action.mask | own_bit);
-        Ok(Delivery { handler: action.handler, number, code, sender, mask })
+        let mask = thread.signals.saved_mask.take().unwrap_or(mask);
+        Ok(Delivery { handler: action.handler, number, code, sender, value, mask })
     }
 
     pub(super) fn setitimer(&mut self, call: &Call<'_>) -> Outcome {

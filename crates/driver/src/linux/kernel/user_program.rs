@@ -11,7 +11,7 @@ mod record_locks;
 mod system_files;
 
 use libc::*;
-use rcsim_binary::{BinaryError, FilesRead, Launch};
+use rcsim_binary::{FilesRead, Launch};
 use rcsim_preload::channel::request;
 
 use super::Kernel;
@@ -22,9 +22,6 @@ use crate::linux::launcher::Surroundings;
 use crate::linux::overlay::Overlay;
 pub(in crate::linux) use system_files::{TEMPORARY_DIRECTORY, USER_NAME};
 
-/// Standard libraries start these to learn about the machine, and do without them. They appear not to be installed.
-const OPTIONAL_TOOLS: [&str; 11] =
-    ["arp", "cc", "file", "gcc", "ifconfig", "ip", "ld", "ldconfig", "lsb_release", "netstat", "uname"];
 /// The unit of `times`, in ns.
 const CLOCK_TICK_NS: u64 = 10_000_000;
 
@@ -51,6 +48,7 @@ impl Kernel {
             printed: output::Printed::default(),
         });
         self.process_mut().directory.clone_from(&surroundings.directory);
+        self.set_first_image(surroundings, launch);
         self.threads.schedule_at_random(launch.seed);
         let errors = self.handle(STDERR_FILENO).expect("a new process has a standard error");
         self.open_files[errors].object = Object::ErrorLog;
@@ -81,12 +79,9 @@ impl Kernel {
             .or_else(|| self.link_call(call))
             .or_else(|| self.constant_call(call));
         match outcome.unwrap_or_else(|| self.dispatch_common(call)) {
-            Err(Stop::Refused(BinaryError::UnsimulatedCall(name))) => {
-                refuse(&format!("made the system call {name}"))
-            }
             // A limit of the simulation must not look like a failure of the program.
             Err(Stop::Errno(EAGAIN)) if call.number == SYS_clone => {
-                refuse("has more than 1,024 threads or 15 processes")
+                refuse("has more than 1,024 threads or 127 processes")
             }
             Err(Stop::Errno(ENOSPC)) => refuse("has more in its files than 1 GiB, or than `ulimit` allows"),
             outcome => outcome,
@@ -120,13 +115,7 @@ impl Kernel {
     fn further_task_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
         let first = call.int(0);
         Some(match call.number {
-            request::START => {
-                system_files::describe_stack(self.disk(), call.arguments[0]);
-                Ok(0)
-            }
             request::PREPARE_FORK => Ok(0),
-            SYS_execve => self.execute_file(call.inputs[0]),
-            SYS_clone if first & CLONE_VFORK != 0 => refuse("starts a subprocess"),
             SYS_clone if first & (CLONE_THREAD | CLONE_CHILD_CLEARTID) == CLONE_THREAD => {
                 refuse("starts a thread without the C library (as Go does without CGO_ENABLED=1)")
             }
@@ -136,10 +125,8 @@ impl Kernel {
                 Ok(0)
             }
             SYS_getpgrp => Ok(self.process().group.into()),
-            SYS_getsid => Ok(self.server_id().into()),
             SYS_getpgid => self.process_with_id(first).map(|process| process.group.into()),
             SYS_setpgid => self.set_group(first, call.int(1)).map(|_| 0),
-            SYS_setsid => self.set_group(0, 0),
             SYS_kill if first <= 0 => self.kill_group(first.wrapping_neg(), call.int(1)),
             SYS_times => {
                 self.stores.put_words(call.arguments[0], [0; 4]);
@@ -183,16 +170,5 @@ impl Kernel {
             _ => return None,
         }
         Some(Ok(0))
-    }
-
-    fn execute_file(&mut self, path: &[u8]) -> Outcome {
-        let path = String::from_utf8_lossy(path);
-        match path.rsplit('/').next().unwrap_or_default() {
-            name if OPTIONAL_TOOLS.contains(&name) => {
-                self.process_mut().lacks_tool = true;
-                fail(ENOENT)
-            }
-            name => refuse(&format!("starts {name:?} as a subprocess")),
-        }
     }
 }

@@ -82,3 +82,14 @@ impl Kernel {
         fail(libc::ETIMEDOUT)
     }
 }
+
+/// Whether the timeout of a call is a time of day.
+pub(super) fn waits_for_wall_clock(call: &Call<'_>) -> bool {
+    match call.number {
+        libc::SYS_futex => call.int(1) & libc::FUTEX_CLOCK_REALTIME != 0,
+        libc::SYS_clock_nanosleep => {
+            call.int(0) == libc::CLOCK_REALTIME && call.int(1) & libc::TIMER_ABSTIME != 0
+        }
+        _ => false,
+    }
+}

@@ -21,11 +21,17 @@ use super::family::ProcessId;
 const RELEASE_INTERVAL: u32 = 8192;
 
 /// The cores of one server's processes.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Placement {
     cores: [Option<usize>; SLOTS],
     /// Keeps the thread that ran the server last pinned.
     pin: Option<Arc<Pin>>,
+}
+
+impl Default for Placement {
+    fn default() -> Self {
+        Self { cores: [None; SLOTS], pin: None }
+    }
 }
 
 impl Placement {

@@ -46,6 +46,8 @@ pub(super) trait OperatingSystem {
 #[derive(Debug)]
 pub(super) struct Family<S> {
     system: S,
+    /// The first process, whose ID is that of the group. If `execve` replaces it, it stays unreaped until the end.
+    leader: ProcessId,
     /// By slot. All are `None` once the server is reaped.
     ids: [Option<ProcessId>; SLOTS],
 }
@@ -55,7 +57,19 @@ impl<S: OperatingSystem> Family<S> {
     pub(super) fn new(system: S, server: ProcessId) -> Self {
         let mut ids = [None; SLOTS];
         ids[0] = Some(server);
-        Self { system, ids }
+        Self { system, leader: server, ids }
+    }
+
+    pub(super) fn group(&self) -> ProcessId {
+        self.leader
+    }
+
+    /// Kills the process in a slot, and gives the slot to a new child in the same group.
+    pub(super) fn replace(&mut self, slot: usize, new: ProcessId) {
+        self.kill(slot);
+        if let Some(old) = self.ids[slot].replace(new).filter(|&id| id != self.leader && self.is_member(id)) {
+            self.system.reap(old);
+        }
     }
 
     pub(super) fn id(&self, slot: usize) -> Option<ProcessId> {
@@ -98,6 +112,9 @@ impl<S: OperatingSystem> Family<S> {
         if let Some(id) = self.ids[slot].filter(|&id| self.is_member(id)) {
             self.system.reap(id);
         }
+        if slot == 0 && self.ids[0] != Some(self.leader) && self.is_member(self.leader) {
+            self.system.reap(self.leader);
+        }
         self.ids[slot] = None;
     }
 
@@ -112,11 +129,12 @@ impl<S: OperatingSystem> Family<S> {
     }
 
     fn is_unknown_member(&self, id: ProcessId) -> bool {
-        !self.ids.contains(&Some(id)) && self.is_member(id)
+        id != self.leader && !self.ids.contains(&Some(id)) && self.is_member(id)
     }
 
     fn is_member(&self, id: ProcessId) -> bool {
-        self.ids[0].is_some_and(|server| id == server || self.system.group_of(id) == Some(server))
+        self.ids[0].is_some()
+            && (id == self.leader || self.system.group_of(id) == Some(self.leader))
             && self.system.child_state(id).is_some()
     }
 }

@@ -19,6 +19,7 @@ use rcsim_preload::channel::{
 
 use super::shared_memory::create_file;
 use crate::linux::executable::Executable;
+use crate::linux::runnable::library_path;
 
 /// LD_LIBRARY_PATH is padded to this many bytes, so that it does not move the stack.
 const LIBRARY_PATH_ROOM: usize = 4096;
@@ -27,8 +28,9 @@ struct Job {
     /// Each descriptor, with the number that it has in the new process.
     descriptors: Vec<(OwnedFd, i32)>,
     arguments: Vec<CString>,
-    /// Added to the environment.
     variables: Vec<CString>,
+    /// The process group to join; 0 for a new one.
+    group: i32,
     result: Sender<io::Result<u32>>,
 }
 
@@ -42,9 +44,6 @@ pub(super) fn spawn(
     arguments: Vec<String>,
     variables: &[(&str, OsString)],
 ) -> io::Result<u32> {
-    let places =
-        [(errors, 1), (errors, 2), (&executable.file, EXECUTABLE_DESCRIPTOR), (channel, CHANNEL_DESCRIPTOR)];
-    let descriptors = places.into_iter().map(|(file, number)| Ok((duplicate(file)?, number)));
     let padding = " ".repeat(LIBRARY_PATH_ROOM.saturating_sub(executable.library_path.len()));
     let for_loader: [_; LOADER_VARIABLES] =
         [("LD_LIBRARY_PATH", executable.library_path.clone()), ("RCSIM_PADDING", padding.into())];
@@ -52,11 +51,37 @@ pub(super) fn spawn(
         .iter()
         .chain(for_loader.iter().filter(|_| !executable.is_user_program))
         .map(|(name, value)| [name.as_bytes(), b"=", value.as_bytes()].concat());
+    // The default is a path that depends on where the server is installed.
+    let variables = [b"OPENSSL_CONF=/dev/null".to_vec()].into_iter().chain(variables).collect();
+    spawn_in_group(
+        0,
+        executable,
+        channel,
+        errors,
+        arguments.into_iter().map(String::into_bytes).collect(),
+        variables,
+    )
+}
+
+/// Adds only LD_PRELOAD to the variables.
+pub(super) fn spawn_in_group(
+    group: i32,
+    executable: &Executable,
+    channel: &File,
+    errors: &File,
+    arguments: Vec<Vec<u8>>,
+    variables: Vec<Vec<u8>>,
+) -> io::Result<u32> {
+    let places =
+        [(errors, 1), (errors, 2), (&executable.file, EXECUTABLE_DESCRIPTOR), (channel, CHANNEL_DESCRIPTOR)];
+    let descriptors = places.into_iter().map(|(file, number)| Ok((duplicate(file)?, number)));
+    let variables = [format!("LD_PRELOAD={}", library_path()).into_bytes()].into_iter().chain(variables);
     let (result, receiver) = mpsc::channel();
     let job = Job {
         descriptors: descriptors.collect::<io::Result<_>>()?,
         arguments: arguments.into_iter().map(CString::new).collect::<Result<_, _>>()?,
         variables: variables.map(CString::new).collect::<Result<_, _>>()?,
+        group,
         result,
     };
     let mut parent = PARENT_THREAD.lock().unwrap_or_else(PoisonError::into_inner);
@@ -67,6 +92,12 @@ pub(super) fn spawn(
     jobs.send(job).expect("the parent thread never ends");
     drop(parent);
     receiver.recv().expect("the parent thread answers each job")
+}
+
+/// Whether the loader may ignore LD_PRELOAD for a file, as it does for `ping`.
+pub(in crate::linux) fn has_capabilities(file: &File) -> bool {
+    // SAFETY: the name is a string, and with a size of 0 nothing is written.
+    unsafe { libc::fgetxattr(file.as_raw_fd(), c"security.capability".as_ptr(), null_mut(), 0) > 0 }
 }
 
 fn start_parent_thread() -> io::Result<Sender<Job>> {
@@ -98,17 +129,10 @@ fn duplicate(file: &File) -> io::Result<OwnedFd> {
 
 fn execute(job: &Job, library: &OwnedFd) -> io::Result<u32> {
     let path = CString::new(format!("/proc/self/fd/{EXECUTABLE_DESCRIPTOR}"))?;
-    let environment = [
-        format!("LD_PRELOAD=/proc/self/fd/{LIBRARY_DESCRIPTOR}"),
-        // The default is a path that depends on where the server is installed.
-        "OPENSSL_CONF=/dev/null".to_owned(),
-    ];
-    let mut environment = environment.into_iter().map(CString::new).collect::<Result<Vec<_>, _>>()?;
-    environment.extend_from_slice(&job.variables);
     let pointers = |strings: &[CString]| -> Vec<*mut c_char> {
         strings.iter().map(|string| string.as_ptr().cast_mut()).chain([null_mut()]).collect()
     };
-    let (arguments, variables) = (pointers(&job.arguments), pointers(&environment));
+    let (arguments, variables) = (pointers(&job.arguments), pointers(&job.variables));
     let (mut actions, mut attributes, mut id) = (MaybeUninit::uninit(), MaybeUninit::uninit(), 0);
     let (actions, attributes) = (actions.as_mut_ptr(), attributes.as_mut_ptr());
     // SAFETY: both structures are initialised before use and destroyed after it, and both arrays end with a null pointer.
@@ -122,6 +146,7 @@ fn execute(job: &Job, library: &OwnedFd) -> io::Result<u32> {
         libc::posix_spawnattr_init(attributes);
         // In a process group of its own, the server does not get the terminal's Ctrl-C.
         libc::posix_spawnattr_setflags(attributes, libc::POSIX_SPAWN_SETPGROUP as _);
+        libc::posix_spawnattr_setpgroup(attributes, job.group);
         let error = libc::posix_spawn(
             &raw mut id,
             path.as_ptr(),

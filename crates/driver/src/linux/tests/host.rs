@@ -152,6 +152,7 @@ impl Hosts {
             | Output::Read(..)
             | Output::Reset(_)
             | Output::Step(_)
+            | Output::Note(_)
             | Output::ChildFailed(_)
             | Output::EndWriting(_)
             | Output::KeepAliveProbe(_) => {}

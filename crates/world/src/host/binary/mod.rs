@@ -320,6 +320,7 @@ impl HostedBinary {
             Output::EndWriting(_)
             | Output::KeepAliveProbe(_)
             | Output::ErrorLog(_)
+            | Output::Note(_)
             | Output::ChildFailed(_) => {
                 unreachable!("only a user's program has this output")
             }

@@ -41,10 +41,11 @@ impl Kernel {
     pub(in crate::linux::kernel) fn check_destination(&mut self, call: &Call<'_>) -> Outcome<()> {
         let socket = self.socket_of(call)?;
         if matches!(socket.role, Role::Datagram) {
-            return refuse(&format!(
-                "uses UDP to reach {}",
-                address::decode_for(socket.family, call.inputs[0])?
-            ));
+            return match address::decode_for(socket.family, call.inputs[0])? {
+                // Resolvers ask for a route in this way, to sort addresses, and do without.
+                to if to.port() == 0 => fail(libc::ENETUNREACH),
+                to => refuse(&format!("uses UDP to reach {to}")),
+            };
         }
         Ok(())
     }

@@ -86,6 +86,10 @@ impl Kernel {
                 if let Some(index) = position_of(level, name) {
                     let is_switch = NUMBERS[index].2 == 0;
                     options.numbers[index] = Some(if is_switch { (number != 0).into() } else { number });
+                } else if number != 0 {
+                    self.note(rcsim_binary::Note::IgnoredOption(format!(
+                        "setsockopt (level {level}, option {name})"
+                    )));
                 }
             }
         }

@@ -80,7 +80,12 @@ impl Kernel {
         Ok(0)
     }
 
-    fn check_access(&mut self, directory: i32, path: &[u8], wanted: i32) -> Outcome {
+    pub(in crate::linux::kernel) fn check_access(
+        &mut self,
+        directory: i32,
+        path: &[u8],
+        wanted: i32,
+    ) -> Outcome {
         self.stat(directory, path, 0)?;
         let path = self.path(directory, path)?;
         let inode = self.inode_at(&path, None);

@@ -1,8 +1,11 @@
 //! The files that describe the simulated machine to a user's program, in place of the real machine's.
 
-use rcsim_binary::Launch;
-use rcsim_preload::channel::STACK_LIMIT;
+use std::collections::BTreeMap;
+use std::net::IpAddr;
 
+use rcsim_binary::Launch;
+
+use crate::linux::kernel::Kernel;
 use crate::linux::kernel::machine::{MEMORY, USER_ID};
 use crate::linux::launcher::Surroundings;
 use crate::linux::overlay::{File, Overlay};
@@ -12,7 +15,7 @@ pub(in crate::linux) const USER_NAME: &str = "app";
 pub(in crate::linux) const TEMPORARY_DIRECTORY: &str = "/rcsim-tmp";
 
 pub(super) fn add_to(disk: &mut Overlay, surroundings: &Surroundings, launch: &Launch, process_id: i32) {
-    let Launch { host_name, ip, arguments, .. } = launch;
+    let Launch { host_name, ip, .. } = launch;
     let (executable, memory_kib) = (&surroundings.executable, MEMORY >> 10);
     let home = surroundings.variables.get("HOME").map_or("/".into(), |home| home.to_string_lossy());
     let directories = ["/dev", "/dev/shm", "/proc", "/proc/self", "/sys"];
@@ -39,10 +42,6 @@ pub(super) fn add_to(disk: &mut Overlay, surroundings: &Surroundings, launch: &L
                 .map(|name| format!("{name}: {memory_kib} kB\n"))
                 .concat(),
         ),
-        (
-            "/proc/self/cmdline",
-            &String::from_iter([executable].into_iter().chain(arguments).map(|word| format!("{word}\0"))),
-        ),
         ("/proc/self/statm", "16384 4096 0 0 0 0 0\n"),
         ("/proc/self/status", "VmSize:\t65536 kB\nVmRSS:\t16384 kB\nThreads:\t1\n"),
         ("/proc/stat", "cpu  0 0 0 0 0 0 0 0 0 0\ncpu0 0 0 0 0 0 0 0 0 0 0\nbtime 0\n"),
@@ -56,9 +55,16 @@ pub(super) fn add_to(disk: &mut Overlay, surroundings: &Surroundings, launch: &L
     }
 }
 
-/// The C library finds the main thread's stack in this file.
-pub(super) fn describe_stack(disk: &mut Overlay, near_top: u64) {
-    let top = (near_top | 0xfff).saturating_add(1);
-    let line = format!("{:x}-{top:x} rw-p 00000000 00:00 0 [stack]\n", top.saturating_sub(STACK_LIMIT));
-    let _ = disk.put("/proc/self/maps", File::with_text(&line));
+impl Kernel {
+    /// Runtimes with a resolver of their own, such as Bun, find the other hosts in this file.
+    pub(in crate::linux::kernel) fn list_hosts(&mut self, names: &BTreeMap<String, IpAddr>) {
+        let (own_name, own_ip) = (self.machine.host_name(), self.network.own_ip());
+        let mut text = format!("127.0.0.1 localhost\n{own_ip} {own_name}\n");
+        text.extend(
+            names.iter().filter(|(name, _)| *name != own_name).map(|(name, ip)| format!("{ip} {name}\n")),
+        );
+        // The new file has a new time, by which a resolver notices the change.
+        self.inodes.unlink("/etc/hosts");
+        let _ = self.disk().put("/etc/hosts", File::with_text(&text));
+    }
 }
