@@ -203,6 +203,66 @@ fn a_request_to_an_isolated_master_meets_the_fault_although_it_is_served() {
     assert!(bench.has_met_fault());
 }
 
+/// A node drops a client that leaves more unread than the kernels and its output buffer take.
+fn check_slow_reader(mut bench: Bench) {
+    bench.ask("CONFIG SET client-output-buffer-limit 'normal 2mb 0 0'\r\nSETRANGE b 499999 x\r\n");
+    bench.cluster.host_limit_buffers(bench.host, bench.stream);
+    let replies = Vec::from_iter((0..20).map(|_| bench.ask("GET b\r\n")));
+    assert!(replies.iter().any(|reply| reply.ends_with("<end>")));
+    assert!(replies.concat().len() < 5_000_000);
+}
+
+#[test]
+fn a_slow_reader_overflows_its_output_buffer_cm_40() {
+    check_slow_reader(Bench::new(""));
+}
+
+/// The names that a scan of 600 returns, if it continues on the replica after its fourth call.
+fn scan(version: &str, fill: &str, command: &str, changes_node: bool) -> Vec<String> {
+    let text = format!(r#"{{ "name": "x", "cluster": {{ "version": "{version}" }} }}"#);
+    let mut bench = Bench::of(Simulation::from_scenario(&rcsim::parse(&text).unwrap(), 1));
+    bench.ask(&String::from_iter(
+        (0..600).map(|number| format!("{}\r\n", fill.replace('#', &format!("m{number}")))),
+    ));
+    let (mut cursor, mut names) = ("0".to_owned(), Vec::new());
+    for call in 0..99 {
+        if call == 4 && changes_node {
+            bench.stream = bench.cluster.host_connect(bench.host, "n4", 6379);
+            bench.write("READONLY\r\n");
+            bench.events(Span::from_millis(10));
+        }
+        let reply = bench.ask(&format!("{command} {cursor} COUNT 50\r\n"));
+        names.extend(reply.lines().filter(|line| line.starts_with('m')).map(str::to_owned));
+        cursor = reply.lines().nth(2).unwrap().to_owned();
+        if cursor == "0" {
+            return names;
+        }
+    }
+    panic!("{command} does not end")
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cursor_of_another_node_skips_and_repeats_names_dv_74() {
+    let counts = |names: Vec<String>| (names.len(), std::collections::BTreeSet::from_iter(names).len());
+    for (version, fill, command) in [
+        ("redis-7.0", "SADD b #", "SSCAN b"),
+        ("redis-7.0", "HSET b # 1", "HSCAN b"),
+        ("redis-7.0", "ZADD b 1 #", "ZSCAN b"),
+        ("redis-7.0", "SET #{b} 1", "SCAN"),
+        ("valkey-8.1", "SET #{b} 1", "SCAN"),
+    ] {
+        assert_eq!(counts(scan(version, fill, command, false)), (600, 600), "{command}");
+        // A third of the 400 remaining names comes before the cursor in the other node's order.
+        let (all, distinct) = counts(scan(version, fill, command, true));
+        assert!((540..660).contains(&all) && (420..510).contains(&distinct), "{command}: {all}, {distinct}");
+    }
+    // Few keys share a slot, and only later versions have a table for each.
+    let found = |version, changes_node| counts(scan(version, "SET # 1\r\nSET #x 1", "SCAN", changes_node)).1;
+    assert!(found("redis-7.0", true) + 30 < found("redis-7.0", false));
+    assert!(found("valkey-8.1", true) + 2 >= found("valkey-8.1", false));
+}
+
 #[test]
 fn an_order_cannot_start_a_program() {
     let order = serde_json::json!({ "exec": ["true"] });
@@ -223,6 +283,7 @@ fn binaries_carry_the_same_streams_and_their_losses_are_not_judged() {
         let servers = rcsim::binaries::Servers::all(&path).unwrap();
         let start = || Bench::of(Simulation::from_scenario_with(&scenario(""), 1, &servers).unwrap());
         start().check_resp();
+        check_slow_reader(start());
         let mut bench = start();
         assert_eq!(bench.lose_writes().losses, []);
         bench.assert_reports(&["not judged, because rcsim does not track the writes of applications"]);

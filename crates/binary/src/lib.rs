@@ -25,4 +25,4 @@ pub use process::{
 };
 pub use program::{Awaited, Dependency, FilesRead, Invocation, Launcher, Note};
 pub use query::Query;
-pub use socket::{SocketError, SocketId, Tuning};
+pub use socket::{SocketError, SocketId, TcpOptions, Tuning};

@@ -224,6 +224,10 @@ pub enum Output {
     EndWriting(SocketId),
     /// Probes a program's idle connection, which fails if several probes in a row get no answer.
     KeepAliveProbe(SocketId),
+    /// Precedes the [`Output::Close`] of a program's connection whose probes got no answer.
+    TimedOut(SocketId),
+    /// The options of a program's connection have changed.
+    Options(SocketId, crate::TcpOptions),
     /// Closes a connection.
     Close(SocketId),
     /// Uses the disk; the task is blocked until the answer.

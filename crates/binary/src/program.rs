@@ -106,4 +106,6 @@ pub struct Awaited {
     pub has_timer: bool,
     /// Whether the main thread waits for a lock or for another thread.
     pub has_lock: bool,
+    /// A connection that has ended, and that a thread still reads or writes in a loop.
+    pub spins_on: Option<SocketId>,
 }

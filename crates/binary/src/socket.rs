@@ -20,6 +20,19 @@ pub enum SocketError {
     TimedOut,
 }
 
+/// The options of a program's connection that its host carries out.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct TcpOptions {
+    /// SO_SNDBUF in bytes.
+    pub send_buffer: Option<u64>,
+    /// TCP_USER_TIMEOUT in ms.
+    pub user_timeout_ms: Option<u64>,
+    /// TCP_SYNCNT.
+    pub syn_retries: Option<u64>,
+    /// SO_LINGER with a time of 0.
+    pub resets_on_close: bool,
+}
+
 /// The settings of the kernel that concern sockets. The default is a machine with plenty of everything.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Tuning {

@@ -29,6 +29,7 @@ mod ends;
 mod handshake;
 mod network_event;
 mod rules;
+mod socket;
 mod tcp;
 mod transit;
 

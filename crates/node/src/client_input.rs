@@ -19,6 +19,11 @@ impl Node {
         self.server.note_unsent_to_client(connection, bytes, &self.data, self.clock())
     }
 
+    /// Records the bytes that an application's socket has not accepted yet. Its next reply is checked against the limit.
+    pub fn note_unsent_to_application(&mut self, connection: ConnectionId, bytes: u64) {
+        self.server.note_unsent_to_application(connection, bytes);
+    }
+
     /// Whether a client waits for the reply to a command, so that its further commands are only queued.
     pub fn is_client_blocked(&self, connection: ConnectionId) -> bool {
         self.server.is_client_blocked(connection)

@@ -60,10 +60,11 @@ impl Node {
         replication_id: ReplicationId,
         clock: Clock,
     ) -> Node {
+        let hash_seed = xxhash_rust::xxh3::xxh3_64_with_seed(&clock.now_ms.to_le_bytes(), me.0.into());
         let settings = Arc::new(settings);
         Node {
             cluster: Cluster::new(Arc::clone(&settings), behaviour, clock.now_ms, me, flags),
-            data: Data::new(Arc::clone(&settings), behaviour, clock.now_s(), replication_id),
+            data: Data::new(Arc::clone(&settings), behaviour, clock.now_s(), replication_id, hash_seed),
             server: Server::new(Arc::clone(&settings), behaviour),
             migrations: SlotMigrations::new(Arc::clone(&settings), behaviour),
             settings,

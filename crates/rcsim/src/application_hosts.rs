@@ -54,6 +54,17 @@ impl Simulation {
         self.with_hosts(|hosts| hosts.write(host, stream, bytes));
     }
 
+    /// Gives a new connection the buffers of Linux, and returns the room for writes in bytes. The caller counts that
+    /// down until the next `HostEvent::Writable`, and reports what the application reads with [`Self::host_read`].
+    pub fn host_limit_buffers(&mut self, host: ApplicationHost, stream: StreamId) -> u64 {
+        self.with_hosts(|hosts| hosts.limit_buffers(host, stream))
+    }
+
+    /// Notes that the application has read bytes from such a connection. Unread replies fill the node's output buffer.
+    pub fn host_read(&mut self, host: ApplicationHost, stream: StreamId, bytes: u64) {
+        self.with_hosts(|hosts| hosts.note_read(host, stream, bytes));
+    }
+
     /// Half-closes a connection. The node sends the replies that are ready, and then closes its side.
     pub fn host_shut_down(&mut self, host: ApplicationHost, stream: StreamId) {
         self.with_hosts(|hosts| hosts.shut_down_writing(host, stream));

@@ -14,7 +14,10 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use crate::context::Context;
 
-/// A connection to a node, in place of tokio's `TcpStream`. Dropping it closes it. A write never has to wait.
+/// The cluster learns of reads in steps of this many bytes, which a receive buffer has room for.
+const REPORTED_READS: u64 = 32 << 10;
+
+/// A connection to a node, in place of tokio's `TcpStream`. Dropping it closes it. Its buffers are those of Linux.
 #[derive(Debug)]
 pub struct TcpStream {
     id: StreamId,
@@ -58,7 +61,9 @@ impl TcpStream {
         let (host, context) =
             running.ok_or_else(|| io::Error::other("only a host of a `Sim` can connect to a node"))?;
         let id = context.cluster().host_connect(host, node, port);
-        let socket = Arc::new(Socket { host, state: Mutex::default() });
+        let room = context.cluster().host_limit_buffers(host, id);
+        let socket =
+            Arc::new(Socket { host, state: Mutex::new(SocketState { room, ..SocketState::default() }) });
         context.sockets.open.borrow_mut().insert(id, Arc::clone(&socket));
         Ok(TcpStream { id, socket, is_shut_down: false })
     }
@@ -86,6 +91,13 @@ impl AsyncRead for TcpStream {
                 let count = state.unread.len().min(buffer.remaining());
                 buffer.put_slice(&state.unread.make_contiguous()[..count]);
                 state.unread.drain(..count);
+                state.unreported += count as u64;
+                if state.unreported >= REPORTED_READS
+                    && let Some(context) = Context::current()
+                {
+                    let bytes = std::mem::take(&mut state.unreported);
+                    context.sockets.reads.borrow_mut().push((self.socket.host, self.id, bytes));
+                }
                 Poll::Ready(Ok(()))
             }
             Some(End::Closed) => Poll::Ready(Ok(())),
@@ -96,10 +108,22 @@ impl AsyncRead for TcpStream {
 }
 
 impl AsyncWrite for TcpStream {
-    fn poll_write(self: Pin<&mut Self>, _: &mut task::Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        task: &mut task::Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         if self.is_shut_down {
             return Poll::Ready(Err(ErrorKind::BrokenPipe.into()));
         }
+        let mut state = self.socket.state();
+        if state.room == 0 && state.end.is_none() && !bytes.is_empty() {
+            state.writer = Some(task.waker().clone());
+            return Poll::Pending;
+        }
+        let bytes = &bytes[..state.room.min(bytes.len() as u64) as usize];
+        state.room -= bytes.len() as u64;
+        drop(state);
         Poll::Ready(self.send(|cluster, host| cluster.host_write(host, self.id, bytes)).map(|()| bytes.len()))
     }
 
@@ -126,7 +150,7 @@ impl Drop for TcpStream {
     }
 }
 
-/// The receiving side of a stream. It has a lock only because client libraries demand streams that are `Send`.
+/// The state of a stream. It has a lock only because client libraries demand streams that are `Send`.
 #[derive(Debug)]
 struct Socket {
     host: ApplicationHost,
@@ -140,6 +164,11 @@ struct SocketState {
     unread: VecDeque<u8>,
     end: Option<End>,
     reader: Option<Waker>,
+    writer: Option<Waker>,
+    /// The bytes that the send buffer still takes.
+    room: u64,
+    /// The bytes that were read, and that the cluster does not know of.
+    unreported: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -184,6 +213,7 @@ impl SocketState {
 pub(crate) struct Sockets {
     open: RefCell<BTreeMap<StreamId, Arc<Socket>>>,
     dropped: RefCell<Vec<StreamId>>,
+    reads: RefCell<Vec<(ApplicationHost, StreamId, u64)>>,
 }
 
 impl Sockets {
@@ -192,13 +222,16 @@ impl Sockets {
         match event {
             HostEvent::Connected { stream, local, .. } => self.update(stream, |it| it.local = Some(local)),
             HostEvent::Data(stream, bytes) => self.update(stream, |it| it.unread.extend(bytes)),
+            HostEvent::Writable(stream, room) => self.update(stream, |it| it.room = room),
             HostEvent::EndOfStream(stream) => self.update(stream, |it| it.end = Some(End::Closed)),
             HostEvent::Failed(stream, error) => self.update(stream, |it| it.end = Some(End::of(error))),
             _ => {}
         }
     }
 
-    pub(crate) fn close_dropped(&self, cluster: &mut Simulation) {
+    /// Tells the cluster what the hosts have read and dropped.
+    pub(crate) fn report_to(&self, cluster: &mut Simulation) {
+        self.reads.take().into_iter().for_each(|(host, id, bytes)| cluster.host_read(host, id, bytes));
         while let Some(id) = self.dropped.borrow_mut().pop() {
             if let Some(socket) = self.open.borrow_mut().remove(&id) {
                 cluster.host_close(socket.host, id);
@@ -222,8 +255,8 @@ impl Sockets {
         if state.end.is_some() {
             self.open.borrow_mut().remove(&id);
         }
-        let reader = state.reader.take();
+        let tasks = [state.reader.take(), state.writer.take()];
         drop(state);
-        reader.into_iter().for_each(Waker::wake);
+        tasks.into_iter().flatten().for_each(Waker::wake);
     }
 }

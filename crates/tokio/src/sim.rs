@@ -198,7 +198,7 @@ impl Sim {
                 "a method of the cluster has let time pass without the hosts; use `Sim::run_for` or `sleep`";
             return Err(Problem::new(Cause::Usage, text));
         }
-        self.context.sockets.close_dropped(&mut cluster);
+        self.context.sockets.report_to(&mut cluster);
         let rest = end - cluster.now();
         cluster.run_for(rest);
         Ok(())

@@ -98,8 +98,12 @@ pub enum WorldEvent {
 pub enum ApplicationTimer {
     /// A slow application reads its input.
     Turn,
-    /// The connection with this number, to an address that no host has, times out.
+    /// The connection with this number times out, unless it is established.
     Connect(u32),
+    /// The connection with this number looks how many of its bytes are acknowledged.
+    Acknowledge(u32),
+    /// The node learns how many bytes wait for room in the connection with this number.
+    OutputBuffer(u32),
 }
 
 /// A step of a liveness probe.

@@ -8,7 +8,7 @@ use rcsim_protocol::bus::Message;
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::Traffic;
 
-/// The size assumed for every reply; real reply sizes are not computed.
+/// The size assumed for a reply. Only those to applications travel with their true size.
 const REPLY_BYTES: u64 = 32;
 
 /// A message on the simulated network.
@@ -24,11 +24,13 @@ pub enum Payload {
     Pipeline(Box<[Command]>),
     /// Several replies that a node sent in one write to a client outside the simulation.
     Replies(Box<[Reply]>),
+    /// This many further bytes of a long reply to an application. The reply itself follows with its last bytes.
+    ReplyPart(Arc<Reply>, u32),
     /// From a master to its replica: part of a snapshot or of the replication stream.
     Feed(Feed),
     /// A real client has closed its side of the connection, and may still read.
     EndOfInput,
-    /// The original bytes from one server binary to another: one cluster bus packet, or any part of another stream.
+    /// The original bytes between two server binaries or two programs: one cluster bus packet, or part of a stream.
     /// No bytes mean that the end of the stream, which follows, is a reset.
     Bytes(Box<[u8]>, MessageClass),
 }
@@ -44,6 +46,7 @@ impl Payload {
             Payload::Pipeline(commands) => commands.iter().map(Command::resp_len).sum(),
             Payload::Replies(replies) => REPLY_BYTES * replies.len() as u64,
             Payload::Feed(feed) => feed.wire_len(),
+            Payload::ReplyPart(_, bytes) => u64::from(*bytes),
             Payload::EndOfInput => 1,
             Payload::Bytes(bytes, _) => bytes.len() as u64,
         };
@@ -56,7 +59,7 @@ impl Payload {
         message_class(match self {
             Payload::Bus(message) => Traffic::Bus(message.kind()),
             Payload::Command(_) | Payload::Pipeline(_) | Payload::EndOfInput => Traffic::Command,
-            Payload::Reply(_) | Payload::Replies(_) => Traffic::Reply,
+            Payload::Reply(_) | Payload::Replies(_) | Payload::ReplyPart(..) => Traffic::Reply,
             Payload::Feed(_) => Traffic::Replication,
             Payload::Bytes(_, class) => return *class,
         })
@@ -77,6 +80,7 @@ impl Payload {
             Payload::Pipeline(commands) => [6 << 40, self.len().into(), commands.len() as u64],
             Payload::Replies(replies) => [7 << 40, replies.len() as u64, 0],
             Payload::EndOfInput => [8 << 40, 0, 0],
+            Payload::ReplyPart(_, bytes) => [10 << 40, u64::from(*bytes), 0],
             // The receiving binary adds the bytes themselves.
             Payload::Bytes(_, class) => [9 << 40, class.0.into(), 0],
         }

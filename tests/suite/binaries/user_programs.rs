@@ -1,6 +1,7 @@
 //! Small C programs as `exec` entries: their kernel, their disk, their host's faults, and what is refused.
 
 mod files;
+mod tcp;
 
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::PathBuf;
@@ -13,6 +14,7 @@ use rcsim_observe::Place;
 use rcsim_world::{Servers, World};
 
 const PRELUDE: &str = r#"
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -218,8 +220,7 @@ fn what_is_not_simulated_ends_the_run_with_its_cause() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     let cases: [(&str, &str); _] = [
-        (r#"gethostbyname("database.invalid")"#, "\"database.invalid\""),
-        (&format!(r#"dial("localhost", "{port}", SOCK_STREAM)"#), &format!("127.0.0.1:{port}")),
+        (r#"dial("app", "5432", SOCK_STREAM)"#, "PostgreSQL"),
         (&format!(r#"dial("localhost", "{port}", SOCK_DGRAM)"#), "UDP"),
         (
             r#"connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&(struct sockaddr_un){ AF_UNIX, "test.sock" }, 99)"#,

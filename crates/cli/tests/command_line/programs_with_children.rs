@@ -109,7 +109,7 @@ fn gaps_are_listed_and_a_failure_without_a_fault_is_then_an_error() {
     assert!(output(&run).starts_with("38\n"));
     let gaps = run["applications"][0]["gaps"].as_array().unwrap();
     let expected =
-        ["option 18) had no effect", "inotify_init failed", "statically linked", "PostgreSQL", ".NET"];
+        ["SO_RCVLOWAT had no effect", "inotify_init failed", "statically linked", "PostgreSQL", ".NET"];
     assert_eq!(gaps.len(), expected.len(), "{gaps:?}");
     gaps.iter()
         .zip(expected)

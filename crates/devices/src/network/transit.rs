@@ -387,7 +387,7 @@ impl<P: Clone> Network<P> {
         cut || !self.is_up(target)
     }
 
-    fn holds(&self, conn: ConnId, from: End) -> bool {
+    pub(super) fn holds(&self, conn: ConnId, from: End) -> bool {
         self.existing_backlog(conn, from).is_some_and(|backlog| !backlog.held.is_empty())
     }
 

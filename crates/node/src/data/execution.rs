@@ -79,6 +79,7 @@ impl Data {
             is_replicating: self.is_replicating(),
             is_in_import_mode: self.is_in_import_mode(),
             has_child: self.has_child(),
+            hash_seed: self.hash_seed,
             keyspace: &mut self.keyspace,
             execution: &mut self.execution,
             counts: &mut self.counts,

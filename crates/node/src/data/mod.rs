@@ -123,6 +123,8 @@ pub(crate) struct Data {
     is_paused: bool,
     /// Active expiry is off: expired keys stay until they are accessed (CM-37).
     only_expires_on_access: bool,
+    /// Differs from process to process. Only scan cursors depend on it.
+    hash_seed: u64,
 }
 
 impl Data {
@@ -132,6 +134,7 @@ impl Data {
         behaviour: Behaviour,
         now_s: i64,
         stream: ReplicationId,
+        hash_seed: u64,
     ) -> Data {
         let mut keyspace = Keyspace::default();
         keyspace.set_journal_enabled(settings.notify_keyspace_events.is_any());
@@ -153,6 +156,7 @@ impl Data {
             was_flushed: false,
             is_paused: false,
             only_expires_on_access: false,
+            hash_seed,
         }
     }
 

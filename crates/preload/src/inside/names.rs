@@ -1,6 +1,7 @@
 //! Replaces `getaddrinfo` and `gethostbyname`, which would read files of the machine and ask its name servers.
 
 use core::ffi::{CStr, c_char};
+use core::mem::MaybeUninit;
 use core::net::Ipv4Addr;
 use core::ptr::null_mut;
 use core::str::FromStr;
@@ -74,27 +75,116 @@ pub unsafe extern "C" fn getaddrinfo(
     0
 }
 
-/// Gives one IPv4 address in a `hostent`, which the next call overwrites.
+/// `hostent`.
+#[repr(C)]
+#[derive(Clone, Copy)]
+pub struct HostEntry {
+    name: *mut c_char,
+    aliases: *mut *mut c_char,
+    family: i32,
+    address_length: i32,
+    addresses: *mut *mut c_char,
+}
+
+/// What a [`HostEntry`] points to. The name follows it.
+#[repr(C)]
+struct HostData {
+    /// The list of addresses. Its end also serves as the empty list of aliases.
+    addresses: [*mut c_char; 2],
+    ip: [u8; 16],
+}
+
+/// Gives one address in an entry that the next call overwrites.
 ///
 /// # Safety
 /// The name must be a string.
 #[cfg_attr(preloaded, unsafe(no_mangle))]
-pub unsafe extern "C" fn gethostbyname(name: *const c_char) -> *mut [u64; 4] {
-    static ADDRESS: Global<[u32; 4]> = Global::new([0; _]);
-    static LIST: Global<[u64; 2]> = Global::new([0; _]);
-    static ENTRY: Global<[u64; 4]> = Global::new([0; _]);
-    let (address, list) = (ADDRESS.as_ptr() as u64, LIST.as_ptr() as u64);
-    // SAFETY: the caller vouches for the name, and `ADDRESS` has the size of a `sockaddr_in`.
-    if unsafe {
-        forward::call(request::RESOLVE, [name as u64, 0, 0, AF_INET.into(), address, 0], Interruption::NONE)
-    } < 0
-    {
-        return null_mut();
+pub unsafe extern "C" fn gethostbyname2(name: *const c_char, family: i32) -> *mut HostEntry {
+    const ROOM: usize = 512;
+    static BUFFER: Global<[u8; ROOM]> = Global::new([0; _]);
+    static ENTRY: Global<MaybeUninit<HostEntry>> = Global::new(MaybeUninit::uninit());
+    unsafe extern "C" {
+        safe fn __h_errno_location() -> *mut i32;
     }
-    let (ip, no_aliases, length_and_family) = (address + 4, list + 8, 4 << 32 | u64::from(AF_INET));
-    LIST.set([ip, 0]);
-    ENTRY.set([name as u64, no_aliases, length_and_family, list]);
-    ENTRY.as_ptr()
+    let (entry, buffer, mut result) = (ENTRY.as_ptr().cast(), BUFFER.as_ptr().cast(), null_mut());
+    // SAFETY: the caller vouches for the name, and the other memory is ours.
+    unsafe { gethostbyname2_r(name, family, entry, buffer, ROOM, &raw mut result, __h_errno_location()) };
+    result
+}
+
+/// [`gethostbyname2`] for IPv4.
+///
+/// # Safety
+/// The name must be a string.
+#[cfg_attr(preloaded, unsafe(no_mangle))]
+pub unsafe extern "C" fn gethostbyname(name: *const c_char) -> *mut HostEntry {
+    // SAFETY: the caller vouches for the name.
+    unsafe { gethostbyname2(name, AF_INET.into()) }
+}
+
+/// [`gethostbyname2_r`] for IPv4.
+///
+/// # Safety
+/// The arguments must be valid for the original.
+#[cfg_attr(preloaded, unsafe(no_mangle))]
+pub unsafe extern "C" fn gethostbyname_r(
+    name: *const c_char,
+    entry: *mut HostEntry,
+    buffer: *mut u8,
+    room: usize,
+    result: *mut *mut HostEntry,
+    error: *mut i32,
+) -> i32 {
+    // SAFETY: the caller vouches for the arguments.
+    unsafe { gethostbyname2_r(name, AF_INET.into(), entry, buffer, room, result, error) }
+}
+
+/// Gives one address in the caller's memory.
+///
+/// # Safety
+/// The arguments must be valid for the original.
+#[cfg_attr(preloaded, unsafe(no_mangle))]
+pub unsafe extern "C" fn gethostbyname2_r(
+    name: *const c_char,
+    family: i32,
+    entry: *mut HostEntry,
+    buffer: *mut u8,
+    room: usize,
+    result: *mut *mut HostEntry,
+    error: *mut i32,
+) -> i32 {
+    const NETDB_INTERNAL: i32 = -1;
+    const HOST_NOT_FOUND: i32 = 1;
+    const ERANGE: i32 = 34;
+    let (mut address, padding) = ([0_u8; 28], buffer.align_offset(align_of::<HostData>()));
+    let arguments = [name as u64, 0, 0, family as u64, &raw mut address as u64, 0];
+    // SAFETY: the caller vouches for the arguments, `address` has room for any IP socket address, and the buffer is
+    // checked to have room for the data and the name.
+    unsafe {
+        let name_length = CStr::from_ptr(name).count_bytes() + 1;
+        *result = null_mut();
+        if room < padding + size_of::<HostData>() + name_length {
+            *error = NETDB_INTERNAL;
+            return ERANGE;
+        }
+        if forward::call(request::RESOLVE, arguments, Interruption::NONE) < 0 {
+            *error = HOST_NOT_FOUND;
+            return 0;
+        }
+        let family = u16::from_ne_bytes([address[0], address[1]]);
+        let (found, mut ip) = (if family == AF_INET { &address[4..8] } else { &address[8..24] }, [0; 16]);
+        ip[..found.len()].copy_from_slice(found);
+        let data = buffer.add(padding).cast::<HostData>();
+        let (copy, addresses) =
+            (data.add(1).cast::<c_char>(), (&raw mut (*data).addresses).cast::<*mut c_char>());
+        // The name may be that of the last result.
+        copy.copy_from(name, name_length);
+        data.write(HostData { addresses: [(&raw mut (*data).ip).cast(), null_mut()], ip });
+        let (family, address_length) = (family.into(), found.len() as i32);
+        entry.write(HostEntry { name: copy, aliases: addresses.add(1), family, address_length, addresses });
+        *result = entry;
+    }
+    0
 }
 
 /// Converts a numeric IPv4 address and port without a round trip, and returns the length of the result. A server does

@@ -146,6 +146,7 @@ unsafe fn take_error(shortcut: &mut Shortcut, &[_, level, name, value, length, _
 unsafe fn is_plain_option(&[_, level, name, value, length, _]: &[u64; 6]) -> bool {
     const SO_SNDBUF: u32 = 7;
     const TCP_KEEPCNT: u32 = 6;
+    const TCP_SYNCNT: u32 = 7;
     if value == 0 || (length as u32) < 4 {
         return false;
     }
@@ -153,7 +154,7 @@ unsafe fn is_plain_option(&[_, level, name, value, length, _]: &[u64; 6]) -> boo
     match (level as u32, name as u32, unsafe { (value as *const i32).read_unaligned() }) {
         // It changes the room for writes.
         (SOL_SOCKET, SO_SNDBUF, _) => false,
-        (IPPROTO_TCP, TCP_KEEPCNT, count) => (1..=127).contains(&count),
+        (IPPROTO_TCP, TCP_KEEPCNT | TCP_SYNCNT, count) => (1..=127).contains(&count),
         (IPPROTO_TCP, _, number) => (1..=32_767).contains(&number),
         _ => true,
     }

@@ -250,6 +250,7 @@ changes! {
     UnknownCommandIsShort  "DV-74" Redis8  -        "The error about an unknown command without arguments ends after its name."
     CursorsAreUnsigned     "DV-74" Redis74 Valkey81 "The cursor of a scan may be neither negative nor empty."
     InfoShowsPause         "DV-118" -      Valkey81 "INFO shows the reason, the kind and the rest of a client pause."
+    SlotsAreScannedInTurn  "DV-74" Redis74 Valkey81 "SCAN goes through the slots in order, and its cursor contains the slot."
     MemoryStatsShowTables  "DV-75" Redis74 Valkey81 "MEMORY STATS has fields about the tables of the databases."
     ClientsShowWatches     "DV-75" Redis74 Valkey81 "CLIENT LIST counts the watched keys."
     ClientsShowThread      "DV-75" Redis8  -        "CLIENT LIST shows the I/O thread."

@@ -123,6 +123,12 @@ fn unfinished(run: &ProgramRun, application: Option<&Application>, end: &RunEnd<
         Vec::from_iter(waits.map(|it| format!("{} since {}", it.in_words(&names), readable(it.since_ns))));
     let awaited = match facts_of(run, end) {
         _ if !waits.is_empty() => waits.join(", and for "),
+        ProgramFacts { awaited_programs, .. } if !awaited_programs.is_empty() => {
+            format!("its connection to {}", awaited_programs.join(" or "))
+        }
+        ProgramFacts { is_listening: true, .. } => {
+            "a connection (a server needs \"background\": true)".to_owned()
+        }
         ProgramFacts { has_lock: true, .. } => "a lock or another thread".to_owned(),
         ProgramFacts { has_timer: true, .. } => "a timer of its own".to_owned(),
         ProgramFacts { awaited_nodes, .. } => match awaited_nodes.first() {
@@ -139,11 +145,16 @@ fn unfinished(run: &ProgramRun, application: Option<&Application>, end: &RunEnd<
             end,
         );
     }
-    let seen = format!(
-        "it hangs: at {now} it waits for {awaited}; if it only needs more time, raise `until`, and if it is not meant to \
+    let seen = match facts_of(run, end).spins_on {
+        Some(host) => format!(
+            "it hangs: it spins on the closed connection to {host}; let its loop handle the end of the stream"
+        ),
+        None => format!(
+            "it hangs: at {now} it waits for {awaited}; if it only needs more time, raise `until`, and if it is not meant to \
          end, set `timeline.{}.background=true`",
-        run.id
-    );
+            run.id
+        ),
+    };
     Failure {
         miss: Miss::Broken,
         at_ns: end.now_ns,

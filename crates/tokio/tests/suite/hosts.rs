@@ -33,6 +33,29 @@ fn timers_and_channels_follow_virtual_time() -> Result {
     })
 }
 
+#[test]
+fn a_write_waits_for_a_paused_node_and_a_long_reply_for_its_reader() -> Result {
+    calm().check(|sim| {
+        sim.block_on("app", async {
+            let (mut stream, mut value) = (TcpStream::connect("n1", 6379).await?, vec![b'x'; 6_000_000]);
+            with_cluster(|cluster| cluster.pause("n1"))?;
+            tokio::spawn(async {
+                sleep(ms(300)).await;
+                with_cluster(|cluster| cluster.resume("n1")).expect("n1 exists");
+            });
+            stream.write_all(b"*2\r\n$4\r\nECHO\r\n$6000000\r\n").await?;
+            stream.write_all(&value).await?;
+            assert!(elapsed() >= ms(300));
+            stream.write_all(b"\r\n").await?;
+            sleep(ms(100)).await;
+            let first = stream.read(&mut value).await?;
+            assert!(first < 5_000_000);
+            stream.read_exact(&mut value[first..]).await?;
+            Ok(())
+        })
+    })
+}
+
 /// Checks when a spawned task ticks, by its own clock, if its host has a fault from 250 ms to 650 ms.
 fn check_ticks(
     begin: fn(&mut Simulation) -> Result,

@@ -132,7 +132,7 @@ impl HostContext<'_> {
 
     /// The number of bytes that `sender` has sent from this end and that wait in a kernel buffer on either side.
     pub(super) fn buffered_bytes(&self, sender: &dyn ServerProcess, conn: ConnId, end: End) -> u64 {
-        self.io.network.send_buffer(self.now(), conn, end)
+        self.io.network.send_buffer(self.now(), conn, end).max(self.io.inflows.unread((conn, end.other())))
             + self.bytes_unread_by_peer(sender, conn, end)
             + self.io.real_hosts.unread_bytes(conn)
     }

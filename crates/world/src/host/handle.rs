@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use rcsim_devices::{Delivery, Disk, DiskFaultId, What};
+use rcsim_devices::{Delivery, Disk, DiskFaultId, End, What};
 use rcsim_engine::Span;
 use rcsim_node::{Context, LongRunning, Node};
 use rcsim_observe::Event;
@@ -50,6 +50,11 @@ impl<'a> HostHandle<'a> {
 
     #[cold]
     fn drop_process(&mut self) {
+        // Linux resets a connection that is closed with unread bytes. Only applications see the difference.
+        let is_unread = |conn: &_| self.process.get().is_some_and(|process| process.unread_bytes(*conn) > 0);
+        for conn in Vec::from_iter(self.cx.io.inflows.connections().filter(is_unread)) {
+            self.cx.io.inflows.note_reset((conn, End::Opener));
+        }
         let blocked_since = self.process.get().and_then(|process| process.blocked_since());
         self.cx.machine.long_blocks.note(blocked_since, self.cx.schedule.now());
         self.cx.machine.loads.end(self.cx.schedule.now());

@@ -36,7 +36,7 @@ mod refusal_log;
 
 use std::ops::{Index, IndexMut};
 
-use rcsim_devices::HostIx;
+use rcsim_devices::{ConnId, HostIx};
 use rcsim_engine::{Nanos, Span};
 use rcsim_observe::circumstances::Block;
 use rcsim_observe::impact::Refusals;
@@ -165,6 +165,11 @@ impl Host {
     /// The value of a key in the node's memory; `None` if the key or the process does not exist.
     pub(crate) fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
         self.process.get()?.stored_value(key)
+    }
+
+    /// The bytes that have arrived on a connection and that the process has not read.
+    pub(crate) fn unread_bytes(&self, conn: ConnId) -> u64 {
+        self.process.get().map_or(0, |process| process.unread_bytes(conn))
     }
 
     /// The time at which the process last stopped being stalled, for example by a slow disk; `now` if it still is.

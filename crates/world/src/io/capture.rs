@@ -79,7 +79,7 @@ impl WireEncoder {
             Payload::Replies(replies) => {
                 replies.iter().for_each(|reply| self.encode_reply(conn, reply, &mut bytes));
             }
-            Payload::EndOfInput => {}
+            Payload::EndOfInput | Payload::ReplyPart(..) => {}
             Payload::Bytes(original, _) => bytes.extend_from_slice(original),
             Payload::Feed(Feed::KeepAlive) => bytes.push(b'\n'),
             Payload::Feed(Feed::Stream(chunk)) => {

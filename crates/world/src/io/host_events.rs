@@ -39,6 +39,17 @@ pub enum HostEvent {
         /// The address of the application's end.
         local: SocketAddr,
     },
+    /// A connection has arrived on a listening port. Only programs listen.
+    Accepted {
+        /// The connection.
+        stream: StreamId,
+        /// The address of the application's end.
+        local: SocketAddr,
+        /// The address of the other end.
+        remote: SocketAddr,
+    },
+    /// The send buffer of a connection with limited buffers has room for this many bytes.
+    Writable(StreamId, u64),
     /// Bytes have arrived.
     Data(StreamId, Vec<u8>),
     /// The node has closed the connection, or its process has died. Later writes are ignored.

@@ -9,6 +9,7 @@
 //! | `real_hosts` | the hosts that represent real servers, and the roles that these servers announce |
 //! | `socket_use` | the purpose of a connection, stored in its label |
 //! | `replies` | batches the replies to a pipeline |
+//! | `inflows` | the bytes that applications have not read, and the replies that wait for room |
 //! | `requests` | records the requests of applications and served clients, and lets entries wait for them |
 //! | `journal`, `coverage` | everything that a run outputs; the number of events of each kind |
 //! | `host_events` | the output for the owners of applications |
@@ -21,6 +22,7 @@ mod coverage;
 mod decoder;
 mod directory;
 mod host_events;
+mod inflows;
 mod journal;
 mod master_stream;
 mod node_ids;
@@ -53,6 +55,8 @@ pub(crate) use decoder::{Decoded, Decoder, take_packet};
 use directory::Directory;
 pub(crate) use directory::{HostRole, host_of};
 pub use host_events::{ApplicationHost, HostEvent, StreamError, StreamId};
+use inflows::Inflows;
+pub(crate) use inflows::{RECEIVE_BUFFER, SEND_BUFFER};
 use journal::Journal;
 pub use journal::{CommandResult, EntryEdge};
 use node_ids::NodeIds;
@@ -81,6 +85,7 @@ pub(crate) struct Io {
     pub(crate) port_moves: PortMoves,
     pub(crate) node_ids: NodeIds,
     pub(crate) real_hosts: RealHosts,
+    pub(crate) inflows: Inflows,
     pub(crate) journal: Journal,
     pub(crate) requests: Requests,
     /// The buffer into which a node writes its effects. All nodes share one buffer, so it stays in the CPU cache.
@@ -118,6 +123,7 @@ impl Io {
             port_moves: PortMoves::default(),
             node_ids: NodeIds::default(),
             real_hosts: RealHosts::default(),
+            inflows: Inflows::default(),
             journal: Journal::default(),
             requests: Requests::default(),
             effects: Effects::new(),
@@ -233,6 +239,7 @@ impl Io {
             Payload::Bus(message) if self.journal.packets.is_some() => {
                 self.send_bus_packet(conn, from, message.kind(), Payload::Bus(message), schedule);
             }
+            Payload::Replies(replies) => self.send_replies(conn, replies, schedule),
             Payload::Bytes(bytes, _) => self.send_bytes(conn, from, bytes, class, schedule),
             payload => _ = self.network.send(conn, from, bytes, class, payload, schedule),
         }

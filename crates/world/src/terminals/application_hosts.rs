@@ -35,6 +35,17 @@ impl ApplicationsHandle<'_> {
         self.call(host, |application, cx| application.write(stream, bytes, cx));
     }
 
+    /// Limits the buffers of a new connection, and returns the room for writes in bytes.
+    pub fn limit_buffers(&mut self, host: ApplicationHost, stream: StreamId) -> u64 {
+        self.call(host, |application, _| application.limit_buffers(stream));
+        crate::io::SEND_BUFFER
+    }
+
+    /// Notes that the application has read bytes from such a connection.
+    pub fn note_read(&mut self, host: ApplicationHost, stream: StreamId, bytes: u64) {
+        self.call(host, |application, cx| application.note_read(stream, bytes, cx));
+    }
+
     /// Half-closes a connection.
     pub fn shut_down_writing(&mut self, host: ApplicationHost, stream: StreamId) {
         self.call(host, |application, cx| application.shut_down_writing(stream, cx));
@@ -42,7 +53,7 @@ impl ApplicationsHandle<'_> {
 
     /// Closes a connection.
     pub fn close(&mut self, host: ApplicationHost, stream: StreamId) {
-        self.call(host, |application, cx| application.close(stream, cx));
+        self.call(host, |application, cx| application.close(stream, false, cx));
     }
 
     /// Notes that an application has ended by itself.
@@ -120,7 +131,7 @@ impl<'a> ApplicationsView<'a> {
 
     /// The state of the program with this index among those of the run; `None` unless it is a process of `exec`.
     pub fn program_facts(self, index: usize) -> Option<ProgramFacts> {
-        self.used_terminals().find_map(|terminal| terminal.program_facts(index))
+        self.used_terminals().find_map(|terminal| terminal.program_facts(index, self.io))
     }
 
     /// The requests of each up to `now_ns`, in the same order.

@@ -42,6 +42,12 @@ pub struct ProgramFacts {
     pub has_timer: bool,
     /// Whether its main thread waits for a lock or for another thread.
     pub has_lock: bool,
+    /// The hosts of the other programs on whose connections its threads read or poll.
+    pub awaited_programs: Vec<String>,
+    /// Whether it has a port that other programs can reach.
+    pub is_listening: bool,
+    /// The host at the other end of a closed connection that it reads or writes in a loop.
+    pub spins_on: Option<String>,
 }
 
 /// One start of a program.
@@ -129,17 +135,25 @@ impl Process {
 
     pub(super) fn is_deadlocked(&self) -> bool {
         let awaited = self.program.0.awaited();
-        awaited.has_lock && !awaited.has_timer && awaited.sockets.is_empty()
+        awaited.has_lock && !awaited.has_timer && awaited.sockets.is_empty() && !self.sockets.is_listening()
     }
 
-    pub(super) fn facts(&self, application: &Application) -> ProgramFacts {
+    pub(super) fn facts(&self, application: &Application, io: &Io) -> ProgramFacts {
         let awaited = self.program.0.awaited();
         let mut nodes = BTreeSet::new();
         nodes.extend(
             awaited.sockets.iter().filter_map(|&socket| application.node_of(self.sockets.stream(socket)?)),
         );
+        let mut others = BTreeSet::new();
+        others.extend(awaited.sockets.iter().filter_map(|&socket| self.sockets.other_host(socket)));
+        others.retain(|host| io.directory.place_of(*host).is_none());
+        let name = |host| io.directory.name(host).to_owned();
+        let own = application.host();
         ProgramFacts {
             was_killed: false,
+            awaited_programs: others.into_iter().map(name).collect(),
+            is_listening: self.sockets.is_listening(),
+            spins_on: awaited.spins_on.map(|socket| name(self.sockets.other_host(socket).unwrap_or(own))),
             awaited_nodes: Vec::from_iter(nodes),
             has_timer: awaited.has_timer,
             has_lock: awaited.has_lock,
@@ -152,8 +166,9 @@ impl Process {
         application: &mut Application,
         cx: &mut ClusterContext<'_>,
     ) -> Option<Ending> {
-        self.try_run(application, cx)
-            .unwrap_or_else(|cause| Some(Ending::Status(fail_run(self.start, cause, cx))))
+        let result = self.try_run(application, cx);
+        self.sockets.publish_backlog_room(&*self.program.0, application.host(), cx.io);
+        result.unwrap_or_else(|cause| Some(Ending::Status(fail_run(self.start, cause, cx))))
     }
 
     /// The error is the reason why the program cannot be simulated any further.
@@ -176,7 +191,7 @@ impl Process {
             if events.iter().any(|event| matches!(event, HostEvent::Killed)) {
                 return Ok(Some(Ending::Killed));
             }
-            events.into_iter().for_each(|event| self.handle_event(event));
+            events.into_iter().for_each(|event| self.handle_event(event, application));
             if self.is_paused {
                 return Ok(None);
             }
@@ -210,7 +225,7 @@ impl Process {
         }
     }
 
-    fn handle_event(&mut self, event: HostEvent) {
+    fn handle_event(&mut self, event: HostEvent, application: &Application) {
         match event {
             HostEvent::Paused => self.is_paused = true,
             HostEvent::Terminated => self.program.0.push(Input::Terminate),
@@ -218,7 +233,11 @@ impl Process {
                 self.is_paused = false;
                 self.program.0.push(Input::Continue);
             }
-            _ => self.sockets.input_for(event).into_iter().for_each(|input| self.program.0.push(input)),
+            _ => self
+                .sockets
+                .input_for(event, application)
+                .into_iter()
+                .for_each(|input| self.program.0.push(input)),
         }
     }
 

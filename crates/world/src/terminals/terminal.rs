@@ -3,18 +3,19 @@
 //! Each terminal has its own host, so that its program can be partitioned, paused and killed like a node. A command
 //! line that is entered while a program runs waits until that program ends.
 
+mod connections;
+
 use std::collections::VecDeque;
 use std::net::{IpAddr, SocketAddr};
 
 use litemap::LiteMap;
 use rcsim_binary::FilesRead;
 use rcsim_client::operator::redis_cli_at_terminal;
-use rcsim_client::program::{ConnectError, Outlet, Program, ProgramEffect, ProgramInput, SkippedBatches};
-use rcsim_devices::{ConnId, End, Ended, HostIx, Label, What};
+use rcsim_client::program::{Outlet, Program, ProgramEffect, ProgramInput, SkippedBatches};
+use rcsim_devices::{ConnId, End, HostIx};
 use rcsim_engine::{Nanos, Stream};
 use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
 use rcsim_observe::{Event, Place};
-use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::PlannedAction::{self, Basic};
 use rcsim_scenario::{Action, Extension};
 
@@ -23,10 +24,9 @@ use super::audit::audit_as_program;
 use super::command_line::{expand_command_line, expand_lines};
 use super::process::{Ending, Process, ProgramFacts, Start};
 use super::program_files::ProgramFiles;
-use super::script::{answer_script_request, resolve_localhost, script_as_program};
-use super::silence::send_commands;
+use super::script::{answer_script_request, script_as_program};
 use crate::event::{TerminalIx, WorldEvent};
-use crate::io::{ApplicationHost, HostEvent, Io, SocketUse, WireEncoder};
+use crate::io::{ApplicationHost, HostEvent, Io, WireEncoder};
 use crate::payload::Payload;
 use crate::timeline::ClusterContext;
 
@@ -299,126 +299,6 @@ impl Terminal {
         cx.io.journal.programs[running.journal_index].output.push(said);
     }
 
-    // ---- connections ------------------------------------------------------------------------------------------
-
-    /// The network connection for which the program or external client chose this number.
-    pub(super) fn connection(&self, number: u32) -> Option<ConnId> {
-        self.connections.get(&number).copied()
-    }
-
-    /// Passes network input to the program or external client: replies, or a connection that was opened or closed.
-    pub(crate) fn receive(&mut self, label: Label, what: What<Payload>, cx: &mut ClusterContext<'_>) {
-        let number = match SocketUse::from_label(label) {
-            Some(SocketUse::ClientSide(number)) => number,
-            Some(SocketUse::Application(stream)) => {
-                self.with_application(cx, |application, cx| application.receive(stream, what, cx));
-                return;
-            }
-            _ => return,
-        };
-        self.connection(number)
-            .into_iter()
-            .for_each(|conn| cx.io.note_input(conn, &what, cx.schedule.now().0));
-        let input = match what {
-            What::Connected => match self.peer_ip(number, cx.io) {
-                Some(peer) => ProgramInput::Connected(number, peer),
-                None => return,
-            },
-            What::Message(Payload::Reply(reply)) => return self.pass_reply(number, reply, cx),
-            What::Message(Payload::Replies(replies)) => {
-                return replies.into_iter().for_each(|reply| self.pass_reply(number, reply, cx));
-            }
-            What::Message(feed @ Payload::Feed(_)) => return self.store_replication_bytes(number, &feed, cx),
-            What::Closed(_) => ProgramInput::Closed(number),
-            What::ConnectFailed(Ended::TimedOut) => {
-                ProgramInput::NotConnected(number, ConnectError::TimedOut)
-            }
-            What::ConnectFailed(_) => ProgramInput::NotConnected(number, ConnectError::Refused),
-            What::Message(_) | What::Accepted { .. } => return,
-        };
-        if matches!(input, ProgramInput::Closed(_) | ProgramInput::NotConnected(..)) {
-            self.remove_connection(number, cx.io);
-        }
-        self.pass_input(input, cx);
-    }
-
-    /// Opens a connection. Returns the error for the program if the attempt fails immediately.
-    fn connect(
-        &mut self,
-        number: u32,
-        host: &str,
-        port: u16,
-        cx: &mut ClusterContext<'_>,
-    ) -> Option<ProgramInput> {
-        let Some(ip) = cx.io.registry.ip_of_name(host).or_else(|| resolve_localhost(host)) else {
-            return Some(ProgramInput::NotConnected(number, ConnectError::UnknownHost));
-        };
-        let Some(destination) =
-            cx.io.addresses.route_connection(cx.io.addresses.ip(self.host), SocketAddr::new(ip, port))
-        else {
-            // No server runs on the terminal itself, so localhost refuses. At other addresses without a host nothing
-            // answers, and the program's own timeout ends the attempt.
-            return ip.is_loopback().then_some(ProgramInput::NotConnected(number, ConnectError::Refused));
-        };
-        let program = self.running.as_ref().map(|it| it.journal_index);
-        cx.io.journal.dialed_nodes.extend(program.zip(cx.io.directory.place_of(destination.0)));
-        let conn = cx.io.connect(self.host, destination, SocketUse::ClientSide(number), cx.schedule);
-        self.connections.insert(number, conn);
-        if self.external.is_some() {
-            let node = cx.io.directory.place_of(destination.0);
-            cx.io.requests.open(conn, self.host, (number, node), cx.schedule.now().0);
-        }
-        if cx.io.addresses.ip(destination.0) != ip {
-            self.dialed_ips.insert(number, ip);
-        }
-        None
-    }
-
-    /// Sends a command. Returns `Closed` for the program if the connection is not open.
-    fn send_command(
-        &self,
-        number: u32,
-        command: Command,
-        cx: &mut ClusterContext<'_>,
-    ) -> Option<ProgramInput> {
-        if let Some(RunningProgram { entry, .. }) = self.running {
-            cx.ledger.count_effect(entry, "commands", 1);
-            cx.record(None, Event::ProgramAsked { fault: cx.ledger.fault_number(entry) });
-        }
-        let Some(conn) = self.connection(number) else { return Some(ProgramInput::Closed(number)) };
-        match cx.io.directory.host_of_real_clients() == Some(self.host) {
-            true => send_commands(conn, vec![command], cx),
-            false => cx.io.send(conn, End::Opener, Payload::Command(command), cx.schedule),
-        }
-        None
-    }
-
-    fn pass_reply(&mut self, number: u32, reply: Reply, cx: &mut ClusterContext<'_>) {
-        cx.schedule.fingerprint().mix(&[self.host.0.into(), reply.is_error().into()]);
-        self.pass_input(ProgramInput::Reply(number, reply), cx);
-    }
-
-    /// The IP address of the server on a connection, as the program sees it; `None` if the connection is closed.
-    fn peer_ip(&self, number: u32, io: &Io) -> Option<IpAddr> {
-        let peer = io.network.host_of(self.connection(number)?, End::Acceptor)?;
-        Some(self.dialed_ips.get(&number).copied().unwrap_or_else(|| io.addresses.ip(peer)))
-    }
-
-    /// Removes a connection from the terminal's table without closing it, and frees the state kept for it.
-    fn remove_connection(&mut self, number: u32, io: &mut Io) -> Option<ConnId> {
-        let conn = self.release_connection(number)?;
-        if let Some(external) = &mut self.external {
-            external.encoder.forget_connection(conn);
-        }
-        io.real_hosts.set_unread_bytes(conn, 0);
-        Some(conn)
-    }
-
-    /// Gives up an open connection, so that another host can take it over.
-    pub(crate) fn release_connection(&mut self, number: u32) -> Option<ConnId> {
-        self.connections.remove(&number)
-    }
-
     // ---- applications -----------------------------------------------------------------------------------------
 
     /// Notes that the user's own code starts here, for the first time or again. On a paused terminal it starts paused.
@@ -499,9 +379,9 @@ impl Terminal {
     }
 
     /// `None` unless the program with this index in the journal is a process of this terminal.
-    pub(super) fn program_facts(&self, journal_index: usize) -> Option<ProgramFacts> {
+    pub(super) fn program_facts(&self, journal_index: usize, io: &Io) -> Option<ProgramFacts> {
         if let Some(process) = self.process.as_ref().filter(|it| it.start().journal_index == journal_index) {
-            return Some(process.facts(self.application.as_ref()?));
+            return Some(process.facts(self.application.as_ref()?, io));
         }
         let (_, ending, _) =
             self.past_processes.iter().find(|(start, ..)| start.journal_index == journal_index)?;

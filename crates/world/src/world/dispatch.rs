@@ -157,7 +157,7 @@ impl World {
             HostRole::Terminal(terminal) => {
                 let (faults, mut cx) = self.split_into_parts(schedule);
                 faults.execute_entries_after_replies(&delivery, &mut cx);
-                cx.terminals[terminal].receive(delivery.label, delivery.what, &mut cx.cluster);
+                cx.terminals[terminal].receive(delivery, &mut cx.cluster);
             }
             HostRole::RealServer(server) => {
                 self.real_server_connections(schedule).receive_from_node(server as usize, delivery);

@@ -10,7 +10,7 @@ use super::scheduler::Thread;
 
 impl Kernel {
     pub(in crate::linux) fn awaited(&self) -> Awaited {
-        let mut awaited = Awaited::default();
+        let mut awaited = Awaited { spins_on: self.spins_on(), ..Awaited::default() };
         for thread in self.threads.iter() {
             let Some((blocker, until)) = thread.blocker() else { continue };
             awaited.has_timer |= until.is_some();

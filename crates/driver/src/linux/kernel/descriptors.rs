@@ -19,7 +19,7 @@ use super::unix::UnixSocket;
 pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
 
 /// Identifies an open file, in the sense of POSIX: the thing that duplicated and inherited descriptors share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Handle(usize);
 
 #[expect(clippy::large_enum_variant, reason = "most descriptors are sockets")]
@@ -51,18 +51,28 @@ pub(super) struct OpenFile {
     /// Counts the events after which edge-triggered epoll reports the file again.
     pub(super) edges: u64,
     references: usize,
+    /// Whether a poller has set it aside until it changes.
+    is_idle: bool,
 }
 
 #[derive(Default)]
 pub(super) struct OpenFiles {
     all: Vec<Option<OpenFile>>,
     last_rank: u64,
+    /// The gaps in `all`.
+    free: BTreeSet<usize>,
+    /// The files that refer to others: pollers, and the writing ends of pipes.
+    referrers: BTreeSet<usize>,
+    /// The idle files that may have changed since the last poll.
+    touched: Vec<Handle>,
 }
 
 /// The descriptors of one process.
 #[derive(Clone, Default)]
 pub(super) struct Descriptors {
     handles: Vec<Option<Handle>>,
+    /// All descriptors below this one are in use.
+    first_unused: usize,
     /// Those with FD_CLOEXEC.
     closed_on_exec: BTreeSet<usize>,
 }
@@ -108,15 +118,30 @@ impl OpenFiles {
             Object::Socket(_) | Object::Unix(_) | Object::EventCounter(_) | Object::Poller(_) => libc::O_RDWR,
         };
         let (is_nonblocking, appends) = (flags & libc::O_NONBLOCK != 0, flags & libc::O_APPEND != 0);
-        let file =
-            OpenFile { object, is_nonblocking, appends, access, ready_rank: None, edges: 0, references: 1 };
-        let index = first_gap(&self.all, 0);
+        let file = OpenFile {
+            object,
+            is_nonblocking,
+            appends,
+            access,
+            ready_rank: None,
+            edges: 0,
+            references: 1,
+            is_idle: false,
+        };
+        let index = self.free.pop_first().unwrap_or(self.all.len());
+        if matches!(file.object, Object::Poller(_) | Object::PipeWriter(_)) {
+            self.referrers.insert(index);
+        }
         put(&mut self.all, index, file);
         Handle(index)
     }
 
     pub(super) fn get_mut(&mut self, handle: Handle) -> Option<&mut OpenFile> {
-        self.all[handle.0].as_mut()
+        let file = self.all[handle.0].as_mut()?;
+        if std::mem::take(&mut file.is_idle) {
+            self.touched.push(handle);
+        }
+        Some(file)
     }
 
     pub(super) fn inherit(&mut self, descriptors: &Descriptors) -> Descriptors {
@@ -148,8 +173,22 @@ impl OpenFiles {
         self.mark_ready(handle);
     }
 
-    fn objects_mut(&mut self) -> impl Iterator<Item = &mut Object> {
-        self.all.iter_mut().flatten().map(|file| &mut file.object)
+    /// Notes that a poll has found no event. Returns whether none can come without a change of the file itself.
+    pub(super) fn note_idle(&mut self, handle: Handle) -> bool {
+        let Some(file) = &mut self.all[handle.0] else { return false };
+        (file.ready_rank, file.is_idle) = (None, matches!(file.object, Object::Socket(_)));
+        file.is_idle
+    }
+
+    /// Makes all pollers look at the idle files that may have changed.
+    pub(super) fn wake_watches(&mut self) {
+        while let Some(handle) = self.touched.pop() {
+            for &index in &self.referrers {
+                if let Some(OpenFile { object: Object::Poller(poller), .. }) = &mut self.all[index] {
+                    poller.wake(handle);
+                }
+            }
+        }
     }
 }
 
@@ -163,7 +202,7 @@ impl Index<Handle> for OpenFiles {
 
 impl IndexMut<Handle> for OpenFiles {
     fn index_mut(&mut self, handle: Handle) -> &mut OpenFile {
-        self.all[handle.0].as_mut().expect("a handle refers to an open file")
+        self.get_mut(handle).expect("a handle refers to an open file")
     }
 }
 
@@ -178,6 +217,11 @@ impl Descriptors {
 
     pub(super) fn into_handles(self) -> impl Iterator<Item = Handle> {
         self.handles.into_iter().flatten()
+    }
+
+    fn take(&mut self, descriptor: usize) -> Option<Handle> {
+        self.first_unused = self.first_unused.min(descriptor);
+        self.handles.get_mut(descriptor)?.take()
     }
 
     fn set_close_on_exec(&mut self, descriptor: usize, is_set: bool) {
@@ -206,7 +250,8 @@ impl Kernel {
 
     /// The first unused descriptor from a number on.
     pub(super) fn free_descriptor(&self, lowest: usize) -> Outcome<usize> {
-        let descriptor = first_gap(&self.process().descriptors.handles, lowest);
+        let descriptors = &self.process().descriptors;
+        let descriptor = first_gap(&descriptors.handles, lowest.max(descriptors.first_unused));
         if (descriptor as u64) < self.process().descriptor_limit() {
             Ok(descriptor)
         } else {
@@ -218,6 +263,7 @@ impl Kernel {
     pub(super) fn install(&mut self, descriptor: usize, handle: Handle, flags: i32) -> i64 {
         let descriptors = &mut self.process_mut().descriptors;
         put(&mut descriptors.handles, descriptor, handle);
+        descriptors.first_unused = first_gap(&descriptors.handles, descriptors.first_unused);
         descriptors.set_close_on_exec(descriptor, flags & libc::O_CLOEXEC != 0);
         descriptor as i64
     }
@@ -238,7 +284,7 @@ impl Kernel {
             return Ok(0);
         }
         let handle = self.handle(descriptor)?;
-        self.process_mut().descriptors.handles[descriptor as usize] = None;
+        self.process_mut().descriptors.take(descriptor as usize);
         self.unlock_on_close(handle);
         self.report_close(handle);
         match self.drop_reference(handle) {
@@ -262,7 +308,10 @@ impl Kernel {
     fn drop_reference(&mut self, handle: Handle) -> Option<Object> {
         self.open_files[handle].references -= 1;
         let file = self.open_files.all[handle.0].take_if(|file| file.references == 0)?;
-        for other in self.open_files.objects_mut() {
+        self.open_files.free.insert(handle.0);
+        self.open_files.referrers.remove(&handle.0);
+        for &index in &self.open_files.referrers {
+            let Some(OpenFile { object: other, .. }) = &mut self.open_files.all[index] else { continue };
             match other {
                 Object::Poller(poller) => poller.forget(handle),
                 Object::PipeWriter(reader) if *reader == Some(handle) => *reader = None,
@@ -304,9 +353,7 @@ impl Kernel {
         if target as u64 >= self.process().descriptor_limit() {
             return fail(libc::EBADF);
         }
-        if let Some(old) =
-            self.process_mut().descriptors.handles.get_mut(target as usize).and_then(Option::take)
-        {
+        if let Some(old) = self.process_mut().descriptors.take(target as usize) {
             self.unlock_on_close(old);
             self.release(old);
         }
@@ -378,6 +425,9 @@ impl Kernel {
             Object::Log | Object::ErrorLog | Object::PipeWriter(_) | Object::Poller(_) => fail(libc::EINVAL),
         };
         self.report_if_lost(handle, &outcome);
+        if length > 0 {
+            self.slow_down_spinning(handle, &outcome)?;
+        }
         self.block_if_necessary(handle, outcome, libc::SO_RCVTIMEO)
     }
 
@@ -399,6 +449,7 @@ impl Kernel {
             failure => failure,
         };
         self.report_if_lost(handle, &outcome);
+        self.slow_down_spinning(handle, &outcome)?;
         if outcome == fail(libc::EPIPE) && flags & libc::MSG_NOSIGNAL == 0 {
             self.kill_thread(self.threads.current().id, libc::SIGPIPE)?;
         }

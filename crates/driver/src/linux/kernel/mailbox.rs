@@ -15,6 +15,8 @@ const READ_AHEAD: usize = 32 << 10;
 const TOTAL_READ_AHEAD: usize = 128 << 10;
 /// The unused descriptors that are described after the last open one, for the sockets that a server creates in a turn.
 const SPARE_DESCRIPTORS: usize = 4;
+/// Each turn describes them anew, and a program takes far more turns than a server.
+const PROGRAM_SHORTCUTS: usize = 128;
 
 impl Kernel {
     pub(in crate::linux) fn write_letter(&mut self, turn: &Turn, letter: &mut Letter) {
@@ -50,7 +52,8 @@ impl Kernel {
         letter.poller = poller.map_or(u64::MAX, |(descriptor, _)| descriptor as u64);
         letter.descriptor_limit = self.process().descriptor_limit();
         let free = Shortcut { flags: Shortcut::FREE, ..Shortcut::default() };
-        letter.shortcuts.resize((handles.len() + SPARE_DESCRIPTORS).min(SHORTCUTS), free);
+        let most = if self.is_user_program() { PROGRAM_SHORTCUTS } else { SHORTCUTS };
+        letter.shortcuts.resize((handles.len() + SPARE_DESCRIPTORS).min(most), free);
         for (shortcut, handle) in letter.shortcuts.iter_mut().zip(handles) {
             let Some(file) = handle.map(|handle| &self.open_files[handle]) else { continue };
             shortcut.flags = 0;
@@ -69,7 +72,8 @@ impl Kernel {
                 _ => {}
             }
         }
-        for (descriptor, handle) in poller.iter().flat_map(|(_, poller)| poller.watched()) {
+        let watched = poller.iter().flat_map(|(_, poller)| poller.watched());
+        for (descriptor, handle) in watched.take_while(|(descriptor, _)| (*descriptor as usize) < most) {
             if handles.get(descriptor as usize) == Some(&Some(handle))
                 && let Some(shortcut) = letter.shortcuts.get_mut(descriptor as usize)
             {
@@ -102,7 +106,7 @@ impl Kernel {
             if bytes.len() == connection.unread().len() {
                 shortcut.flags |= Shortcut::COMPLETE
                     | only_if(file.is_nonblocking && connection.can_receive(), Shortcut::THEN_EMPTY)
-                    | only_if(connection.has_received_end(), Shortcut::THEN_END);
+                    | only_if(connection.has_received_end() && !self.is_user_program(), Shortcut::THEN_END);
             }
         }
     }

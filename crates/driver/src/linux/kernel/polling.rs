@@ -1,11 +1,14 @@
 //! `epoll`, `poll` and `select`, and the pace of the event loop.
 
+mod watches;
+
 use libc::{EPOLLERR, EPOLLHUP, EPOLLIN, EPOLLOUT};
 use rcsim_binary::Task;
 
 use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, fail, field};
 use super::descriptors::{Handle, Object};
+use watches::Watches;
 
 /// A loop that polls with a timeout of 0 would stop virtual time, as a script does after the busy threshold. After this
 /// many such polls in a row, each further one waits [`BUSY_POLL_STEP_NS`] longer than the one before.
@@ -16,7 +19,7 @@ const LONGEST_BUSY_POLL_NS: u64 = 10_000_000;
 /// An epoll instance.
 #[derive(Default)]
 pub(super) struct Poller {
-    watches: Vec<Watch>,
+    watches: Watches,
 }
 
 #[derive(Clone, Copy)]
@@ -31,9 +34,14 @@ struct Watch {
 
 impl Poller {
     pub(super) fn forget(&mut self, handle: Handle) {
-        self.watches.retain(|watch| watch.handle != handle);
+        self.watches.remove_file(handle);
     }
 
+    pub(super) fn wake(&mut self, handle: Handle) {
+        self.watches.wake(handle);
+    }
+
+    /// In the order of their descriptors.
     pub(super) fn watched(&self) -> impl Iterator<Item = (i32, Handle)> {
         self.watches.iter().map(|watch| (watch.descriptor, watch.handle))
     }
@@ -157,12 +165,10 @@ impl Kernel {
             return fail(libc::ELOOP);
         }
         let watches = &mut self.poller_mut(call.int(0))?.watches;
-        match (call.int(1), watches.iter().position(|it| (it.descriptor, it.handle) == (descriptor, handle)))
-        {
-            (libc::EPOLL_CTL_ADD, None) => watches.push(watch),
-            (libc::EPOLL_CTL_MOD, Some(position)) => watches[position] = watch,
-            (libc::EPOLL_CTL_DEL, Some(position)) => {
-                watches.remove(position);
+        match (call.int(1), watches.get_mut((descriptor, handle)).copied()) {
+            (libc::EPOLL_CTL_ADD, None) | (libc::EPOLL_CTL_MOD, Some(_)) => watches.set(watch),
+            (libc::EPOLL_CTL_DEL, Some(_)) => {
+                watches.remove((descriptor, handle));
                 self.open_files[handle].ready_rank = None;
                 return Ok(0);
             }
@@ -217,22 +223,22 @@ impl Kernel {
 
     /// Fills `reported` with the ready files of a poller, in the order in which they became ready.
     fn collect_ready_watches(&mut self, descriptor: i32, capacity: usize) -> Outcome<()> {
+        self.open_files.wake_watches();
         let mut watches = std::mem::take(&mut self.poller_mut(descriptor)?.watches);
         self.event_loop.reported.clear();
         self.event_loop.accepted = None;
-        for watch in &watches {
-            match self.new_events(watch) {
-                0 => self.open_files[watch.handle].ready_rank = None,
-                events => {
-                    let rank = self.open_files.mark_ready(watch.handle);
-                    self.event_loop.reported.push((rank, Watch { events, ..*watch }));
-                }
+        watches.retain_awake(|watch| match self.new_events(watch) {
+            0 => !self.open_files.note_idle(watch.handle),
+            events => {
+                let rank = self.open_files.mark_ready(watch.handle);
+                self.event_loop.reported.push((rank, Watch { events, ..*watch }));
+                true
             }
-        }
+        });
         self.event_loop.reported.sort_by_key(|(rank, _)| *rank);
         self.event_loop.reported.truncate(capacity);
-        for watch in watches.iter_mut().filter(|it| it.events & (libc::EPOLLET | libc::EPOLLONESHOT) != 0) {
-            if self.event_loop.reported.iter().any(|(_, reported)| reported.descriptor == watch.descriptor) {
+        for (_, reported) in &self.event_loop.reported {
+            if let Some(watch) = watches.get_mut((reported.descriptor, reported.handle)) {
                 watch.reported_at = Some(self.edges(watch.handle));
             }
         }

@@ -5,6 +5,7 @@ mod keepalive;
 mod loopback;
 mod options;
 mod ports;
+mod spinning;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{IpAddr, SocketAddr};
@@ -18,10 +19,11 @@ use super::call::{Call, Outcome, Stop, Stores, fail};
 use super::descriptors::{Handle, Object};
 use super::pipes::move_bytes;
 use super::{Kernel, address};
-use keepalive::Silence;
+use keepalive::{KeepAlive, Silence};
 use loopback::Loopback;
 use options::Options;
 use ports::Listener;
+use spinning::Spins;
 
 /// The payload of a TCP segment on Ethernet, in bytes. Even without memory, Linux takes one segment of a write.
 const SEGMENT: usize = 1448;
@@ -37,6 +39,8 @@ pub(super) struct Network {
     /// Listening sockets that other hosts can reach, by port.
     listeners: BTreeMap<u16, Handle>,
     opened: u32,
+    keep_alive: KeepAlive,
+    spins: Spins,
     pub(super) loopback: Loopback,
 }
 
@@ -64,6 +68,10 @@ pub(super) struct Connection {
     has_sent_end: bool,
     /// `None` if the other end was just heard from.
     silence: Option<Silence>,
+    /// The monotonic time of the next keep-alive probe.
+    probe_ns: Option<u64>,
+    /// The unread bytes that the host counts as read, because a read with MSG_WAITALL waits for more.
+    claimed: usize,
     /// Whether `connect` has yet to return how the attempt has ended.
     owes_connect_result: bool,
     send_buffer: u64,
@@ -91,6 +99,8 @@ impl Network {
             connections: BTreeMap::new(),
             listeners: BTreeMap::new(),
             opened: 0,
+            keep_alive: KeepAlive::default(),
+            spins: Spins::default(),
             loopback: Loopback::default(),
         }
     }
@@ -122,6 +132,8 @@ impl Connection {
             has_received_end: false,
             has_sent_end: false,
             silence: None,
+            probe_ns: None,
+            claimed: 0,
             owes_connect_result: phase == Phase::Connecting,
             send_buffer,
             send_room: send_buffer,
@@ -258,8 +270,10 @@ impl Socket {
             Ok(0)
         } else if !connection.unread.is_empty() {
             let length = move_bytes(&mut connection.unread, address, length, stores);
+            let claimed = connection.claimed.min(length);
+            connection.claimed -= claimed;
             if connection.phase != Phase::ShutDown {
-                outputs.push(Output::Read(connection.id, length as u64));
+                outputs.push(Output::Read(connection.id, (length - claimed) as u64));
             }
             Ok(length as i64)
         } else if connection.has_received_end {
@@ -307,6 +321,7 @@ impl Kernel {
         if let Ok(connection) = self.socket_mut(handle).and_then(Socket::connection_mut) {
             change(connection);
             self.open_files.note_event(handle);
+            self.note_input_for_keep_alive(id);
         }
     }
 
@@ -385,6 +400,7 @@ impl Kernel {
                 self.network.opened += 1;
                 self.network.connections.insert(id, handle);
                 self.outputs.push(Output::Connect(id, remote));
+                self.report_options(handle, Options::default());
                 libc::EINPROGRESS
             }
             Role::Connection(connection) if connection.phase == Phase::Connecting => libc::EALREADY,
@@ -432,6 +448,8 @@ impl Kernel {
         match socket.role {
             Role::Unused | Role::Datagram => {}
             Role::Connection(connection) => {
+                self.network.keep_alive.cancel(connection.id, connection.probe_ns);
+                self.network.spins.forget(connection.id);
                 let is_abortive = socket.options.resets_on_close || !connection.unread.is_empty();
                 self.close_connection(connection.id, is_abortive && connection.phase == Phase::Established);
             }

@@ -155,6 +155,8 @@ impl Hosts {
             | Output::Note(_)
             | Output::ChildFailed(_)
             | Output::EndWriting(_)
+            | Output::Options(..)
+            | Output::TimedOut(_)
             | Output::KeepAliveProbe(_) => {}
         }
     }

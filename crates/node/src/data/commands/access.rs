@@ -30,6 +30,7 @@ pub(crate) struct KeyContext<'a> {
     pub(in crate::data) may_delete_expired: bool,
     pub(in crate::data) is_replicating: bool,
     pub(in crate::data) is_in_import_mode: bool,
+    pub(in crate::data) hash_seed: u64,
     /// A forked child is running.
     pub(in crate::data) has_child: bool,
 }

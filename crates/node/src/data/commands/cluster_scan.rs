@@ -64,7 +64,7 @@ pub(crate) fn clusterscan(
     let is_valid = issuer == fingerprint.as_bytes() && Keyspace::slot_of_cursor(position) == Some(slot);
     let from = if is_valid { position } else { Keyspace::cursor_of_slot(slot) };
     let last = only.unwrap_or_else(|| end_of_range(slot));
-    let (next, keys) = scan_keys(cx, from, Some(last), &filter);
+    let (next, keys) = scan_keys(cx, from, Some(last), &filter, &|_, _| false);
     filter.check_limit()?;
     let cursor = match Keyspace::slot_of_cursor(next).filter(|_| next != 0) {
         Some(slot) => format!("{fingerprint}-{{{}}}-{next}", find_tag(slot)),

@@ -31,6 +31,7 @@ mod random_elements;
 pub(crate) mod rebuild;
 pub(crate) mod restore;
 pub(crate) mod scan;
+mod scan_cursor;
 pub(crate) mod scan_elements;
 pub(crate) mod set_algebra;
 pub(crate) mod sets;

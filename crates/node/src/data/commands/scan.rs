@@ -7,6 +7,7 @@ use rcsim_protocol::slot::hash_tag;
 use rcsim_protocol::{Change, Command, Model, Reply, Slot, key_slot};
 
 use super::KeyContext;
+use super::scan_cursor::ScanCursor;
 use crate::context::Chance;
 use crate::data::keyspace::{Bytes, Keyspace};
 use crate::text::arguments::{ReplyResult, parse_slot_argument, required_integer, shown, syntax_error, word};
@@ -149,7 +150,21 @@ pub(crate) fn scan(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     let cursor =
         parse_cursor(word(command, 1), cx.behaviour.version).ok_or_else(|| Reply::err("invalid cursor"))?;
     let wanted = ScanFilter::parse(command, 1, cx.behaviour.version)?;
-    let (next, found) = scan_keys(cx, cursor, None, &wanted);
+    let mut cursor = ScanCursor::decode(cursor, cx);
+    let mut from = Keyspace::cursor_at(cursor.position);
+    // The hash table in which the cursor is: that of one slot, or the only one (DV-74).
+    let slot =
+        Keyspace::slot_of_cursor(from).filter(|_| cx.behaviour.version.has(Change::SlotsAreScannedInTurn));
+    let is_in_table = |at: u64| slot.is_none() || Keyspace::slot_of_cursor(at) == slot;
+    let start = slot.map_or(0, Keyspace::cursor_of_slot);
+    if cursor.is_foreign() && from != start {
+        let count_from = |at| cx.keyspace.keys_from(at).take_while(|(at, _)| is_in_table(*at)).count();
+        cursor.take_over(count_from(from), count_from(start));
+        from = start;
+    }
+    let (next, found) = scan_keys(cx, from, None, &wanted, &|at, key| is_in_table(at) && cursor.skips(key));
+    let cursor = if is_in_table(next) { cursor } else { cursor.in_next_table() };
+    let next = cursor.encode(cx.keyspace.position_of(next));
     wanted.check_limit()?;
     Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
 }
@@ -160,10 +175,11 @@ pub(super) fn scan_keys(
     cursor: u64,
     last: Option<Slot>,
     wanted: &ScanFilter<'_>,
+    is_skipped: &dyn Fn(u64, &[u8]) -> bool,
 ) -> (u64, Vec<Reply>) {
     let is_in_range =
         |(cursor, _): &(u64, &Bytes)| last.is_none() || Keyspace::slot_of_cursor(*cursor) <= last;
-    let is_shown = |(_, key): &(u64, &Bytes)| !cx.imports.hides(key);
+    let is_shown = |(at, key): &(u64, &Bytes)| !cx.imports.hides(key) && !is_skipped(*at, key);
     let mut keys = cx.keyspace.keys_from(cursor).take_while(is_in_range).filter(is_shown).fuse();
     let looked_at: Vec<Bytes> = keys.by_ref().take(wanted.count).map(|(_, key)| key.clone()).collect();
     let next = keys.next().map_or(0, |(cursor, _)| cursor);

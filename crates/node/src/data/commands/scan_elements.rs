@@ -8,6 +8,7 @@ use rcsim_protocol::{Command, Reply};
 
 use super::KeyContext;
 use super::scan::{ScanFilter, parse_cursor};
+use super::scan_cursor::ScanCursor;
 use crate::data::keyspace::{Bytes, Collection, HashValue, SetForm, SetValue, SortedSetValue};
 use crate::text::arguments::{ReplyResult, word};
 use crate::text::numbers::{float_text, format_17g};
@@ -50,21 +51,29 @@ fn scan_elements<C: Collection>(
 ) -> ReplyResult {
     let cursor =
         parse_cursor(word(command, 2), cx.behaviour.version).ok_or_else(|| Reply::err("invalid cursor"))?;
-    let reply = |next: usize, found: Vec<Reply>| {
+    let mut cursor = ScanCursor::decode(cursor, cx);
+    let reply = |next: u64, found: Vec<Reply>| {
         Ok(Reply::Array(vec![Reply::bulk(next.to_string()), Reply::Array(found)]))
     };
     let version = cx.behaviour.version;
     let Some(collection) = cx.collection::<C>(word(command, 1))? else { return reply(0, Vec::new()) };
     let wanted = ScanFilter::parse(command, 2, version)?;
     let (len, is_packed) = shape(collection);
-    let places = if is_packed {
-        0..len
+    let (mut elements, mut place) = (Vec::new(), 0);
+    if is_packed {
+        elements.extend((0..len).filter_map(|place| nth(collection, place, true)));
     } else {
-        let end = if cursor == 0 { len } else { usize::try_from(cursor).unwrap_or(len).min(len) };
-        end.saturating_sub(wanted.count)..end
-    };
-    let next = if is_packed { 0 } else { places.start };
-    let elements = places.filter_map(|place| nth(collection, place, is_packed));
+        place = usize::try_from(cursor.position).ok().filter(|place| (1..len).contains(place)).unwrap_or(len);
+        if cursor.is_foreign() {
+            cursor.take_over(std::mem::replace(&mut place, len), len);
+        }
+        while place > 0 && elements.len() < wanted.count {
+            place -= 1;
+            elements.extend(nth(collection, place, false).filter(|(name, _)| !cursor.skips(name)));
+        }
+        elements.reverse();
+    }
+    let (next, elements) = (cursor.encode(place as u64), elements.into_iter());
     let found = elements.filter(|(name, _)| wanted.fits(name));
     let found = found.map(|(name, value)| (name, value.filter(|_| !wanted.omits_values)));
     let found = found.flat_map(|(name, value)| [Some(Reply::bulk(name)), value]).flatten().collect();

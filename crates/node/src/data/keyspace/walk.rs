@@ -11,8 +11,23 @@ use super::{Bytes, Keyspace};
 /// The low bits of a cursor hold the key's creation number; the slot is in the bits above.
 const NUMBER_BITS: u32 = 48;
 const NUMBERS: u64 = (1 << NUMBER_BITS) - 1;
+const SLOT_BITS: u32 = 14;
 
 impl Keyspace {
+    /// A cursor as a small number for clients: the slot, below 1 for its first key or 2 more than the key's number.
+    pub(crate) fn position_of(&self, cursor: u64) -> u64 {
+        let Some(slot) = Keyspace::slot_of_cursor(cursor).filter(|_| cursor != 0) else { return 0 };
+        let is_first =
+            self.keys_from(Keyspace::cursor_of_slot(slot)).next().is_some_and(|(at, _)| at == cursor);
+        (if is_first { 1 } else { (cursor & NUMBERS) + 2 }) << SLOT_BITS | u64::from(slot.number())
+    }
+
+    /// The reverse of [`Keyspace::position_of`].
+    pub(crate) fn cursor_at(position: u64) -> u64 {
+        (position % (1 << SLOT_BITS)) << NUMBER_BITS
+            | (position >> SLOT_BITS).checked_sub(2).unwrap_or(NUMBERS)
+    }
+
     /// The cursor for the beginning of a slot.
     pub(crate) fn cursor_of_slot(slot: Slot) -> u64 {
         u64::from(slot.number()) << NUMBER_BITS | NUMBERS

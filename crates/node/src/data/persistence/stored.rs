@@ -59,7 +59,7 @@ fn values(data: &Keyspace) -> StoredData {
 fn read(settings: &Settings, behaviour: Behaviour, disk: &Files) -> Result<Keyspace, DataDamage> {
     let (_, source) = read_data_files(disk, &FileNames::new(settings), settings, None, behaviour.version)?;
     let stream = ReplicationId::from_random([0; 3]);
-    let mut reader = Data::new(Arc::new(settings.clone()), behaviour, 0, stream);
+    let mut reader = Data::new(Arc::new(settings.clone()), behaviour, 0, stream, 0);
     match source {
         Source::Snapshot(None) => {}
         Source::Snapshot(Some(snapshot)) => reader.take_records(snapshot.loaded?.records),

@@ -1,7 +1,7 @@
 //! `client-output-buffer-limit` for the classes `normal` and `pubsub`. A monitor is a normal client. Rules: CM-40.
 //!
-//! A buffer has two parts: the bytes that a real client's socket has not accepted yet, and the replies since the server
-//! last wrote to its sockets. A simulated client reads at once, so it has only the second part.
+//! A buffer has two parts: the bytes that the socket of a real client or an application has not accepted yet, and the
+//! replies since the server last wrote to its sockets. A simulated client reads at once, so it has only the second part.
 
 use rcsim_protocol::settings::OutputLimit;
 use rcsim_protocol::{Reply, RespVersion, Settings};
@@ -22,8 +22,9 @@ const FIXED_BYTES: u64 = 16 * 1024;
 /// The size of a client's output buffer.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct OutputBuffer {
-    /// The bytes that the client's socket has not accepted yet; `None` for a simulated client.
-    unsent: Option<u64>,
+    /// The bytes that the client's socket has not accepted yet.
+    unsent: u64,
+    is_of_real_client: bool,
     /// The bytes of the replies since `written_at`.
     fresh: u64,
     /// The time in ms and the node's count of input bytes at which all earlier replies count as written.
@@ -36,7 +37,7 @@ pub(crate) struct OutputBuffer {
 impl OutputBuffer {
     /// The unsent bytes, as `omem` in CLIENT LIST.
     pub(crate) fn unsent(&self) -> u64 {
-        self.unsent.unwrap_or(0)
+        self.unsent
     }
 
     fn add(&mut self, bytes: u64, (now_ms, input_bytes): (i64, u64)) {
@@ -71,7 +72,7 @@ impl Server {
     /// Whether a client is a program outside of the simulation.
     #[cfg_attr(target_family = "wasm", allow(dead_code, reason = "a web page runs no scripts"))]
     pub(in crate::server) fn is_real_client(&self, connection: ConnectionId) -> bool {
-        self.clients.session(connection).is_some_and(|session| session.output.unsent.is_some())
+        self.clients.session(connection).is_some_and(|session| session.output.is_of_real_client)
     }
 
     /// Records the bytes that a real client's socket has not accepted yet. Returns true if they exceed the client's
@@ -85,9 +86,17 @@ impl Server {
     ) -> bool {
         let (now_s, is_replica) = (clock.cached_s(), data.replication().is_attached(connection));
         let Some(session) = self.clients.session_mut(connection) else { return false };
-        (session.output.unsent, session.output.fresh) = (Some(bytes), 0);
+        (session.output.unsent, session.output.fresh, session.output.is_of_real_client) = (bytes, 0, true);
         let limit = session.output_limit(&self.settings).filter(|_| !is_replica);
         session.output.overflows(limit.unwrap_or_default(), now_s)
+    }
+
+    pub(crate) fn note_unsent_to_application(&mut self, connection: ConnectionId, bytes: u64) {
+        let Some(session) = self.clients.session_mut(connection) else { return };
+        (session.output.unsent, session.output.fresh) = (bytes, 0);
+        if session.output_limit(&self.settings).is_none_or(|limit| bytes < limit.soft) {
+            session.output.over_soft_limit_since_s = None;
+        }
     }
 
     /// Whether a client waits for the reply to a command, so that its further commands are only queued.

@@ -317,7 +317,9 @@ impl HostedBinary {
                 self.send_buffers.wait_for_room(socket, cx);
             }
             Output::Read(..) | Output::Step(_) => {}
-            Output::EndWriting(_)
+            Output::Options(..)
+            | Output::TimedOut(_)
+            | Output::EndWriting(_)
             | Output::KeepAliveProbe(_)
             | Output::ErrorLog(_)
             | Output::Note(_)

@@ -10,14 +10,13 @@ use rcsim_engine::{Nanos, Span};
 
 use crate::event::{BinaryWakeup, Wakeup};
 use crate::host::{HostContext, ServerProcess};
+use crate::io::RECEIVE_BUFFER;
 
 /// The time after which sent bytes count as acknowledged. They have arrived by then on a usual network, so that a peer
 /// that does not read is noticed.
 const ACKNOWLEDGEMENT_DELAY: Span = Span::from_millis(1);
 /// The interval at which a buffer that stays full is checked.
 const POLL_INTERVAL: Span = Span::from_millis(10);
-/// The bytes that the peer's kernel takes beyond a small send buffer: the default of Linux (`tcp_rmem`).
-const RECEIVE_BUFFER: u64 = 128 << 10;
 
 /// The network connection of a socket; `None` for the console, which reads everything at once.
 pub(super) type Route = Option<(ConnId, End)>;

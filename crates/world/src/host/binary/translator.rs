@@ -78,11 +78,12 @@ impl Translator {
     }
 
     /// Makes the close that follows a reset. It travels in the stream, because it must not overtake the bytes before it.
-    /// Only a binary tells a reset from the end of the stream.
+    /// Only binaries and applications tell a reset from the end of the stream.
     pub(super) fn announce_reset(&self, conn: ConnId, end: End, cx: &mut HostContext<'_>) {
         if matches!(self, Translator::Bus { is_to_binary: true, .. } | Translator::Bytes(_)) {
             cx.send(conn, end, Payload::Bytes(Box::default(), MessageClass::NONE));
         }
+        cx.io.inflows.note_reset((conn, end.other()));
     }
 
     /// Looks at the bytes from another binary: after PSYNC, this end sends replication traffic.

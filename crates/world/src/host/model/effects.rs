@@ -306,6 +306,7 @@ impl ModelProcess {
                 self.sessions.retain(|(session, _)| *session != client);
                 self.sockets.of_applications.remove(&client);
                 if let Some(conn) = self.sockets.clients.remove(&client) {
+                    cx.io.end_replies(conn, cx.schedule);
                     cx.close(conn, End::Acceptor);
                 }
             }

@@ -298,6 +298,13 @@ impl ModelProcess {
         self.node.note_unsent_to_client(client, bytes)
     }
 
+    /// The same for an application. The node checks the limit itself.
+    pub(crate) fn note_unsent_to_application(&mut self, socket: Socket, bytes: u64) {
+        if let Some(SocketUse::Client(client)) = self.socket_use(socket) {
+            self.node.note_unsent_to_application(client, bytes);
+        }
+    }
+
     /// Parses the RDB file that a real master has sent. `is_streamed`: the file came from a diskless sync.
     pub(crate) fn parse_snapshot(&self, file: &[u8], is_streamed: bool) -> Result<BulkPiece, String> {
         self.node.read_snapshot(file, is_streamed).map_err(|error| error.to_string())

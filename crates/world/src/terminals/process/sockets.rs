@@ -1,17 +1,19 @@
-//! Connects the sockets of a user's program with the streams of its host, and refuses services other than the cluster.
+//! Connects the sockets of a user's program with the streams of its host. Only nodes and other programs answer.
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, SocketAddr};
 
-use rcsim_binary::{Input, Output, SocketError, SocketId};
+use rcsim_binary::{BinaryProcess, Input, Output, SocketError, SocketId, TcpOptions};
+use rcsim_devices::HostIx;
+use rcsim_observe::Gap;
 
-use super::node_addresses;
-use crate::io::{HostEvent, Io, StreamError, StreamId};
+use crate::io::{HostEvent, HostRole, Io, StreamError, StreamId};
 use crate::terminals::application::Application;
 use crate::timeline::ClusterContext;
 
 /// The first bytes of a TLS handshake.
 const TLS_HELLO: [u8; 2] = [0x16, 3];
+const POSTGRESQL_PORT: u16 = 5432;
 /// The settings with which a node tells clients where it is.
 const ANNOUNCEMENTS: [&str; 4] = [
     "cluster-announce-ip",
@@ -24,14 +26,15 @@ const ANNOUNCEMENTS: [&str; 4] = [
 pub(super) struct Sockets {
     by_socket: BTreeMap<SocketId, Socket>,
     by_stream: BTreeMap<StreamId, SocketId>,
+    /// The ports on which other hosts can reach the program.
+    ports: BTreeSet<u16>,
 }
 
 #[derive(Clone, Debug)]
 struct Socket {
     stream: StreamId,
+    other_host: Option<HostIx>,
     has_written: bool,
-    /// Whether the node has closed it.
-    has_ended: bool,
 }
 
 impl Sockets {
@@ -39,16 +42,37 @@ impl Sockets {
         self.by_socket.get(&socket).map(|it| it.stream)
     }
 
-    pub(super) fn input_for(&mut self, event: HostEvent) -> Option<Input> {
+    pub(super) fn other_host(&self, socket: SocketId) -> Option<HostIx> {
+        self.by_socket.get(&socket)?.other_host
+    }
+
+    pub(super) fn is_listening(&self) -> bool {
+        !self.ports.is_empty()
+    }
+
+    /// Tells the network how many more connections each port can queue.
+    pub(super) fn publish_backlog_room(&self, program: &dyn BinaryProcess, host: HostIx, io: &mut Io) {
+        for &port in &self.ports {
+            program
+                .backlog_room(port)
+                .into_iter()
+                .for_each(|room| io.network.set_backlog_room(host, port, room));
+        }
+    }
+
+    pub(super) fn input_for(&mut self, event: HostEvent, application: &Application) -> Option<Input> {
         let socket = |stream: StreamId| self.by_stream.get(&stream).copied();
         Some(match event {
             HostEvent::Connected { stream, local } => Input::Connected { socket: socket(stream)?, local },
-            HostEvent::Data(stream, bytes) => Input::Data(socket(stream)?, bytes),
-            HostEvent::EndOfStream(stream) => {
-                let id = socket(stream)?;
-                self.by_socket.get_mut(&id)?.has_ended = true;
-                Input::EndOfStream(id)
+            HostEvent::Accepted { stream, local, remote } => {
+                // The numbers of streams are far above those of the program's connections to itself.
+                let socket = SocketId::Accepted(stream.0);
+                self.add(socket, stream, application);
+                Input::Accepted { socket, local, remote }
             }
+            HostEvent::Data(stream, bytes) => Input::Data(socket(stream)?, bytes),
+            HostEvent::Writable(stream, room) => Input::SendBufferRoom(socket(stream)?, room),
+            HostEvent::EndOfStream(stream) => Input::EndOfStream(socket(stream)?),
             HostEvent::Failed(stream, StreamError::Reset) => {
                 Input::Failed(socket(stream)?, SocketError::Reset)
             }
@@ -67,50 +91,109 @@ impl Sockets {
         application: &mut Application,
         cx: &mut ClusterContext<'_>,
     ) -> Result<Option<Input>, String> {
+        let stream = |id| self.stream(id).into_iter();
         match output {
             Output::Resolve(request, name) => {
-                let ip = cx.io.registry.ip_of_name(&name);
-                if ip.is_none() && !is_announced(&name, cx) {
-                    return Err(refuse(&format!("looks up the host {name:?}"), cx.io));
-                }
-                return Ok(Some(Input::Resolved(request, ip)));
+                return Ok(Some(Input::Resolved(request, resolve(name, application, cx))));
             }
-            Output::Connect(id, address) => {
-                if !belongs_to_cluster(address, application, cx) {
-                    return Err(refuse(&format!("connects to {address}"), cx.io));
-                }
-                let stream = application.connect(&address.ip().to_string(), address.port(), cx);
-                self.by_socket.insert(id, Socket { stream, has_written: false, has_ended: false });
-                self.by_stream.insert(stream, id);
-            }
-            Output::Send(id, bytes) => {
-                let Some(socket) = self.by_socket.get_mut(&id) else { return Ok(None) };
-                if !std::mem::replace(&mut socket.has_written, true) && bytes.starts_with(&TLS_HELLO) {
-                    return Err(
-                        "the program uses TLS, which is not simulated; switch it off for this run".to_owned()
-                    );
-                }
-                application.write(socket.stream, &bytes, cx);
-                return Ok(socket.has_ended.then_some(Input::Failed(id, SocketError::Reset)));
-            }
-            Output::SendBufferFull(id) => return Ok(Some(Input::SendBufferRoom(id, u64::MAX))),
+            Output::Connect(id, address) => return self.connect(id, address, application, cx),
+            Output::Send(id, bytes) => return self.send(id, &bytes, application, cx),
             Output::KeepAliveProbe(id) => {
-                let is_answered = self.stream(id).is_some_and(|stream| application.probe(stream, cx));
+                let is_answered = stream(id).any(|stream| application.probe(stream, cx));
                 return Ok(is_answered.then_some(Input::KeepAliveAnswer(id)));
             }
-            Output::EndWriting(id) => {
-                self.stream(id).into_iter().for_each(|stream| application.shut_down_writing(stream, cx))
+            Output::Listen { port, is_open } => {
+                cx.io.network.set_listening(application.host(), port, is_open);
+                _ = if is_open { self.ports.insert(port) } else { self.ports.remove(&port) };
             }
-            Output::Close(id) => {
+            Output::Options(id, options) => {
+                stream(id).for_each(|it| application.set_options(it, options, cx))
+            }
+            Output::Read(id, bytes) => stream(id).for_each(|it| application.note_read(it, bytes, cx)),
+            Output::EndWriting(id) => stream(id).for_each(|it| application.shut_down_writing(it, cx)),
+            Output::TimedOut(id) => stream(id).for_each(|it| application.time_out(it, cx)),
+            Output::Reset(id) | Output::Close(id) => {
                 if let Some(Socket { stream, .. }) = self.by_socket.remove(&id) {
                     self.by_stream.remove(&stream);
-                    application.close(stream, cx);
+                    application.close(stream, matches!(output, Output::Reset(_)), cx);
                 }
             }
             _ => {}
         }
         Ok(None)
     }
+
+    fn connect(
+        &mut self,
+        id: SocketId,
+        address: SocketAddr,
+        application: &mut Application,
+        cx: &mut ClusterContext<'_>,
+    ) -> Result<Option<Input>, String> {
+        let io = &*cx.io;
+        let is_there =
+            |host: &HostIx| is_terminal(io.directory.role(*host)) && io.addresses.ip(*host) == address.ip();
+        let peers = || io.directory.hosts().filter(is_there).filter(|host| *host != application.host());
+        let is_of_cluster = belongs_to_cluster(address, application, cx);
+        // A program may share its machine with a node.
+        let listener = peers().find(|host| io.network.is_listening(*host, address.port()));
+        let peer = listener.or_else(|| peers().next().filter(|_| !is_of_cluster));
+        let stream = match peer {
+            Some(peer) => application.connect_to_peer(peer, address.port(), cx),
+            None if is_of_cluster => application.connect(&address.ip().to_string(), address.port(), cx),
+            None if address.port() == POSTGRESQL_PORT => {
+                return Err(format!(
+                    "the program connects to PostgreSQL at {address}, which is not simulated; switch it off for this \
+                     run, or use `rcsim serve`"
+                ));
+            }
+            None => {
+                application.note_gap(Gap::Service(address));
+                return Ok(Some(Input::Failed(id, SocketError::Refused)));
+            }
+        };
+        application.set_options(stream, TcpOptions::default(), cx);
+        self.add(id, stream, application);
+        Ok(None)
+    }
+
+    fn send(
+        &mut self,
+        id: SocketId,
+        bytes: &[u8],
+        application: &mut Application,
+        cx: &mut ClusterContext<'_>,
+    ) -> Result<Option<Input>, String> {
+        let Some(socket) = self.by_socket.get_mut(&id) else { return Ok(None) };
+        let is_first = !std::mem::replace(&mut socket.has_written, true);
+        if is_first && bytes.starts_with(&TLS_HELLO) && application.node_of(socket.stream).is_some() {
+            return Err("the program uses TLS, which is not simulated; switch it off for this run".to_owned());
+        }
+        application.write(socket.stream, bytes, cx);
+        Ok((!application.is_open(socket.stream)).then_some(Input::Failed(id, SocketError::Reset)))
+    }
+
+    fn add(&mut self, id: SocketId, stream: StreamId, application: &Application) {
+        self.by_socket
+            .insert(id, Socket { stream, other_host: application.other_host(stream), has_written: false });
+        self.by_stream.insert(stream, id);
+    }
+}
+
+fn resolve(name: String, application: &mut Application, cx: &ClusterContext<'_>) -> Option<IpAddr> {
+    let Io { registry, directory, addresses, .. } = &*cx.io;
+    // URL parsers write host names in lower case.
+    let has_name = |host: &HostIx| directory.name(*host).eq_ignore_ascii_case(&name);
+    let ip =
+        registry.ip_of_name(&name).or_else(|| directory.hosts().find(has_name).map(|it| addresses.ip(it)));
+    if ip.is_none() && !is_announced(&name, cx) {
+        application.note_gap(Gap::HostName(name));
+    }
+    ip
+}
+
+fn is_terminal(role: HostRole) -> bool {
+    matches!(role, HostRole::Terminal(_))
 }
 
 /// Whether the program can have an address from the cluster. A failure to reach it is then a result of the run.
@@ -133,12 +216,4 @@ fn is_announced(name: &str, cx: &ClusterContext<'_>) -> bool {
             let settings = cx.hosts[place].machine().settings();
             ANNOUNCEMENTS.iter().any(|setting| settings.get(setting).is_some_and(|value| value == name))
         })
-}
-
-fn refuse(deed: &str, io: &Io) -> String {
-    format!(
-        "the program {deed}, which is no node, and other services are not simulated; give it an address such as {}, or \
-         use `rcsim serve` if it needs that service",
-        node_addresses(io).first().map_or("", String::as_str)
-    )
 }

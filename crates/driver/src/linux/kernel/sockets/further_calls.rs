@@ -78,6 +78,10 @@ impl Kernel {
                 && let blocked @ Err(Stop::Blocked(..)) =
                     kernel.block_if_necessary(handle, fail(libc::EAGAIN), libc::SO_RCVTIMEO)
             {
+                let connection = kernel.socket_mut(handle)?.connection_mut()?;
+                let (id, new) = (connection.id, connection.unread.len() - connection.claimed);
+                connection.claimed += new;
+                kernel.outputs.extend((new > 0).then_some(Output::Read(id, new as u64)));
                 return blocked;
             }
             match kernel.socket_mut(handle).and_then(Socket::connection_mut) {

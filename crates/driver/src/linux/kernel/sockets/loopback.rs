@@ -54,7 +54,6 @@ impl Kernel {
         }
         for output in std::mem::take(&mut self.outputs) {
             match output {
-                Output::Listen { .. } => {}
                 Output::Connect(SocketId::Opened(number), to) if self.listens_at(to) => {
                     let [opener, acceptor] = self.network.loopback.connect(number);
                     let port = EPHEMERAL_PORTS.end() - (number % EPHEMERAL_PORTS.len() as u32) as u16;

@@ -1,20 +1,24 @@
 //! Socket options. Only the timeouts, the send buffer, SO_LINGER and SO_REUSEADDR have an effect, and in a
-//! user's program those for keep-alive.
+//! user's program those for keep-alive, TCP_USER_TIMEOUT and TCP_SYNCNT.
 
 use libc::{IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
-use rcsim_binary::LoopStep;
+use rcsim_binary::{LoopStep, Note, Output, TcpOptions};
 
 use super::{Role, Socket};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, field, timeval_ns};
+use crate::linux::kernel::descriptors::Handle;
 
 /// The least and the most that SO_SNDBUF can be, in bytes: `SOCK_MIN_SNDBUF`, and twice the default `wmem_max`.
 const SEND_BUFFER_RANGE: (u64, u64) = (4608, 425_984);
 
+/// The default of TCP_SYNCNT.
+const SYN_RETRIES: i32 = 6;
+
 const SO_INCOMING_NAPI_ID: i32 = 56;
 
-/// The options whose value is only kept: the level, the name, and the default of Linux.
-const NUMBERS: [(i32, i32, i32); 12] = [
+/// The options that are plain numbers: the level, the name, and the default of Linux.
+const NUMBERS: [(i32, i32, i32); 14] = [
     (SOL_SOCKET, libc::SO_REUSEADDR, 0),
     (SOL_SOCKET, libc::SO_KEEPALIVE, 0),
     (IPPROTO_TCP, libc::TCP_NODELAY, 0),
@@ -27,6 +31,8 @@ const NUMBERS: [(i32, i32, i32); 12] = [
     (SOL_SOCKET, libc::SO_RCVBUF, 131_072),
     (SOL_SOCKET, SO_INCOMING_NAPI_ID, 0),
     (IPPROTO_TCP, libc::TCP_QUICKACK, 1),
+    (IPPROTO_TCP, libc::TCP_USER_TIMEOUT, 0),
+    (IPPROTO_TCP, libc::TCP_SYNCNT, SYN_RETRIES),
 ];
 
 /// An accepted connection inherits these from its listener.
@@ -43,6 +49,17 @@ pub(super) struct Options {
 }
 
 impl Options {
+    fn for_host(&self) -> TcpOptions {
+        let changed =
+            |name, default| self.number(IPPROTO_TCP, name).filter(|it| *it != default).map(|it| it as u64);
+        TcpOptions {
+            send_buffer: self.send_buffer,
+            user_timeout_ms: changed(libc::TCP_USER_TIMEOUT, 0),
+            syn_retries: changed(libc::TCP_SYNCNT, SYN_RETRIES),
+            resets_on_close: self.resets_on_close,
+        }
+    }
+
     pub(super) fn reuses_address(&self) -> bool {
         self.number(SOL_SOCKET, libc::SO_REUSEADDR) == Some(1)
     }
@@ -56,9 +73,57 @@ fn position_of(level: i32, name: i32) -> Option<usize> {
     NUMBERS.iter().position(|option| (option.0, option.1) == (level, name))
 }
 
+/// The name of the option that a `setsockopt` switches on, if it has no effect.
+fn ignored_option(call: &Call<'_>) -> Option<String> {
+    let [number, seconds] = [0, 4].map(|offset| i32::from_ne_bytes(field(call.inputs[0], offset)));
+    let name = match (call.int(1), call.int(2)) {
+        _ if number == 0 => return None,
+        (SOL_SOCKET, libc::SO_LINGER) if seconds != 0 => "SO_LINGER with a time above 0",
+        (SOL_SOCKET, libc::SO_LINGER | libc::SO_RCVTIMEO | libc::SO_SNDTIMEO | libc::SO_SNDBUF) => {
+            return None;
+        }
+        (SOL_SOCKET, libc::SO_RCVBUF) => "SO_RCVBUF",
+        (SOL_SOCKET, libc::SO_RCVLOWAT) => "SO_RCVLOWAT",
+        (IPPROTO_TCP, libc::TCP_SYNCNT) if number > SYN_RETRIES => "TCP_SYNCNT above 6",
+        (IPPROTO_TCP, libc::TCP_CORK) => "TCP_CORK",
+        (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT) => "TCP_DEFER_ACCEPT",
+        (IPPROTO_TCP, libc::TCP_MAXSEG) => "TCP_MAXSEG",
+        (level, name) => {
+            return position_of(level, name)
+                .is_none()
+                .then(|| format!("setsockopt (level {level}, option {name})"));
+        }
+    };
+    Some(name.to_owned())
+}
+
 impl Kernel {
     /// The library predicts that this succeeds, unless `is_plain_option` there says otherwise.
     pub(in crate::linux::kernel) fn setsockopt(&mut self, call: &Call<'_>) -> Outcome {
+        let (handle, before) = (self.handle(call.int(0))?, self.socket_of(call)?.options);
+        self.set_option(call)?;
+        ignored_option(call).into_iter().for_each(|name| self.note(Note::IgnoredOption(name)));
+        self.report_options(handle, before);
+        if let Some(id) = self.socket_of(call)?.connection().map(|it| it.id)
+            && self.is_user_program()
+        {
+            self.plan_probe(id);
+        }
+        Ok(0)
+    }
+
+    /// Tells the host the options of a program's connection, if they have changed.
+    pub(super) fn report_options(&mut self, handle: Handle, before: Options) {
+        if self.is_user_program()
+            && let Ok(socket) = self.socket_mut(handle)
+            && let (Some(id), options) = (socket.connection().map(|it| it.id), socket.options.for_host())
+            && options != before.for_host()
+        {
+            self.outputs.push(Output::Options(id, options));
+        }
+    }
+
+    fn set_option(&mut self, call: &Call<'_>) -> Outcome {
         let (Socket { options, role, .. }, value) = (self.socket_of(call)?, call.inputs[0]);
         if value.len() < size_of::<i32>() {
             return fail(libc::EINVAL);
@@ -81,15 +146,15 @@ impl Kernel {
             (IPPROTO_TCP, libc::TCP_KEEPIDLE | libc::TCP_KEEPINTVL) if !(1..=32_767).contains(&number) => {
                 return fail(libc::EINVAL);
             }
-            (IPPROTO_TCP, libc::TCP_KEEPCNT) if !(1..=127).contains(&number) => return fail(libc::EINVAL),
+            (IPPROTO_TCP, libc::TCP_USER_TIMEOUT) if number < 0 => return fail(libc::EINVAL),
+            (IPPROTO_TCP, libc::TCP_KEEPCNT | libc::TCP_SYNCNT) if !(1..=127).contains(&number) => {
+                return fail(libc::EINVAL);
+            }
             (level, name) => {
                 if let Some(index) = position_of(level, name) {
-                    let is_switch = NUMBERS[index].2 == 0;
+                    let is_switch =
+                        NUMBERS[index].2 == 0 && (level, name) != (IPPROTO_TCP, libc::TCP_USER_TIMEOUT);
                     options.numbers[index] = Some(if is_switch { (number != 0).into() } else { number });
-                } else if number != 0 {
-                    self.note(rcsim_binary::Note::IgnoredOption(format!(
-                        "setsockopt (level {level}, option {name})"
-                    )));
                 }
             }
         }

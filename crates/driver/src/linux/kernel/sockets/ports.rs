@@ -3,10 +3,10 @@
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
-use rcsim_binary::{LoopStep, Output, SocketId};
+use rcsim_binary::{LoopStep, Note, Output, SocketId};
 
-use super::{Connection, Phase, Role, Socket};
-use crate::linux::kernel::call::{Call, Outcome, Stop, fail};
+use super::{Connection, Options, Phase, Role, Socket};
+use crate::linux::kernel::call::{Call, Outcome, fail};
 use crate::linux::kernel::descriptors::{Handle, Object};
 use crate::linux::kernel::{Kernel, address};
 
@@ -66,7 +66,12 @@ impl Kernel {
         };
         let ports = if wanted.port() == 0 { EPHEMERAL_PORTS } else { wanted.port()..=wanted.port() };
         let mut addresses = ports.map(|port| SocketAddr::new(wanted.ip(), port));
-        let address = addresses.find(is_free).ok_or(Stop::Errno(libc::EADDRINUSE))?;
+        let Some(address) = addresses.find(is_free) else {
+            if socket.options.number(libc::SOL_SOCKET, libc::SO_REUSEPORT) == Some(1) {
+                self.note(Note::IgnoredOption("SO_REUSEPORT".to_owned()));
+            }
+            return fail(libc::EADDRINUSE);
+        };
         self.socket_mut(handle)?.local = address;
         Ok(address)
     }
@@ -88,7 +93,9 @@ impl Kernel {
             && (local.ip().is_unspecified() || local.ip() == own_ip || self.is_user_program());
         if is_reachable {
             self.network.listeners.insert(local.port(), handle);
-            self.outputs.push(Output::Listen { port: local.port(), is_open: true });
+            if local.ip().is_unspecified() || local.ip() == own_ip {
+                self.outputs.push(Output::Listen { port: local.port(), is_open: true });
+            }
         }
         self.socket_mut(handle)?.role =
             Role::Listener(Listener { is_reachable, backlog, queue: VecDeque::new() });
@@ -120,6 +127,8 @@ impl Kernel {
         let socket = Socket { family: address::family_of(local.ip()), local, role, options };
         let handle = self.open_files.insert(Object::Socket(socket), 0);
         self.network.connections.insert(id, handle);
+        self.report_options(handle, Options::default());
+        self.note_input_for_keep_alive(id);
         if let Ok(Socket { role: Role::Listener(listener), .. }) = self.socket_mut(listener) {
             listener.queue.push_back(handle);
         }
