@@ -1,10 +1,11 @@
 //! Orders that wait for a command of a real client: `{ "when": { "command": "INCR" }, "lose-reply": true }`.
 //!
-//! They become timeline entries, as in a scenario. Unlike an entry, an order may have `lose-reply` beside another action.
+//! They become timeline entries, as in a scenario. Unlike an entry, an order may have `lose-reply` beside another action,
+//! and `it` where an entry needs a node's name.
 
 use std::fmt;
 
-use rcsim_observe::{ActionKind, LoggedRequest, RequestNotice};
+use rcsim_observe::{ActionKind, EventKind, LoggedRequest, RequestNotice};
 use rcsim_report::Symbol;
 use rcsim_scenario::RequestMoment;
 use serde_json::{Value, json};
@@ -14,8 +15,22 @@ use crate::client_log::client_line;
 use crate::command_filter::{ANY, without_nulls};
 use crate::control::Started;
 use crate::order::{Defaults, OrderedEntry};
+use crate::timed_orders::EventCounts;
 
 const LOSE_REPLY: &str = ActionKind::LoseReply.word();
+/// The nodes of these keys are fixed when their entry is read, so such an entry is only added once its command has come.
+const FIXED_KEYS: [&str; 2] = ["rollout", "old-address-of"];
+
+/// The ordered entries whose command has not come.
+#[derive(Debug, Default)]
+pub(crate) struct AwaitedCommands {
+    /// The id of each, with the entry that it stands in for.
+    entries: Vec<(String, Option<Value>)>,
+    /// As at the latest command. If that triggers a fault, `until` counts from there.
+    events: EventCounts,
+    /// How many faults had started when the entries were last looked at.
+    started: Option<u64>,
+}
 
 /// An order with `when.command`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,11 +83,60 @@ impl fmt::Display for CommandFault {
 
 impl Gateway {
     pub(crate) fn await_command(&mut self, fault: CommandFault) -> Result<Started, String> {
-        let entries: Vec<_> = fault.into_entries().into_iter().map(OrderedEntry::of).collect();
+        let entries: Vec<_> = fault.into_entries().into_iter().map(with_stand_in).collect();
+        let any_node = self.members().next().map_or("", |place| self.name_of(place));
         // If one is wrong, none is added.
-        entries.iter().try_for_each(|entry| self.read_entry(entry, Defaults::default()).map(drop))?;
-        entries.into_iter().try_for_each(|entry| self.add_entry(entry).map(drop))?;
+        for (entry, later) in &entries {
+            for entry in later.iter().map(|it| naming(any_node, it.clone())).chain([entry.clone()]) {
+                self.read_entry(&OrderedEntry::of(entry), Defaults::default())?;
+            }
+        }
+        for (entry, later) in entries {
+            let (index, counted_from) = (self.simulation.plan().len(), self.timed_orders.counted_from());
+            let only_loses_reply = entry.get(LOSE_REPLY).is_some();
+            let added = self.add_entry(OrderedEntry::of(entry));
+            // It is no fault yet.
+            self.timed_orders.count_from(counted_from);
+            added?;
+            if !only_loses_reply {
+                self.awaited_commands.entries.push((self.simulation.plan()[index].id.clone(), later));
+            }
+        }
+        self.note_events_before_command();
         Ok(Started::default())
+    }
+
+    pub(crate) fn note_events_before_command(&mut self) {
+        self.follow_triggered_entries();
+        if !self.awaited_commands.entries.is_empty() {
+            self.awaited_commands.events = EventCounts::of(&self.simulation);
+        }
+    }
+
+    /// Does the gateway's part for the entries whose command has come.
+    pub(crate) fn follow_triggered_entries(&mut self) {
+        let awaited = &mut self.awaited_commands;
+        let started = || self.simulation.event_counts().get(EventKind::FaultStarted.name()).copied();
+        if awaited.entries.is_empty() || awaited.started == started() {
+            return;
+        }
+        awaited.started = started();
+        for fault in self.simulation.faults().into_iter().filter(|it| !it.started_ns.is_empty()) {
+            let awaited = &mut self.awaited_commands;
+            let Some(index) = awaited.entries.iter().position(|(id, _)| *id == fault.id) else { continue };
+            self.timed_orders.count_from(awaited.events.clone());
+            if let Some((entry, node)) = awaited.entries.remove(index).1.zip(fault.targets.first())
+                && let Err(why) = self.add_entry(OrderedEntry::of(naming(node, entry)))
+            {
+                let what = "trigger a fault that is not possible".to_owned();
+                self.client_log.add_line(client_line(
+                    self.simulation.now().as_nanos(),
+                    Symbol::Down,
+                    what,
+                    why,
+                ));
+            }
+        }
     }
 
     /// Adds the lost replies and the repeated commands to the story.
@@ -92,6 +156,25 @@ impl Gateway {
             };
             self.client_log.add_line(client_line(self.simulation.now().as_nanos(), symbol, what, why));
         }
+    }
+}
+
+/// The entry that waits for the command, and the one to add after it. A PING to `it` reveals that node's name.
+fn with_stand_in(mut entry: Value) -> (Value, Option<Value>) {
+    let keys = entry.as_object_mut().filter(|keys| FIXED_KEYS.iter().any(|key| keys.contains_key(*key)));
+    let Some(when) = keys.and_then(|keys| keys.shift_remove("when")) else { return (entry, None) };
+    (json!({ "when": when, "command": { "node": "it", "argv": ["PING"] }, "must-fire": false }), Some(entry))
+}
+
+/// Replaces the target `it` in an entry, also in `replica-of:it`.
+fn naming(node: &str, value: Value) -> Value {
+    match value {
+        Value::String(text) if text == "it" || text.ends_with("-of:it") => {
+            format!("{}{node}", &text[..text.len() - 2]).into()
+        }
+        Value::Array(elements) => elements.into_iter().map(|it| naming(node, it)).collect(),
+        Value::Object(keys) => keys.into_iter().map(|(key, it)| (key, naming(node, it))).collect(),
+        other => other,
     }
 }
 

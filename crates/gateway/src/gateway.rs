@@ -12,6 +12,7 @@ use rcsim_scenario::{Scenario, Span};
 use crate::client_connection::{ClientConnection, ClientRequest, ReplicaClient};
 use crate::client_log::ClientLog;
 use crate::clients::GatewayClients;
+use crate::command_faults::AwaitedCommands;
 use crate::connection_faults::ConnectionFaults;
 use crate::control::Answer;
 use crate::descriptors::Descriptors;
@@ -45,6 +46,7 @@ pub struct Gateway {
     pub(crate) simulation: Simulation,
     pub(crate) story: Story,
     pub(crate) client_log: ClientLog,
+    pub(crate) awaited_commands: AwaitedCommands,
     pub(crate) connection_faults: ConnectionFaults,
     pub(crate) injections: Injections,
     /// Set while `announce-ipv6` lasts.
@@ -95,6 +97,7 @@ impl Gateway {
             simulation,
             story: Story::default(),
             client_log: ClientLog::default(),
+            awaited_commands: AwaitedCommands::default(),
             connection_faults: ConnectionFaults::default(),
             injections: Injections::default(),
             mapped_addresses: None,
@@ -335,6 +338,7 @@ impl Gateway {
         };
         self.client_log.note_commands(connection, &commands);
         self.watch_commands(&commands);
+        self.note_events_before_command();
         self.injections.replace(connection, self.client_log.place_of(connection), &mut commands);
         if self.clients.change(token, |client| client.ask_node(&commands)) != Some(true) {
             self.order_queue.note_unconfirmed_input(self.simulation.now());
@@ -401,7 +405,7 @@ impl Gateway {
     // ---- the simulation -----------------------------------------------------------------------------------------
 
     /// Whether an order lets time pass as fast as possible. For real servers it cannot.
-    fn is_fast_forwarding(&self) -> bool {
+    pub(crate) fn is_fast_forwarding(&self) -> bool {
         !self.timed_orders.is_empty() && self.real_servers.is_none() && !self.is_pacing_order()
     }
 
@@ -461,6 +465,7 @@ impl Gateway {
     /// Executes the next event and delivers its replies; returns whether there were any.
     pub(crate) fn step(&mut self) -> bool {
         self.simulation.step();
+        self.follow_triggered_entries();
         self.keep_offering_ports();
         self.deliver_replies()
     }

@@ -177,7 +177,7 @@ impl Gateway {
         run_until_ready(&self.origin.scenario, &mut simulation);
         pace.jump_to(simulation.now().as_nanos());
         (self.story, self.client_log, self.injections, self.removals) = Default::default();
-        self.connection_faults = Default::default();
+        (self.awaited_commands, self.connection_faults) = Default::default();
         (self.exposure, self.time_gap, self.descriptors, self.taken_warnings) = Default::default();
         self.mapped_addresses = None;
         self.order_queue.restart_time();

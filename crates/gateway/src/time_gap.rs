@@ -168,3 +168,38 @@ impl Gateway {
 fn may_set_ttl(command: &Command) -> bool {
     (command.len() > 4 && command.is(0, "SET")) || TTL_COMMANDS.iter().any(|name| command.is(0, name))
 }
+
+#[cfg(test)]
+mod tests {
+    use rcsim_scenario::{Distribution, Span};
+
+    use super::*;
+    use crate::order::Order;
+    use crate::{Pace, default_cluster};
+
+    #[test]
+    fn a_slot_move_takes_its_real_time_only_while_a_client_is_busy() {
+        let mut scenario = default_cluster();
+        scenario.network.latency = Distribution::Constant(Span::from_millis(20));
+        let mut gateway = Gateway::open(&scenario, 7, 0, Pace::times(1)).expect("there are free ports");
+        let (start, virtual_start) =
+            (RealDeadline::after(Duration::ZERO), gateway.simulation.now().as_nanos());
+        gateway.pace = Pace::times(1);
+        gateway.pace.jump_to(virtual_start);
+        let client = 1000;
+        assert!(gateway.obey(client, Order::parse("move-slot 3300 n2").expect("an order")).is_none());
+        assert!(gateway.is_fast_forwarding());
+
+        gateway.watch_commands(&[Command::new(["GET", "b"])]);
+        // Otherwise a stall of this machine would count as the client's rest.
+        *gateway.time_gap.busy_until.as_mut().expect("it is busy") =
+            RealDeadline::after(Duration::from_secs(3600));
+        while !gateway.timed_orders.is_empty() {
+            assert!(!gateway.is_fast_forwarding());
+            gateway.turn().expect("sockets work");
+        }
+        // A busy machine can only add real time.
+        let length = Duration::from_nanos(gateway.simulation.now().as_nanos() - virtual_start);
+        assert!(length >= Duration::from_millis(200) && start.overdue() >= length * 9 / 10, "{length:?}");
+    }
+}

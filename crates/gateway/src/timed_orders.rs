@@ -23,8 +23,20 @@ pub(crate) struct TimedOrders {
     waiting: Vec<TimedOrder>,
     /// How often each event had happened when the last fault was ordered. An event that a client has waited for is
     /// added, so that the next wait is for the next one.
-    seen: BTreeMap<&'static str, u64>,
+    seen: EventCounts,
     next_state_check_ns: u64,
+}
+
+/// How often each event had happened at some moment.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct EventCounts(BTreeMap<&'static str, u64>);
+
+impl EventCounts {
+    pub(crate) fn of(simulation: &Simulation) -> EventCounts {
+        let (mut counts, promoted) = (simulation.event_counts().clone(), EventKind::Promoted.name());
+        counts.insert(promoted, event_count(promoted, simulation));
+        EventCounts(counts)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -70,9 +82,16 @@ impl TimedOrders {
 
     /// Events that happen from now on count.
     pub(crate) fn note_fault(&mut self, simulation: &Simulation) {
-        self.seen.clone_from(simulation.event_counts());
-        let promoted = EventKind::Promoted.name();
-        self.seen.insert(promoted, event_count(promoted, simulation));
+        self.count_from(EventCounts::of(simulation));
+    }
+
+    /// Events beyond these count.
+    pub(crate) fn count_from(&mut self, seen: EventCounts) {
+        self.seen = seen;
+    }
+
+    pub(crate) fn counted_from(&self) -> EventCounts {
+        self.seen.clone()
     }
 
     /// The clients whose time or goal is reached, with their replies.
@@ -134,7 +153,7 @@ impl TimedOrders {
             Goal::Event(name) => *name,
         };
         let count = event_count(name, simulation);
-        let seen = self.seen.insert(name, count).unwrap_or(0);
+        let seen = self.seen.0.insert(name, count).unwrap_or(0);
         if count > seen { Ok(Reply::ok()) } else { Err("it did not happen".to_owned()) }
     }
 

@@ -76,8 +76,9 @@ fn every_later_action_is_an_order_without_a_row() {
         let mut example: Value = serde_json::from_str(kind.help().example).expect("it is JSON");
         example.as_object_mut().expect("an entry").remove("at");
         gateway.order(&example.to_string()).expect("the example is valid");
-        let ledger = gateway.simulation().last_fault().expect("it has acted");
-        assert_eq!((ledger.action_kind(), ledger.started_ns.len()), (Some(kind), 1));
+        let ledger = gateway.simulation().last_fault().expect("it was added");
+        let starts = usize::from(example["when"]["command"].is_null());
+        assert_eq!((ledger.action_kind(), ledger.started_ns.len()), (Some(kind), starts));
     }
 }
 

@@ -88,7 +88,7 @@ fn cm_40_the_limits_for_commands_follow_the_settings() {
         blocked.send(&["BLPOP {b}list 0"]);
         eventually("it is blocked", || n1.has_info("blocked_clients:1"));
         // The write fails if the connection is closed before its end.
-        let _ = blocked.socket.write_all("PING\r\n".repeat(300_000).as_bytes());
+        let _ = blocked.socket.write_all(format!("ECHO {}\r\n", "x".repeat(100)).repeat(20_000).as_bytes());
         assert_eq!(blocked.read_reply(), None);
     });
 }

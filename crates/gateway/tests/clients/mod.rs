@@ -1,6 +1,7 @@
 //! The gateway as clients see it, tested over real sockets on 127.0.0.1.
 
 mod addresses;
+mod command_faults;
 mod connection_faults;
 mod connects;
 mod disconnects;

@@ -80,22 +80,16 @@ fn an_outage_at_a_higher_speed_gets_a_warning() {
 }
 
 #[test]
-#[ignore = "slow"]
-fn a_busy_client_meets_a_slot_move() {
-    // A client that a busy machine holds up counts as resting.
-    assert!((0..3).any(|_| redirects_during_slot_move() >= 20));
-}
-
-fn redirects_during_slot_move() -> usize {
+fn a_slot_move_leaves_a_client_many_round_trips_to_meet_it() {
     let mut scenario = default_cluster();
     scenario.network.latency = Distribution::Constant(Span::from_millis(5));
-    let gateway = Gateway::open(&scenario, 7, 0, Pace::times(1)).expect("there are free ports");
-    let stage = Stage(gateway.into_background().expect("sockets work"));
-    let (mut client, mut operator) = (stage.client("n1"), stage.client("n3"));
+    let stage = Stage::of(&scenario);
     let pairs: String = (0..300).map(|number| format!(" {{b}}{number} x")).collect();
-    assert_eq!(client.ask(&format!("MSET{pairs}")), "OK");
-    operator.send(&["PING", "RCSIM move-slot 3300 n2"]);
-    let replies =
-        std::iter::repeat_with(|| client.ask("GET {b}missing")).take_while(|it| !it.contains("MOVED"));
-    replies.filter(|reply| reply.contains("ASK")).count()
+    assert_eq!(stage.client("n1").ask(&format!("MSET{pairs}")), "OK");
+    stage.play(&["move-slot 3300 n2 half"]);
+    assert!(stage.client("n1").ask("GET {b}missing").contains("ASK"));
+    let now_ms = || stage.order("time").parse::<u64>().expect("a number");
+    let start_ms = now_ms();
+    stage.play(&["move-slot 3300 n2"]);
+    assert!(now_ms() - start_ms >= 300, "20 round trips, and the 100 ms after an order");
 }
