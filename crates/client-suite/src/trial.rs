@@ -21,6 +21,7 @@ mod request;
 mod routing;
 mod session;
 mod traffic;
+mod watch;
 
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
@@ -58,7 +59,7 @@ const STORM_TIME: Duration = Duration::from_secs(2);
 const BEFORE_STEP: Duration = Duration::from_millis(40);
 /// An old client gets this long to notice a change, so that it is closed while it fetches the map or reconnects.
 const LAST_MOMENT: Duration = Duration::from_millis(40);
-/// Requests get this long to end before a fault that is meant to hit idle connections.
+/// Before a fault that is meant to hit idle connections, requests get this long to end if an earlier one may hold them up.
 const UNTIL_IDLE: Duration = Duration::from_millis(200);
 
 /// What all trials share.
@@ -350,7 +351,7 @@ impl Trial<'_> {
         if !(needs_rest && self.session.is_busy) {
             return Ok(false);
         }
-        let is_idle = self.session.rest(UNTIL_IDLE)?;
+        let is_idle = self.session.rest(if self.is_pristine { self.conditions.limit } else { UNTIL_IDLE })?;
         self.session.is_busy = true;
         Ok(is_judged && is_idle)
     }

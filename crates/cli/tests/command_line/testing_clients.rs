@@ -8,6 +8,14 @@ use crate::binary::{CommandOutput, empty_folder, path, rcsim};
 
 const REFERENCE: [&str; 3] = ["python3", "-B", "crates/client-suite/tests/reference/adapter.py"];
 const DEFECTS: &str = include_str!("../../../client-suite/tests/reference/defects.txt");
+/// Whether a defect gets advice. Only the usual cause of a check does.
+const ADVICE: [(&str, bool); 3] = [
+    ("reuses-after-timeout", true),
+    ("redirects-without-watch", false),
+    ("reconnect-undoes-unsubscribe", false),
+];
+/// Each mostly waits, but many more would starve each other into timeouts.
+const SUITES_AT_ONCE: usize = 6;
 /// Its name would be markup in a page, and would clear a terminal.
 const GREETING: &str =
     r#"printf '%s\n' '{"client": "<b>\u001b[2J", "version": "1", "workloads": ["commands"]}'"#;
@@ -64,43 +72,36 @@ fn reference_client_passes_everything() {
 #[ignore = "needs Python, and real time"]
 fn reference_client_with_one_defect_fails_the_check_for_it() {
     let _alone = run_alone();
-    let rows = DEFECTS.lines().filter(|line| !line.starts_with('#'));
-    let rows: Vec<Vec<&str>> = rows.map(|line| line.split_whitespace().collect()).collect();
-    assert!(rows.len() >= 9);
-    // A storm is a rate in real time, which a client cannot reach beside all the other suites.
-    let (storms, others): (Vec<_>, Vec<_>) = rows.into_iter().partition(|row| row.contains(&"no-storm"));
-    others.chunks(others.len().div_ceil(2)).for_each(assert_defects_fail);
-    assert_defects_fail(&storms);
-}
-
-/// Runs the suites for these rows of `DEFECTS`, all at the same time.
-fn assert_defects_fail(rows: &[Vec<&str>]) {
+    let rows: Vec<&str> = DEFECTS.lines().filter(|line| !line.starts_with('#')).collect();
+    assert!(ADVICE.iter().all(|(defect, _)| rows.iter().any(|row| row.starts_with(defect))));
+    let rows = Mutex::new(rows);
+    let next_row = || rows.lock().unwrap_or_else(PoisonError::into_inner).pop();
     std::thread::scope(|scope| {
-        for row in rows {
-            scope.spawn(move || {
-                let [defect, check, situation, workload] = row[..] else { panic!("four columns: {row:?}") };
-                let options = format!("--situation {situation} --workload {workload} --recover-within 5s");
-                let is_failure =
-                    |line: &str| line.starts_with("failed ") && line.contains(&format!(" {check},"));
-                // A busy machine can slow a storm down to nothing.
-                let mut outputs = std::iter::repeat_with(|| with_defect(&options, defect)).take(3);
-                let has_failed =
-                    outputs.any(|output| output.code == 1 && output.stdout.lines().any(is_failure));
-                assert!(has_failed, "{defect}: {:?}", with_defect(&options, defect));
-            });
+        for _ in 0..SUITES_AT_ONCE {
+            scope.spawn(|| std::iter::from_fn(next_row).for_each(assert_defect_fails));
         }
     });
+}
+
+/// Runs the suite for a row of `DEFECTS`.
+fn assert_defect_fails(row: &str) {
+    let columns: Vec<&str> = row.split_whitespace().collect();
+    let [defect, check, situation, workload] = columns[..] else { panic!("four columns: {row}") };
+    let output =
+        with_defect(&format!("--situation {situation} --workload {workload} --recover-within 5s"), defect);
+    let is_failure = |line: &str| line.starts_with("failed ") && line.contains(&format!(" {check},"));
+    assert!(output.code == 1 && output.stdout.lines().any(is_failure), "{defect}: {output:?}");
+    if let Some((_, has_advice)) = ADVICE.iter().find(|(name, _)| *name == defect) {
+        assert_eq!(output.stdout.contains("usually helps"), *has_advice, "{defect}: {output:?}");
+    }
 }
 
 #[test]
 #[ignore = "needs Python, and real time"]
 fn reference_client_with_a_closed_connection_in_its_pool_gets_only_a_remark() {
     let _alone = run_alone();
-    let run = || with_defect("--situation connections-killed --workload tx", "uses-closed-connection");
-    // On a busy machine the requests may not end in time, and then nothing is judged.
-    let mut outputs = std::iter::repeat_with(run).take(3);
-    let has_remark = outputs.any(|it| it.code == 0 && it.stdout.contains("remark on reconnects, in 1 test"));
-    assert!(has_remark, "{:?}", run());
+    let output = with_defect("--situation connections-killed --workload tx", "uses-closed-connection");
+    assert!(output.code == 0 && output.stdout.contains("remark on reconnects, in 1 test"), "{output:?}");
 }
 
 #[test]
@@ -211,18 +212,10 @@ fn reference_client_that_scans_all_replicas_gets_only_a_remark() {
 
 #[test]
 #[ignore = "needs Python, and real time"]
-fn reference_client_gets_advice_only_for_the_usual_cause_of_a_check() {
+fn reference_client_begins_again_when_a_slot_moves_before_multi() {
     let _alone = run_alone();
-    for (defect, test, has_advice) in [
-        ("reuses-after-timeout", "master-stalls --workload commands", true),
-        ("redirects-without-watch", "slot-moves --workload watches", false),
-        ("reconnect-undoes-unsubscribe", "connections-killed --workload unsubscribes", false),
-    ] {
-        let run = || with_defect(&format!("--recover-within 3s --situation {test}"), defect);
-        // A defect shows only if the fault meets a request, which a busy machine can prevent.
-        let output = std::iter::repeat_with(run).take(4).find(|it| it.code == 1).unwrap_or_else(run);
-        assert!(output.code == 1 && output.stdout.contains("usually helps") == has_advice, "{output:?}");
-    }
+    let output = suite("--situation slot-moves --workload watches", &REFERENCE);
+    assert_eq!(output.code, 0, "{output:?}");
 }
 
 /// Runs the command with options, which are separated by blanks.

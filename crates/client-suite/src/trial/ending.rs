@@ -47,6 +47,9 @@ impl Trial<'_> {
         }
         match self.test.workload {
             workload if workload.unsubscribes() => self.leave_and_return()?,
+            Workload::Watches if self.test.situation_name() == "slot-moves" => {
+                self.check_watch_across_move()?
+            }
             _ if !self.test.is_baseline() => {}
             Workload::Varied => {
                 self.check_slots_of_keys()?;

@@ -137,6 +137,18 @@ mod tests {
     }
 
     #[test]
+    fn four_requests_that_retry_every_millisecond_are_a_storm_but_not_every_100_ms() {
+        let judge = |pause_ms: u64| {
+            let load = |ms: u64| Load {
+                errors: [("CLUSTERDOWN".to_owned(), 4 * ms / pause_ms)].into(),
+                ..Load::default()
+            };
+            (load(300).is_rising(4), load(2300).storm(8, Duration::from_millis(2300)).map(|it| it.is_failure))
+        };
+        assert_eq!([1, 10, 100].map(judge), [(true, Some(true)), (true, Some(true)), (false, None)]);
+    }
+
+    #[test]
     fn overhead_is_judged_by_the_requests_that_caused_it() {
         let weight = |code: &str, count, requests| {
             let load = Load { errors: [(code.to_owned(), count)].into(), ..Load::default() };

@@ -153,6 +153,10 @@ class NoPause(Client):
     def _pause(self, attempts: int) -> float:
         return 0
 
+    def _wire(self, job: Job) -> Sequence[Command]:
+        """One retry stands for hundreds, so that the storm does not depend on the machine's speed."""
+        return [*([["EXISTS", job.key]] * 500 if job.attempts > 1 else []), *super()._wire(job)]
+
 
 class LeaksOnRefresh(Pool):
     """Starts with new connections after each new map, and keeps the old ones open until `close`."""
@@ -462,14 +466,13 @@ class NoRedirectInOneNodePipeline(Client):
 class FewWaitForRedirect(Client):
     """Has room for four requests that wait for a new map, and fails the others with their redirect."""
 
-    _redirected_at: Sequence[float] = ()
+    _targets: Sequence[Address | None] = ()
 
     def _settle(self, job: Job, replies: list[Reply], node: Address) -> None:
         super()._settle(job, replies, node)
         if not job.done:
-            now = time.monotonic()
-            self._redirected_at = [at for at in self._redirected_at if at > now - 0.1] + [now]
-            job.done = len(self._redirected_at) > 4
+            self._targets = [target for target in self._targets if target == job.node] + [job.node]
+            job.done = len(self._targets) > 4
 
 
 class PipelinesKeepReplica(Client):

@@ -48,9 +48,16 @@ class RestoresPatternAsChannel(Subscription):
 class ReconnectUndoesUnsubscribe(Subscription):
     """Overlooks an UNSUBSCRIBE that comes while it is disconnected."""
 
+    def _next_event(self, connection: Connection) -> Reply:
+        """Notices a closed connection before the UNSUBSCRIBE, even behind messages that it has not read."""
+        event = super()._next_event(connection)
+        while self.ended.is_set() and connection.has_input():
+            connection.read()
+        return event
+
     def _recover(self, error: Exception) -> None:
         super()._recover(error)
-        self._pool.closed.wait(0.5)
+        self.ended.wait(1)
         self.ended.clear()
 
 
@@ -80,6 +87,6 @@ class ReconnectsAfterPoll(Subscription):
         return None
 
     def _next_event(self, connection: Connection) -> Reply:
-        if not connection.has_input(within=0.15):
+        if not connection.has_input(within=0.06):
             raise InterruptedError
         return connection.read()
