@@ -20,7 +20,7 @@ export PATH="$place/tools/bin:$PATH" PIP_DISABLE_PIP_VERSION_CHECK=1
 export CARGO_TARGET_DIR="$root/target"
 # The tests depend on how these shrink and retry.
 libraries=(hypothesis==6.179.0 redis==8.2.1 valkey==6.2.0)
-pip install --quiet 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' wheel pytest "${libraries[@]}" valkey-glide
+pip install --quiet --no-compile 'maturin==1.*' 'mypy==2.*' 'ruff==0.17.*' wheel pytest "${libraries[@]}" valkey-glide
 
 # maturin has no option for this, so it writes only the metadata.
 pack_with_binary() {
@@ -37,15 +37,8 @@ mapfile -t python_files < <(git ls-files --cached --others --exclude-standard ':
 ruff check --config pyproject.toml "${python_files[@]}"
 ruff format --config pyproject.toml --check . "${python_files[@]}"
 mypy
-mypy ../../scripts/client-suites
-mypy ../../scripts/build_site.py
-mypy ../../scripts/redis-suite
-mypy ../../scripts/bugs-of-binaries.py
-mypy ../../scripts/reader_cost.py
-mypy ../../scripts/publish-crates.py
-mypy ../../scripts/planted-bugs.py
-mypy ../../scripts/measure-bulk.py
-mypy ../../scripts/measure-programs.py
+mypy ../../scripts/{client-suites,redis-suite} \
+  ../../scripts/{build_site,bugs-of-binaries,reader_cost,publish-crates,planted-bugs,measure-bulk,measure-programs}.py
 mypy ../../crates/client-suite/tests/reference
 mypy ../../crates/client-suite/adapters
 

@@ -10,9 +10,11 @@ set -euo pipefail
 # Prints a line "TIER<tab>NAME" for each test of a program that matches the filters.
 list_tests() {
   local all ignored tiers
-  all=$("$@" --list | sed -n 's/: test$//p') || return
   ignored=$("$@" --list --ignored | sed -n 's/: test$//p') || return
-  comm -23 <(sort <<<"$all") <(sort <<<"$ignored") | sed -n $'s/^./quick\t&/p'
+  if [[ $RCSIM_TIERS == *quick* ]]; then
+    all=$("$@" --list | sed -n 's/: test$//p') || return
+    comm -23 <(sort <<<"$all") <(sort <<<"$ignored") | sed -n $'s/^./quick\t&/p'
+  fi
   [ -n "$ignored" ] || return 0
   # A test program prints a reason only when it is asked to run the ignored test.
   tiers=$(xargs "$1" --color=never --exact <<<"$ignored" |

@@ -25,8 +25,8 @@ fn run(scenario: &Scenario, seed: u64) -> Summary {
     rcsim_runner::run(scenario, &Options::seeded(seed))
 }
 
-/// Each tenth scenario is tried. The long form of `.ci/run` runs all of them twice, and with the codec.
-const SOME: usize = 10;
+/// Each twentieth scenario is tried. The long form of `.ci/run` runs all of them twice, and with the codec.
+const SOME: usize = 20;
 
 #[test]
 #[ignore = "slow"]

@@ -172,9 +172,19 @@ fn drill_seeds(scenario: &Scenario, count: usize) -> Vec<u64> {
 #[test]
 #[ignore = "slow"]
 fn every_version_passes_the_drills() {
+    assert_drills_pass(8);
+}
+
+#[test]
+#[ignore = "long"]
+fn every_version_passes_many_drills() {
+    assert_drills_pass(40);
+}
+
+fn assert_drills_pass(seeds: usize) {
     for (version, ..) in Version::ALL {
         let scenario = template(&format!(r#"{{ "version": "{}" }}"#, version.name()));
-        let failed = on_threads(2, &drill_seeds(&scenario, 40), |seed| {
+        let failed = on_threads(2, &drill_seeds(&scenario, seeds), |seed| {
             (run(&scenario, &options(*seed)).verdict != Verdict::Passed).then_some(*seed)
         });
         assert_eq!(Vec::from_iter(failed.into_iter().flatten()), [0; 0], "{version:?}");

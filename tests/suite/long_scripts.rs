@@ -192,7 +192,7 @@ fn a_fork_in_the_middle_of_a_script_runs_as_its_original() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn cm_32_a_script_ends_with_an_error_that_names_the_limit_of_its_memory() {
     let large = "local s = string.rep('x', 2^20) local t = {} for i = 1, 600 do t[i] = s end";
     for (script, limit) in [

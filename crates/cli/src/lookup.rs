@@ -380,7 +380,10 @@ mod tests {
         let words = text.split(|letter: char| !(letter.is_ascii_alphanumeric() || "-_".contains(letter)));
         let codes: BTreeSet<&str> = words.filter(is_code).collect();
         assert!(codes.len() > 800, "only {} codes were read", codes.len());
-        let unknown: Vec<&str> = codes.into_iter().filter(|code| describe(code).is_none()).collect();
+        // Most are rules, and `describe` would build every list anew for each.
+        let is_unknown =
+            |code: &&str| rule_book::find(code).map(|it| it.describe()).or_else(|| describe(code)).is_none();
+        let unknown: Vec<&str> = codes.into_iter().filter(is_unknown).collect();
         assert!(unknown.is_empty(), "{unknown:?}");
     }
 }

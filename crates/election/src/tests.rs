@@ -89,6 +89,11 @@ fn merging_silent_steps_loses_no_combination_of_node_states_and_no_violation() {
     for version in Model::EXTREMES {
         compare_silent_steps(&setup(version, &[], [2, 1, 1, 0]));
     }
+}
+
+#[test]
+#[ignore = "long"]
+fn merging_silent_steps_loses_nothing_in_two_elections_without_a_safeguard() {
     compare_silent_steps(&setup(Model::default(), &[Rule::VotesStartAtZero], [2, 2, 0, 0]));
 }
 

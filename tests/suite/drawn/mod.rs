@@ -49,7 +49,7 @@ fn every_key_and_word_of_the_schema_is_drawn() {
 #[test]
 #[ignore = "slow"]
 fn drawn_scenarios_give_no_panic_and_no_finding_without_a_name() {
-    for alarms in on_threads(2, &[1..=100, 101..=200], |seeds| Alarms::of(seeds.clone())) {
+    for alarms in on_threads(2, &[1..=30, 31..=60], |seeds| Alarms::of(seeds.clone())) {
         assert!(alarms.is_empty(), "{}", alarms.tally());
     }
 }

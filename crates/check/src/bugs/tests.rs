@@ -102,6 +102,9 @@ fn a_recorded_crash_explains_only_its_own_cause_text_frames_and_releases() {
                 bug.is_in(series).then_some(bug.id),
                 "{series:?}"
             );
+            if !bug.is_in(series) {
+                continue;
+            }
             let others = [
                 known(series, ExitCause::Watchdog, text, frames),
                 known(series, *cause, "another crash", frames),

@@ -2,6 +2,8 @@
 //!
 //! A rule is a list item that begins with its anchor; its further lines are indented.
 
+use std::sync::LazyLock;
+
 macro_rules! chapters {
     ($($file:literal)*) => { &[$(($file, include_str!(concat!("../../../../docs/rules/", $file)))),*] };
 }
@@ -42,6 +44,7 @@ const NOTATION: [(&str, &str); 2] = [
 ];
 
 /// A rule of the rule book.
+#[derive(Clone, Copy)]
 pub(super) struct BookRule {
     pub(super) id: &'static str,
     file: &'static str,
@@ -64,11 +67,12 @@ pub(super) fn rules() -> impl Iterator<Item = BookRule> {
 
 /// The rule with this ID, in any case. A point of a rule, such as `EL-14.5`, gives the whole rule.
 pub(super) fn find(code: &str) -> Option<BookRule> {
+    static RULES: LazyLock<Vec<BookRule>> = LazyLock::new(|| rules().collect());
     let id = match code.split_once('.') {
         Some((id, point)) if point.parse::<u8>().is_ok() => id,
         _ => code,
     };
-    rules().find(|rule| rule.id.eq_ignore_ascii_case(id))
+    RULES.iter().find(|rule| rule.id.eq_ignore_ascii_case(id)).copied()
 }
 
 impl BookRule {
