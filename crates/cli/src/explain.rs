@@ -8,6 +8,7 @@ use rcsim_explore::shrink::choose;
 use rcsim_explore::{SeedResult, Signature};
 use rcsim_observe::{Finding, Place, Record, Summary};
 use rcsim_report::human::joined;
+use rcsim_report::secrets::Secrets;
 use rcsim_report::{Explanation, ExplanationRequest, Interest, NodeStates, RecordedRun, advice};
 use rcsim_runner::{Excuse, Keep, Options};
 use rcsim_scenario::{Expectation, Scenario, State, Target};
@@ -63,6 +64,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
             };
             let text =
                 answer.human_within(terminal.level > Some(Interest::Story), terminal.report_width(), &Ansi);
+            let text = Secrets::of(&run).masked(&text);
             let advice = advice::section(&run, terminal.report_width(), &Ansi);
             let advice = if advice.is_empty() { String::new() } else { joined(vec![advice]) + "\n" };
             terminal.result(&format!("{text}\n{advice}{}\n", reproduction::of_run(&again, seed)))?;

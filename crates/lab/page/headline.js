@@ -1,5 +1,6 @@
 // Chooses the largest sentence of the page: the last event while the stage still shows it, and otherwise the cluster's health.
 
+import { overdueAt } from "lab/application-requests.js";
 import { clock } from "lab/dom.js";
 import { healthOf } from "lab/health.js";
 import { reasonOf, subjectOf } from "lab/story.js";
@@ -38,7 +39,9 @@ const MARKS = { good: "up", warn: "down", bad: "down" };
  * @returns {Headline}
  */
 export function headlineOf({ run, states, ms }, line) {
-  if (line && isStillTrue(line, run.nodes, states)) return { mark: line.mark, subject: subjectOf(line), text: line.what, aside: reasonOf(line) };
+  // Good news of the past would hide that the application still waits.
+  const isStale = line?.mark === "up" && ms > line.until + 1 && overdueAt(run.applications?.requests ?? [], ms);
+  if (line && !isStale && isStillTrue(line, run.nodes, states)) return { mark: line.mark, subject: subjectOf(line), text: line.what, aside: reasonOf(line) };
   const { mark, sentence } = healthOf(run, states, ms);
   return { mark: MARKS[mark], subject: "", text: sentence, aside: line ? `from ${clock(line.t)}: ${subjectOf(line)}${line.what}` : "" };
 }

@@ -99,7 +99,7 @@ fn row(request: ShownRequest<'_>) -> Value {
     let mark = request.trouble().map(|it| if it >= Trouble::RanUnseen { "wrong" } else { "troubled" });
     json!({
         "who": request.application.name,
-        "connection": logged.connection,
+        "connection": request.connection(),
         "node": logged.node.map(|node| node.index()),
         "from": millis(logged.sent_ns as i64),
         "to": logged.ended_ns.map(|ns| millis(ns as i64)),

@@ -201,12 +201,19 @@ pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(
                 is_line_open = !piece.ends_with('\n');
             }
         }
-        for failure in if is_whole { Vec::new() } else { failures_of(run, program) } {
+        let failures = if is_whole { Vec::new() } else { failures_of(run, program) };
+        for failure in &failures {
             lines
                 .iter_mut()
                 .take(failure.span.end)
                 .skip(failure.span.start)
                 .for_each(|(_, line)| line.clear());
+        }
+        if failures.iter().any(|it| it.test.is_some()) {
+            // The rest is the test runner's summary.
+            let last_ns =
+                application.requests.all().iter().rfind(|it| it.command().is_some()).map(|it| it.sent_ns);
+            lines.retain(|(at_ns, _)| Some(*at_ns) <= last_ns);
         }
         all.extend(lines);
     }

@@ -10,9 +10,12 @@ mod excerpt;
 mod trouble;
 mod words;
 
+use std::collections::BTreeMap;
+
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestSubject, Summary};
 use rcsim_protocol::SharedSort;
+use rcsim_protocol::conversation::is_subscription;
 use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
@@ -30,6 +33,8 @@ const LONG_WAIT_NS: u64 = 500_000_000;
 pub struct RunRequests<'a> {
     run: &'a Summary,
     secrets: Secrets,
+    /// By client and number in the record: the connection's position from 1, and whether it has subscribed.
+    connections: BTreeMap<(u32, u32), (u64, bool)>,
 }
 
 /// One of them.
@@ -45,7 +50,15 @@ pub struct ShownRequest<'a> {
 impl<'a> RunRequests<'a> {
     /// Those of a run.
     pub fn of(run: &'a Summary) -> RunRequests<'a> {
-        RunRequests { run, secrets: Secrets::of(run) }
+        let mut connections = BTreeMap::new();
+        for application in run.judgement().applications() {
+            for request in application.requests.all() {
+                let next = (connections.len() as u64 + 1, false);
+                connections.entry((application.client, request.connection)).or_insert(next).1 |=
+                    request.command().is_some_and(is_subscription);
+            }
+        }
+        RunRequests { run, secrets: Secrets::of(run), connections }
     }
 
     /// In the order in which they were sent.
@@ -72,7 +85,11 @@ impl<'a> RunRequests<'a> {
         let last_ns = equals.clone().next_back()?.end_ns();
         let since_ns =
             excerpt::fault_starts(self.run).map(|(at_ns, _)| at_ns).filter(|it| *it <= last_ns).max();
-        equals.find(|it| Some(it.end_ns()) >= since_ns)
+        let first = equals.find(|it| Some(it.end_ns()) >= since_ns)?;
+        // The request that has triggered a fault may itself be fine.
+        let mut later =
+            troubled.iter().map(|(_, it)| *it).filter(|it| it.logged.sent_ns >= first.logged.sent_ns);
+        later.find(|it| worst == Trouble::Triggered && it.has_failed() && !it.is_handshake()).or(Some(first))
     }
 
     /// A sentence for each application whose record has dropped requests.
@@ -91,7 +108,7 @@ impl<'a> RunRequests<'a> {
     pub fn lines(&self) -> Vec<String> {
         let digits = crate::time::second_digits(self.run);
         let line = |it: ShownRequest<'_>| {
-            let LoggedRequest { sent_ns, connection, .. } = *it.logged;
+            let (sent_ns, connection) = (it.logged.sent_ns, it.connection());
             let text = format!("{} #{connection} {}", it.application.name, it.line(usize::MAX, None));
             format!(" {} {}", stamp(sent_ns, digits), in_line(&text))
         };
@@ -104,6 +121,11 @@ impl ShownRequest<'_> {
     /// The name of its node, or `?` if no node has the address.
     pub fn node(self) -> String {
         self.logged.node.map_or("?".to_owned(), |node| self.of.run.names.place(node))
+    }
+
+    /// The number of its connection, from 1.
+    pub fn connection(self) -> u64 {
+        self.of.connections[&(self.application.client, self.logged.connection)].0
     }
 
     /// When it stopped waiting, or else the end of the run, in ns.
@@ -126,6 +148,7 @@ impl ShownRequest<'_> {
             RequestEnd::Waiting => "still waiting at the end",
             RequestEnd::NoReplyDue => "no reply is due",
             RequestEnd::Abandoned => "connection closed by the sender",
+            RequestEnd::Closed if self.logged.command().is_none() => "connection closed",
             RequestEnd::Closed => "connection closed by the node",
             RequestEnd::Reset => "connection reset",
             RequestEnd::Refused => "connection refused",
@@ -165,7 +188,7 @@ impl ShownRequest<'_> {
         json!({
             "host": self.application.name,
             "number": logged.number,
-            "connection": logged.connection,
+            "connection": self.connection(),
             "node": logged.node.map(|_| self.node()),
             "kind": self.kind(),
             "command": words,

@@ -92,7 +92,7 @@ impl VerdictText {
             {
                 steps.push(WHY_RUNS_DIFFER.to_owned());
             }
-            Verdict::Vacuous if untested(run).is_some() => steps.push(
+            Verdict::Vacuous if untested(run).is_some() && idle.is_empty() => steps.push(
                 "start the fault while the application sends requests, and aim it at a master of its keys"
                     .to_owned(),
             ),

@@ -57,11 +57,12 @@ fn a_report_has_the_assertion_then_the_requests_then_the_cluster() {
 #[test]
 #[ignore = "slow"]
 fn a_lost_write_is_marked_and_retries_are_folded() {
-    let code = "ask('SET b 1')\nfor i in range(9): ask('GET b', b'n2')\nassert b'$1' in ask('GET b', b'n4')";
+    let code = "idle = socket.create_connection((b'n1', 6379)); ask('SET b 1')\nfor i in range(9): ask('GET b', b'n2')\nassert b'$1' in ask('GET b', b'n4')";
     let timeline = r#"{ "when": { "command": "SET" }, "lose-write": true }"#;
     let ended = run("report-lost", timeline, code, "app run || app explain", 0);
     let parts = ["SET b 1 -> OK [acknowledged, and LOST later]", "8 more like it", "n4 GET b -> (nil)"];
     assert_in_order(&ended, &[&parts[..], &["n4 replaced n1", "to repeat", parts[0]]].concat());
+    assert!(!ended.stdout.contains("(disconnect)"), "{}", ended.stdout);
 }
 
 #[test]
@@ -78,8 +79,8 @@ fn only_a_request_that_has_run_before_is_said_to_run_twice() {
 #[test]
 #[ignore = "slow"]
 fn every_output_has_the_requests_and_none_a_credential() {
-    let code =
-        "token = os.environ['TOKEN']; ask('AUTH hush'); ask('SET b ' + token); ask('GET b'); exit(token)";
+    let code = "token = os.environ['TOKEN']; ask('AUTH hush'); ask('SET b ' + token); ask('GET b')
+raise SystemExit(token)";
     let script = "export TOKEN=$(printf 'hush%s' {1..40})
         app run --env TOKEN -vv --requests --history x.jsonl --trace x.pftrace > x.txt || grep -l 'SET.*b' x.*
         ! grep -a hush x.*";

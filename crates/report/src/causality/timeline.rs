@@ -13,7 +13,12 @@ impl Past<'_> {
     /// The last command of an operator that may have concerned the place of the effect.
     pub(super) fn command_here(&self) -> Option<usize> {
         let asked = self.last(|record| matches!(record.event, Event::ProgramAsked { .. }));
+        // `lose-write` names only the master, and promotes its replica at the same instant.
+        let takeover = self
+            .executions()
+            .find(|it| it.kind == ActionKind::LoseWrite && it.start_ns() == self.effect().at_ns);
         asked
+            .max(takeover.map(|it| it.record))
             .max(self.last_entry_here(|kind| kind.subject() == ActionSubject::Command))
             .or_else(|| self.command())
     }

@@ -34,10 +34,10 @@ pub(super) fn evidence(run: RecordedRun<'_>, application: &Application, at_ns: u
     let requests = RunRequests::of(run.summary);
     if let Some(worst) = requests
         .worst()
-        .filter(|it| it.application.client == *client && it.trouble() >= Some(Trouble::Triggered))
+        .filter(|it| it.application.client == *client && it.trouble() >= Some(Trouble::RanUnseen))
     {
         remarks.push(format!(
-            "at {} {name} sent to {}",
+            "the request of {name} at {}: {}",
             run.time(worst.logged.sent_ns),
             worst.line(usize::MAX, None)
         ));

@@ -103,8 +103,9 @@ fn folded<'a>(contents: Vec<(u64, Content<'a>)>, worst: Option<ShownRequest<'_>>
                     Some(Reply::Error(text)) => text.split(' ').next(),
                     _ => None,
                 };
-                let kind =
-                    (it.application.client, it.logged.node, name, it.logged.end as u8, code, it.trouble());
+                // All nodes give the same redirection or refusal.
+                let node = it.logged.node.filter(|_| it.logged.rejection().is_none());
+                let kind = (it.application.client, node, name, it.logged.end as u8, code, it.trouble());
                 let first = firsts.entry(kind).or_insert(new);
                 if is_same(Some(*it), worst) {
                     *first = new;

@@ -7,8 +7,20 @@ use rcsim_protocol::conversation::may_block;
 use super::{LONG_WAIT_NS, ShownRequest};
 
 /// The commands that libraries send by themselves.
-const HANDSHAKES: [&str; 11] =
-    ["HELLO", "AUTH", "CLIENT", "CLUSTER", "COMMAND", "INFO", "PING", "READONLY", "SELECT", "ASKING", "QUIT"];
+const HANDSHAKES: [&str; 12] = [
+    "HELLO",
+    "AUTH",
+    "CLIENT",
+    "CLUSTER",
+    "COMMAND",
+    "INFO",
+    "PING",
+    "READONLY",
+    "READWRITE",
+    "SELECT",
+    "ASKING",
+    "QUIT",
+];
 
 /// The worst that happened to a request; the mildest comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,6 +51,7 @@ impl ShownRequest<'_> {
             () if logged.is_lost => Trouble::Lost,
             () if self.has_unseen_result() => Trouble::RanUnseen,
             () if logged.fault.is_some() => Trouble::Triggered,
+            () if self.is_idle_close() => return None,
             () if logged.subject == RequestSubject::Disconnect => Trouble::Disconnected,
             () if self.has_failed() => Trouble::Failed,
             () if is_slow => Trouble::Slow,
@@ -62,9 +75,19 @@ impl ShownRequest<'_> {
         }
     }
 
-    /// Whether it is of the commands that libraries send by themselves, such as HELLO and CLUSTER SLOTS.
+    /// Whether it is of the commands that libraries send by themselves, such as HELLO and CLUSTER SLOTS, or the
+    /// orderly end of an idle connection.
     pub fn is_handshake(self) -> bool {
-        self.logged.command().is_some_and(|command| HANDSHAKES.iter().any(|name| command.is(0, name)))
+        self.is_idle_close()
+            || self.logged.command().is_some_and(|command| HANDSHAKES.iter().any(|name| command.is(0, name)))
+    }
+
+    /// A node also answers a client's half-close in this way. Only a subscriber misses anything.
+    fn is_idle_close(self) -> bool {
+        let (_, is_subscriber) = self.of.connections[&(self.application.client, self.logged.connection)];
+        self.logged.subject == RequestSubject::Disconnect
+            && self.logged.end == RequestEnd::Closed
+            && !is_subscriber
     }
 
     pub(super) fn is_second_execution(self) -> bool {

@@ -118,7 +118,7 @@ impl<W: Write> PerfettoTrace<W> {
             let mut about = vec![
                 text("node", request.node()),
                 text("outcome", request.outcome()),
-                number("connection", logged.connection.into()),
+                number("connection", request.connection()),
                 number("sent_ns", logged.sent_ns),
             ];
             about.extend((!notes.is_empty()).then(|| text("note", notes)));
