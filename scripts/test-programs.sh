@@ -60,6 +60,22 @@ failure() {
 failure "$RCSIM" >first
 (cd "$second" && HOME=/elsewhere PATH=$second:$PATH failure "$place/in_container" ./rcsim) | diff first -
 
+# search STATUS TEXT ARGUMENTS...
+search() {
+  local status=0
+  PATH=$PWD/python/bin:$PATH "$RCSIM" test "${@:3}" >report || status=$?
+  if [[ $status != "$1" ]] || ! grep --quiet --fixed-strings "$2" report; then
+    cat report
+    echo "rcsim test ${*:3}: exit code $status; expected $1 and \"$2\"" >&2
+    exit 1
+  fi
+}
+
+search 1 "credited twice" -- python wallet.py
+search 5 "no wrong result" -- python safe_wallet.py
+search 1 "queued twice" --port 7000 -- node mail.test.mjs
+DEDUPLICATE=1 search 5 "no wrong result" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
+
 if [[ ${1:-} == --measure ]]; then
   "${install[@]}" valkey-glide==2.6.2
   for release in 6.0.0 6.1.0; do

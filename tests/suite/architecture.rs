@@ -84,10 +84,11 @@ const HOUSE: &[Arrows] = &[
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["litemap", "petgraph", "serde_json", "textwrap"]),
     arrows("runner", &["engine", "protocol", "observe", "world", "check", "scenario"], &["litemap"]),
+    arrows("search", &["protocol", "observe", "node", "scenario", "report"], &["serde_json"]),
     arrows("election", &["protocol", "observe", "node"], &["xxhash-rust"]),
     arrows(
         "explore",
-        &["binary", "election", "engine", "protocol", "observe", "scenario", "report", "runner"],
+        &["binary", "election", "engine", "protocol", "observe", "scenario", "report", "runner", "search"],
         &["serde_json", "thiserror"],
     ),
     arrows(
@@ -139,6 +140,7 @@ const HOUSE: &[Arrows] = &[
             "trace",
             "driver",
             "import",
+            "search",
             "client-suite",
         ],
         &[

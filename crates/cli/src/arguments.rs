@@ -10,6 +10,7 @@ mod programs;
 mod questions;
 mod servers;
 mod sweeps;
+mod test;
 mod test_client;
 mod values;
 
@@ -37,6 +38,7 @@ pub(crate) use sweeps::{
     AblateArguments, AblateFormat, CompareArguments, ExploreArguments, ExploreFormat, MergeArguments,
     PinArguments, ShrinkArguments,
 };
+pub(crate) use test::TestArguments;
 pub(crate) use test_client::{DEFAULT_LIMIT, TestClientArguments, TestClientFormat};
 pub(crate) use values::listed_values;
 use values::{assignment, rule, seed, span, whole_seconds};
@@ -46,7 +48,7 @@ Examples:
   rcsim lab                                        break a live cluster in your browser
   rcsim new node-timeout                           write a scenario for a usual question
   rcsim run my.json --seed 7                       run a scenario; the seed repeats the run
-  rcsim explore -- python3 worker.py               test your application under random faults
+  rcsim test -- pytest                             find failover bugs with the tests that you have
   rcsim lookup L4                                  explain a code from a report";
 
 const RUN_EXAMPLES: &str = "\
@@ -117,6 +119,9 @@ pub(crate) enum CliCommand {
     /// Run a scenario: print what happens, and check the invariants
     #[command(before_long_help = RUN_EXAMPLES, after_help = EXIT_CODES)]
     Run(RunArguments),
+    /// Find failover bugs in your application: try each fault at each kind of its requests
+    #[command(before_long_help = test::EXAMPLES, after_help = test::EXIT_CODES)]
+    Test(TestArguments),
     /// Run a scenario with many seeds in parallel, and group the failures
     #[command(before_long_help = sweeps::EXPLORE_EXAMPLES, after_help = sweeps::EXPLORE_EXIT_CODES)]
     Explore(ExploreArguments),
@@ -149,7 +154,7 @@ pub(crate) enum CliCommand {
     /// Compare settings or versions by running the same seeds with each
     #[command(before_long_help = sweeps::COMPARE_EXAMPLES, after_help = sweeps::COMPARE_EXIT_CODES)]
     Compare(CompareArguments),
-    /// Merge the results of `explore` or `compare` that were split with --shard
+    /// Merge the results of `explore`, `test` or `compare` that were split with --shard
     #[command(after_help = sweeps::EXPLORE_EXIT_CODES)]
     Merge(MergeArguments),
     /// Write a commented scenario for a usual question

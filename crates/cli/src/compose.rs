@@ -25,6 +25,7 @@ pub(crate) fn complete(command: &mut CliCommand) {
         }
         CliCommand::Run(run) => (&mut run.scenario, &mut run.common.compose),
         CliCommand::Explore(explore) => (&mut explore.scenario, &mut explore.common.compose),
+        CliCommand::Test(test) => (&mut test.scenario, &mut test.common.compose),
         CliCommand::Lab(lab) => (&mut lab.scenario, &mut lab.common.compose),
         CliCommand::Serve(serve) => (&mut serve.scenario, &mut serve.common.compose),
         CliCommand::Import { what: ImportKind::Compose(import) } => (&mut import.file, &mut import.compose),
@@ -46,6 +47,7 @@ fn record_password_uses(command: &mut CliCommand) {
     let common = match command {
         CliCommand::Run(arguments) => &mut arguments.common,
         CliCommand::Explore(arguments) => &mut arguments.common,
+        CliCommand::Test(arguments) => &mut arguments.common,
         CliCommand::Shrink(arguments) => &mut arguments.common,
         CliCommand::Pin(arguments) => &mut arguments.common,
         CliCommand::Explain(arguments) => &mut arguments.common,

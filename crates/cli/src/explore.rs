@@ -82,6 +82,14 @@ pub(crate) fn explore(arguments: &ExploreArguments, terminal: &Terminal) -> Resu
 
 /// Merges the parts of a sweep, and prints the results.
 pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    if rcsim_explore::injections::SearchFolder::file_in(&arguments.parts[0]).exists() {
+        return crate::test::merge(arguments, terminal);
+    }
+    if arguments.expect.is_some() {
+        return Err(CommandError::Message(
+            "--expect is for the folders of `rcsim test`; leave it out".to_owned(),
+        ));
+    }
     if arguments.parts.first().is_some_and(|part| part.is_file()) {
         if arguments.html.is_some() {
             let message = "--html is for sweeps; for the page of a comparison, merge without it, and then repeat \

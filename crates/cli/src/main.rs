@@ -4,7 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`arguments`] | the command line arguments and their help |
-//! | [`run`], [`explore`], [`gate`], [`call`], [`new`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`grade`], [`serve`], [`test_client`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
+//! | [`run`], [`explore`], [`gate`], [`call`], [`new`], [`check`], [`plan`], [`lookup`], [`list`], [`rules`], [`bugs`], [`shrink`], [`explain`], [`diff`], [`ablate`], [`learn`], [`lab`], [`grade`], [`serve`], [`mod@test`], [`test_client`], [`schema`], [`import`], [`bench`], [`generated`] | the commands |
 //! | [`first_run`] | `rcsim` without a command |
 //! | [`source`], [`library`] | finds scenarios: files, standard input, embedded scenarios |
 //! | [`header`], [`reproduction`] | the first and the last part of a report: the options, and the command that repeats the run |
@@ -87,6 +87,7 @@ mod source;
 mod stopwatch;
 mod sweep_page;
 mod terminal;
+mod test;
 mod test_client;
 mod unused_options;
 mod used_files;
@@ -111,6 +112,7 @@ fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandErro
         None => first_run::first_run(terminal),
         Some(CliCommand::Run(run)) => run::run(run, terminal),
         Some(CliCommand::Explore(explore)) => explore::explore(explore, terminal),
+        Some(CliCommand::Test(arguments)) => test::test(arguments, terminal),
         Some(CliCommand::Shrink(shrink)) => shrink::shrink(shrink, terminal),
         Some(CliCommand::Pin(pin)) => shrink::pin(pin, terminal),
         Some(CliCommand::Explain(explain)) => explain::explain(explain, terminal),

@@ -23,7 +23,11 @@ pub(crate) fn launcher() -> Arc<dyn Launcher> {
 
 /// Protects the files that the programs' command lines name, also as in `--config=FILE`.
 pub(crate) fn protect_named(scenario: &Scenario) -> Result<(), CommandError> {
-    let words = Vec::from_iter(programs(scenario).into_iter().flat_map(|(words, _)| words));
+    protect_words(&Vec::from_iter(programs(scenario).into_iter().flat_map(|(words, _)| words)))
+}
+
+/// The same for one command line.
+pub(crate) fn protect_words(words: &[String]) -> Result<(), CommandError> {
     protect(&mut words.iter().flat_map(|word| word.splitn(2, '=').chain([word.as_str()])).map(Path::new))
 }
 

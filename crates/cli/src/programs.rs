@@ -12,7 +12,7 @@ use crate::source::{self, ScenarioSource, ShownWarnings};
 use crate::terminal::Terminal;
 
 /// The host of the program on the command line, and the id of its entry.
-const HOST: &str = "app";
+pub(crate) const HOST: &str = "app";
 
 /// The options that decide how a program runs.
 type RunOptions<'a> = (&'a ScenarioArguments, &'a ServerArguments, &'a ProgramArguments);

@@ -1,6 +1,6 @@
 //! `rcsim serve`: a simulated cluster for real clients. Events are printed as they happen, and commands can be typed.
 
-mod compose_cluster;
+pub(crate) mod compose_cluster;
 mod output;
 mod ports_file;
 mod watchdog;

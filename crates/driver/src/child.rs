@@ -28,7 +28,20 @@ impl ChildProcess {
     /// # Errors
     /// The operating system cannot start it.
     pub fn start(program: &str, arguments: &[String]) -> io::Result<(ChildProcess, Pipes)> {
+        ChildProcess::start_with(program, arguments, &[])
+    }
+
+    /// The same with further environment variables.
+    ///
+    /// # Errors
+    /// The operating system cannot start it.
+    pub fn start_with(
+        program: &str,
+        arguments: &[String],
+        variables: &[(&str, &str)],
+    ) -> io::Result<(ChildProcess, Pipes)> {
         let mut command = Command::new(program);
+        command.envs(variables.iter().copied());
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         // Launchers such as `npx` and `go run` start the real program as a child, which a group of its own includes.
         #[cfg(unix)]
@@ -51,6 +64,11 @@ impl ChildProcess {
         std::mem::forget(running);
     }
 
+    /// Whether the program has ended by itself.
+    pub fn has_exited(&mut self) -> bool {
+        self.0.as_mut().is_none_or(has_exited)
+    }
+
     /// Kills the program unless it has ended by itself, and returns how it ended.
     pub fn end(&mut self) -> Option<ExitStatus> {
         // Once it has been waited for, its number may belong to another process.
@@ -70,6 +88,19 @@ impl Drop for ChildProcess {
 
 fn running() -> MutexGuard<'static, Vec<u32>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Leaves the process a zombie, so that no other group gets its number before its own is killed.
+#[cfg(unix)]
+fn has_exited(child: &mut Child) -> bool {
+    use rustix::process::{Pid, WaitId, WaitIdOptions, waitid};
+    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
+    !matches!(waitid(WaitId::Pid(Pid::from_child(child)), options), Ok(None))
+}
+
+#[cfg(not(unix))]
+fn has_exited(child: &mut Child) -> bool {
+    !matches!(child.try_wait(), Ok(None))
 }
 
 #[cfg(unix)]

@@ -18,6 +18,7 @@
 //! | [`tally`] | collects the results of many runs |
 //! | [`gate`] | the same plans on a patched build and on its base: what the patch adds and cures |
 //! | [`compare`] | the same seeds with other settings or versions, side by side |
+//! | [`injections`] | the runs of `rcsim test`, and their folder |
 //! | [`shown_bugs`] | which known bugs a version still has |
 //! | [`bug_trial`] | whether a server binary has a known bug |
 //! | [`ablation`] | finds out what breaks without a rule of the protocol |
@@ -47,6 +48,7 @@ mod failed_run;
 pub mod folder;
 pub mod gate;
 pub mod human;
+pub mod injections;
 pub mod json;
 pub mod judged;
 mod limited;
@@ -80,7 +82,7 @@ pub use failed_run::FailedRun;
 pub use folder::{Folder, FolderError};
 pub use merge::merge;
 pub use outcome::{RunConclusion, SeedResult, Weight};
-pub use page::page;
+pub use page::{PAGE_STYLE, page};
 pub use patch::{PatchCoverage, PatchError};
 pub use program_record::{ProgramChange, ProgramRecord};
 pub use seeds::{Seeds, SeedsError, Shard, ShardError};

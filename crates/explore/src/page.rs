@@ -18,7 +18,8 @@ use crate::sweep::{Swept, outcome_and_summary};
 use crate::sweep_definition::SweepDefinition;
 use histogram::{Unit, histogram};
 
-const STYLE: &str = include_str!("page/page.css");
+/// The style sheet of the page.
+pub const PAGE_STYLE: &str = include_str!("page/page.css");
 
 /// A figure that each run has.
 struct Figure<'a> {
@@ -53,7 +54,7 @@ pub fn page(
         judged(&report),
         format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
     ];
-    document(&format!("{} – rcsim explore", description.scenario.name), STYLE, &sections.concat())
+    document(&format!("{} – rcsim explore", description.scenario.name), PAGE_STYLE, &sections.concat())
 }
 
 fn answer(rows: &[AnswerRow]) -> String {

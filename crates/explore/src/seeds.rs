@@ -101,6 +101,13 @@ pub struct Shard {
 #[error("write a shard as NUMBER/TOTAL, such as 1/4 to 4/4")]
 pub struct ShardError;
 
+impl Shard {
+    /// Whether it has the item with this index, if the items are dealt to the shards in turn.
+    pub fn has(self, index: usize) -> bool {
+        index % self.of as usize + 1 == self.number as usize
+    }
+}
+
 impl FromStr for Shard {
     type Err = ShardError;
 

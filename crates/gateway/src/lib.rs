@@ -44,6 +44,7 @@
 mod activity;
 mod addresses;
 mod announcement;
+mod application;
 mod background;
 mod client_connection;
 mod client_log;

@@ -10,8 +10,8 @@ use rcsim_observe::summary::FaultLedger;
 use rcsim_protocol::settings::Release;
 use rcsim_protocol::{Series, Version};
 use rcsim_scenario::{
-    Action, ActionKind, Entry, FaultUnit, Nemesis, NemesisFault, NodeOverride, Origin, Scenario, Span,
-    Target, When,
+    Action, ActionKind, Entry, Extension, FailoverOption, FaultUnit, Nemesis, NemesisFault, NodeOverride,
+    Origin, RequestFilter, Scenario, Span, Target, When,
 };
 use rcsim_world::{Identity, ServerError, Servers};
 
@@ -89,6 +89,10 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Scenario {
     if let Some(zones) = &zones {
         entries.iter_mut().for_each(|entry| replace_zones_by_nodes(&mut entry.action, zones));
     }
+    let stream = &mut streams.stream("nemesis-request", &[]);
+    if let Some(writes) = planned.take_request_faults().filter(|_| stream.chance(1, 2)) {
+        entries = vec![pick_request_fault(writes, stream)];
+    }
     planned.nemesis = entries.is_empty().then(|| nemesis.clone());
     planned.set_end(scenario.end());
     entries.into_iter().for_each(|entry| planned.push_drawn(entry, Origin::Nemesis));
@@ -130,6 +134,21 @@ fn pick_first_start(nemesis: &Nemesis, scenario: &Scenario, streams: &Streams) -
     });
     let most_ns = leads_ns.max().unwrap_or(from_ns).min(nemesis.to.as_nanos().saturating_sub(from_ns) / 2);
     Span::from_nanos(from_ns + streams.stream("nemesis-start", &[]).between(0, most_ns))
+}
+
+/// A fault at one of the applications' first writes.
+fn pick_request_fault(writes: u32, stream: &mut Stream) -> Entry {
+    let (mut filter, second) = (RequestFilter::default(), Span::from_secs(1));
+    RequestFilter::ANY_WRITE.clone_into(&mut filter.command);
+    let action = match stream.below(8) {
+        0 | 1 => Extension::LoseReply(true),
+        2 | 3 => Extension::LoseWrite { is_set: true, away: Some(second) },
+        4 => Extension::ResetConnection(true),
+        5 => Extension::MoveSlot { is_set: true, is_half: true, stop: Some(Span::from_millis(200)) },
+        6 => Extension::Failover { who: Target::It, option: FailoverOption::Manual },
+        _ => Extension::LagReplicas { who: Target::It, by: second, length: Some(second) },
+    };
+    Entry { when: filter.trigger(1 + stream.below(writes)), ..entry(1, 0, action.into()) }
 }
 
 fn may_hit(nemesis: &Nemesis, node: &str) -> bool {

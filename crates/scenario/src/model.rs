@@ -138,6 +138,9 @@ object! {
         /// Known bugs of real servers that the nemesis `everything` does not steer around, or `"all"`. The option
         /// `--include-bug` adds to them.
         Vec<String> = optional(included_bugs::KEY, r#"["silent-bitfield"]"#),
+        /// With a nemesis: half of the seeds get a fault at a request in place of its faults, such as a lost reply. It hits
+        /// one of the applications' first writes, up to this number.
+        Option<u32> = optional(request::REQUEST_FAULTS, "20").of(ValueKind::Whole(1, 1_000_000_000)),
         /// Hosts on which a Rust test or `-- PROGRAM` starts an application, so that faults can name them.
         Vec<String> = optional(hosts::KEY, r#"["worker"]"#).of(ValueKind::List(0, &NAME)),
         /// Data of real size, which slow down forks, saves, loads, full syncs and slot moves. Not for server binaries.
@@ -197,6 +200,7 @@ impl Scenario {
         }
         self.write_data(&mut keys);
         keys.extend(self.write_hosts());
+        keys.extend(self.write_request_faults());
         keys.extend(self.write_end());
         keys.extend(self.write_included_bugs());
         keys.extend(self.write_exercise());

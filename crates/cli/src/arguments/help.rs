@@ -21,7 +21,7 @@ const PIPE_WIDTH: usize = 100;
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Learn", &["learn", "lab", "grade"]),
     ("Simulate", &["new", "run", "explain", "serve", "test-client", "cli", "check"]),
-    ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
+    ("Search", &["test", "explore", "shrink", "compare", "diff", "model-check"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),
     ("Advanced", &["plan", "pin", "merge", "ablate", "bench", "completions", "man"]),

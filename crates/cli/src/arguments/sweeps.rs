@@ -74,6 +74,10 @@ pub(crate) struct Parallelism {
 }
 
 impl Parallelism {
+    pub(crate) fn is_given(self) -> bool {
+        self.jobs.is_some()
+    }
+
     pub(crate) fn jobs(self) -> usize {
         self.jobs.map_or_else(cores, usize::from)
     }
@@ -255,6 +259,9 @@ pub(crate) struct MergeArguments {
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
+    /// For `rcsim test`: a file of accepted findings
+    #[arg(long, value_name = "FILE")]
+    pub(crate) expect: Option<PathBuf>,
 }
 
 #[derive(Clone, Debug, Args)]

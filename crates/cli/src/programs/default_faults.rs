@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use rcsim_observe::{Event, Summary};
-use rcsim_protocol::Settings;
 use rcsim_runner::{Keep, Options};
 use rcsim_scenario::{Plan, Scenario, Span, When};
+use rcsim_search::node_timeout_ms;
 use serde_json::{Value, json};
 
 use super::{HOST, RunOptions, quiet, scenario};
@@ -22,6 +22,9 @@ const REST_MS: u64 = 18_000;
 const LATEST_FIRST_FAULT_MS: u64 = 8_000;
 const NODE_TIMEOUT: &str = "cluster-node-timeout";
 
+/// Keys of a scenario, with their values.
+type Keys = Vec<(String, String)>;
+
 pub(super) fn without_file(
     options: RunOptions<'_>,
     terminal: &Terminal,
@@ -29,10 +32,11 @@ pub(super) fn without_file(
     let text = json!({ "name": "no faults", "cluster": { "settings": { NODE_TIMEOUT: "2s" } } }).to_string();
     let mut source =
         ScenarioSource { name: "built in".to_owned(), text, imported: None, defaults: Vec::new() };
-    if let Some((until, nemesis)) = measure(&source, options, terminal)?.1 {
+    if let Some((until, keys)) = measure(&source, options, terminal)?.1 {
         let name = "faults that the cluster survives".to_owned();
-        let values = [("name", name), ("until", until.to_string()), ("nemesis", nemesis.to_string())];
+        let values = [("name", name), ("until", until.to_string())];
         source.defaults.extend(values.map(|(path, value)| (path.to_owned(), value)));
+        source.defaults.extend(keys);
     }
     Ok(source)
 }
@@ -42,9 +46,9 @@ pub(super) fn added_to(
     options: RunOptions<'_>,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
-    if let (calm, Some((until, nemesis))) = measure(&source, options, terminal)? {
+    if let (calm, Some((until, keys))) = measure(&source, options, terminal)? {
         source.defaults.push(("until".to_owned(), until.max(calm.until).to_string()));
-        source.defaults.push(("nemesis".to_owned(), nemesis.to_string()));
+        source.defaults.extend(keys);
     }
     Ok(source)
 }
@@ -58,12 +62,12 @@ pub(super) fn has_faults(scenario: &Scenario, start: Span) -> bool {
         })
 }
 
-/// The scenario without faults and, unless the program fails there, the `until` and the nemesis for it.
+/// The scenario without faults and, unless the program fails there, the `until` and the faults for it.
 fn measure(
     source: &ScenarioSource,
     (common, servers, program): RunOptions<'_>,
     terminal: &Terminal,
-) -> Result<(Scenario, Option<(Span, Value)>), CommandError> {
+) -> Result<(Scenario, Option<(Span, Keys)>), CommandError> {
     let mut common = common.clone();
     common.set.retain(|(path, _)| path.split('.').next() != Some("nemesis"));
     let (calm, _) = scenario(source, &common, program, &quiet(terminal))?;
@@ -81,8 +85,12 @@ fn measure(
         terminal.warning("the program fails even without faults, so it gets none");
         return Ok((calm, None));
     }
-    let faults = faults(&calm, &run);
-    Ok((calm, Some(faults)))
+    let (until, nemesis) = faults(&calm, &run);
+    let mut keys = vec![("nemesis".to_owned(), nemesis.to_string())];
+    let requests = run.judgement().applications().iter().flat_map(|it| it.requests.all());
+    let writes = requests.filter(|it| it.has_changed_data.unwrap_or(it.keys().next().is_some())).count();
+    keys.extend((writes > 0).then(|| ("request-faults".to_owned(), writes.to_string())));
+    Ok((calm, Some((until, keys))))
 }
 
 /// Faults that begin while the program runs, one at a time.
@@ -117,19 +125,6 @@ fn faults(calm: &Scenario, run: &Summary) -> (Span, Value) {
         "nodes": if further_faults < 3 { json!(used_masters(run)) } else { json!("all") },
     });
     (Span::from_millis(to_ms.next_multiple_of(gap_ms) + gap_ms), nemesis)
-}
-
-/// The longest of any node.
-fn node_timeout_ms(scenario: &Scenario) -> u64 {
-    let of_node = |name: &String| {
-        let (cluster, mut settings) = (&scenario.cluster, Settings::default());
-        let own = cluster.node(name).into_iter().flat_map(|node| &node.settings);
-        for (name, value) in cluster.settings.iter().chain(own).filter(|(name, _)| name == NODE_TIMEOUT) {
-            settings.set(name, value).expect("the scenario was checked");
-        }
-        u32::try_from(settings.cluster_node_timeout).unwrap_or(u32::MAX)
-    };
-    scenario.node_names().iter().map(of_node).max().unwrap_or(0).into()
 }
 
 /// The masters that got writes in a run without faults, or else all masters.

@@ -9,14 +9,14 @@ use rcsim_runner::Options;
 use rcsim_scenario::{NodeOverride, Scenario, SlotRange};
 
 /// The note for the user of a served compose file.
-pub(super) const NOTE: &str = "serving the cluster that the compose file creates, on local ports and with its real passwords; keys, \
+pub(crate) const NOTE: &str = "serving the cluster that the compose file creates, on local ports and with its real passwords; keys, \
  users and settings that its scripts add later are missing";
 
 /// The formed cluster that the scenario of a compose file ends with.
 ///
 /// # Errors
 /// The reason why there is no such cluster.
-pub(super) fn formed(imported: &Scenario, seed: u64) -> Result<Scenario, String> {
+pub(crate) fn formed(imported: &Scenario, seed: u64) -> Result<Scenario, String> {
     let summary = rcsim_runner::run(imported, &Options::seeded(seed));
     let (masters, replicas): (Vec<_>, Vec<_>) = summary.nodes.iter().partition(|node| node.master.is_none());
     if summary.verdict != Verdict::Passed || summary.nodes.iter().any(|node| node.state != "ok") {

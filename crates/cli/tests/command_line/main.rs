@@ -87,6 +87,8 @@ mod shrinking;
 #[cfg(target_os = "linux")]
 mod signals;
 mod starting;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod testing;
 #[cfg(unix)]
 mod testing_clients;
 mod texts;

@@ -58,6 +58,8 @@ object! {
         pub end: Option<super::RunEnd>,
         /// The same for its key `include-bugs`.
         pub included_bugs: Vec<String>,
+        /// The same for its key `request-faults`.
+        pub request_faults: Option<u32>,
         /// The same for its key `hosts`.
         pub hosts: Vec<String>,
         /// The same for its key `exercise`.

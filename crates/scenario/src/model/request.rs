@@ -4,8 +4,12 @@ use std::fmt;
 
 use rcsim_protocol::Command;
 
-use super::ActionKind;
+use super::{ActionKind, Scenario};
+use crate::json::Json;
 use crate::keys::words;
+use crate::source::TreeNode;
+
+pub(super) const REQUEST_FAULTS: &str = "request-faults";
 
 words! {
     /// When an entry acts on the request that it has waited for.
@@ -81,5 +85,21 @@ impl fmt::Display for RequestFilter {
         self.key.iter().chain(&self.key_pattern).try_for_each(|key| write!(f, " {key}"))?;
         self.key_prefix.iter().try_for_each(|prefix| write!(f, " {prefix}*"))?;
         self.host.iter().try_for_each(|host| write!(f, " from {host}"))
+    }
+}
+
+impl Scenario {
+    /// Removes the key `request-faults`, and returns its number of writes.
+    #[doc(hidden)]
+    pub fn take_request_faults(&mut self) -> Option<u32> {
+        self.cluster.request_faults.take()
+    }
+
+    pub(crate) fn read_request_faults(&mut self, root: &TreeNode) {
+        self.cluster.request_faults = root.get(REQUEST_FAULTS).and_then(|count| count.number()?.parse().ok());
+    }
+
+    pub(super) fn write_request_faults(&self) -> Option<(String, Json)> {
+        Some((REQUEST_FAULTS.to_owned(), Json::raw(self.cluster.request_faults?)))
     }
 }

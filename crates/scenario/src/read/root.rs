@@ -40,6 +40,7 @@ pub(crate) fn scenario(
     root.get("cluster").into_iter().for_each(|node| scenario.cluster.read_models(node));
     scenario.read_end(root);
     scenario.read_hosts(root);
+    scenario.read_request_faults(root);
     scenario.read_included_bugs(root);
     scenario.read_exercise(root, &mut reading);
     scenario.read_data(root, &mut reading);

@@ -1,0 +1,67 @@
+//! The arguments of `rcsim test`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rcsim_explore::Shard;
+use rcsim_scenario::Span;
+
+use super::sweeps::Parallelism;
+use super::{ExploreFormat, ProgramArguments, ScenarioArguments, ServerArguments, span};
+
+pub(super) const EXAMPLES: &str = "\
+Examples:
+  rcsim test -- python3 wallet.py                  it finds the nodes as n1:6379 and in RCSIM_NODES
+  rcsim test --port 7000 -- pytest                 the tests expect a cluster on localhost
+  rcsim test compose.yml -- npm test
+  rcsim test --write-expected known.txt -- pytest  accept today's findings
+  rcsim test --expect known.txt -- pytest          fail only for new ones
+  rcsim test --real-time --port 7000 -- go test    for what cannot run inside rcsim";
+
+pub(super) const EXIT_CODES: &str = "\
+Exit codes: 0 passed; 1 a wrong result, or it never recovers; 2 invalid arguments, or the command fails without
+faults or sends no request; 4 a wrong result did not repeat; 5 it only gave up, or depends on what Redis may lose;
+6 the budget ran out, or a run could not be judged; 130 after Ctrl-C.";
+
+#[derive(Clone, Debug, Args)]
+#[command(mut_arg("words", |it| it.required(true)))]
+pub(crate) struct TestArguments {
+    /// A scenario or compose file without faults [default: three masters with a replica each, node timeout 2s]
+    pub(crate) scenario: Option<String>,
+    #[command(flatten)]
+    pub(crate) common: ScenarioArguments,
+    #[command(flatten)]
+    pub(crate) servers: ServerArguments,
+    /// Try no further fault after this real time; the most telling ones come first
+    #[arg(long, value_name = "TIME", value_parser = span, default_value = "10min")]
+    pub(crate) budget: Span,
+    #[command(flatten)]
+    pub(crate) parallel: Parallelism,
+    /// Run the command outside the simulation, against ports on 127.0.0.1. It then uses your real files, variables and
+    /// services, once for each fault and by default one run at a time
+    #[arg(long)]
+    pub(crate) real_time: bool,
+    /// A file of accepted findings, which do not fail the search
+    #[arg(long, value_name = "FILE")]
+    pub(crate) expect: Option<PathBuf>,
+    /// Write the findings to a new file, for --expect
+    #[arg(long, value_name = "FILE")]
+    pub(crate) write_expected: Option<PathBuf>,
+    /// Save the runs and the findings' scenarios in this folder [default: only the scenarios, in rcsim-failures]
+    #[arg(long, value_name = "FOLDER")]
+    pub(crate) out: Option<PathBuf>,
+    /// Continue the search that had this --out; repeat its other arguments
+    #[arg(long, value_name = "FOLDER", conflicts_with = "out")]
+    pub(crate) resume: Option<PathBuf>,
+    /// Make only this part of the runs, such as 2/4; give each part its own --out, and combine them with `rcsim merge`
+    #[arg(long, value_name = "I/N")]
+    pub(crate) shard: Option<Shard>,
+    /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
+    #[arg(long, value_enum, default_value_t)]
+    pub(crate) format: ExploreFormat,
+    /// Also write the report to this file as a web page
+    #[arg(long, value_name = "FILE")]
+    pub(crate) html: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) program: ProgramArguments,
+}

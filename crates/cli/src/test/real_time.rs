@@ -1,0 +1,188 @@
+//! Runs the command of `rcsim test --real-time` as an ordinary process, against a served cluster.
+
+use std::io::Read;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{self, Sender};
+use std::time::Duration;
+
+use rcsim_driver::ChildProcess;
+use rcsim_gateway::{Gateway, Pace};
+use rcsim_observe::Verdict;
+use rcsim_observe::circumstances::Circumstances;
+use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
+use rcsim_report::escape::in_lines;
+use rcsim_report::verdict_word;
+use rcsim_scenario::Scenario;
+use rcsim_search::{Abilities, Ending, Observed};
+
+use super::{Venue, around_file, default_source};
+use crate::arguments::TestArguments;
+use crate::exit::{CommandError, Exit};
+use crate::stopwatch::Stopwatch;
+use crate::terminal::Terminal;
+use crate::{file_limit, interrupt, program_inputs, serve, source};
+
+/// How often the gateway looks whether the command has ended, and how long its last output may take after that.
+const TURN: Duration = Duration::from_millis(10);
+const OUTPUT_LIMIT: Duration = Duration::from_secs(1);
+/// In bytes.
+const MOST_OUTPUT: usize = 64 << 20;
+
+pub(super) struct RealTime<'a> {
+    arguments: &'a TestArguments,
+    base: Scenario,
+    /// The length of the first run; 0 before its end.
+    calm_ms: AtomicU64,
+}
+
+impl<'a> RealTime<'a> {
+    pub(super) fn new(
+        arguments: &'a TestArguments,
+        terminal: &Terminal,
+    ) -> Result<RealTime<'a>, CommandError> {
+        let refuse = |why: &str| Err(CommandError::Message(why.to_owned()));
+        if !arguments.servers.choices.is_empty() {
+            return refuse(
+                "--real-time serves simulated nodes, whose clocks can show your date; leave out --server",
+            );
+        }
+        if arguments.program.port.is_some() && arguments.parallel.is_given() && arguments.parallel.jobs() > 1
+        {
+            return refuse("only one cluster at a time can have the real ports of --port; leave out --jobs");
+        }
+        let common = &arguments.common;
+        let source = arguments
+            .scenario
+            .as_deref()
+            .map_or_else(|| Ok(default_source()), |name| source::find(Some(name)))?;
+        let source = source::readable(source, &common.compose, terminal)?;
+        let (mut scenario, seed) = source::scenario(&source, common, terminal)?;
+        if source.imported.is_some_and(|imported| imported.is_compose) {
+            scenario = serve::compose_cluster::formed(&scenario, seed).map_err(CommandError::Message)?;
+            terminal.note(serve::compose_cluster::NOTE);
+        }
+        program_inputs::protect_words(&arguments.program.words)?;
+        file_limit::raise();
+        Ok(RealTime {
+            arguments,
+            base: Scenario { seed: Some(seed), ..scenario },
+            calm_ms: AtomicU64::new(0),
+        })
+    }
+
+    /// Serves the command until it ends, or has had `limit_ms`.
+    fn serve(&self, gateway: &mut Gateway, limit_ms: u64) -> Result<ProgramRun, String> {
+        let words = &self.arguments.program.words;
+        let nodes = Vec::from_iter(gateway.node_addresses().iter().map(|(_, address)| address.to_string()));
+        let started = ChildProcess::start_with(&words[0], &words[1..], &[("RCSIM_NODES", &nodes.join(","))]);
+        let (mut child, pipes) = started.map_err(|error| format!("cannot start {}: {error}", words[0]))?;
+        let ((sender, printed), watch) = (mpsc::channel(), Stopwatch::start());
+        drop(pipes.input);
+        forward(pipes.output, false, sender.clone());
+        forward(pipes.errors, true, sender);
+        let now_ns = |gateway: &Gateway| gateway.simulation().now().as_nanos();
+        let (started_ns, mut output) = (now_ns(gateway), Vec::new());
+        while !child.has_exited()
+            && watch.millis() < limit_ms as f64
+            && !interrupt::flag().load(Ordering::Relaxed)
+        {
+            gateway.turn_within(TURN).map_err(|error| error.to_string())?;
+            output.extend(printed.try_iter().map(|said| Said { at_ns: now_ns(gateway), ..said }));
+        }
+        let (has_exited, at_ns) = (child.has_exited(), now_ns(gateway));
+        let ended = child
+            .end()
+            .filter(|_| has_exited)
+            .map(|it| ProgramEnd { at_ns, status: it.code().unwrap_or(128) });
+        output.extend(
+            std::iter::from_fn(|| printed.recv_timeout(OUTPUT_LIMIT).ok()).map(|said| Said { at_ns, ..said }),
+        );
+        let _ =
+            self.calm_ms.compare_exchange(0, watch.millis() as u64 + 1, Ordering::Relaxed, Ordering::Relaxed);
+        let line = rcsim_report::shell::command(words);
+        Ok(ProgramRun { id: "app".to_owned(), terminal: String::new(), line, started_ns, ended, output })
+    }
+}
+
+impl Venue for RealTime<'_> {
+    fn base(&self) -> &Scenario {
+        &self.base
+    }
+
+    fn run(&self, scenario: &Scenario) -> Result<Observed, String> {
+        let (seed, port) = (scenario.seed.unwrap_or(1), self.arguments.program.port.unwrap_or(0));
+        let opened = Gateway::open(scenario, seed, port, Pace::times(1).with_machine_date());
+        let mut gateway = opened.map_err(|error| error.to_string())?;
+        let limit_ms = match self.calm_ms.load(Ordering::Relaxed) {
+            0 => self.arguments.budget.max(scenario.until).as_millis(),
+            calm_ms => 2 * calm_ms + scenario.until.as_millis(),
+        };
+        let run = self.serve(&mut gateway, limit_ms)?;
+        let ending = match run.ended {
+            Some(ProgramEnd { status: 0, .. }) => Ending::Passed,
+            Some(ProgramEnd { status, .. }) => Ending::of_status(status, run.shown()),
+            None => Ending::Hangs,
+        };
+        let has_lost_write = gateway.lost_writes().is_ok_and(|lost| !lost.is_empty());
+        let mut summary = gateway.into_summary_of(run);
+        // Reports mask their values.
+        let inherited_variables = self.arguments.program.variables.clone();
+        let circumstances = Circumstances { inherited_variables, ..Circumstances::of(&summary).clone() };
+        summary.names.judgement = Some(circumstances.attach_to(summary.judgement().clone()).into());
+        Ok(Observed { summary, ending, has_lost_write })
+    }
+
+    fn abilities(&self, _: &Observed) -> Abilities {
+        Abilities {
+            not_tried: vec!["killing or pausing the command, in real time".to_owned()],
+            ..Abilities::default()
+        }
+    }
+
+    fn repeat(&self) -> Vec<Option<String>> {
+        around_file(&["test", "--real-time"], self.arguments.program.to_words())
+    }
+
+    fn jobs(&self) -> usize {
+        if self.arguments.parallel.is_given() { self.arguments.parallel.jobs() } else { 1 }
+    }
+}
+
+/// Runs the command once with the faults of its scenario.
+pub(super) fn replay(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, CommandError> {
+    terminal.note("the scenario has faults, so the command runs once, with those");
+    let run = venue.run(venue.base()).map_err(CommandError::Message)?;
+    if interrupt::flag().load(Ordering::Relaxed) {
+        terminal.interrupted("the command was killed");
+        return Ok(Exit::Interrupted);
+    }
+    let (verdict, reason) = match run.ending {
+        Ending::Failed(_) => (Verdict::Violated, "the command failed"),
+        Ending::Hangs => (Verdict::Violated, "the command did not end"),
+        Ending::Passed if run.has_met_faults() => (Verdict::Passed, "the command met the faults, and passed"),
+        Ending::Passed => (Verdict::Vacuous, "the command passed, but did not meet the faults"),
+    };
+    let output = run.summary.programs.last().map(ProgramRun::shown).unwrap_or_default();
+    let requests = rcsim_report::requests::around_fault(&run.summary, super::LAST_LINES).join("\n");
+    let (word, code) = (verdict_word(verdict), verdict.exit_code());
+    terminal.result(&in_lines(&format!(
+        "{output}\n{requests}\n\nverdict: {word} (exit code {code}): {reason}\n"
+    )))?;
+    Ok(Exit::Judged(verdict))
+}
+
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the command runs in real time, and must not block on a full pipe"
+)]
+fn forward(pipe: impl Read + Send + 'static, is_error: bool, to: Sender<Said>) {
+    use std::io::BufRead;
+    std::thread::spawn(move || {
+        let mut pipe = std::io::BufReader::new(pipe);
+        for line in pipe.by_ref().take(MOST_OUTPUT as u64).split(b'\n').map_while(Result::ok) {
+            let _ =
+                to.send(Said { at_ns: 0, is_error, text: format!("{}\n", String::from_utf8_lossy(&line)) });
+        }
+        std::io::copy(&mut pipe, &mut std::io::sink())
+    });
+}

@@ -1,0 +1,217 @@
+//! `rcsim test`, and the entries that wait for a request of a program. The programs need `python3`.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+
+use crate::binary::{CommandOutput, bash, empty_folder, object};
+
+const SHOP: &str = "./python -S shop.py";
+
+fn workplace(name: &str) -> PathBuf {
+    let folder = empty_folder(name);
+    std::fs::write(folder.join("shop.py"), include_str!("../../../../tests/data/shop.py")).unwrap();
+    std::fs::write(folder.join("lost.json"), include_str!("../../../../tests/data/lost-reply.json")).unwrap();
+    bash(&folder, r#"ln -s "$(python3 -c 'import sys; print(sys.executable)')" python"#, 0);
+    folder
+}
+
+#[track_caller]
+fn assert_says(ended: &CommandOutput, parts: &[&str]) {
+    let text = Vec::from_iter(format!("{} {}", ended.stdout, ended.stderr).split_whitespace()).join(" ");
+    parts.iter().for_each(|part| assert!(text.contains(part), "no {part:?} in\n{ended:?}"));
+}
+
+fn search(folder: &Path, options: &str, application: &str, code: i32) -> Value {
+    object(&bash(folder, &format!("rcsim test --format json {options} -- {SHOP} {application}"), code))
+}
+
+/// The ID of each finding, after the fault that stands for it.
+fn findings(report: &Value) -> Vec<String> {
+    let describe = |it: &Value| {
+        assert_eq!(it["repeats"], true, "{it}");
+        let fault = &report["runs"][it["run"].as_u64().unwrap() as usize]["faults"][0]["fault"];
+        format!("{fault} {}", it["id"]).replace('"', "").replace("AssertionError: ", "")
+    };
+    report["findings"].as_array().unwrap().iter().map(describe).collect()
+}
+
+/// Each milder outcome has a neighbour with the same fault that stays a wrong result.
+#[test]
+#[ignore = "slow"]
+fn the_outcomes_are_kept_apart() {
+    let folder = workplace("test-outcomes");
+    let lost = "write-lost depends on a write that Redis may lose";
+    let expired = "depends on a key that may expire";
+    for (application, code, expected) in [
+        ("counts", 1, "reply-lost wrong result: counted twice".to_owned()),
+        ("counts lenient", 0, String::new()),
+        (
+            "gives_up",
+            5,
+            "node-replaced gave up while a node was down; reset gave up on a lost connection".to_owned(),
+        ),
+        ("swallows", 1, "reply-lost wrong result: nothing was saved".to_owned()),
+        ("never_recovers", 1, "node-gone never recovers".to_owned()),
+        ("is_impatient", 5, "node-dies gave up on a late reply".to_owned()),
+        ("caches", 5, format!("{lost}: not cached; app-paused {expired}: not cached")),
+        (
+            "limits",
+            1,
+            format!("app-paused wrong result: X; {lost}: X; node-dies {expired}: X")
+                .replace('X', "the limit lasts for ever"),
+        ),
+        ("moves", 1, format!("app-killed wrong result: X; {lost}: X").replace('X', "the job is half done")),
+    ] {
+        let report = search(&folder, "", application, code);
+        assert_eq!(findings(&report).join("; "), expected, "{application}");
+        if application == "swallows" {
+            let is_crash = |run: &&Value| run["faults"][0]["fault"] == "node-dies";
+            assert_eq!(
+                report["runs"].as_array().unwrap().iter().find(is_crash).unwrap()["outcome"],
+                "wrong-result"
+            );
+        }
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_missed_message_is_excused_only_if_the_subscriber_comes_back() {
+    let folder = workplace("test-messages");
+    for (application, code, outcome) in [("listens", 5, "depends"), ("listens forgetful", 1, "wrong-result")]
+    {
+        let report = search(&folder, "", application, code);
+        let is_reset = |run: &&Value| run["faults"][0]["fault"] == "subscriber-reset";
+        assert_eq!(report["runs"].as_array().unwrap().iter().find(is_reset).unwrap()["outcome"], outcome);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_saved_finding_survives_edits_passes_when_mended_and_needs_its_request() {
+    let (folder, moved) = (workplace("test-saved"), workplace("test-saved-elsewhere"));
+    let report = bash(&folder, &format!("rcsim test --shard 1/99 --html x.html -- {SHOP} counts"), 1);
+    assert_says(
+        &report,
+        &[
+            "INCR b WRONG",
+            "counted twice (shop.py:",
+            "when the reply is lost after INCR b",
+            "cannot run twice",
+        ],
+    );
+    bash(&folder, "grep -q 'counted twice' x.html", 0);
+    let repeat = report.stdout.lines().find_map(|line| line.trim().strip_prefix("repeat: ")).unwrap();
+    bash(
+        &moved,
+        &format!("cp -r {}/rcsim-failures .; sed -i 's/^NODES/print(1); &/' shop.py", folder.display()),
+        0,
+    );
+    for command in [repeat, &format!("rcsim run lost.json -- {SHOP} counts")] {
+        assert_says(&bash(&folder, command, 1), &["counted twice"]);
+        assert_says(&bash(&moved, &format!("{command} more"), 1), &["counted twice"]);
+        bash(&moved, &format!("{command} lenient"), 0);
+        bash(&moved, &command.replace("counts", "sets"), 5);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn faults_at_requests_are_drawn_by_a_sweep_and_shrink() {
+    let folder = workplace("test-drawn");
+    let noise = r#"--set 'timeline.+={ "when": { "command": "SET" }, "failover": "it" }'"#;
+    bash(&folder, &format!("rcsim shrink lost.json {noise} -o small.json -- {SHOP} counts more"), 0);
+    bash(&folder, "grep -q lose-reply small.json && ! grep -q failover small.json", 0);
+    bash(&folder, &format!("rcsim explore --out found -- {SHOP} sets"), 1);
+    bash(&folder, "grep -rq lose-write found/failures", 0);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_search_is_split_resumed_and_merged_and_notices_another_program() {
+    let folder = workplace("test-parts");
+    let whole = search(&folder, "--jobs 2 --write-expected known.txt", "counts", 1);
+    search(&folder, "--shard 1/2 --out a --budget 0s", "counts", 6);
+    search(&folder, "--shard 1/2 --resume a --jobs 1", "counts", 1);
+    bash(&folder, &format!("rcsim test --shard 2/2 --out b -- {SHOP} counts; true"), 0);
+    bash(&folder, "rcsim merge a --out half --expect known.txt", 6);
+    assert_eq!(object(&bash(&folder, "rcsim merge a b --out all --format json", 1))["runs"], whole["runs"]);
+    assert_says(
+        &bash(&folder, "rcsim merge all --out all --format junit", 1),
+        &["<failure", "counted twice"],
+    );
+    for (text, code) in [
+        ("\u{feff}# ours\r\n wrong  result \r\n", 0),
+        ("wrong result: AssertionError: count", 1),
+        ("wrong", 2),
+    ] {
+        std::fs::write(folder.join("other.txt"), text).unwrap();
+        bash(&folder, "rcsim merge all --out all --expect other.txt", code);
+    }
+    search(&folder, "--resume all --expect known.txt", "counts", 0);
+    for (options, cause) in
+        [("--resume all --seed 2", "seed"), ("--out all", "--resume"), ("--html shop.py", "shop.py")]
+    {
+        assert_says(&bash(&folder, &format!("rcsim test {options} -- {SHOP} counts"), 2), &[cause]);
+    }
+    assert_says(
+        &bash(&folder, &format!("echo >>shop.py; rcsim test --resume all -- {SHOP} counts"), 2),
+        &["shop.py differs"],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_command_that_fails_or_sends_nothing_gets_no_search() {
+    let folder = workplace("test-refused");
+    for (arguments, cause) in [
+        (format!("-- {SHOP} nothing"), "KeyError"),
+        ("-- true".to_owned(), "no request"),
+        ("--real-time -- false".to_owned(), "fails even without faults"),
+        (format!("lost.json -- {SHOP} counts"), "has faults"),
+    ] {
+        assert_says(&bash(&folder, &format!("rcsim test {arguments}"), 2), &[cause]);
+    }
+}
+
+/// Only the first fault, because outages take their real time.
+#[test]
+#[ignore = "slow"]
+fn real_time_finds_the_same_and_repeats_it() {
+    let folder = workplace("test-real-time");
+    bash(&folder, "sed -i '/settimeout/d' shop.py", 0);
+    let report = search(&folder, "--real-time --shard 1/99", "counts", 1);
+    assert_eq!(findings(&report), ["reply-lost wrong result: counted twice"]);
+    let repeat = report["findings"][0]["command"].as_str().unwrap();
+    assert_says(&bash(&folder, repeat, 1), &["counted twice"]);
+    bash(&folder, &format!("{repeat} lenient"), 0);
+    bash(&folder, &repeat.replace("counts", "sets"), 5);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_program_gets_sigterm_and_a_wrong_clock_at_a_request() {
+    let folder = workplace("test-signals");
+    let run = |action: &str, application: &str, code| {
+        let entry = format!(r#"{{ "when": {{ "command": "GET" }}, {action} }}"#);
+        bash(
+            &folder,
+            &format!("rcsim run lost.json --set 'timeline=[{entry}]' -- {SHOP} {application}"),
+            code,
+        )
+    };
+    assert_says(
+        &run(r#""clock": { "node": "host-of:it", "jump": "+5s" }"#, "is_impatient", 1),
+        &["too slow"],
+    );
+    run(r#""clock": { "node": "host-of:it", "jump": "-5s" }"#, "is_impatient", 0);
+    let stop = r#""stop": "host-of:it", "for": "1s""#;
+    assert_says(&run(stop, "moves", 0), &["143"]);
+    bash(
+        &folder,
+        "sed -i 's/^NODES/import signal; signal.signal(15, lambda *_: sys.exit(\"unclean\")); &/' shop.py",
+        0,
+    );
+    assert_says(&run(stop, "moves", 1), &["unclean"]);
+}

@@ -1,0 +1,46 @@
+//! The file of accepted findings, which keeps CI green until something new appears.
+
+use crate::{Finding, Outcome};
+
+/// Each line is the ID of a finding, or its first words. A line that begins with `#` is a comment.
+#[derive(Clone, Debug, Default)]
+pub struct Accepted(Vec<String>);
+
+impl Accepted {
+    /// Reads the text of a file.
+    ///
+    /// # Errors
+    /// The number of the first wrong line, and what is wrong with it.
+    pub fn parse(text: &str) -> Result<Accepted, (usize, String)> {
+        let (titles, mut lines) = (Outcome::ALL.map(|outcome| outcome.title("")), Vec::new());
+        for (line, number) in text.replace("\r\n", "\n").split(['\n', '\r']).zip(1..) {
+            let line = Vec::from_iter(line.split_whitespace()).join(" ");
+            if titles.iter().any(|title| begins_with(&line, title)) {
+                lines.push(line);
+            } else if !line.is_empty() && !line.starts_with('#') {
+                return Err((number, format!("a finding begins with one of: {}", titles.join(", "))));
+            }
+        }
+        Ok(Accepted(lines))
+    }
+
+    /// The text of a file that accepts these findings.
+    pub fn text_for(findings: &[Finding<'_>]) -> String {
+        let head = "# Findings of `rcsim test` that do not fail it. A line also accepts all findings that begin with it.\n";
+        findings.iter().fold(head.to_owned(), |text, finding| text + &finding.failure.id + "\n")
+    }
+
+    pub(crate) fn covers(&self, id: &str) -> bool {
+        self.0.iter().any(|line| begins_with(id, line))
+    }
+
+    /// The lines that accept none of these findings.
+    pub(crate) fn unused(&self, findings: &[Finding<'_>]) -> Vec<&str> {
+        let is_used = |line: &str| findings.iter().any(|it| begins_with(&it.failure.id, line));
+        self.0.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
+    }
+}
+
+fn begins_with(text: &str, words: &str) -> bool {
+    text.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', ':']))
+}

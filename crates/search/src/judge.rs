@@ -1,0 +1,304 @@
+//! The outcome of one injection.
+//!
+//! A failure is a wrong result unless the record of requests shows one of these, in this order:
+//!
+//! | Outcome | Evidence |
+//! |---|---|
+//! | gave up | A request got an error or no reply, was not sent again with success, and the failure names that error. |
+//! | depends | An acknowledged write was lost. |
+//! | depends | A message was published while a subscriber reconnected. |
+//! | depends | A key was used after its TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed. |
+//! | gave up | An outage only delayed requests: none failed for good, none ran twice, and there was no scan, subscription or WATCH. |
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_observe::program_failure::ProgramFailure;
+use rcsim_observe::{Application, LoggedRequest, RequestEnd, Summary};
+use rcsim_protocol::SharedSort;
+use rcsim_report::secrets::Secrets;
+use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
+
+use crate::errors::Trouble;
+use crate::fault::Fault;
+use crate::kinds::{Call, calls};
+use crate::result::{Failure, InjectionResult, Outcome};
+use crate::{Search, pattern};
+
+const REQUEST_LINES: usize = 6;
+/// In characters.
+const LONGEST_LINE: usize = 200;
+
+/// A finished run.
+#[derive(Clone, Debug)]
+pub struct Observed {
+    /// Its summary, with the applications and their requests.
+    pub summary: Summary,
+    /// How the user's code has ended.
+    pub ending: Ending,
+    /// Whether an acknowledged write was lost.
+    pub has_lost_write: bool,
+}
+
+/// How the user's code has ended.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Ending {
+    /// As it should.
+    Passed,
+    /// With this output, or this text of a panic or an error.
+    Failed(String),
+    /// It has not.
+    Hangs,
+}
+
+impl Observed {
+    /// Reads the ending from the programs and the expectations of a scenario.
+    pub fn of_programs(scenario: &Scenario, summary: Summary) -> Observed {
+        let plan = Plan::of(scenario);
+        let mut endings = Vec::from_iter(plan.iter().filter_map(|entry| {
+            let PlannedAction::Extension(Extension::Exec { exit, is_background, .. }) = entry.action else {
+                return None;
+            };
+            let run = summary.programs.iter().rfind(|run| run.id == entry.id)?;
+            match run.ended {
+                Some(end) if end.status == i32::from(exit) => None,
+                Some(end) => Some((end.at_ns, Ending::of_status(end.status, run.shown()))),
+                None => (!is_background).then_some((u64::MAX, Ending::Hangs)),
+            }
+        }));
+        endings.shared_sort_by_key(|(at_ns, _)| *at_ns);
+        let missed = summary.expectations.iter().find(|it| it.held == Some(false));
+        let missed = missed.map(|it| Ending::Failed(format!("expected: {}; found: {}", it.text, it.seen)));
+        let ending =
+            endings.into_iter().map(|(_, ending)| ending).next().or(missed).unwrap_or(Ending::Passed);
+        Observed::new(summary, ending)
+    }
+
+    /// Whether every fault has come, and an application has felt one. A restart need not have come yet.
+    pub fn has_met_faults(&self) -> bool {
+        let mut due = self
+            .summary
+            .faults
+            .iter()
+            .filter(|it| it.must_fire && it.action_kind() != Some(ActionKind::Restart));
+        due.all(|fault| fault.fired())
+            && self.summary.judgement().applications().iter().any(|it| it.has_met_fault)
+    }
+
+    /// Takes the lost writes from the summary.
+    pub fn new(summary: Summary, ending: Ending) -> Observed {
+        let has_lost_write =
+            summary.losses.iter().any(|loss| summary.judgement().application(loss.client).is_some());
+        Observed { summary, ending, has_lost_write }
+    }
+}
+
+impl Ending {
+    /// That of a program with a wrong exit status.
+    pub fn of_status(status: i32, output: String) -> Ending {
+        Ending::Failed(if output.trim().is_empty() { format!("it exited with {status}") } else { output })
+    }
+}
+
+impl Search {
+    /// Judges the run of [`Search::scenario`].
+    pub fn judge(&self, index: usize, scenario: &Scenario, run: &Observed) -> InjectionResult {
+        let faults = Vec::from_iter(self.outline().injections[index].iter().map(|(fault, _)| *fault));
+        let (summary, applications) = (&run.summary, run.summary.judgement().applications());
+        let evidence = Evidence::of(applications, &faults);
+        let (failure, output) = match &run.ending {
+            Ending::Passed if run.has_met_faults() => return InjectionResult::Passed,
+            Ending::Passed => return InjectionResult::NotMet,
+            _ if evidence.start_ns == u64::MAX => {
+                return InjectionResult::Error("it failed before any fault".to_owned());
+            }
+            Ending::Hangs => (hang(summary), ""),
+            // Later failures mostly follow from the first.
+            Ending::Failed(output) => {
+                (ProgramFailure::all_in(output).into_iter().next().unwrap_or_default(), &**output)
+            }
+        };
+        let may_lose_unseen =
+            summary.judgement().why_losses_are_unknown().is_some() && faults.contains(&Fault::Freeze);
+        let has_lost_write = run.has_lost_write
+            || faults.contains(&Fault::WriteLost)
+            || may_lose_unseen && evidence.hit_is_write();
+        let hangs = run.ending == Ending::Hangs;
+        let (outcome, occasion) = match evidence.fatal_trouble(&failure, output).filter(|_| !hangs) {
+            Some(trouble) => (Outcome::GaveUp, trouble.occasion(evidence.is_node_down())),
+            None if has_lost_write => (Outcome::Depends, "on a write that Redis may lose".to_owned()),
+            None if evidence.has_missed_message() => {
+                (Outcome::Depends, "on a message that Redis may lose".to_owned())
+            }
+            None if evidence.has_used_expired_key() => {
+                (Outcome::Depends, "on a key that may expire".to_owned())
+            }
+            None if hangs => (Outcome::NeverRecovers, String::new()),
+            None if evidence.is_only_delayed() => (Outcome::GaveUp, "on a late reply".to_owned()),
+            None => (Outcome::WrongResult, String::new()),
+        };
+        let line: String = Secrets::of(summary).masked(&failure.line).chars().take(LONGEST_LINE).collect();
+        InjectionResult::Failed(Box::new(Failure {
+            id: id(outcome, &occasion, failure.test.as_deref(), if hangs { "" } else { &line }),
+            outcome,
+            occasion,
+            test: failure.test,
+            line,
+            place: failure.place,
+            requests: rcsim_report::requests::around_fault(summary, REQUEST_LINES),
+            scenario: scenario.to_json(),
+            repeats: None,
+        }))
+    }
+}
+
+/// What failures with the same cause have in common. It has no line number, so that it survives an edit.
+fn id(outcome: Outcome, occasion: &str, test: Option<&str>, line: &str) -> String {
+    let (title, message) = (outcome.title(occasion), pattern::of_message(line));
+    let mut parts = vec![title];
+    if outcome != Outcome::GaveUp {
+        // The cases of a parametrised test are one test.
+        parts.extend(test.and_then(|test| test.split('[').next()).map(|test| test.trim().to_owned()));
+        parts.extend((!message.is_empty()).then(|| message.chars().take(100).collect()));
+    }
+    rcsim_report::escape::in_line(parts.join(": ").trim()).into_owned()
+}
+
+fn hang(summary: &Summary) -> ProgramFailure {
+    let mut failure = ProgramFailure::default();
+    failure.line = match summary.judgement().applications().iter().flat_map(|it| &it.waiting).next() {
+        Some(request) => format!("it still waits for {}", request.in_words(&summary.names)),
+        None => "it does not end".to_owned(),
+    };
+    failure
+}
+
+/// The requests of all applications in a run.
+struct Evidence<'a> {
+    applications: &'a [Application],
+    faults: &'a [Fault],
+    /// Those that are work of an application, by time.
+    calls: Vec<Call<'a>>,
+    /// When the first request that has triggered a fault was sent.
+    start_ns: u64,
+}
+
+impl<'a> Evidence<'a> {
+    fn of(applications: &'a [Application], faults: &'a [Fault]) -> Evidence<'a> {
+        let all = applications.iter().flat_map(|it| calls(&it.requests));
+        let mut calls = Vec::from_iter(all.filter(|call| call.kind(&Secrets::new(Vec::new())).is_some()));
+        calls.shared_sort_by_key(|call| call.request.sent_ns);
+        let hit = calls.iter().find(|call| call.request.fault.is_some()).map(|call| call.request.sent_ns);
+        let may_be_forgotten = applications.iter().any(|it| it.requests.forgotten() > 0);
+        Evidence {
+            applications,
+            faults,
+            start_ns: hit.unwrap_or(if may_be_forgotten { 0 } else { u64::MAX }),
+            calls,
+        }
+    }
+
+    fn is_node_down(&self) -> bool {
+        self.faults.iter().any(|it| it.is_outage() || matches!(it, Fault::BriefCrash | Fault::WriteLost))
+    }
+
+    fn hit_is_write(&self) -> bool {
+        self.calls.iter().any(|call| call.request.fault.is_some() && call.is_write())
+    }
+
+    /// The requests since the fault that have no later attempt.
+    fn last_attempts(&self) -> impl Iterator<Item = &'a LoggedRequest> {
+        self.applications.iter().flat_map(move |application| {
+            let all = application.requests.all();
+            let retried = BTreeSet::from_iter(all.iter().filter_map(|it| it.previous_attempt));
+            all.iter().filter(move |it| {
+                it.ended_ns.is_none_or(|ns| ns >= self.start_ns) && !retried.contains(&it.number)
+            })
+        })
+    }
+
+    /// An exception may wrap the error, but a check has to quote it. Errors that were only logged do not count.
+    fn fatal_trouble(&self, failure: &ProgramFailure, output: &str) -> Option<Trouble> {
+        let trace =
+            output.lines().take(failure.span.end).skip(failure.span.start).filter(|_| !failure.is_assertion);
+        let troubles = BTreeSet::from_iter(self.last_attempts().filter_map(Trouble::of));
+        let named_in = |text: String| troubles.iter().find(|it| it.is_named_in(&text)).cloned();
+        let is_message =
+            |line: &&str| line.contains("Error: ") || line.contains("Exception: ") || line.contains("code: ");
+        named_in(failure.line.to_lowercase())
+            .or_else(|| named_in(Vec::from_iter(trace.filter(is_message)).join("\n").to_lowercase()))
+    }
+
+    fn has_missed_message(&self) -> bool {
+        let since_fault =
+            || self.calls.iter().filter(|it| it.request.sent_ns >= self.start_ns && it.request.has_run());
+        let is_renewal = |call: &&Call<'_>| {
+            let is_earlier = |it: &Call<'_>| {
+                it.request.connection != call.request.connection
+                    && it.request.sent_ns < call.request.sent_ns
+                    && it.command == call.command
+            };
+            call.is_subscription() && self.calls.iter().any(is_earlier)
+        };
+        let back_ns = since_fault().rfind(is_renewal).and_then(|call| call.request.ended_ns);
+        let may_publish = ["PUBLISH", "SPUBLISH", "EVAL", "EVALSHA", "FCALL", "EXEC"];
+        since_fault().any(|call| call.is_any(&may_publish) && Some(call.request.sent_ns) < back_ns)
+    }
+
+    fn has_used_expired_key(&self) -> bool {
+        let is_paused = self.faults.iter().any(|fault| fault.is_pause());
+        if !is_paused && !self.faults.iter().any(|fault| fault.is_outage()) {
+            return false;
+        }
+        // For each key, the end of its TTL in ns and the call that has set it.
+        let mut ttls = BTreeMap::<&[u8], (u64, &Call<'_>)>::new();
+        let (mut has_used, mut rewritten) = (false, None);
+        for call in self.calls.iter().filter(|call| call.request.has_run()) {
+            let is_over =
+                |(end_ns, _): &&(u64, _)| self.start_ns < *end_ns && Some(*end_ns) < call.request.ended_ns;
+            let setter = call.keys().find_map(|key| ttls.get(key).filter(is_over)).map(|(_, setter)| *setter);
+            has_used |= setter.is_some();
+            rewritten = rewritten.or(setter.filter(|_| call.is_write()));
+            if is_paused
+                && call.is_write()
+                && rewritten.is_some_and(|setter| {
+                    setter.kind(&Secrets::new(Vec::new())) != call.kind(&Secrets::new(Vec::new()))
+                })
+            {
+                return false;
+            }
+            let end_ns =
+                call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
+            ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call)))));
+        }
+        has_used
+    }
+
+    fn is_only_delayed(&self) -> bool {
+        let is_work = |request: &LoggedRequest| {
+            request.keys().next().is_some() || request.command().is_some_and(|it| it.is(0, "EXEC"))
+        };
+        let has_failed = |request: &LoggedRequest| {
+            let still_waited = matches!(request.end, RequestEnd::Abandoned | RequestEnd::Waiting)
+                && self
+                    .calls
+                    .last()
+                    .is_some_and(|last| request.ended_ns.is_none_or(|ns| last.request.sent_ns < ns));
+            is_work(request) && Trouble::of(request).is_some() && !still_waited
+        };
+        let ran_twice = |Application { requests, .. }: &Application| {
+            requests
+                .all()
+                .iter()
+                .filter_map(|it| requests.earlier_execution(it))
+                .any(|it| it.has_changed_data != Some(false))
+        };
+        // A cursor, a subscription and a WATCH belong to one node.
+        let has_state = |call: &Call<'_>| {
+            call.is_subscription() || call.is_any(&["SCAN", "SSCAN", "HSCAN", "ZSCAN", "WATCH"])
+        };
+        self.faults.iter().any(|fault| fault.is_outage())
+            && !self.last_attempts().any(has_failed)
+            && !self.applications.iter().any(ran_twice)
+            && !self.calls.iter().any(has_state)
+    }
+}

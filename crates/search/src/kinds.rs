@@ -1,0 +1,182 @@
+//! Groups the requests of a run into kinds: a command with the pattern of its first key, or a script.
+
+use std::collections::BTreeMap;
+
+use rcsim_node::matches_glob;
+use rcsim_observe::{Application, LoggedRequest, RequestLog};
+use rcsim_protocol::Command;
+use rcsim_protocol::conversation::is_queued;
+use rcsim_report::secrets::Secrets;
+use rcsim_scenario::RequestMoment;
+use serde_json::{Value, json};
+
+use crate::pattern;
+
+/// The commands whose first argument is a channel or a pattern.
+const WITH_CHANNEL: [&str; 3] = ["PUBLISH", "SUBSCRIBE", "PSUBSCRIBE"];
+/// The further commands without keys that an application depends on. All others are a library's own, or a test's clean-up.
+const WITHOUT_KEYS: [&str; 6] = ["SCAN", "KEYS", "WAIT", "EVAL", "EVALSHA", "FCALL"];
+
+/// A request, with the commands of its transaction if it is EXEC.
+#[derive(Clone, Debug)]
+pub(crate) struct Call<'a> {
+    pub(crate) request: &'a LoggedRequest,
+    pub(crate) command: &'a Command,
+    queued: Vec<&'a LoggedRequest>,
+}
+
+/// What the requests of a kind have in common.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Kind {
+    name: String,
+    key_pattern: Option<String>,
+    /// The hash or the beginning of a script, or the commands of a transaction.
+    body: String,
+}
+
+/// The requests of a host that a trigger can match. Those that were only queued belong to their EXEC.
+pub(crate) fn calls(log: &RequestLog) -> Vec<Call<'_>> {
+    let (mut calls, mut transactions) = (Vec::new(), BTreeMap::<u32, Vec<&LoggedRequest>>::new());
+    for request in log.all() {
+        let Some(command) = request.command() else { continue };
+        let ends = ["EXEC", "DISCARD", "RESET"].iter().any(|name| command.is(0, name));
+        if command.is(0, "MULTI") {
+            transactions.entry(request.connection).or_default();
+        } else if let Some(queued) = transactions.get_mut(&request.connection).filter(|_| !ends) {
+            queued.push(request);
+        } else {
+            let queued = transactions.remove(&request.connection).filter(|_| command.is(0, "EXEC"));
+            calls.push(Call { request, command, queued: queued.unwrap_or_default() });
+        }
+    }
+    calls
+}
+
+/// The kinds of a host in the order of their first request, each with the calls that have run.
+pub(crate) fn group<'a>(application: &'a Application, secrets: &Secrets) -> Vec<(Kind, Vec<Call<'a>>)> {
+    let (mut kinds, mut indexes) = (Vec::new(), BTreeMap::new());
+    for call in calls(&application.requests).into_iter().filter(Call::has_result) {
+        let Some(kind) = call.kind(secrets) else { continue };
+        let index = *indexes.entry(kind).or_insert_with_key(|kind: &Kind| {
+            kinds.push((kind.clone(), Vec::new()));
+            kinds.len() - 1
+        });
+        kinds[index].1.push(call);
+    }
+    kinds
+}
+
+impl<'a> Call<'a> {
+    pub(crate) fn is_any(&self, names: &[&str]) -> bool {
+        names.iter().any(|name| self.command.is(0, name))
+    }
+
+    pub(crate) fn keys(&self) -> impl Iterator<Item = &'a [u8]> {
+        self.parts().flat_map(LoggedRequest::keys)
+    }
+
+    /// Whether it has changed a key, or may have on a server binary.
+    pub(crate) fn is_write(&self) -> bool {
+        self.request.has_changed_data != Some(false)
+    }
+
+    pub(crate) fn is_subscription(&self) -> bool {
+        self.is_any(&["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"])
+    }
+
+    /// The TTL that it has set, in ms. On a server binary, that of a script is unknown.
+    pub(crate) fn ttl_ms(&self) -> Option<u64> {
+        match self.request.has_changed_data {
+            Some(_) => self.request.ttl_ms.map(u64::from),
+            None => self.parts().filter_map(|part| ttl_in_arguments(part.command()?)).max(),
+        }
+    }
+
+    /// `None` if it is no work of the application.
+    pub(crate) fn kind(&self, secrets: &Secrets) -> Option<Kind> {
+        let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
+        let key = self.keys().next().or(self.command.word(1).filter(|_| self.is_any(&WITH_CHANNEL)));
+        if key.is_none() && !self.is_any(&WITHOUT_KEYS) {
+            return None;
+        }
+        let name = text(self.command.name()).to_ascii_uppercase();
+        let body = match name.starts_with("EVAL") || name.starts_with("FCALL") {
+            true => text(self.command.word(1)?),
+            false => {
+                let mut names =
+                    Vec::from_iter(self.queued.iter().filter_map(|it| Some(text(it.command()?.name()))));
+                names.dedup();
+                names.truncate(3);
+                names.join(", ").to_ascii_uppercase()
+            }
+        };
+        Some(Kind { name, key_pattern: key.map(|key| pattern::of_key(key, secrets)), body })
+    }
+
+    fn has_result(&self) -> bool {
+        self.request.reply.as_ref().is_some_and(|reply| !reply.is_error() && !is_queued(reply))
+    }
+
+    fn parts(&self) -> impl Iterator<Item = &'a LoggedRequest> {
+        std::iter::once(self.request).chain(self.queued.iter().copied())
+    }
+}
+
+impl Kind {
+    pub(crate) fn label(&self) -> String {
+        let body = match self.name.as_str() {
+            "EXEC" => Some(format!("({})", self.body)),
+            name if name.starts_with("EVALSHA") => Some(self.body.chars().take(7).collect()),
+            _ => self.script().map(str::to_owned),
+        };
+        Vec::from_iter([self.name.clone()].into_iter().chain(body).chain(self.key_pattern.clone())).join(" ")
+    }
+
+    /// The `when` that selects the request with this number. It counts the earlier ones as a run will.
+    pub(crate) fn trigger(
+        &self,
+        log: &RequestLog,
+        number: u64,
+        moment: RequestMoment,
+        counts_only_writes: bool,
+    ) -> Value {
+        let counts = |call: &&Call<'_>| {
+            call.request.number <= number
+                && (moment == RequestMoment::Before || call.has_result())
+                && (!counts_only_writes || call.is_write())
+                && self.is_matched_by(call)
+        };
+        let nth = calls(log).iter().filter(counts).count().max(1);
+        let mut when = json!({ "command": self.name, "nth": nth, "moment": moment.word() });
+        for (name, value) in [("key", self.script()), ("key-pattern", self.key_pattern.as_deref())] {
+            value.into_iter().for_each(|value| when[name] = value.into());
+        }
+        when
+    }
+
+    /// The hash of its script or the name of its function.
+    fn script(&self) -> Option<&str> {
+        (self.name.starts_with("EVALSHA") || self.name.starts_with("FCALL")).then_some(&self.body)
+    }
+
+    fn is_matched_by(&self, call: &Call<'_>) -> bool {
+        let fits = |pattern: &String| {
+            let arguments = call.command.words().skip(1).filter(|_| call.keys().next().is_none());
+            call.keys().chain(arguments).any(|word| matches_glob(pattern.as_bytes(), word))
+        };
+        call.command.is(0, &self.name)
+            && self.script().is_none_or(|script| call.command.word(1) == Some(script.as_bytes()))
+            && self.key_pattern.as_ref().is_none_or(fits)
+    }
+}
+
+fn ttl_in_arguments(command: &Command) -> Option<u64> {
+    let option =
+        |name| (3..command.len()).find(|at| command.is(0, "SET") && command.is(*at, name)).map(|at| at + 1);
+    let named = |names: [&str; 2]| names.iter().any(|name| command.is(0, name)).then_some(2);
+    let number = |at| std::str::from_utf8(command.word(at)?).ok()?.parse::<u64>().ok();
+    let seconds = named(["EXPIRE", "SETEX"]).or(option("EX")).and_then(number);
+    seconds
+        .map(|it| it.saturating_mul(1_000))
+        .or(named(["PEXPIRE", "PSETEX"]).or(option("PX")).and_then(number))
+}

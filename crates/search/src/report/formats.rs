@@ -1,0 +1,120 @@
+//! The report as JSON, as the checks of a CI service, and as a page.
+
+use rcsim_observe::Verdict;
+use rcsim_report::checks::{Check, FailedCheck};
+use rcsim_report::markup::{document, text};
+use serde_json::{Value, json};
+
+use super::{Cell, Finding, Report};
+use crate::InjectionResult;
+
+const TABLE_STYLE: &str = "th, td, th + td { width: auto; padding: .15rem .6rem; text-align: left; } \
+    thead th, td.bad { font-weight: 600; } tbody tr:nth-child(odd) { background: var(--shade); } \
+    section { overflow-x: auto; } pre { margin: 0; white-space: pre-wrap; }";
+
+impl Report<'_> {
+    /// One object.
+    pub fn to_json(&self) -> Value {
+        let finding = |finding: &Finding<'_>| {
+            let failure = finding.failure;
+            json!({
+                "id": failure.id, "outcome": failure.outcome.word(), "test": failure.test, "message": failure.line,
+                "place": failure.place, "run": finding.index, "runs": finding.runs, "requests": failure.requests,
+                "accepted": finding.is_accepted, "repeats": failure.repeats, "command": finding.command,
+            })
+        };
+        let run = |(index, faults): (usize, &Vec<(crate::fault::Fault, usize)>)| {
+            let faults = faults
+                .iter()
+                .map(|(fault, kind)| json!({ "fault": fault.word(), "kind": self.outline.kinds[*kind] }));
+            let result = self.results.get(&index);
+            let (outcome, finding) =
+                (result.map(InjectionResult::word), result.and_then(|it| Some(&it.failure()?.id)));
+            json!({ "faults": Value::from_iter(faults), "outcome": outcome, "finding": finding })
+        };
+        let (verdict, reason) = self.verdict();
+        json!({
+            "format": 1,
+            "verdict": verdict.name(),
+            "exit": verdict.exit_code(),
+            "reason": reason,
+            "requests": self.outline.requests,
+            "kinds": self.outline.kinds,
+            "findings": Value::from_iter(self.findings.iter().map(finding)),
+            "runs": Value::from_iter(self.outline.injections.iter().enumerate().map(run)),
+            "not_tried": self.outline.not_tried,
+        })
+    }
+
+    /// One check for each finding, and one for the whole search unless a finding has decided it.
+    pub fn checks(&self) -> Vec<Check> {
+        let check = |finding: &Finding<'_>| {
+            let (kind, details) =
+                (finding.failure.outcome.word().to_owned(), self.details(finding, true).join("\n"));
+            let failure =
+                (!finding.is_accepted).then(|| FailedCheck { kind, message: finding.title(), details });
+            let skipped = finding.is_accepted.then(|| "accepted".to_owned());
+            Check { name: finding.failure.id.clone(), failure, skipped, ..Check::default() }
+        };
+        let mut checks = Vec::from_iter(self.findings.iter().map(check));
+        let ((verdict, message), details) =
+            (self.verdict(), [vec![self.head()], self.notes()].concat().join("\n"));
+        if verdict == Verdict::Unknown || self.new_findings().next().is_none() {
+            let output = Some(details.clone());
+            let failure = (verdict != Verdict::Passed).then(|| FailedCheck {
+                kind: verdict.name().to_owned(),
+                message,
+                details,
+            });
+            checks.push(Check {
+                name: "a fault at each kind of request".to_owned(),
+                failure,
+                output,
+                ..Check::default()
+            });
+        }
+        checks
+    }
+
+    /// A page of one file, in the style of a sweep's.
+    pub fn page(&self, title: &str, style: &str) -> String {
+        let class = |cell| match cell {
+            Cell::Failed(outcome) if outcome.is_bug() => "bad",
+            Cell::Failed(_) | Cell::NotJudged => "warn",
+            Cell::Passed => "good",
+            _ => "note",
+        };
+        let (columns, rows) = self.table();
+        let headings =
+            String::from_iter(columns.iter().map(|it| format!("<th>{}</th>", it.replace("- ", ""))));
+        let row = |(label, cells): &(&str, Vec<Cell>)| {
+            let cells =
+                cells.iter().map(|cell| format!("<td class=\"{}\">{}</td>", class(*cell), cell.word()));
+            format!("<tr><th><code>{}</code></th>{}</tr>\n", text(label), String::from_iter(cells))
+        };
+        let finding = |finding: &Finding<'_>| {
+            let (title, details) = (finding.title(), self.details(finding, true).join("\n"));
+            let class =
+                if finding.is_accepted { "note" } else { class(Cell::Failed(finding.failure.outcome)) };
+            format!(
+                "<section><h2 class=\"{class}\">{}</h2><pre>{}</pre></section>\n",
+                text(&title),
+                text(&details)
+            )
+        };
+        let body = format!(
+            "<h1>{}</h1>\n<p class=\"note\">{}</p>\n<section><h2 class=\"{}\">{}</h2>\n\
+             <table><thead><tr><th>request</th>{headings}</tr></thead><tbody>\n{}</tbody></table></section>\n{}{}",
+            text(title),
+            text(&self.head()),
+            if self.verdict().0 == Verdict::Passed { "good" } else { "bad" },
+            text(&self.verdict_line()),
+            String::from_iter(rows.iter().map(row)),
+            String::from_iter(self.findings.iter().map(finding)),
+            String::from_iter(
+                self.notes().iter().map(|note| format!("<p class=\"note\">{}</p>\n", text(note)))
+            ),
+        );
+        document(title, &format!("{style}\n{TABLE_STYLE}"), &body)
+    }
+}

@@ -1,0 +1,108 @@
+"""Small applications with a cluster client of their own. The argument names one."""
+
+import os
+import socket
+import sys
+import time
+
+NODES = os.environ["RCSIM_NODES"].split(",")
+
+
+def ask(*words, tries=200):
+    """Sends a command with a reply of one word. It follows redirections, and retries after any other trouble."""
+    node, prefix = NODES[0], ""
+    for attempt in range(tries):
+        try:
+            with socket.socket() as connection:
+                connection.settimeout(1)
+                connection.connect((node.split(":")[0].encode(), int(node.split(":")[1])))
+                connection.sendall(f"{prefix}{' '.join(words)}\r\n".encode())
+                reply = connection.recv(999).decode().split()[bool(prefix) :]
+            if not reply:
+                raise ConnectionError("connection closed")
+            if reply[0] in ("-MOVED", "-ASK"):
+                node, prefix = reply[2], "ASKING\r\n" * (reply[0] == "-ASK")
+                continue
+            if not reply[0].startswith("-"):
+                return None if reply == ["$-1"] else reply[-1].lstrip("+:")
+        except OSError:
+            if tries < 9:
+                raise
+        node, prefix = NODES[1 + attempt % 2], ""
+        time.sleep(0.2)
+    raise ConnectionError("too many redirections")
+
+
+def counts():
+    ask("SET", "{b}:start", "1") if "more" in sys.argv else None
+    assert ask("INCR", "b") == "1" or "lenient" in sys.argv, "counted twice"
+
+
+def sets():
+    ask("SET", "b", "1")
+    assert ask("GET", "b") == "1", "the value is gone"
+
+
+def gives_up():
+    ask("GET", "b", tries=3)
+
+
+def swallows():
+    try:
+        value = ask("SET", "b", "1", tries=3)
+    except OSError as error:
+        value = print("ignored:", repr(error))
+    assert value, "nothing was saved"
+
+
+def never_recovers():
+    while True:
+        try:
+            return ask("GET", "b", tries=3)
+        except OSError:
+            time.sleep(10)
+
+
+def is_impatient():
+    start = time.time()
+    ask("GET", "b")
+    assert time.time() < start + 1, "too slow"
+
+
+def caches():
+    ask("SET", "b", "1", "PX", "900")
+    assert ask("GET", "b") == "1", "not cached"
+
+
+def limits():
+    ask("SET", "b", "0", "PX", "900")
+    ask("INCR", "b")
+    assert ask("TTL", "b") != "-1", "the limit lasts for ever"
+
+
+def moves():
+    if not ask("GET", "{b}:taken"):
+        ask("SET", "{b}:taken", "1")
+        ask("SET", "{b}:done", "1")
+    assert ask("GET", "{b}:done"), "the job is half done"
+
+
+def listens():
+    def connect(command):
+        connection = socket.create_connection((b"n3", 6379), timeout=1)
+        connection.sendall(command)
+        connection.recv(999)
+        return connection
+
+    connection = connect(b"SUBSCRIBE news\r\n")
+    time.sleep(0.1)
+    ask("PUBLISH", "news", "hello")
+    try:
+        heard = connection.recv(999)
+    except ConnectionError:
+        connect(b"PING\r\n" if "forgetful" in sys.argv else b"SUBSCRIBE news\r\n")
+        heard = b""
+    assert b"hello" in heard, "no news"
+
+
+globals()[sys.argv[1]]()
