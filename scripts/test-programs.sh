@@ -51,7 +51,7 @@ chmod -R a+rX a
 failure() {
   local status=0
   "$@" run quiet.json --seed 1 --set 'timeline=[{"at":"1s","crash":"n1"}]' -- node lost_reply.mjs >report 2>&1 || status=$?
-  if [[ $status != 1 ]] || ! grep --quiet "lost n1 after" report; then
+  if [[ $status != 1 ]] || ! grep --quiet "lost n1 after" report || grep --quiet "met no fault" report; then
     cat report >&2
     return 1
   fi

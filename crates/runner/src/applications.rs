@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::{FaultLedger, Summary};
-use rcsim_observe::{Application, LoggedRequest, Loss};
+use rcsim_observe::{Application, LoggedRequest, Loss, RequestSubject};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{ActionKind, Extension, PlannedAction, PlannedEntry, Span};
 use rcsim_world::{Tally, World};
@@ -54,12 +54,21 @@ pub(crate) fn describe(
     let mut applications = world.applications().describe();
     for (application, tally) in applications.iter_mut().zip(tallies) {
         application.has_met_fault = first_fault_ns.is_some() && first_fault_ns <= tally.troubled_ns()
+            || first_fault_ns.is_some_and(|ns| has_failed_after_disconnect(world, application, ns))
             || losses.iter().any(|loss| loss.client == application.client);
         mark_lost_requests(application, losses);
         application.stuck_on = tally.stuck_on().cloned();
         application.only_redirected = tally.only_redirected();
     }
     applications
+}
+
+/// The end of an idle connection earns no pass, but it can be the cause of a failure.
+fn has_failed_after_disconnect(world: &World, application: &Application, since_ns: u64) -> bool {
+    let mut recent = application.requests.all().iter().filter(|it| it.sent_ns >= since_ns);
+    let mut runs = world.programs().iter().filter(|run| run.terminal == application.name);
+    runs.any(|run| run.ended.is_some_and(|end| end.status != 0))
+        && recent.any(|it| matches!(it.subject, RequestSubject::Disconnect))
 }
 
 /// Whether an entry is a script that a new cluster runs before the first `exec`, as those of a compose file are.

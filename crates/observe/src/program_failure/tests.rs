@@ -1,3 +1,5 @@
+//! The failures in the output of each test runner.
+
 use super::ProgramFailure;
 
 /// Each failure is `test|line|place|is_assertion`.

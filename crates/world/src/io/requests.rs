@@ -218,6 +218,13 @@ impl Requests {
         let ttl_ms = after
             .filter(|_| before != after)
             .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms)).ok());
+        // A node may make no reply for a sender that has left, so the commands are counted instead.
+        if connection.is_closed && connection.silent_write.is_none() {
+            let ahead = write.earlier_replies.saturating_sub(connection.conversation.reply_count());
+            if let Some(asked) = connection.conversation.waiting().get(ahead as usize) {
+                self.senders[connection.sender].note_change(asked.note.number, ttl_ms);
+            }
+        }
         match connection.changes.back_mut() {
             Some((replies, longest)) if *replies == write.earlier_replies => *longest = ttl_ms.max(*longest),
             _ => connection.changes.push_back((write.earlier_replies, ttl_ms)),
