@@ -99,7 +99,11 @@ const HOUSE: &[Arrows] = &[
         ],
         &["proptest", "serde_json", "thiserror"],
     ),
-    arrows("tokio", &["rcsim"], &["libc", "proptest", "rand_chacha", "redis", "tokio"]),
+    arrows(
+        "tokio",
+        &["protocol", "report", "search", "rcsim"],
+        &["libc", "proptest", "rand_chacha", "redis", "tokio", "tracing"],
+    ),
     arrows(
         "doctor",
         &["protocol", "observe", "scenario", "report", "rcsim"],

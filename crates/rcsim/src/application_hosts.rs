@@ -96,6 +96,12 @@ impl Simulation {
         !self.run.advance(end_ns, &mut (), &mut |run| run.world().applications().has_events())
     }
 
+    /// For `rcsim-tokio`: the Unix time in ms that a host's clock shows at virtual time 0.
+    #[doc(hidden)]
+    pub fn start_unix_ms(&self) -> i64 {
+        self.run.world().start_unix_ms()
+    }
+
     fn with_hosts<T>(&mut self, call: impl FnOnce(&mut ApplicationsHandle<'_>) -> T) -> T {
         self.run.act(|world, schedule| call(&mut world.application_hosts(schedule)))
     }

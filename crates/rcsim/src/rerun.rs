@@ -106,8 +106,18 @@ pub(crate) fn save_own_faults(scenario: &Scenario) -> Result<PathBuf, String> {
     save(scenario, &own_folder(&binary()?).join("faults"), std::thread::current().name().unwrap_or("case"))
 }
 
-/// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
+/// Saves one of several cases of the thread's test, and returns the command that runs the test with it.
+#[cfg(feature = "proptest")]
+pub fn save_case(case: &Scenario, name: &str) -> Result<String, String> {
+    command_for(Some((case, Inputs::Case)), &format!("-{name}"))
+}
+
 fn command(attempt: Option<&Attempt>) -> Result<String, String> {
+    command_for(attempt.map(|it| (&it.case, it.inputs)), "")
+}
+
+/// It names the test binary: `cargo test` without the right package and features would pass, by running no test.
+fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<String, String> {
     let (binary, test) = (binary()?, test_name());
     let mut words = vec![binary.display().to_string()];
     match &test {
@@ -115,10 +125,11 @@ fn command(attempt: Option<&Attempt>) -> Result<String, String> {
         None => words.extend(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned())),
     }
     let mut variables = String::new();
-    if let Some(Attempt { case, inputs: inputs @ (Inputs::Case | Inputs::Random), .. }) = attempt {
-        let path = save(case, &own_folder(&binary), test.as_deref().unwrap_or("case"))
-            .map_err(|why| format!("the case could not be written: {why}"))?;
-        if *inputs == Inputs::Random {
+    if let Some((case, inputs @ (Inputs::Case | Inputs::Random))) = case {
+        let path =
+            save(case, &own_folder(&binary), &[test.as_deref().unwrap_or("case"), file_suffix].concat())
+                .map_err(|why| format!("the case could not be written: {why}"))?;
+        if inputs == Inputs::Random {
             return Err(format!(
                 "no command repeats a test without a seed; set PROPTEST_RNG_SEED to get one. If the case is the \
                  test's only input, set {CASE_VARIABLE} to {}",

@@ -28,6 +28,7 @@ mod case;
 mod case_tree;
 mod fault_list;
 mod random_action;
+mod recovery;
 mod timeline;
 mod topology;
 mod workload;
@@ -43,3 +44,5 @@ pub use topology::{Settings, Topology, settings, topologies};
 pub use workload::workloads;
 
 pub use crate::Failure;
+#[doc(hidden)]
+pub use crate::rerun::save_case;

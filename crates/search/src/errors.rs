@@ -5,7 +5,7 @@ use rcsim_protocol::Reply;
 use rcsim_protocol::conversation::Rejection;
 
 /// How operating systems and client libraries word a connection that is lost, refused or silent, in lower case.
-const CONNECTION_WORDS: [&str; 25] = [
+const CONNECTION_WORDS: [&str; 26] = [
     "econn",
     "epipe",
     "etimedout",
@@ -14,6 +14,7 @@ const CONNECTION_WORDS: [&str; 25] = [
     "connection closed",
     "connection is closed",
     "connection lost",
+    "connection dropped",
     "connectionerror",
     "connectionexception",
     "connectionreset",
@@ -32,10 +33,17 @@ const CONNECTION_WORDS: [&str; 25] = [
     "end of stream",
     "end of file",
 ];
-const TIMEOUT_WORDS: [&str; 5] =
-    ["timed out", "timeouterror", "i/o timeout", "exceeded timeout", "deadline exceeded"];
+const TIMEOUT_WORDS: [&str; 7] = [
+    "timed out",
+    "timeouterror",
+    "i/o timeout",
+    "exceeded timeout",
+    "deadline exceeded",
+    "deadline has elapsed",
+    "elapsed(())",
+];
 /// The same for the end of a library's retries.
-const RETRY_WORDS: [&str; 9] = [
+const RETRY_WORDS: [&str; 11] = [
     "redirections",
     "ttl exhausted",
     "max retries",
@@ -45,6 +53,8 @@ const RETRY_WORDS: [&str; 9] = [
     "reachable node",
     "slotnotcovered",
     "all the root nodes",
+    "connectionnotfound",
+    "initial connections",
 ];
 
 /// What an application got instead of a result.

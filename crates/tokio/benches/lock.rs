@@ -1,5 +1,5 @@
 //! Two workers compete for a lock through a failover: in virtual time, and through `rcsim-gateway` in real time. Then the
-//! test of the README finds and shrinks its failure.
+//! test of the README makes its search.
 
 #![expect(clippy::disallowed_types, reason = "a benchmark measures real time")]
 
@@ -78,10 +78,7 @@ fn main() -> Result {
         slow / fast
     );
     let start = Instant::now();
-    let failure = readme::never_two_holders().err().ok_or("the README's test has passed")?;
-    let (seconds, faults) =
-        (start.elapsed().as_secs_f64(), failure.downcast::<rcsim::Failure>()?.summary.faults);
-    let kinds = Vec::from_iter(faults.into_iter().map(|fault| fault.kind));
-    println!("the README     {seconds:7.3} s to find two holders and shrink to: {}", kinds.join(", "));
+    readme::a_payment_counts_once().err().ok_or("the README's test has passed")?;
+    println!("the README     {:7.3} s for its search", start.elapsed().as_secs_f64());
     Ok(())
 }

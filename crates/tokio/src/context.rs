@@ -1,13 +1,17 @@
 //! The simulation of the current thread, and the functions with which a host reaches it.
 
 use std::cell::{Cell, RefCell, RefMut};
+use std::ops::{Deref, DerefMut};
 use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Duration;
 
 use rcsim::prelude::{Process, WorldView};
 use rcsim::{ApplicationHost, Simulation};
 
+use crate::isolation::{Isolation, Suspension};
 use crate::net::Sockets;
+use crate::watchdog::Watchdog;
 
 /// How often an operator looks whether a node has stopped.
 const STOP_INTERVAL: Duration = Duration::from_millis(10);
@@ -25,13 +29,14 @@ pub fn elapsed() -> Duration {
     with_cluster(|cluster| cluster.now().into())
 }
 
-/// Whether the case has reached its `until`, which is at least 5 s after the end of the last generated fault.
+/// Whether the case has reached its `until`, and the last generated fault has ended at least 5 s ago. A node that never
+/// returns has been replaced by then. A [search](crate::Test::search) also hits the requests that come later.
 ///
 /// # Panics
 /// As [`with_cluster`].
 #[track_caller]
 pub fn faults_are_over() -> bool {
-    elapsed() >= Context::expect_current().until
+    elapsed() >= Context::expect_current().until()
 }
 
 /// Adds a line to the story of the report, under the name of the calling host. Outside a host it does nothing.
@@ -86,7 +91,9 @@ pub fn start_node(node: &str) -> Result<(), rcsim::Error> {
 /// What the hosts of a case share.
 pub(crate) struct Context {
     cluster: RefCell<Simulation>,
-    until: Duration,
+    until: Cell<Duration>,
+    pub(crate) isolation: Arc<Isolation>,
+    pub(crate) watchdog: Watchdog,
     pub(crate) sockets: Sockets,
     /// The host whose tasks are being polled.
     pub(crate) running_host: Cell<Option<ApplicationHost>>,
@@ -96,11 +103,20 @@ impl Context {
     /// Makes the cluster that of this thread for the length of a call.
     pub(crate) fn enter<T>(
         cluster: Simulation,
-        until: Duration,
+        watchdog: Watchdog,
         call: impl FnOnce(Rc<Context>) -> T,
     ) -> (Simulation, T) {
-        let (sockets, running_host) = Default::default();
-        let context = Rc::new(Context { cluster: RefCell::new(cluster), until, sockets, running_host });
+        let (until, sockets, running_host) = Default::default();
+        let isolation = Isolation::new(cluster.start_unix_ms());
+        isolation.isolate_thread();
+        let context = Rc::new(Context {
+            cluster: RefCell::new(cluster),
+            until,
+            isolation,
+            watchdog,
+            sockets,
+            running_host,
+        });
         CONTEXT.set(Some(Rc::clone(&context)));
         let value = call(context);
         let context =
@@ -119,13 +135,47 @@ impl Context {
     }
 
     #[track_caller]
-    pub(crate) fn cluster(&self) -> RefMut<'_, Simulation> {
-        self.cluster
+    pub(crate) fn cluster(&self) -> LentCluster<'_> {
+        let cluster = self
+            .cluster
             .try_borrow_mut()
-            .expect("the cluster is in use; call this outside `with_cluster` and `Sim::cluster`")
+            .expect("the cluster is in use; call this outside `with_cluster` and `Sim::cluster`");
+        LentCluster { cluster, isolation: &self.isolation, _suspension: Suspension::begin() }
     }
 
+    /// When the faults are over. A fault at a request can postpone that, so ask again at that time.
     pub(crate) fn until(&self) -> Duration {
-        self.until
+        let mut cluster = self.cluster();
+        if Duration::from(cluster.now()) >= self.until.get() {
+            self.until.set(cluster.settle_end_of_faults().into());
+        }
+        self.until.get()
+    }
+}
+
+/// The cluster, whose time the hosts' clocks show once it is returned.
+pub(crate) struct LentCluster<'a> {
+    cluster: RefMut<'a, Simulation>,
+    isolation: &'a Isolation,
+    _suspension: Suspension,
+}
+
+impl Deref for LentCluster<'_> {
+    type Target = Simulation;
+
+    fn deref(&self) -> &Simulation {
+        &self.cluster
+    }
+}
+
+impl DerefMut for LentCluster<'_> {
+    fn deref_mut(&mut self) -> &mut Simulation {
+        &mut self.cluster
+    }
+}
+
+impl Drop for LentCluster<'_> {
+    fn drop(&mut self) {
+        self.isolation.advance_to(self.cluster.now().as_nanos());
     }
 }

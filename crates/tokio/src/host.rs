@@ -4,6 +4,7 @@
 //! timer, so each runtime gets a turn for every millisecond, the resolution of its timers.
 
 use std::pin::Pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use rcsim::{ApplicationHost, HostEvent};
@@ -12,8 +13,11 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, advance, sleep_until};
 
 use crate::context::Context;
+use crate::isolation::{Isolation, set_isolated};
 use crate::panics::PanicLog;
 use crate::problem::{Cause, Problem};
+use crate::trial::not_judged;
+use crate::watchdog::{LONGEST_TURN, Watchdog};
 
 const TICK: Duration = Duration::from_millis(1);
 
@@ -29,12 +33,15 @@ pub(crate) struct Host {
     pub(crate) name: String,
     pub(crate) id: ApplicationHost,
     code: Code,
+    can_restart: bool,
     is_background: bool,
     state: State,
     is_paused: bool,
     /// The time between two turns of a slow host that gets no input.
     delay_ms: u64,
     next_turn_ms: u64,
+    #[cfg(feature = "tracing")]
+    span: tracing::Span,
 }
 
 enum State {
@@ -54,7 +61,20 @@ struct Process {
 impl Host {
     pub(crate) fn new(name: &str, id: ApplicationHost, code: Code, is_background: bool) -> Host {
         let (name, state) = (name.to_owned(), State::Starting);
-        Host { name, id, code, is_background, state, is_paused: false, delay_ms: 0, next_turn_ms: 0 }
+        Host {
+            // At this level, no filter by level removes it from an event.
+            #[cfg(feature = "tracing")]
+            span: tracing::error_span!("host", name),
+            name,
+            id,
+            can_restart: matches!(code, Code::Restartable(_)),
+            code,
+            is_background,
+            state,
+            is_paused: false,
+            delay_ms: 0,
+            next_turn_ms: 0,
+        }
     }
 
     pub(crate) fn has_ended(&self) -> bool {
@@ -63,6 +83,10 @@ impl Host {
 
     pub(crate) fn is_background(&self) -> bool {
         self.is_background
+    }
+
+    pub(crate) fn can_restart(&self) -> bool {
+        self.can_restart
     }
 
     /// Its name, with the fault that keeps it from running.
@@ -81,7 +105,7 @@ impl Host {
             HostEvent::Paused => self.is_paused = true,
             HostEvent::Resumed => self.is_paused = false,
             HostEvent::Slowed(delay) => self.delay_ms = delay.as_millis(),
-            HostEvent::Killed if matches!(self.code, Code::Once(_)) => {
+            HostEvent::Killed if !self.can_restart => {
                 let text =
                     format!("{} was killed, and cannot start again; start it with `Sim::host`", self.name);
                 return Err(Problem::new(Cause::Usage, text));
@@ -110,13 +134,18 @@ impl Host {
                 Code::Restartable(start) => start(),
             };
             let seed = format!("{seed} {} {now_ms}", self.name);
-            self.state = State::Running(Box::new(Process::start(main, now_ms, &seed, panics.clone())));
+            let process = Process::start(main, now_ms, &seed, panics.clone(), Arc::clone(&context.isolation));
+            self.state = State::Running(Box::new(process));
         }
         let State::Running(process) = &mut self.state else { return Ok(()) };
         self.next_turn_ms = now_ms + self.delay_ms;
         context.running_host.set(Some(self.id));
-        let is_on_time = process.run_tick(now_ms);
+        #[cfg(feature = "tracing")]
+        let _span = self.span.clone().entered();
+        let is_on_time = process.run_tick(now_ms, &context.watchdog);
         context.running_host.set(None);
+        let Some(is_on_time) = is_on_time else { return Err(self.abandon(context)) };
+        context.isolation.check()?;
         panics.check(&self.name)?;
         if !is_on_time {
             let text =
@@ -142,6 +171,19 @@ impl Host {
         self.code = Code::Once(None);
     }
 
+    /// Ends a host whose turn does not end. Dropping its runtime would wait for the blocking tasks.
+    fn abandon(&mut self, context: &Context) -> Problem {
+        context.sockets.abort(self.id);
+        if let State::Running(process) = std::mem::replace(&mut self.state, State::Killed) {
+            process.runtime.shutdown_background();
+        }
+        not_judged(format_args!(
+            "{} has held up virtual time for {LONGEST_TURN} real seconds, with a task of `spawn_blocking` that does not \
+             end or a loop that only yields; use an async task that waits",
+            self.name
+        ))
+    }
+
     fn end_process(&mut self, state: State, context: &Context) {
         context.sockets.abort(self.id);
         (self.state, self.is_paused) = (state, false);
@@ -150,12 +192,23 @@ impl Host {
 
 impl Process {
     #[cfg_attr(not(tokio_unstable), expect(unused_variables, reason = "tokio's stable API takes no seed"))]
-    fn start(main: MainFuture, now_ms: u64, seed: &str, panics: PanicLog) -> Process {
+    fn start(
+        main: MainFuture,
+        now_ms: u64,
+        seed: &str,
+        panics: PanicLog,
+        isolation: Arc<Isolation>,
+    ) -> Process {
         let mut builder = Builder::new_current_thread();
         // Seeded entropy is not enough, because tokio mixes in a counter of all runtimes in the process.
         #[cfg(tokio_unstable)]
         builder.rng_seed(tokio::runtime::RngSeed::from_bytes(seed.as_bytes()));
-        builder.enable_time().start_paused(true).on_thread_start(move || panics.watch_thread());
+        builder.enable_time().start_paused(true).on_thread_start(move || {
+            panics.watch_thread();
+            isolation.isolate_thread();
+        });
+        // Tokio's wait for a blocking task has a deadline that the kernel compares with the real clock.
+        builder.on_thread_park(|| set_isolated(false)).on_thread_unpark(|| set_isolated(true));
         let runtime =
             builder.build_local(LocalOptions::default()).expect("a runtime without I/O needs no resources");
         let clock = (runtime.block_on(async { Instant::now() }), now_ms);
@@ -163,8 +216,8 @@ impl Process {
     }
 
     /// A paused clock advances only when all tasks wait. The tasks whose timers then fire run in the next turn. Returns
-    /// whether the clock is where it should be.
-    fn run_tick(&mut self, now_ms: u64) -> bool {
+    /// whether the clock is where it should be; `None` if the turn does not end.
+    fn run_tick(&mut self, now_ms: u64, watchdog: &Watchdog) -> Option<bool> {
         let missed = Duration::from_millis(now_ms - self.clock.1);
         let end = self.clock.0 + missed + TICK;
         self.clock = (end, now_ms + 1);
@@ -172,8 +225,7 @@ impl Process {
             if !missed.is_zero() {
                 advance(missed).await;
             }
-            sleep_until(end).await;
-            Instant::now() == end
+            watchdog.limit(sleep_until(end)).await.then(|| Instant::now() == end)
         })
     }
 }

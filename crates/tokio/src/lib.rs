@@ -1,7 +1,8 @@
 //! Runs your tokio code, with its real Redis client, inside a simulated Redis or Valkey cluster.
 //!
-//! A [`Test`] draws cases with random faults. For each, your closure gets a [`Sim`] and starts named hosts, each with its
-//! own tokio runtime in virtual time. A failing case is shrunk, saved and reported.
+//! For each case of a [`Test`], your closure gets a [`Sim`] and starts named hosts, each with its own tokio runtime in
+//! virtual time. [`Test::search`] tries each fault at each kind of request. [`Test::check`] draws random faults, and
+//! shrinks a failing case.
 //!
 //! ```
 //! use rcsim_tokio::net::TcpStream;
@@ -29,6 +30,8 @@
 //! |---|---|
 //! | `redis` | the module `redis`, with connections of that crate |
 //! | `seeded-entropy` | the same `HashMap` order and `rand` numbers for the same case, on Linux |
+//! | `isolation` (default) | virtual time in `std::time`, and no real connections, on 64-bit Linux with a shared glibc |
+//! | `tracing` | the test's subscriber on the hosts, and a span with each host's name |
 //! | `binaries` | `Test::servers`, for unmodified server binaries |
 //!
 //! Tokio lets a seed decide between the ready branches of `select!` only if it is built with `--cfg tokio_unstable`.
@@ -36,10 +39,12 @@
 #![allow(unexpected_cfgs, reason = "users set `tokio_unstable`")]
 
 mod context;
+mod coverage;
 #[cfg(all(feature = "seeded-entropy", target_os = "linux"))]
 #[expect(unsafe_code, reason = "it defines a function of libc")]
 mod entropy;
 mod host;
+mod isolation;
 pub mod net;
 mod panics;
 mod problem;
@@ -48,6 +53,7 @@ pub mod redis;
 mod sim;
 mod test;
 mod trial;
+mod watchdog;
 
 pub use context::{elapsed, faults_are_over, note, start_node, stop_node, with_cluster};
 pub use rcsim;

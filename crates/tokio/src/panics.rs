@@ -44,7 +44,7 @@ impl PanicLog {
     /// `who` has run since the last check.
     pub(crate) fn check(&self, who: &str) -> Result<(), Problem> {
         let Some((place, message)) = self.first.get() else { return Ok(()) };
-        Err(Problem::new(Cause::Panic(place.clone()), format_args!("{who} panicked at {place}: {message}")))
+        Err(Problem::of_panic(who, place, message))
     }
 
     fn record(&self, info: &PanicHookInfo<'_>) {

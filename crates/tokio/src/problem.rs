@@ -3,11 +3,15 @@
 use std::error::Error;
 use std::fmt;
 
+use rcsim_search::Ending;
+
 #[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Problem {
     /// A smaller case must fail with the same cause, or shrinking would drift to another bug.
     pub(crate) cause: Cause,
     text: String,
+    /// What a program would print, if the user's code has failed.
+    output: Option<String>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -18,15 +22,27 @@ pub(crate) enum Cause {
     Error(String),
     /// A host has not ended.
     Hang,
+    /// A host has not ended, and the cluster is down.
+    Outage,
     /// The cluster has violated an invariant.
     Cluster,
+    /// A search has not passed.
+    Findings,
     /// The test cannot be judged as it is written.
     Usage,
 }
 
 impl Problem {
     pub(crate) fn new(cause: Cause, text: impl fmt::Display) -> Problem {
-        Problem { cause, text: text.to_string() }
+        Problem { cause, text: text.to_string(), output: None }
+    }
+
+    pub(crate) fn of_panic(who: &str, place: &str, message: &str) -> Problem {
+        Problem {
+            cause: Cause::Panic(place.to_owned()),
+            text: format!("{who} panicked at {place}: {message}"),
+            output: Some(format!("thread '{who}' panicked at {place}:\n{message}")),
+        }
     }
 
     /// The error that a host or the test has returned.
@@ -42,7 +58,13 @@ impl Problem {
                 text = format!("{text}: {source}");
             }
         }
-        Problem::new(Cause::Error(kind), format_args!("{who} returned an error: {text}"))
+        let output = Some(text.replace('\n', " "));
+        Problem { cause: Cause::Error(kind), text: format!("{who} returned an error: {text}"), output }
+    }
+
+    /// `None` if the user's code is not to blame.
+    pub(crate) fn ending(&self) -> Option<Ending> {
+        self.output.clone().map(Ending::Failed).or((self.cause == Cause::Hang).then_some(Ending::Hangs))
     }
 }
 

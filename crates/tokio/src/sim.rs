@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rcsim::Simulation;
-use rcsim::prelude::{Event, Span};
+use rcsim::prelude::{Event, Span, State};
 use rcsim::strategies::Case;
 use rcsim::types::ActionKind;
 
@@ -61,8 +61,13 @@ impl Sim {
     /// # Errors
     /// A host has failed, or has not ended within the [time limit](crate::Test::time_limit).
     pub fn run(&mut self) -> Result {
-        self.run_for(self.context.until().saturating_sub(self.elapsed()))?;
-        self.wait_for(&|host| !host.is_background())
+        loop {
+            self.run_for(self.context.until().saturating_sub(self.elapsed()))?;
+            self.wait_for(&|host| !host.is_background())?;
+            if self.elapsed() >= self.context.until() {
+                return Ok(());
+            }
+        }
     }
 
     /// Lets this much virtual time pass, rounded up to a whole millisecond.
@@ -120,6 +125,7 @@ impl Sim {
 
     /// The first failure of a host.
     pub(crate) fn check(&self) -> Result<(), Problem> {
+        self.context.isolation.check()?;
         self.problem.clone().map_or(Ok(()), Err)
     }
 
@@ -160,23 +166,32 @@ impl Sim {
     }
 
     fn wait_for(&mut self, is_awaited: &dyn Fn(&Host) -> bool) -> Result {
-        let deadline = self.elapsed().max(self.context.until()).saturating_add(self.time_limit);
+        let mut deadline = self.elapsed().max(self.context.until()).saturating_add(self.time_limit);
         let is_late = |host: &Host| !host.has_ended() && is_awaited(host);
         self.check()?;
         while self.hosts.iter().any(is_late) {
             if self.elapsed() > deadline {
+                deadline = self.context.until().saturating_add(self.time_limit);
+            }
+            if self.elapsed() > deadline {
                 let late = Vec::from_iter(self.hosts.iter().filter(|it| is_late(it)).map(Host::description));
-                let text = format!(
-                    "{} did not end within the time limit of {}\n\
-                     If that is no hang, raise `Test::time_limit`, or use `Sim::background_host` for an endless loop.",
-                    late.join(", "),
-                    Span::from(self.time_limit)
-                );
-                return Err(self.problem.insert(Problem::new(Cause::Hang, text)).clone().into());
+                let problem = self.hang(&late.join(", "));
+                return Err(self.problem.insert(problem).clone().into());
             }
             self.step()?;
         }
         Ok(())
+    }
+
+    fn hang(&self, hosts: &str) -> Problem {
+        let hang = format!("{hosts} did not end within the time limit of {}", Span::from(self.time_limit));
+        let advice = "If that is no hang, raise `Test::time_limit`, or use `Sim::background_host` for an endless loop.";
+        match self.context.cluster().holds(State::SlotsCovered) {
+            Ok(()) => Problem::new(Cause::Hang, format_args!("{hang}\n{advice}")),
+            Err(why) => {
+                Problem::new(Cause::Outage, format_args!("the cluster stayed down ({why}), and {hang}"))
+            }
+        }
     }
 
     fn step(&mut self) -> Result<(), Problem> {
@@ -216,7 +231,8 @@ impl Sim {
     }
 }
 
-/// The id of a fault of the network that has not ended. It applies only to the hosts that existed at its start.
+/// The id of a fault of the network that has not ended. It applies only to the hosts that existed at its start. One at a
+/// request does not count: it is meant for the sender, and a test cannot know its time.
 fn active_network_fault(cluster: &Simulation) -> Option<String> {
     let (faults, mut active) = (cluster.faults(), Vec::new());
     for record in cluster.records() {
@@ -229,7 +245,10 @@ fn active_network_fault(cluster: &Simulation) -> Option<String> {
     }
     let kinds = [ActionKind::Partition, ActionKind::Cut, ActionKind::Network].map(|kind| kind.word());
     let mut active = active.into_iter().filter_map(|number| faults.get(number as usize));
-    active.find(|fault| kinds.contains(&fault.kind.as_str())).map(|fault| fault.id.clone())
+    let is_at_request = |id: &str| cluster.plan().iter().any(|it| it.id == id && it.request.is_some());
+    active
+        .find(|fault| kinds.contains(&fault.kind.as_str()) && !is_at_request(&fault.id))
+        .map(|fault| fault.id.clone())
 }
 
 fn restartable(code: impl AsyncFn() -> Result + 'static) -> Code {

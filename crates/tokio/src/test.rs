@@ -1,5 +1,7 @@
 //! A property test: draws cases, shrinks the first that fails, and reports it.
 
+mod search;
+
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -10,10 +12,11 @@ use rcsim::prelude::{Action, Scenario, Span};
 use rcsim::strategies::{self, Case, Family, HostFault, Timeline};
 use rcsim::{Builder, Simulation};
 
+use crate::coverage::{Coverage, announce_pass};
 use crate::panics::{PanicLog, check_hook};
 use crate::problem::{Cause, Problem};
-use crate::trial::{Body, Exposure, Trial, not_judged};
-use crate::{Result, Sim};
+use crate::trial::{Body, Trial, not_judged};
+use crate::{Result, Sim, isolation};
 
 /// The `until` of a case without faults.
 const CALM_PERIOD: Span = Span::from_secs(5);
@@ -21,14 +24,20 @@ const CALM_PERIOD: Span = Span::from_secs(5);
 /// A strategy of the user's may offer smaller cases almost for ever.
 const MOST_SHRINK_RUNS: u32 = 1_000;
 
+/// The further cases for hosts that write too little to trigger the faults of the others.
+const SPARE_CASES: u32 = 10;
+
 /// A test of your code in many cases, each with its own seed and faults.
 #[derive(Clone, Debug)]
-#[must_use = "a test runs in `check`"]
+#[must_use = "a test runs in `search` or `check`"]
 pub struct Test {
     strategy: Result<BoxedStrategy<Case>, rcsim::Error>,
     cases: u32,
     seed: u64,
     time_limit: Duration,
+    has_random_faults: bool,
+    killable: Vec<String>,
+    accepted: Vec<String>,
     #[cfg(feature = "binaries")]
     servers: Option<rcsim::binaries::Servers>,
 }
@@ -62,7 +71,8 @@ impl Test {
     }
 
     /// Adds `count` random faults of nodes to each case. The first begins after 2 to 7 s, each further one up to 5 s later,
-    /// and each lasts up to 8 s. May be called repeatedly.
+    /// and most last up to 8 s. A third of those that silence a node outlast its failover, and a master may never return.
+    /// Most moves take the slot of a host's write. May be called repeatedly.
     ///
     /// # Panics
     /// If `families` or `count` is empty.
@@ -70,7 +80,7 @@ impl Test {
         self.with_faults(strategies::timelines(families, count))
     }
 
-    /// Like [`Test::faults`], but each fault hits one of these hosts.
+    /// Like [`Test::faults`], but each fault hits one of these hosts, and a third begin at one of its first 32 writes.
     ///
     /// # Panics
     /// If `hosts`, `kinds` or `count` is empty.
@@ -110,7 +120,7 @@ impl Test {
     }
 
     /// Calls `body` for each case, on a fresh thread, and again for each attempt to shrink a failing one. If the variable
-    /// `RCSIM_CASE` has the path of a saved case, only that one runs.
+    /// `RCSIM_CASE` has the path of a saved case, only that one runs. A pass prints what it has covered.
     ///
     /// # Errors
     /// A [`rcsim::Failure`] with the report of the smallest failing case. Another error if the cluster or the hosts
@@ -125,26 +135,39 @@ impl Test {
             cases: 100,
             seed: 1,
             time_limit: Duration::from_secs(120),
+            has_random_faults: false,
+            killable: Vec::new(),
+            accepted: Vec::new(),
             #[cfg(feature = "binaries")]
             servers: None,
         }
     }
 
     fn with_faults(self, timeline: impl Strategy<Value = Timeline> + 'static) -> Test {
-        Test { strategy: self.strategy.map(|cases| strategies::with_faults(cases, timeline).boxed()), ..self }
+        let timeline = timeline.prop_map(Timeline::for_applications);
+        let strategy = self.strategy.map(|cases| strategies::with_faults(cases, timeline).boxed());
+        Test { strategy, has_random_faults: true, ..self }
+    }
+
+    fn runner(&self) -> TestRunner {
+        TestRunner::new(Config { rng_seed: RngSeed::Fixed(self.seed), ..Config::default() })
     }
 
     fn check_cases(&self, body: Body<'_>) -> Result {
         let strategy = strategies::repeatable(self.strategy.clone()?);
-        let mut runner = TestRunner::new(Config { rng_seed: RngSeed::Fixed(self.seed), ..Config::default() });
-        let mut exposure = None;
-        for number in 1..=if strategies::has_saved_case() { 1 } else { self.cases } {
+        let (mut runner, mut coverage) = (self.runner(), Coverage::default());
+        let spare = if self.has_random_faults { SPARE_CASES } else { 0 };
+        for number in 1..=if strategies::has_saved_case() { 1 } else { self.cases.saturating_add(spare) } {
+            if number > self.cases && !coverage.needs_spare_case() {
+                break;
+            }
             let mut tree = strategy.new_tree(&mut runner).map_err(|why| Problem::new(Cause::Usage, why))?;
             let trial = self.run_case(tree.current(), PanicLog::new(true), body)?;
             match trial.result {
-                Ok(met) => exposure = exposure.max(Some(met)),
+                Ok(summary) => coverage.add(&summary)?,
                 // A report would call it a violation, and replace the saved case of a real one.
                 Err(problem) if problem.cause == Cause::Usage => return Err(problem.into()),
+                Err(_) if self.has_random_faults && trial.is_beyond_recovery() => coverage.leave_out(),
                 Err(_) => {
                     if !strategies::has_saved_case() {
                         eprintln!("Case {number} has failed. Any panic above is from before shrinking.");
@@ -153,13 +176,10 @@ impl Test {
                 }
             }
         }
-        let missed =
-            "no host met a fault in any case; keep one working until `faults_are_over()`, or add cases";
-        match exposure {
-            None => Err(not_judged("the test has 0 cases").into()),
-            Some(Exposure::Missed) => Err(not_judged(missed).into()),
-            Some(Exposure::NoFaults | Exposure::Met) => Ok(check_hook()?),
-        }
+        let covered = coverage.judge()?;
+        check_hook()?;
+        announce_pass(&covered);
+        Ok(())
     }
 
     fn run_case(&self, case: Case, panics: PanicLog, body: Body<'_>) -> Result<Trial> {
@@ -198,13 +218,16 @@ impl Test {
                 repeats = runs == 0 || run(case)?.repeats(&smallest);
             } else if runs < MOST_SHRINK_RUNS {
                 runs += 1;
-                if let Some(trial) = run(case).ok().filter(|trial| trial.cause() == smallest.cause()) {
+                if let Some(trial) = run(case)
+                    .ok()
+                    .filter(|trial| trial.cause() == smallest.cause() && !trial.is_beyond_recovery())
+                {
                     (smallest, is_smaller) = (trial, true);
                 }
             }
             has_candidate = if is_smaller { tree.simplify() } else { tree.complicate() };
         }
-        let problem = smallest.result.err().expect("only failed cases are kept");
+        let problem = smallest.result.expect_err("only failed cases are kept");
         let shrunk = if runs > 1 { format!(", and was shrunk in {runs} runs") } else { String::new() };
         Ok(smallest
             .cluster
@@ -229,7 +252,10 @@ fn repeatability(repeats: bool) -> String {
             !cfg!(tokio_unstable),
             "`select!` without `biased;`, and `watch`: build with `--cfg tokio_unstable`",
         ),
-        (!repeats, "the real clock (`std::time`): use `tokio::time` or `rcsim_tokio::elapsed`"),
+        (
+            isolation::caveat().is_some(),
+            "the real clock (`std::time`): use `tokio::time` or `rcsim_tokio::elapsed`",
+        ),
         (!repeats, "state that outlives a case, such as a static: create it in the closure of `check`"),
         (!repeats, "threads, `spawn_blocking`, files, and randomness from `rand` 0.8 or `fastrand`"),
     ];
@@ -238,6 +264,6 @@ fn repeatability(repeats: bool) -> String {
     match repeats {
         true if list.is_empty() => "A second run was identical.".to_owned(),
         true => format!("A second run was identical. A third may differ if your code uses:{list}"),
-        false => format!("It does not repeat, so the command below may pass. The usual reasons:{list}"),
+        false => format!("It does not repeat, so its command may pass. The usual reasons:{list}"),
     }
 }

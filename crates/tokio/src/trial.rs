@@ -1,17 +1,20 @@
 //! Runs one case on a fresh thread, and judges it.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
 use rcsim::Simulation;
-use rcsim::prelude::{Summary, Verdict};
+use rcsim::prelude::{Event, State, Summary, Verdict};
 use rcsim::strategies::Case;
+use rcsim::types::ExitCause;
 
 use crate::context::Context;
 use crate::host::Host;
 use crate::panics::PanicLog;
 use crate::problem::{Cause, Problem};
+use crate::watchdog::Watchdog;
 use crate::{Result, Sim};
 
 /// Unoptimised futures and deeply nested Lua tables need more than a thread's default.
@@ -23,16 +26,10 @@ pub(crate) type Body<'a> = &'a mut (dyn FnMut(&mut Sim) -> Result + Send);
 pub(crate) struct Trial {
     pub(crate) case: Case,
     pub(crate) cluster: Simulation,
-    pub(crate) result: Result<Exposure, Problem>,
-}
-
-/// Whether the faults of a passed case have tested anything.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Exposure {
-    NoFaults,
-    /// No fault hit a host, or disturbed one of its requests.
-    Missed,
-    Met,
+    /// The summary has only the case's own faults.
+    pub(crate) result: Result<Summary, Problem>,
+    /// The hosts that would start again after a crash.
+    pub(crate) restartable: Vec<String>,
 }
 
 impl Trial {
@@ -43,26 +40,48 @@ impl Trial {
         panics: PanicLog,
         body: Body<'_>,
     ) -> Result<Trial> {
+        let (watchdog, (running, end), mut restartable) = (Watchdog::default(), mpsc::channel(), Vec::new());
+        #[cfg(feature = "tracing")]
+        let subscriber = tracing::dispatcher::get_default(Clone::clone);
         let run = || {
+            let _running = running;
+            // Without one, the test's closure may still set a global subscriber.
+            #[cfg(feature = "tracing")]
+            let _subscriber = (!subscriber.is::<tracing::subscriber::NoSubscriber>())
+                .then(|| tracing::dispatcher::set_default(&subscriber));
             #[cfg(all(feature = "seeded-entropy", target_os = "linux"))]
             crate::entropy::seed_thread(case.seed);
             panics.watch_thread();
-            Context::enter(cluster.reporting_panics(false), case.scenario.until.into(), |context| {
+            Context::enter(cluster.reporting_panics(false), watchdog.clone(), |context| {
                 let mut sim = Sim::new(context, &case, time_limit, panics.clone());
-                let exposure = run_and_judge(&case, &mut sim, &panics, body)?;
+                let summary = run_and_judge(&case, &mut sim, &panics, body)?;
+                restartable
+                    .extend(sim.hosts().iter().filter(|it| it.can_restart()).map(|it| it.name.clone()));
                 drop(sim);
-                panics.check("a destructor").map(|()| exposure)
+                panics.check("a destructor").map(|()| summary)
             })
         };
         let name = thread::current().name().unwrap_or("main").to_owned();
         let thread = thread::Builder::new().name(name).stack_size(STACK_BYTES);
-        let joined = thread::scope(|scope| thread.spawn_scoped(scope, run).map(|it| it.join()))?;
+        let joined = thread::scope(|scope| {
+            thread.spawn_scoped(scope, run).inspect(|_| watchdog.watch_until(&end)).map(|it| it.join())
+        })?;
         let (cluster, result) = joined.unwrap_or_else(|panic| resume_unwind(panic));
-        Ok(Trial { case, cluster, result })
+        Ok(Trial { case, cluster, result, restartable })
     }
 
     pub(crate) fn cause(&self) -> Option<&Cause> {
         self.result.as_ref().err().map(|problem| &problem.cause)
+    }
+
+    /// Whether the cluster is still down after the faults, which have damaged a node's files (W-NC-12).
+    pub(crate) fn is_beyond_recovery(&self) -> bool {
+        let is_damage = |event: &Event| {
+            matches!(event, Event::Exited { why: ExitCause::ConfigCorrupt | ExitCause::DataCorrupt })
+        };
+        self.cluster.now() >= self.case.scenario.until
+            && self.cluster.holds(State::SlotsCovered).is_err()
+            && self.cluster.records().iter().any(|record| is_damage(&record.event))
     }
 
     pub(crate) fn repeats(&self, other: &Trial) -> bool {
@@ -71,7 +90,7 @@ impl Trial {
     }
 }
 
-fn run_and_judge(case: &Case, sim: &mut Sim, panics: &PanicLog, body: Body<'_>) -> Result<Exposure, Problem> {
+fn run_and_judge(case: &Case, sim: &mut Sim, panics: &PanicLog, body: Body<'_>) -> Result<Summary, Problem> {
     let own_entries = Vec::from_iter(sim.cluster().faults().into_iter().map(|fault| fault.id));
     let result = catch_unwind(AssertUnwindSafe(|| body(sim).and_then(|()| sim.run())));
     // All other failures may only show the absence of that server.
@@ -89,7 +108,7 @@ fn run_and_judge(case: &Case, sim: &mut Sim, panics: &PanicLog, body: Body<'_>) 
         return Err(Problem::new(Cause::Cluster, "the hosts passed, but the cluster itself did not"));
     }
     summary.faults.retain(|fault| own_entries.contains(&fault.id));
-    exposure(&summary)
+    Ok(summary)
 }
 
 fn check_hosts(case: &Case, hosts: &[Host]) -> Result<(), Problem> {
@@ -103,17 +122,6 @@ fn check_hosts(case: &Case, hosts: &[Host]) -> Result<(), Problem> {
         return Err(not_judged("no host had to end, so a hang would pass; start one with `Sim::host`"));
     }
     Ok(())
-}
-
-fn exposure(summary: &Summary) -> Result<Exposure, Problem> {
-    if let Some(fault) = summary.faults.iter().find(|fault| fault.must_fire && !fault.fired()) {
-        return Err(not_judged(format_args!("the fault {} had no effect", fault.id)));
-    }
-    Ok(match summary.judgement().applications().iter().any(|host| host.has_met_fault) {
-        true => Exposure::Met,
-        false if summary.faults.is_empty() => Exposure::NoFaults,
-        false => Exposure::Missed,
-    })
 }
 
 pub(crate) fn not_judged(why: impl std::fmt::Display) -> Problem {

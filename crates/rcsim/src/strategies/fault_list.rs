@@ -1,18 +1,19 @@
 //! The generated faults of a case, and their simpler variants.
 
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Entry, Span, When};
+use rcsim_scenario::{Action, Entry, Scenario, Span, When, restart_after};
 
 use super::Case;
 use super::case::until_judged;
 use super::random_action::Fault;
+use super::recovery::backoff_ms;
 
 /// The earliest time of a fault in ms. By then links and pings are as in a cluster that has run for a long time.
 pub(super) const BEGIN_MS: u64 = 2_000;
 
 /// Time for the clients after the last fault. Recovery is judged later still: the run continues until the time limits
 /// of the invariants have passed.
-const QUIET_MS: u64 = 5_000;
+pub(super) const QUIET_MS: u64 = 5_000;
 
 /// Faults with their own times, so that one can go while the rest of the run stays. The default changes no case.
 #[derive(Clone, Default)]
@@ -25,20 +26,37 @@ pub(super) struct FaultList {
 
 impl FaultList {
     pub(super) fn new(faults: Vec<Fault>, fewest: usize) -> FaultList {
-        let over_ms = faults.iter().map(Fault::end_ms).fold(BEGIN_MS, u64::max);
+        let timed = || faults.iter().filter(|fault| fault.trigger().is_none());
+        let mut blocks = Vec::from_iter(timed().filter(|fault| fault.delays_retransmissions()));
+        blocks.shared_sort_by_key(|fault| fault.start_ms());
+        // TCP keeps backing off if the next fault begins before its retransmission.
+        let (_, flowing_ms) = blocks.iter().fold((0, BEGIN_MS), |(since_ms, flowing_ms), fault| {
+            let since_ms = if fault.start_ms() < flowing_ms { since_ms } else { fault.start_ms() };
+            (since_ms, flowing_ms.max(fault.end_ms() + backoff_ms(fault.end_ms() - since_ms)))
+        });
+        let lengths = faults.iter().map(|fault| fault.end_ms() - fault.start_ms());
+        let over_ms = timed().map(Fault::end_ms).chain(lengths).fold(flowing_ms, u64::max);
         FaultList { faults, fewest, until_ms: over_ms + QUIET_MS }
     }
 
     pub(super) fn added_to(&self, Case { mut scenario, seed }: Case) -> Case {
-        let mut actions = Vec::from_iter(self.faults.iter().flat_map(|fault| fault.actions(&scenario)));
-        actions.shared_sort_by_key(|(at_ms, _)| *at_ms);
-        for (at_ms, action) in actions {
-            let mut ids =
-                (scenario.timeline.len() + 1..).map(|number| format!("{}-{number}", action.kind().word()));
-            let id = ids.find(|id| scenario.timeline.iter().all(|entry| entry.id != *id));
-            let (id, when) =
-                (id.expect("there are more numbers than entries"), When::At(Span::from_millis(at_ms)));
-            scenario.timeline.push(Entry { id, when, must_fire: false, action });
+        let mut timed = Vec::new();
+        for fault in &self.faults {
+            let mut actions = fault.actions(&scenario).into_iter();
+            if let Some(trigger) = fault.trigger()
+                && let Some((start_ms, action)) = actions.next()
+            {
+                let entry = entry_in(&scenario, trigger, action);
+                let restart = actions
+                    .next()
+                    .and_then(|(end_ms, _)| restart_after(&entry, Span::from_millis(end_ms - start_ms)));
+                scenario.timeline.extend([entry].into_iter().chain(restart));
+            }
+            timed.extend(actions);
+        }
+        timed.shared_sort_by_key(|(at_ms, _)| *at_ms);
+        for (at_ms, action) in timed {
+            scenario.timeline.push(entry_in(&scenario, When::At(Span::from_millis(at_ms)), action));
         }
         if scenario.until.as_millis() < self.until_ms {
             scenario.until = Span::from_millis(self.until_ms);
@@ -65,4 +83,11 @@ impl FaultList {
         }
         all
     }
+}
+
+/// An entry with an id that the scenario does not have yet.
+fn entry_in(scenario: &Scenario, when: When, action: Action) -> Entry {
+    let mut ids = (scenario.timeline.len() + 1..).map(|number| format!("{}-{number}", action.kind().word()));
+    let id = ids.find(|id| scenario.timeline.iter().all(|entry| entry.id != *id));
+    Entry { id: id.expect("there are more numbers than entries"), when, must_fire: false, action }
 }

@@ -1,11 +1,15 @@
 //! One action against a cluster, generated before the size of the cluster is known.
 
+mod applications;
+
 use proptest::prelude::*;
 use proptest::sample::Index;
 use rcsim_runner::{Choices, FaultGenerator};
 use rcsim_scenario::{Action, Argument, CommandLine, NemesisFault, Scenario, Span, Target};
 
 use super::fault_list::BEGIN_MS;
+use applications::Course;
+pub(super) use applications::adapt_to_applications;
 
 /// A kind of action: a fault that ends by itself, or an operation of an administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +76,8 @@ pub enum HostFault {
     Cut,
     /// The host and one node are cut off from all others, so that it may write to a master that is being replaced.
     Partition,
+    /// The host's connections are reset, as by a proxy or a firewall.
+    Reset,
 }
 
 impl HostFault {
@@ -84,10 +90,11 @@ impl HostFault {
         HostFault::Network,
         HostFault::Cut,
         HostFault::Partition,
+        HostFault::Reset,
     ];
 
-    pub(super) fn to_family(self) -> Family {
-        match self {
+    pub(super) fn to_kind(self) -> Kind {
+        Kind::Of(match self {
             HostFault::Crash => Family::Crash,
             HostFault::Pause => Family::Pause,
             HostFault::Isolate => Family::Isolate,
@@ -95,8 +102,16 @@ impl HostFault {
             HostFault::Network => Family::Network,
             HostFault::Cut => Family::Cut,
             HostFault::Partition => Family::Partition,
-        }
+            HostFault::Reset => return Kind::Reset,
+        })
     }
+}
+
+/// The released [`Family`] cannot grow.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Of(Family),
+    Reset,
 }
 
 /// The random numbers of one action. The kind decides which of them are used.
@@ -121,8 +136,9 @@ const SHORTEST_MS: u64 = 100;
 /// An action with its time and its targets.
 #[derive(Clone)]
 pub(super) struct Fault {
-    family: Family,
-    simplest_family: Family,
+    kind: Kind,
+    simplest_kind: Kind,
+    course: Course,
     at_ms: u64,
     length_ms: u64,
     host: Option<String>,
@@ -150,25 +166,20 @@ pub(super) fn random_action() -> impl Strategy<Value = RandomAction> + Clone {
 
 impl RandomAction {
     /// The fault in this cluster, of one of these kinds. If there are `hosts`, it hits one of them.
-    pub(super) fn fault(
-        &self,
-        at_ms: u64,
-        families: &[Family],
-        hosts: &[String],
-        scenario: &Scenario,
-    ) -> Fault {
-        let family = *self.family.get(families);
+    pub(super) fn fault(&self, at_ms: u64, kinds: &[Kind], hosts: &[String], scenario: &Scenario) -> Fault {
+        let kind = *self.family.get(kinds);
         let (shards, ranks) = shards_and_ranks(scenario);
-        let first = self.node.index(if family == Family::Move { shards } else { shards * ranks });
+        let first = self.node.index(if kind == Kind::Of(Family::Move) { shards } else { shards * ranks });
         let mut nodes = vec![first];
-        if family == Family::Partition && hosts.is_empty() {
+        if kind == Kind::Of(Family::Partition) && hosts.is_empty() {
             nodes.extend(
                 (0..shards * ranks).filter(|node| *node != first && self.companions >> (node % 64) & 1 == 1),
             );
         }
         Fault {
-            family,
-            simplest_family: families[0],
+            kind,
+            simplest_kind: kinds[0],
+            course: Course::Plain,
             at_ms,
             length_ms: self.length_ms,
             host: self.companions.checked_rem(hosts.len() as u64).map(|index| hosts[index as usize].clone()),
@@ -198,7 +209,7 @@ impl Fault {
     /// Variants that are milder, earlier, shorter or rounder, or else equal.
     pub(super) fn simpler(&self) -> Vec<Fault> {
         let mut all = vec![
-            Fault { family: self.simplest_family, nodes: self.nodes[..1].to_vec(), ..self.clone() },
+            Fault { kind: self.simplest_kind, nodes: self.nodes[..1].to_vec(), ..self.clone() },
             Fault { parameters: [0; PARAMETERS], ..self.clone() },
         ];
         for index in (0..self.nodes.len()).filter(|_| self.nodes.len() > 1) {
@@ -212,7 +223,7 @@ impl Fault {
         };
         all.extend(below(self.at_ms, BEGIN_MS).map(|at_ms| Fault { at_ms, ..self.clone() }));
         all.extend(below(self.length_ms, SHORTEST_MS).map(|length_ms| Fault { length_ms, ..self.clone() }));
-        all
+        self.with_simpler_courses(all)
     }
 
     /// The timeline actions in this cluster, with their times in ms. Empty if two nodes are needed and there is only one.
@@ -221,6 +232,9 @@ impl Fault {
         let mut candidates = Vec::new();
         for node in self.nodes.iter().map(|(shard, rank)| shard % shards + shards * (ranks - 1).min(*rank)) {
             candidates.extend(Some(node).filter(|node| !candidates.contains(node)));
+        }
+        if let Some(action) = self.action_of_course(&nodes[candidates[0]]) {
+            return vec![(self.at_ms, action)];
         }
         let actions = match &self.host {
             Some(host) => self.host_actions(host, &nodes[candidates[0]]),
@@ -231,7 +245,7 @@ impl Fault {
 
     fn host_actions(&self, host: &str, node: &str) -> Vec<Action> {
         let terminal = Target::Terminal(host.to_owned());
-        if self.family == Family::Partition {
+        if self.kind == Kind::Of(Family::Partition) {
             let groups = vec![vec![terminal, Target::Node(node.to_owned())], vec![Target::Rest]];
             return vec![Action::Partition { groups, length: Some(Span::from_millis(self.length_ms)) }];
         }
@@ -247,7 +261,8 @@ impl Fault {
     /// The action, and the restart that ends it if it needs one.
     fn node_actions(&self, nodes: &[String], candidates: &[usize], shards: usize) -> Vec<Action> {
         let mut choices = ShrinkingChoices(self.parameters.iter());
-        let kind = match self.family {
+        let Kind::Of(family) = self.kind else { return vec![reset(&nodes[candidates[0]])] };
+        let kind = match family {
             Family::Crash => NemesisFault::Crash,
             Family::PowerOff => NemesisFault::PowerOff,
             Family::Disk => NemesisFault::Disk,
@@ -283,6 +298,20 @@ impl Choices for ShrinkingChoices<'_> {
 
     fn one_in(&mut self, times: u32) -> bool {
         self.index(times as usize) + 1 == times as usize
+    }
+}
+
+fn reset(host: &str) -> Action {
+    Action::Network {
+        between: (Target::Node(host.to_owned()), Target::All),
+        latency: None,
+        loss: None,
+        drop: Vec::new(),
+        refuse: false,
+        reset: true,
+        bandwidth: None,
+        one_way: false,
+        length: Some(Span::from_millis(1)),
     }
 }
 

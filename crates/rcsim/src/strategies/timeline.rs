@@ -7,18 +7,19 @@ use proptest::prelude::*;
 use rcsim_scenario::Scenario;
 
 use super::fault_list::{BEGIN_MS, FaultList};
-use super::random_action::{RandomAction, random_action};
+use super::random_action::{Kind, RandomAction, adapt_to_applications, random_action};
 use super::{Family, HostFault};
 
 /// Actions with the time between them, for a cluster of any size.
 #[derive(Clone, Debug)]
 pub struct Timeline {
-    families: Vec<Family>,
+    kinds: Vec<Kind>,
     actions: Vec<RandomAction>,
     /// The start of the range for the number of actions.
     fewest: usize,
     /// The hosts that the actions hit; empty if they hit nodes.
     hosts: Vec<String>,
+    is_for_applications: bool,
 }
 
 /// Draws this many actions of these kinds. Shrinks to fewer, earlier, shorter and milder ones, and to the first kind.
@@ -29,14 +30,7 @@ pub fn timelines(
     families: &[Family],
     actions: RangeInclusive<usize>,
 ) -> impl Strategy<Value = Timeline> + Clone + use<> {
-    assert!(!families.is_empty(), "there must be at least one family");
-    let (families, fewest) = (families.to_vec(), *actions.start());
-    vec(random_action(), actions).prop_map(move |actions| Timeline {
-        families: families.clone(),
-        actions,
-        fewest,
-        hosts: Vec::new(),
-    })
+    timelines_of(families.iter().copied().map(Kind::Of).collect(), Vec::new(), actions)
 }
 
 /// Like [`timelines`], but leaves out some kinds at random ("swarm testing"): many failures only appear when no other
@@ -56,7 +50,8 @@ pub fn swarms(
         if chosen.is_empty() {
             chosen.push(families[0]);
         }
-        Timeline { families: chosen, actions, fewest, hosts: Vec::new() }
+        let kinds = chosen.into_iter().map(Kind::Of).collect();
+        Timeline { kinds, actions, fewest, hosts: Vec::new(), is_for_applications: false }
     })
 }
 
@@ -71,11 +66,33 @@ pub fn host_timelines(
 ) -> impl Strategy<Value = Timeline> + Clone + use<> {
     assert!(!hosts.is_empty(), "there must be at least one host");
     let hosts = Vec::from_iter(hosts.iter().map(|host| (*host).to_owned()));
-    let families = Vec::from_iter(kinds.iter().map(|kind| kind.to_family()));
-    timelines(&families, actions).prop_map(move |timeline| Timeline { hosts: hosts.clone(), ..timeline })
+    timelines_of(kinds.iter().map(|kind| kind.to_kind()).collect(), hosts, actions)
+}
+
+fn timelines_of(
+    kinds: Vec<Kind>,
+    hosts: Vec<String>,
+    actions: RangeInclusive<usize>,
+) -> impl Strategy<Value = Timeline> + Clone {
+    assert!(!kinds.is_empty(), "there must be at least one family");
+    let fewest = *actions.start();
+    vec(random_action(), actions).prop_map(move |actions| Timeline {
+        kinds: kinds.clone(),
+        actions,
+        fewest,
+        hosts: hosts.clone(),
+        is_for_applications: false,
+    })
 }
 
 impl Timeline {
+    /// For `rcsim-tokio`: some faults outlast the node timeout, never end, or wait for a request.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn for_applications(self) -> Timeline {
+        Timeline { is_for_applications: true, ..self }
+    }
+
     /// The same timeline, which may shrink to no action at all.
     pub(super) fn optional(self) -> Timeline {
         Timeline { fewest: 0, ..self }
@@ -90,8 +107,12 @@ impl Timeline {
         let mut at_ms = BEGIN_MS;
         let faults = self.actions.iter().map(|action| {
             at_ms += action.gap_ms;
-            action.fault(at_ms, &self.families, &self.hosts, scenario)
+            action.fault(at_ms, &self.kinds, &self.hosts, scenario)
         });
-        FaultList::new(faults.collect(), self.fewest)
+        let mut faults = Vec::from_iter(faults);
+        if self.is_for_applications {
+            adapt_to_applications(&mut faults, &self.actions, scenario);
+        }
+        FaultList::new(faults, self.fewest)
     }
 }

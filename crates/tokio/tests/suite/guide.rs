@@ -1,7 +1,7 @@
 //! The tests of the README and the guide, with their broken twins.
 
-mod counter;
 mod lock;
+mod payment;
 mod readme;
 mod rolling_restart;
 
@@ -14,7 +14,7 @@ fn the_pages_show_these_tests() {
         |path: &str| std::fs::read_to_string(format!("{}/{path}", env!("CARGO_MANIFEST_DIR"))).expect(path);
     let guide = "../../docs/guides/rust-code.md";
     for (name, page) in
-        [("readme", "../../README.md"), ("lock", guide), ("counter", guide), ("rolling_restart", guide)]
+        [("readme", "../../README.md"), ("lock", guide), ("payment", guide), ("rolling_restart", guide)]
     {
         let code = read(&format!("tests/suite/guide/{name}.rs")).replace("pub(crate) ", "#[test]\n");
         let (_, code) = code.split_once("\n\n").expect("it has a header");
@@ -25,12 +25,15 @@ fn the_pages_show_these_tests() {
 
 #[test]
 #[ignore = "slow"]
-fn the_readme_finds_two_holders_with_at_most_two_faults() {
-    let failure = readme::never_two_holders().expect_err("a crash loses the lock");
-    println!("{failure}");
-    assert!(failure.to_string().contains(": two holders"));
-    let faults = failure.downcast::<rcsim::Failure>().expect("a case has failed").summary.faults;
-    assert!((1..=2).contains(&faults.iter().filter(|fault| fault.kind != "restart").count()));
+fn the_search_finds_the_bug_of_the_readme_and_passes_its_twin() -> rcsim_tokio::Result {
+    let parts = [
+        "\nwrong result: ",
+        "the balance is wrong (readme.rs:",
+        "the reply is lost after INCRBY wallet:*",
+        "\ndepends on a write",
+    ];
+    assert_fails(readme::a_payment_counts_once(), &parts);
+    payment::a_payment_counts_once()
 }
 
 #[test]
@@ -38,13 +41,6 @@ fn the_readme_finds_two_holders_with_at_most_two_faults() {
 fn the_lock_holds_and_its_twin_does_not() -> rcsim_tokio::Result {
     assert_fails(lock::broken_twin(), &["two holders", "paused"]);
     lock::never_two_holders()
-}
-
-#[test]
-#[ignore = "long"]
-fn the_counter_is_exact_and_its_twin_is_not() -> rcsim_tokio::Result {
-    assert_fails(counter::broken_twin(), &["counted twice"]);
-    counter::each_visit_counts_once()
 }
 
 #[test]

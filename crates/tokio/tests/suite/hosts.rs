@@ -185,6 +185,25 @@ fn a_host_that_never_ends_does_not_pass() {
 }
 
 #[test]
+fn a_hang_in_a_dead_cluster_names_the_cluster_first() {
+    let result = check_host(async || {
+        with_cluster(|cluster| cluster.crash("n1").and_then(|()| cluster.crash("n4")))?;
+        pending().await
+    });
+    assert!(result.is_err_and(|it| it.to_string().starts_with("the cluster stayed down")));
+}
+
+#[test]
+#[ignore = "long"]
+fn a_blocking_task_that_holds_up_time_is_named() {
+    let result = check_host(async || {
+        let (_sender, receiver) = std::sync::mpsc::channel::<()>();
+        Ok(tokio::task::spawn_blocking(move || receiver.recv()).await??)
+    });
+    assert_fails(result, &["not judged: app has held up", "spawn_blocking"]);
+}
+
+#[test]
 fn a_test_that_proves_nothing_says_why() {
     let brief = |test: Test| test.check(|sim| sim.block_on("app", async { Ok(()) }));
     assert_fails(brief(calm().faults(&[Family::Pause], 1..=1)), &["no host met a fault"]);

@@ -5,11 +5,14 @@
 mod clients;
 mod guide;
 mod hosts;
+mod isolation;
 mod programs;
 mod properties;
+mod random_faults;
 #[path = "../../../../tests/compatibility/0.4/tokio.rs"]
 mod released_api;
 mod repetition;
+mod search;
 
 use std::process::Command;
 
@@ -24,6 +27,10 @@ fn calm() -> Test {
     Test::from_scenario(
         rcsim::parse(r#"{ "name": "calm", "seed": 1, "until": "10ms" }"#).expect("it is valid"),
     )
+}
+
+fn quick_failovers() -> Test {
+    Test::new(Simulation::builder().setting("cluster-node-timeout", "1s"))
 }
 
 #[track_caller]

@@ -31,7 +31,7 @@ async fn toss() -> u64 {
     tokio::select! { () = async {} => 0, () = async {} => 1 }
 }
 
-/// A line for the first case of each seed.
+/// A line for the cases of each seed.
 fn fingerprints(seeds: impl Iterator<Item = u64>) -> BTreeSet<String> {
     let (hosts, mut lines) = (["alice", "bob"], BTreeSet::new());
     for seed in seeds {
@@ -62,7 +62,7 @@ fn compare_processes(count: u64) {
     }
     let (here, (passed, output)) = (fingerprints(0..count), run_self("twin"));
     let differing = Vec::from_iter(here.iter().filter(|line| !output.contains(*line)));
-    assert!(passed && here.len() as u64 == count && differing.is_empty(), "{differing:?}\n{output}");
+    assert!(passed && here.len() as u64 >= count && differing.is_empty(), "{differing:?}\n{output}");
 }
 
 #[test]

@@ -424,6 +424,16 @@ impl World {
         self.terminals.add_external_client(name, ip, &mut self.io)
     }
 
+    /// Cancels the entries that wait for a request, unless they must fire.
+    pub fn cancel_optional_waiters(&mut self) {
+        self.io.cancel_optional_waiters();
+    }
+
+    /// The Unix time in ms that a correct clock shows at virtual time 0.
+    pub fn start_unix_ms(&self) -> i64 {
+        self.io.start_ms
+    }
+
     /// Makes all keys expire by this Unix time in ms until the next call, instead of by the clocks of their hosts.
     pub fn set_key_clock(&mut self, unix_ms: i64) {
         self.io.key_clock_ms = Some(unix_ms);

@@ -101,6 +101,10 @@ impl Io {
         self.requests.waiters.add(entry, &self.plan[entry]);
     }
 
+    pub(crate) fn cancel_optional_waiters(&mut self) {
+        self.requests.waiters.retain(&|entry| self.plan[entry].must_fire);
+    }
+
     /// The fault of an entry is in place: sends what was held back for it.
     pub(crate) fn release_requests(&mut self, entry: usize, schedule: &mut Schedule) {
         if self.requests.waiters.release(entry) {

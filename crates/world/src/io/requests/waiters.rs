@@ -66,6 +66,10 @@ impl Waiters {
         self.waiting.extend(planned.request.clone().map(waiter));
     }
 
+    pub(super) fn retain(&mut self, keeps_entry: &dyn Fn(usize) -> bool) {
+        self.waiting.retain(|waiter| keeps_entry(waiter.entry));
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }

@@ -1,0 +1,108 @@
+//! Functions of libc for isolated threads. A definition in the executable takes precedence, so these serve all threads.
+
+use std::ffi::{CStr, c_char, c_int, c_void};
+use std::net::SocketAddr;
+use std::sync::atomic::Ordering::Relaxed;
+
+use libc::{addrinfo, clockid_t, sockaddr, socklen_t, timespec};
+
+use super::{IS_ISOLATED, ISOLATION, Isolation};
+
+const SECOND_NS: i64 = 1_000_000_000;
+/// Code that reads the same time this often waits for the clock, and would hang unless further readings moved it.
+const MOST_READINGS: u32 = 100_000;
+const READING_NS: u64 = 1_000;
+
+/// # Safety
+/// As for clock_gettime(2).
+#[unsafe(no_mangle)]
+unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
+    // SAFETY: this is the system call behind libc's function. `dlsym` could allocate, and allocators read the clock.
+    let status = unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } as c_int;
+    if status == 0 {
+        // SAFETY: the kernel has just written it.
+        let time = unsafe { &mut *time };
+        if let Some(ns) = if_isolated(|it| it.read(clock, time)).flatten() {
+            (time.tv_sec, time.tv_nsec) = (ns / SECOND_NS, ns % SECOND_NS);
+        }
+    }
+    status
+}
+
+/// # Safety
+/// As for connect(2): `address` must be valid for reads of `length` bytes.
+#[unsafe(no_mangle)]
+unsafe extern "C" fn connect(socket: c_int, address: *const sockaddr, length: socklen_t) -> c_int {
+    // SAFETY: the caller vouches for these bytes.
+    let bytes = || unsafe { std::slice::from_raw_parts(address.cast(), length as usize) };
+    if !address.is_null()
+        && refuses(|| ip_address(bytes()).map_or("a local socket".to_owned(), |it| it.to_string()))
+    {
+        // SAFETY: each thread has its own errno.
+        unsafe { *libc::__errno_location() = libc::ENETUNREACH };
+        return -1;
+    }
+    // SAFETY: this is the system call behind libc's function, with the caller's arguments.
+    unsafe { libc::syscall(libc::SYS_connect, socket, address, length) as c_int }
+}
+
+/// The resolver's own connections do not pass through [`connect`].
+///
+/// # Safety
+/// As for getaddrinfo(3).
+#[unsafe(no_mangle)]
+unsafe extern "C" fn getaddrinfo(
+    name: *const c_char,
+    service: *const c_char,
+    hints: *const addrinfo,
+    found: *mut *mut addrinfo,
+) -> c_int {
+    type Lookup =
+        unsafe extern "C" fn(*const c_char, *const c_char, *const addrinfo, *mut *mut addrinfo) -> c_int;
+    // SAFETY: the caller's name is a C string.
+    if !name.is_null() && refuses(|| format!("{:?}", unsafe { CStr::from_ptr(name) })) {
+        return libc::EAI_FAIL;
+    }
+    // SAFETY: the next definition is libc's, which has this signature and gets the caller's arguments.
+    unsafe {
+        let next = libc::dlsym(libc::RTLD_NEXT, c"getaddrinfo".as_ptr());
+        std::mem::transmute::<*mut c_void, Option<Lookup>>(next)
+            .map_or(libc::EAI_FAIL, |next| next(name, service, hints, found))
+    }
+}
+
+impl Isolation {
+    /// In ns; `None` for the clocks of processor time.
+    fn read(&self, clock: clockid_t, real: &timespec) -> Option<i64> {
+        let start_ns = match clock {
+            libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => self.start_unix_ns,
+            libc::CLOCK_MONOTONIC
+            | libc::CLOCK_MONOTONIC_COARSE
+            | libc::CLOCK_MONOTONIC_RAW
+            | libc::CLOCK_BOOTTIME => {
+                *self.start_monotonic_ns.get_or_init(|| real.tv_sec * SECOND_NS + real.tv_nsec)
+            }
+            _ => return None,
+        };
+        let step_ns = if self.readings.fetch_add(1, Relaxed) < MOST_READINGS { 0 } else { READING_NS };
+        Some(start_ns.saturating_add_unsigned(self.elapsed_ns.fetch_add(step_ns, Relaxed)))
+    }
+}
+
+fn if_isolated<T>(call: impl FnOnce(&Isolation) -> T) -> Option<T> {
+    IS_ISOLATED.get().then(|| ISOLATION.try_with(|it| Some(call(it.get()?))).ok()?)?
+}
+
+fn refuses(target: impl FnOnce() -> String) -> bool {
+    if_isolated(|it| _ = it.refused.get_or_init(target)).is_some()
+}
+
+/// Reads a `sockaddr_in` or a `sockaddr_in6`.
+fn ip_address(bytes: &[u8]) -> Option<SocketAddr> {
+    let port = u16::from_be_bytes(*bytes.get(2..)?.first_chunk()?);
+    match c_int::from(u16::from_ne_bytes(*bytes.first_chunk()?)) {
+        libc::AF_INET => Some((*bytes.get(4..)?.first_chunk::<4>()?, port).into()),
+        libc::AF_INET6 => Some((*bytes.get(8..)?.first_chunk::<16>()?, port).into()),
+        _ => None,
+    }
+}

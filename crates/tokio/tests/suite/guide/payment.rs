@@ -1,0 +1,23 @@
+//! The guide's search: the corrected twin of the README's test.
+
+use rcsim_tokio::prelude::*;
+use redis::{RedisResult, aio::ConnectionLike, cmd};
+
+// The code under test. It knows nothing of rcsim.
+async fn pay(redis: &mut impl ConnectionLike, id: &str, cents: u32) -> RedisResult<u32> {
+    let script = "local is_new = redis.call('HSETNX', KEYS[1], ARGV[1], 1)
+                  return redis.call('HINCRBY', KEYS[1], 'balance', is_new * ARGV[2])";
+    cmd("EVAL").arg(&[script, "1", "wallet:7", id]).arg(cents).query_async(redis).await
+}
+
+pub(crate) fn a_payment_counts_once() -> rcsim_tokio::Result {
+    let cluster = Simulation::builder().setting("cluster-node-timeout", "1s");
+    Test::new(cluster).accept("depends on a write").search(|sim| {
+        sim.block_on("shop", async {
+            let mut redis = rcsim_tokio::redis::cluster().await?;
+            pay(&mut redis, "first", 100).await?;
+            assert_eq!(pay(&mut redis, "second", 50).await?, 150, "the balance is wrong");
+            Ok(())
+        })
+    })
+}

@@ -1,0 +1,71 @@
+//! A fault at each kind of request.
+
+use rcsim_tokio::Result;
+use rcsim_tokio::prelude::*;
+use rcsim_tokio::redis::node;
+use redis::cmd;
+
+use crate::{assert_fails, calm, quick_failovers, role, run, run_self};
+
+async fn count() -> Result {
+    let count: u8 = cmd("INCR").arg("b").query_async(&mut node("redis://n1").await?).await?;
+    assert!(count == 1, "counted twice");
+    Ok(())
+}
+
+fn counter(sim: &mut Sim) -> Result {
+    sim.host("app", count);
+    sim.run()
+}
+
+#[test]
+#[ignore = "slow"]
+fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
+    let test =
+        Test::new(Simulation::builder().masters(1).replicas(0)).accept("\u{feff}# known\r\ngave up\r\n");
+    match role().as_deref() {
+        Some("spared") => return test.search(counter),
+        Some("killed") => return test.killable(&["app"]).search(counter),
+        Some(_) => return test.search(|sim| sim.block_on("app", async { Ok(()) })),
+        None => {}
+    }
+    let (passed, report) = run_self("spared");
+    assert!(passed && report.contains("not tried: killing app"), "{report}");
+    let (passed, report) = run_self("killed");
+    assert!(!passed && report.contains(".accept(\"wrong result: counted twice\")"), "{report}");
+    let command = report.lines().find_map(|line| line.strip_prefix("  repeat: ")).expect(&report);
+    for (role, text) in
+        [("killed", "counted twice"), ("without the request", "not judged: the fault app-killed")]
+    {
+        let (passed, output) = run(std::process::Command::new("sh").args(["-c", command]), role);
+        assert!(!passed && output.contains(text) && !output.contains("not tried"), "{output}");
+    }
+    Ok(())
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_client_that_returns_its_errors_only_gives_up() {
+    let parts = [
+        "no wrong result",
+        "gave up on a lost connection",
+        "gave up on MOVED",
+        "gave up while a node was down",
+    ];
+    assert_fails(quick_failovers().search(counter), &parts);
+    let without_retries = || async {
+        let client = redis::cluster::ClusterClient::builder(rcsim_tokio::redis::urls()).retries(0).build()?;
+        cmd("INCR").arg("b").exec_async(&mut rcsim_tokio::redis::cluster_with(&client).await?).await.unwrap();
+        Ok(())
+    };
+    assert_fails(quick_failovers().search(|sim| sim.block_on("app", without_retries())), &parts);
+}
+
+#[test]
+fn a_search_that_cannot_begin_says_why() {
+    assert_fails(calm().search(|_| Err("no luck".into())), &["no luck", "even without faults"]);
+    assert_fails(calm().search(|sim| sim.block_on("app", async { Ok(()) })), &["no node served"]);
+    assert_fails(calm().faults(&[Family::Crash], 0..=1).search(counter), &["chooses its own"]);
+    assert_fails(calm().accept("depends\ngives up").search(counter), &["\"gives up\""]);
+    assert_fails(calm().killable(&["app"]).search(|sim| sim.block_on("app", count())), &["`Sim::host`"]);
+}
