@@ -43,10 +43,11 @@ const TIMEOUT_WORDS: [&str; 7] = [
     "elapsed(())",
 ];
 /// The same for the end of a library's retries.
-const RETRY_WORDS: [&str; 11] = [
+const RETRY_WORDS: [&str; 12] = [
     "redirections",
     "ttl exhausted",
     "max retries",
+    "max attempts",
     "attempts left",
     "slots cache",
     "startup node",
