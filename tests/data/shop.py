@@ -66,7 +66,26 @@ def never_recovers():
 def is_impatient():
     start = time.time()
     ask("GET", "b")
-    assert time.time() < start + 1, "too slow"
+    assert time.time() < start + 1, "timed out" if "loudly" in sys.argv else "too slow"
+
+
+def guesses():
+    start = time.time()
+    ask("GET", "b")
+    assert time.time() < start + 1 or ask("GET", "{b}:other"), "a wrong guess after reconnect"
+
+
+def two_tests():
+    import unittest
+
+    class Tests(unittest.TestCase):
+        def test_a(self):
+            Tests.has_read = not gives_up()
+
+        def test_b(self):
+            assert hasattr(Tests, "has_read"), "nothing was read"
+
+    sys.exit(not unittest.TextTestRunner().run(unittest.TestLoader().loadTestsFromTestCase(Tests)).wasSuccessful())
 
 
 def caches():

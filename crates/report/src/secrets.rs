@@ -40,7 +40,7 @@ impl Secrets {
     }
 
     /// An argument or a reply without the values, or the beginning of one at which the record has cut it.
-    pub(crate) fn masked_word(&self, word: &[u8]) -> Vec<u8> {
+    pub fn masked_word(&self, word: &[u8]) -> Vec<u8> {
         if word.len() >= SHORTEST_MASKED && self.0.iter().any(|value| value == word) {
             return MASK.into();
         }

@@ -2,7 +2,7 @@
 
 use crate::{Finding, Outcome};
 
-/// Each line is the ID of a finding, or its first words. A line that begins with `#` is a comment.
+/// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment.
 #[derive(Clone, Debug, Default)]
 pub struct Accepted(Vec<String>);
 
@@ -15,7 +15,7 @@ impl Accepted {
         let (titles, mut lines) = (Outcome::ALL.map(|outcome| outcome.title("")), Vec::new());
         for (line, number) in text.replace("\r\n", "\n").split(['\n', '\r']).zip(1..) {
             let line = Vec::from_iter(line.split_whitespace()).join(" ");
-            if titles.iter().any(|title| begins_with(&line, title)) {
+            if titles.iter().any(|title| line.starts_with(title)) {
                 lines.push(line);
             } else if !line.is_empty() && !line.starts_with('#') {
                 return Err((number, format!("a finding begins with one of: {}", titles.join(", "))));
@@ -26,21 +26,22 @@ impl Accepted {
 
     /// The text of a file that accepts these findings.
     pub fn text_for(findings: &[Finding<'_>]) -> String {
-        let head = "# Findings of `rcsim test` that do not fail it. A line also accepts all findings that begin with it.\n";
+        let head =
+            "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.\n";
         findings.iter().fold(head.to_owned(), |text, finding| text + &finding.failure.id + "\n")
     }
 
     pub(crate) fn covers(&self, id: &str) -> bool {
-        self.0.iter().any(|line| begins_with(id, line))
+        self.0.iter().any(|line| accepts(line, id))
     }
 
     /// The lines that accept none of these findings.
     pub(crate) fn unused(&self, findings: &[Finding<'_>]) -> Vec<&str> {
-        let is_used = |line: &str| findings.iter().any(|it| begins_with(&it.failure.id, line));
+        let is_used = |line: &str| findings.iter().any(|it| accepts(line, &it.failure.id));
         self.0.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
     }
 }
 
-fn begins_with(text: &str, words: &str) -> bool {
-    text.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with([' ', ':']))
+fn accepts(line: &str, id: &str) -> bool {
+    line.strip_suffix('*').map_or(line == id, |beginning| id.starts_with(beginning))
 }

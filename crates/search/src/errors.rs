@@ -5,8 +5,8 @@ use rcsim_protocol::Reply;
 use rcsim_protocol::conversation::Rejection;
 
 /// How operating systems and client libraries word a connection that is lost, refused or silent, in lower case.
-const CONNECTION_WORDS: [&str; 26] = [
-    "econn",
+const CONNECTION_WORDS: [&str; 28] = [
+    "econnreset", "econnrefused", "econnaborted",
     "epipe",
     "etimedout",
     "connection refused",
@@ -33,10 +33,10 @@ const CONNECTION_WORDS: [&str; 26] = [
     "end of stream",
     "end of file",
 ];
-const TIMEOUT_WORDS: [&str; 7] = [
+pub(crate) const TIMEOUT_WORDS: [&str; 8] = [
     "timed out",
     "timeouterror",
-    "i/o timeout",
+    "i/o timeout", "timeout of",
     "exceeded timeout",
     "deadline exceeded",
     "deadline has elapsed",

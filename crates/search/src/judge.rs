@@ -8,18 +8,23 @@
 //! | depends | An acknowledged write was lost. |
 //! | depends | A message was published while a subscriber reconnected. |
 //! | depends | A key was used after its TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed. |
-//! | gave up | An outage only delayed requests: none failed for good, none ran twice, and there was no scan, subscription or WATCH. |
+//! | gave up | An outage only delayed requests, and one still waits or the failure names a timeout. |
+//! | depends | An outage only delayed requests, and all commands and replies are those of the run without faults. |
+//!
+//! *Only delayed* means that none failed for good, and that there was no scan, subscription or WATCH. If a write ran twice,
+//! only the first two rows apply.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::{Application, LoggedRequest, RequestEnd, Summary};
 use rcsim_protocol::SharedSort;
+use rcsim_protocol::conversation::may_block;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
 
-use crate::errors::Trouble;
-use crate::fault::Fault;
+use crate::errors::{TIMEOUT_WORDS, Trouble};
+use crate::fault::{COLUMNS, Fault};
 use crate::kinds::{Call, calls};
 use crate::result::{Failure, InjectionResult, Outcome};
 use crate::{Search, pattern};
@@ -105,43 +110,48 @@ impl Search {
         let faults = Vec::from_iter(self.outline().injections[index].iter().map(|(fault, _)| *fault));
         let (summary, applications) = (&run.summary, run.summary.judgement().applications());
         let evidence = Evidence::of(applications, &faults);
-        let (failure, output) = match &run.ending {
+        let (failures, output) = match &run.ending {
             Ending::Passed if run.has_met_faults() => return InjectionResult::Passed,
             Ending::Passed => return InjectionResult::NotMet,
             _ if evidence.start_ns == u64::MAX => {
                 return InjectionResult::Error("it failed before any fault".to_owned());
             }
-            Ending::Hangs => (hang(summary), ""),
-            // Later failures mostly follow from the first.
-            Ending::Failed(output) => {
-                (ProgramFailure::all_in(output).into_iter().next().unwrap_or_default(), &**output)
-            }
+            Ending::Hangs => (vec![hang(summary)], ""),
+            Ending::Failed(output) => (ProgramFailure::all_in(output), &**output),
         };
-        let may_lose_unseen =
-            summary.judgement().why_losses_are_unknown().is_some() && faults.contains(&Fault::Freeze);
-        let has_lost_write = run.has_lost_write
-            || faults.contains(&Fault::WriteLost)
-            || may_lose_unseen && evidence.hit_is_write();
         let hangs = run.ending == Ending::Hangs;
-        let (outcome, occasion) = match evidence.fatal_trouble(&failure, output).filter(|_| !hangs) {
+        let trouble = |failure: &ProgramFailure| evidence.fatal_trouble(failure, output).filter(|_| !hangs);
+        let mut failure = failures.first().cloned().unwrap_or_default();
+        let is_unexplained = |it: &&ProgramFailure| trouble(it).is_none() && !names_timeout(it);
+        let (outcome, mut occasion) = match trouble(&failure) {
             Some(trouble) => (Outcome::GaveUp, trouble.occasion(evidence.is_node_down())),
-            None if has_lost_write => (Outcome::Depends, "on a write that Redis may lose".to_owned()),
-            None if evidence.has_missed_message() => {
-                (Outcome::Depends, "on a message that Redis may lose".to_owned())
-            }
-            None if evidence.has_used_expired_key() => {
-                (Outcome::Depends, "on a key that may expire".to_owned())
-            }
-            None if hangs => (Outcome::NeverRecovers, String::new()),
-            None if evidence.is_only_delayed() => (Outcome::GaveUp, "on a late reply".to_owned()),
-            None => (Outcome::WrongResult, String::new()),
+            None => self.outcome(run, &evidence, &failure),
         };
-        let line: String = Secrets::of(summary).masked(&failure.line).chars().take(LONGEST_LINE).collect();
+        // A later failure may only follow from what the first has left behind, but it must not hide behind it.
+        let later = failures.iter().skip(1).find(is_unexplained).filter(|_| outcome == Outcome::GaveUp);
+        if let Some(later) = later {
+            (failure, occasion) = (later.clone(), "in one test, and then another failed".to_owned());
+        }
+        let shown =
+            |text: &str| String::from_iter(Secrets::of(summary).masked(text).chars().take(LONGEST_LINE));
+        let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
+        let mut id = vec![outcome.title(&occasion)];
+        if hangs {
+            id.push(COLUMNS[faults[0].column()].replace("- ", ""));
+        } else if outcome != Outcome::GaveUp || later.is_some() {
+            // The cases of a parametrised test are one test.
+            id.extend(test.as_ref().and_then(|test| test.split('[').next()).map(str::to_owned));
+            id.push(pattern::of_message(&line).chars().take(100).collect());
+            // A line number does not survive an edit, so only a failure without a message has it.
+            let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
+            id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
+        }
+        let id = Vec::from_iter(id.join(": ").trim_end_matches('*').split_whitespace()).join(" ");
         InjectionResult::Failed(Box::new(Failure {
-            id: id(outcome, &occasion, failure.test.as_deref(), if hangs { "" } else { &line }),
+            id: rcsim_report::escape::in_line(&id).into_owned(),
             outcome,
             occasion,
-            test: failure.test,
+            test,
             line,
             place: failure.place,
             requests: rcsim_report::requests::around_fault(summary, REQUEST_LINES),
@@ -149,18 +159,41 @@ impl Search {
             repeats: None,
         }))
     }
+
+    /// That of a failure which does not name the error of a request.
+    fn outcome(
+        &self,
+        run: &Observed,
+        evidence: &Evidence<'_>,
+        failure: &ProgramFailure,
+    ) -> (Outcome, String) {
+        let ran_once = !evidence.has_run_twice();
+        let may_lose_unseen = run.summary.judgement().why_losses_are_unknown().is_some()
+            && evidence.faults.contains(&Fault::Freeze)
+            && evidence.hit_is_write();
+        let has_lost_write = run.has_lost_write || evidence.faults.contains(&Fault::WriteLost);
+        let (outcome, occasion) = match () {
+            () if has_lost_write || ran_once && may_lose_unseen => {
+                (Outcome::Depends, "on a write that Redis may lose")
+            }
+            () if ran_once && evidence.has_missed_message() => {
+                (Outcome::Depends, "on a message that Redis may lose")
+            }
+            () if ran_once && evidence.has_used_expired_key() => {
+                (Outcome::Depends, "on a key that may expire")
+            }
+            () if run.ending == Ending::Hangs => (Outcome::NeverRecovers, ""),
+            () if !ran_once || !evidence.is_only_delayed() => (Outcome::WrongResult, ""),
+            () if names_timeout(failure) || evidence.still_waits() => (Outcome::GaveUp, "on a late reply"),
+            () if evidence.has_results_of(&self.applications) => (Outcome::Depends, "on timing"),
+            () => (Outcome::WrongResult, ""),
+        };
+        (outcome, occasion.to_owned())
+    }
 }
 
-/// What failures with the same cause have in common. It has no line number, so that it survives an edit.
-fn id(outcome: Outcome, occasion: &str, test: Option<&str>, line: &str) -> String {
-    let (title, message) = (outcome.title(occasion), pattern::of_message(line));
-    let mut parts = vec![title];
-    if outcome != Outcome::GaveUp {
-        // The cases of a parametrised test are one test.
-        parts.extend(test.and_then(|test| test.split('[').next()).map(|test| test.trim().to_owned()));
-        parts.extend((!message.is_empty()).then(|| message.chars().take(100).collect()));
-    }
-    rcsim_report::escape::in_line(parts.join(": ").trim()).into_owned()
+fn names_timeout(failure: &ProgramFailure) -> bool {
+    TIMEOUT_WORDS.iter().any(|word| failure.line.to_lowercase().contains(word))
 }
 
 fn hang(summary: &Summary) -> ProgramFailure {
@@ -266,11 +299,39 @@ impl<'a> Evidence<'a> {
             {
                 return false;
             }
+            if call.is_write() && call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) {
+                call.keys().for_each(|key| _ = ttls.remove(key));
+            }
             let end_ns =
                 call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
             ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call)))));
         }
         has_used
+    }
+
+    fn has_run_twice(&self) -> bool {
+        self.applications.iter().any(|Application { requests, .. }| {
+            let mut earlier = requests.all().iter().filter_map(|it| requests.earlier_execution(it));
+            earlier.any(|it| it.has_changed_data != Some(false))
+        })
+    }
+
+    fn still_waits(&self) -> bool {
+        self.last_attempts().any(|it| {
+            matches!(it.end, RequestEnd::Abandoned | RequestEnd::Waiting)
+                && it.keys().next().is_some()
+                && !it.command().is_some_and(may_block)
+        })
+    }
+
+    /// Whether the commands with their replies are those of another run, as far as they go.
+    fn has_results_of(&self, other: &'a [Application]) -> bool {
+        let results = |calls: &[Call<'a>]| {
+            Vec::from_iter(
+                calls.iter().filter(|it| it.has_result()).map(|it| (it.command, &it.request.reply)),
+            )
+        };
+        results(&Evidence::of(other, &[]).calls).starts_with(&results(&self.calls))
     }
 
     fn is_only_delayed(&self) -> bool {
@@ -285,20 +346,12 @@ impl<'a> Evidence<'a> {
                     .is_some_and(|last| request.ended_ns.is_none_or(|ns| last.request.sent_ns < ns));
             is_work(request) && Trouble::of(request).is_some() && !still_waited
         };
-        let ran_twice = |Application { requests, .. }: &Application| {
-            requests
-                .all()
-                .iter()
-                .filter_map(|it| requests.earlier_execution(it))
-                .any(|it| it.has_changed_data != Some(false))
-        };
         // A cursor, a subscription and a WATCH belong to one node.
         let has_state = |call: &Call<'_>| {
             call.is_subscription() || call.is_any(&["SCAN", "SSCAN", "HSCAN", "ZSCAN", "WATCH"])
         };
         self.faults.iter().any(|fault| fault.is_outage())
             && !self.last_attempts().any(has_failed)
-            && !self.applications.iter().any(ran_twice)
             && !self.calls.iter().any(has_state)
     }
 }

@@ -1,11 +1,12 @@
 //! Groups the requests of a run into kinds: a command with the pattern of its first key, or a script.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_node::matches_glob;
 use rcsim_observe::{Application, LoggedRequest, RequestLog};
 use rcsim_protocol::Command;
 use rcsim_protocol::conversation::is_queued;
+use rcsim_protocol::key_hash::digest;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::RequestMoment;
 use serde_json::{Value, json};
@@ -105,15 +106,15 @@ impl<'a> Call<'a> {
             false => {
                 let mut names =
                     Vec::from_iter(self.queued.iter().filter_map(|it| Some(text(it.command()?.name()))));
-                names.dedup();
-                names.truncate(3);
+                let mut seen = BTreeSet::new();
+                names.retain(|name| seen.insert(name.clone()));
                 names.join(", ").to_ascii_uppercase()
             }
         };
         Some(Kind { name, key_pattern: key.map(|key| pattern::of_key(key, secrets)), body })
     }
 
-    fn has_result(&self) -> bool {
+    pub(crate) fn has_result(&self) -> bool {
         self.request.reply.as_ref().is_some_and(|reply| !reply.is_error() && !is_queued(reply))
     }
 
@@ -127,6 +128,7 @@ impl Kind {
         let body = match self.name.as_str() {
             "EXEC" => Some(format!("({})", self.body)),
             name if name.starts_with("EVALSHA") => Some(self.body.chars().take(7).collect()),
+            "EVAL" | "EVAL_RO" => Some(format!("#{:04x}", digest(self.body.as_bytes()) as u16)),
             _ => self.script().map(str::to_owned),
         };
         Vec::from_iter([self.name.clone()].into_iter().chain(body).chain(self.key_pattern.clone())).join(" ")

@@ -9,7 +9,8 @@ const LONGEST_WORD: usize = 19;
 /// A glob pattern that matches the key, and others like it.
 pub(crate) fn of_key(key: &[u8], secrets: &Secrets) -> String {
     const HIDDEN: &str = "\u{fffd}";
-    let key = secrets.masked(&String::from_utf8_lossy(key)).replace("***", HIDDEN).replace(CUT_MARK, HIDDEN);
+    let key =
+        String::from_utf8_lossy(&secrets.masked_word(key)).replace("***", HIDDEN).replace(CUT_MARK, HIDDEN);
     let escaped = ["\\", "*", "?", "["].iter().fold(key, |key, sign| key.replace(sign, &format!("\\{sign}")));
     masked(&escaped, '*')
 }

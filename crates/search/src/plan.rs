@@ -34,7 +34,8 @@ pub struct Abilities {
 #[derive(Clone, Debug)]
 pub struct Search {
     base: Scenario,
-    applications: Vec<Application>,
+    /// As they were in the run without faults.
+    pub(crate) applications: Vec<Application>,
     /// Each with the index of its application.
     kinds: Vec<(usize, Kind)>,
     injections: Vec<Vec<AimedFault>>,

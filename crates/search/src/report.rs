@@ -84,6 +84,8 @@ impl<'a> Report<'a> {
             self.errors().count(),
             self.results.values().filter(|it| **it != InjectionResult::NotMet).count(),
         );
+        let untested =
+            self.table().1.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
         let (done, due) = (self.results.len(), self.due);
         let rest =
             if done < due { format!("; {} of {due} runs were not made", due - done) } else { String::new() };
@@ -102,6 +104,9 @@ impl<'a> Report<'a> {
                 format!("no wrong result, but {} to fix or accept", counted(all, "finding")),
             ),
             () if met == 0 => (Verdict::Vacuous, "the application met none of the faults".to_owned()),
+            () if untested > 0 => {
+                (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
+            }
             () if self.findings.is_empty() => {
                 (Verdict::Passed, format!("it passed in all {} in which it met a fault", counted(met, "run")))
             }

@@ -78,10 +78,14 @@ impl InjectionResult {
         if let InjectionResult::Failed(failure) = self { Some(failure) } else { None }
     }
 
-    /// Notes the result of a second run.
+    /// Notes the result of a second run. The message may have random parts.
     pub fn confirm(&mut self, again: &InjectionResult) {
         if let InjectionResult::Failed(failure) = self {
-            failure.repeats = Some(again.failure().is_some_and(|again| again.id == failure.id));
+            failure.repeats = Some(
+                again
+                    .failure()
+                    .is_some_and(|again| (again.outcome, &again.test) == (failure.outcome, &failure.test)),
+            );
         }
     }
 

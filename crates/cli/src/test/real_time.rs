@@ -163,6 +163,7 @@ pub(super) fn replay(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, Com
         Ending::Passed => (Verdict::Vacuous, "the command passed, but did not meet the faults"),
     };
     let output = run.summary.programs.last().map(ProgramRun::shown).unwrap_or_default();
+    let output = rcsim_report::secrets::Secrets::of(&run.summary).masked(&output);
     let requests = rcsim_report::requests::around_fault(&run.summary, super::LAST_LINES).join("\n");
     let (word, code) = (verdict_word(verdict), verdict.exit_code());
     terminal.result(&in_lines(&format!(

@@ -52,8 +52,10 @@ fn the_outcomes_are_kept_apart() {
             "node-replaced gave up while a node was down; reset gave up on a lost connection".to_owned(),
         ),
         ("swallows", 1, "reply-lost wrong result: nothing was saved".to_owned()),
-        ("never_recovers", 1, "node-gone never recovers".to_owned()),
-        ("is_impatient", 5, "node-dies gave up on a late reply".to_owned()),
+        ("never_recovers", 1, "node-gone never recovers: node dies".to_owned()),
+        ("is_impatient", 5, "node-dies depends on timing: too slow".to_owned()),
+        ("is_impatient loudly", 5, "node-dies gave up on a late reply".to_owned()),
+        ("guesses", 1, "node-dies wrong result: a wrong guess after reconnect".to_owned()),
         ("caches", 5, format!("{lost}: not cached; app-paused {expired}: not cached")),
         (
             "limits",
@@ -85,6 +87,16 @@ fn a_missed_message_is_excused_only_if_the_subscriber_comes_back() {
         let is_reset = |run: &&Value| run["faults"][0]["fault"] == "subscriber-reset";
         assert_eq!(report["runs"].as_array().unwrap().iter().find(is_reset).unwrap()["outcome"], outcome);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failed_check_does_not_hide_behind_a_test_that_gave_up() {
+    let report = search(&workplace("test-later"), "", "two_tests", 5);
+    assert!(
+        findings(&report).iter().any(|it| it.contains("another failed") && it.contains("test_b")),
+        "{report}"
+    );
 }
 
 #[test]
@@ -141,11 +153,9 @@ fn a_search_is_split_resumed_and_merged_and_notices_another_program() {
         &bash(&folder, "rcsim merge all --out all --format junit", 1),
         &["<failure", "counted twice"],
     );
-    for (text, code) in [
-        ("\u{feff}# ours\r\n wrong  result \r\n", 0),
-        ("wrong result: AssertionError: count", 1),
-        ("wrong", 2),
-    ] {
+    for (text, code) in
+        [("\u{feff}# ours\r\n wrong  result* \r\n", 0), ("wrong result: AssertionError", 1), ("wrong", 2)]
+    {
         std::fs::write(folder.join("other.txt"), text).unwrap();
         bash(&folder, "rcsim merge all --out all --expect other.txt", code);
     }

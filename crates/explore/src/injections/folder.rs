@@ -167,6 +167,15 @@ impl Stored {
             ("binaries", "the servers differ"),
             ("outline", "the program's requests differ"),
         ];
+        // In real time the command is not in the scenario.
+        let command = |head: &Value| {
+            Vec::from_iter(
+                head["repeat"].as_array().into_iter().flatten().skip_while(|it| *it != "--").cloned(),
+            )
+        };
+        if command(&self.head) != command(head) {
+            return Err(other(folder, &"the command differs"));
+        }
         parts
             .iter()
             .find(|(key, _)| self.head[key] != head[key])

@@ -99,6 +99,13 @@ impl Report<'_> {
                     .map(|line| format!("accepted, but not found: {line}")),
             );
         }
+        let unmet = self.results.values().filter(|it| **it == crate::InjectionResult::NotMet).count();
+        if unmet > 0 {
+            notes.push(format!(
+                "not met: in {} the fault did not come, or was not felt",
+                counted(unmet, "run")
+            ));
+        }
         notes.push(format!("not tried: {}", self.outline.not_tried.join("; ")));
         notes
     }

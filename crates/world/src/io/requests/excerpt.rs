@@ -1,6 +1,7 @@
 //! Shortens commands and replies, so that a request takes a few hundred bytes of the record, whatever its size.
 
 use rcsim_observe::request::CUT_MARK;
+use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
 
 /// In bytes. A key is mostly shorter, and a value that is cut keeps less.
@@ -19,8 +20,12 @@ pub(super) fn of_command(command: &Command) -> (Command, u32) {
         return (command.clone(), key_words);
     }
     let (mut kept, mut bytes) = (Vec::new(), 0);
-    for (_, word) in words().take(u32::BITS as usize - 1) {
-        let word = cut(word, if is_key(word) { LONGEST_KEY } else { LONGEST_VALUE });
+    for (index, whole) in words().take(u32::BITS as usize - 1) {
+        let mut word = cut(whole, if is_key(whole) { LONGEST_KEY } else { LONGEST_VALUE });
+        // The scripts of a library often begin alike.
+        if index == 1 && word != whole && (command.is(0, "EVAL") || command.is(0, "EVAL_RO")) {
+            word.extend(format!(" (digest {:08x})", digest(whole) as u32).bytes());
+        }
         bytes += word.len();
         kept.push(word);
         if bytes > ROOM {
