@@ -70,6 +70,8 @@ pub struct FilesRead {
 /// A fact about a program for the report. It does not change the run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Note {
+    /// It listens on this port, at any address.
+    Listens(u16),
     /// This system call, or form of one, has failed with ENOSYS.
     UnknownCall(String),
     /// This option was accepted, and has no effect.

@@ -76,6 +76,21 @@ impl KeptFiles {
         result
     }
 
+    /// Saves all that was written in a run which has no summary.
+    pub(crate) fn save_after_error(&self, terminal: &Terminal) {
+        let mut contents = BTreeMap::new();
+        for disk in self.disks.try_iter().flatten() {
+            contents.extend(
+                disk.written().into_iter().map(|(path, bytes)| ((disk.host_name().to_owned(), path), bytes)),
+            );
+        }
+        for ((host, path), bytes) in contents {
+            if let Err(CommandError::Message(text)) = self.save_file(&host, &path, &bytes) {
+                terminal.warning(&text);
+            }
+        }
+    }
+
     fn save_file(&self, host: &str, path: &str, bytes: &[u8]) -> Result<(), CommandError> {
         let mut target = self.folder.clone();
         target.extend(self.has_several_hosts.then_some(host));
@@ -89,6 +104,10 @@ impl KeptFiles {
                 target.display(),
                 self.folder.display()
             )));
+        }
+        // The program may have renamed the real file, whose contents are then saved nowhere.
+        if used_files::is_same_file(&target, Path::new(path)) {
+            used_files::protect(&target, "a file of the program")?;
         }
         Destination::open(&target)?.write_by(|sink| sink.write_all(bytes))
     }

@@ -99,6 +99,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
     if let Some(logs) = &logs {
         write_logs(logs, &ran, terminal)?;
     }
+    if let (Err(_), Some(kept)) = (&ran, &kept) {
+        kept.save_after_error(terminal);
+    }
     let (mut summary, binaries) = ran?;
     if arguments.require_judged {
         rcsim_runner::require_judged(&mut summary);

@@ -69,17 +69,20 @@ struct FileUse {
     resolved: PathBuf,
     role: &'static str,
     is_replaced: bool,
+    exists: bool,
 }
 
 impl FileUse {
     fn of(path: &Path, role: &'static str, is_replaced: bool) -> FileUse {
-        FileUse { typed: path.to_owned(), resolved: resolved(path), role, is_replaced }
+        FileUse { typed: path.to_owned(), resolved: resolved(path), role, is_replaced, exists: path.exists() }
     }
 
     fn collides_with(&self, other: &FileUse) -> bool {
         let (own, others) = (&self.resolved, &other.resolved);
         (self.is_replaced || other.is_replaced)
-            && (own.starts_with(others) || others.starts_with(own) || is_same_file(own, others))
+            && (own.starts_with(others)
+                || others.starts_with(own)
+                || self.exists && other.exists && is_same_file(own, others))
     }
 }
 

@@ -6,7 +6,9 @@ use rcsim_protocol::conversation::Rejection;
 
 /// How operating systems and client libraries word a connection that is lost, refused or silent, in lower case.
 const CONNECTION_WORDS: [&str; 28] = [
-    "econnreset", "econnrefused", "econnaborted",
+    "econnreset",
+    "econnrefused",
+    "econnaborted",
     "epipe",
     "etimedout",
     "connection refused",
@@ -36,7 +38,8 @@ const CONNECTION_WORDS: [&str; 28] = [
 pub(crate) const TIMEOUT_WORDS: [&str; 8] = [
     "timed out",
     "timeouterror",
-    "i/o timeout", "timeout of",
+    "i/o timeout",
+    "timeout of",
     "exceeded timeout",
     "deadline exceeded",
     "deadline has elapsed",

@@ -297,6 +297,11 @@ impl Overlay {
         id
     }
 
+    /// Counts one more opening of a file that is open.
+    pub(super) fn hold(&mut self, file: FileId) {
+        self.node(file).openings += 1;
+    }
+
     fn node(&mut self, file: FileId) -> &mut Node {
         &mut self.nodes[file.0 as usize]
     }

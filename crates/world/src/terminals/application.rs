@@ -65,6 +65,8 @@ pub(crate) struct Application {
     installation: Option<Installation>,
     failed_children: Vec<(u64, i32)>,
     gaps: Vec<Gap>,
+    /// A refusal at one of them is no gap: the program has only waited for its own server.
+    own_ports: Vec<u16>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,6 +98,7 @@ impl Application {
             installation: None,
             failed_children: Vec::new(),
             gaps: Vec::new(),
+            own_ports: Vec::new(),
         }
     }
 
@@ -146,6 +149,10 @@ impl Application {
         if self.gaps.len() < MOST_GAPS && !self.gaps.contains(&gap) {
             self.gaps.push(gap);
         }
+    }
+
+    pub(super) fn note_own_port(&mut self, port: u16) {
+        self.own_ports.push(port);
     }
 
     pub(super) fn take_events(&mut self) -> Vec<HostEvent> {
@@ -269,6 +276,7 @@ impl Application {
         described.waiting.shared_sort_by_key(|request| request.since_ns);
         described.requests = io.requests.log(self.host);
         described.gaps.clone_from(&self.gaps);
+        described.gaps.retain(|gap| !matches!(gap, Gap::Service(to) if to.ip().is_loopback() && self.own_ports.contains(&to.port())));
         described.notes.clone_from(&self.notes);
         described.installation.clone_from(&self.installation);
         described.failed_children.clone_from(&self.failed_children);

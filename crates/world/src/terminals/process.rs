@@ -201,6 +201,12 @@ impl Process {
                     Output::Log(bytes) => self.printer.print(&bytes, false, cx),
                     Output::ErrorLog(bytes) => self.printer.print(&bytes, true, cx),
                     Output::ChildFailed(exit) => application.note_failed_child(now.0, exit_status(exit)?),
+                    Output::Note(Note::Listens(port)) if sockets::is_local_node(port, application, cx) => {
+                        return Err(format!(
+                            "the program listens on port {port}, which leads to a node; do not start that server, or \
+                             give the nodes other ports"
+                        ));
+                    }
                     Output::Note(note) => take_note(note, application),
                     Output::Exit(exit) => {
                         return exit_status(exit).map(|status| Some(Ending::Status(status)));
@@ -287,6 +293,7 @@ fn node_addresses(io: &Io) -> Vec<String> {
 
 fn take_note(note: Note, application: &mut Application) {
     match note {
+        Note::Listens(port) => application.note_own_port(port),
         Note::UnknownCall(name) => application.note_gap(Gap::SystemCall(name)),
         Note::IgnoredOption(name) => application.note_gap(Gap::IgnoredOption(name)),
         Note::RefusedProgram { path, reason } => application.note_gap(Gap::Program { path, reason }),

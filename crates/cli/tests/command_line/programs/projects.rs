@@ -111,3 +111,34 @@ print('freed', 70); open('large', 'w').truncate(1 << 30)";
     assert_says(&run(APP), &["freed 70", "1 GiB"]);
     assert_says(&run("-- yes"), &["let it print less"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_server_of_its_own_is_no_gap_and_cannot_hide_a_node() {
+    let program = "from socket import *\nat = ('127.0.0.1', 7000)\nsocket().connect_ex(at)\n\
+                   socket(AF_UNIX).connect_ex('absent')\ncreate_server(at)\nassert False";
+    let folder = project("own-server", program);
+    bash(&folder, &format!("rcsim run my.json {APP}"), 1);
+    assert_says(&bash(&folder, &format!("rcsim run my.json --port 7000 {APP}"), 2), &["leads to a node"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn files_are_kept_after_a_gap_and_never_over_a_renamed_one() {
+    let program = "import os, socket\nos.rename('log', 'log.1')\nopen('log', 'w').write('new')\n\
+                   socket.socket().connect(('127.0.0.1', 3306))";
+    let folder = project("kept-after-gap", program);
+    fs::write(folder.join("log"), "old").unwrap();
+    for (kept, text) in [("out", "new"), (".", "old")] {
+        bash(&folder, &format!("rcsim run my.json --keep-files {kept} {APP}"), 2);
+        assert_eq!(fs::read_to_string(folder.join(kept).join("log")).unwrap(), text);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_descriptor_names_its_own_file() {
+    let script =
+        "sh -ec 'echo old >f; exec 3<f; mv f g; echo new >f; grep old /dev/fd/3; cmp -l f g | grep 1'";
+    bash(&project("descriptor", ""), &format!("rcsim run my.json -- {script} && {script}"), 0);
+}

@@ -108,6 +108,24 @@ impl Kernel {
         }
     }
 
+    /// Opens the same file with an offset of its own, even if it was renamed or deleted.
+    pub(super) fn reopen(&mut self, handle: Handle, flags: i32) -> Outcome {
+        let old = self.disk_file(handle)?;
+        let (id, inode, path) = (old.id, old.inode, old.path.clone());
+        if flags & libc::O_TRUNC != 0 {
+            if self.ask_status(FileRequest::FileStatus { file: id })?.0 == libc::S_IFDIR {
+                return fail(libc::EISDIR);
+            }
+            self.ask_disk(FileRequest::Truncate { file: id, length: 0 })?;
+            self.inodes.note_change(inode, self.clock.wall_ns);
+        }
+        self.disk().hold(id);
+        self.open_object(
+            Object::File(DiskFile { id, path, inode, offset: Some(0), lock: None, listing: None }),
+            flags,
+        )
+    }
+
     pub(super) fn open(&mut self, directory: i32, path: &[u8], flags: i32, permissions: u32) -> Outcome {
         let (needs_directory, path) = (path.ends_with(b"/"), self.path(directory, path)?);
         if !self.is_user_program() && (path.ends_with(".so") || path.contains(".so.")) {

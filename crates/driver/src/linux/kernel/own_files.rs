@@ -43,11 +43,7 @@ impl Kernel {
         let on_disk = matches!(self.open_files[handle].object, Object::File(_))
             .then(|| self.path(descriptor, b".").ok());
         Some(match (call.number, on_disk.flatten()) {
-            (_, Some(path)) if opens => match self.open(AT_FDCWD, path.as_bytes(), next as i32 & !O_CREAT, 0)
-            {
-                deleted if deleted == fail(ENOENT) => self.duplicate(descriptor, 0, next as i32),
-                opened => opened,
-            },
+            (_, Some(_)) if opens => self.reopen(handle, next as i32),
             _ if opens => self.duplicate(descriptor, 0, next as i32),
             (SYS_stat | SYS_lstat | SYS_newfstatat, _) => self.stat_descriptor(descriptor, next),
             (SYS_access | SYS_faccessat, _) => Ok(0),
@@ -60,10 +56,10 @@ impl Kernel {
         })
     }
 
-    /// Gives each pipe its own inode number. `diff` and `cmp` would take any two for the same file.
+    /// Gives each pipe and output its own inode number. `diff` and `cmp` would take any two for the same file.
     fn stat_descriptor(&mut self, descriptor: i32, address: u64) -> Outcome {
         self.fstat(descriptor, address)?;
-        if matches!(self.open_files[self.handle(descriptor)?].object, Object::PipeReader(_)) {
+        if !matches!(self.open_files[self.handle(descriptor)?].object, Object::File(_) | Object::Pseudo(_)) {
             let field = address.wrapping_add(std::mem::offset_of!(stat, st_ino) as u64);
             self.stores.put_words(field, [1 << 32 | descriptor as u64]);
         }

@@ -160,7 +160,11 @@ impl Kernel {
             SYS_fchown | SYS_lchown | SYS_fchownat | SYS_mlock | SYS_munlock | SYS_sync => {}
             SYS_prctl if matches!(call.int(0), PR_SET_DUMPABLE | PR_SET_PDEATHSIG | PR_SET_TIMERSLACK) => {}
             SYS_setxattr..=SYS_fremovexattr | SYS_fallocate => return Some(fail(EOPNOTSUPP)),
-            SYS_splice => return Some(fail(EINVAL)),
+            // EINVAL is what Linux says of descriptors that it cannot splice, so programs copy instead.
+            SYS_splice => {
+                self.note(rcsim_binary::Note::IgnoredOption("splice, which failed with EINVAL,".to_owned()));
+                return Some(fail(EINVAL));
+            }
             // Runtimes try these, and fall back to older calls or do without.
             SYS_capget | SYS_close_range | SYS_copy_file_range | SYS_epoll_pwait2 | SYS_get_mempolicy
             | SYS_io_uring_setup | SYS_mbind | SYS_membarrier | SYS_memfd_create | SYS_mincore

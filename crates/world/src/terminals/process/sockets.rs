@@ -196,17 +196,32 @@ fn is_terminal(role: HostRole) -> bool {
     matches!(role, HostRole::Terminal(_))
 }
 
-/// Whether the program can have an address from the cluster. A failure to reach it is then a result of the run.
-fn belongs_to_cluster(address: SocketAddr, application: &Application, cx: &ClusterContext<'_>) -> bool {
+/// Whether this port of localhost leads to a node.
+pub(super) fn is_local_node(port: u16, application: &Application, cx: &ClusterContext<'_>) -> bool {
+    leads_to_node(SocketAddr::from(([127, 0, 0, 1], port)), application, cx)
+}
+
+fn leads_to_node(address: SocketAddr, application: &Application, cx: &ClusterContext<'_>) -> bool {
     let Io { addresses, directory, .. } = &*cx.io;
     let route = addresses.route_connection(addresses.ip(application.host()), address);
     // Nodes on 127.0.0.1 share that address with the program's other services.
     let is_own_port = |place, port| !address.ip().is_loopback() || addresses.ports(place).contains(port);
     route.is_some_and(|(host, port)| directory.place_of(host).is_some_and(|place| is_own_port(place, port)))
+}
+
+/// Whether the program can have an address from the cluster. A failure to reach it is then a result of the run.
+fn belongs_to_cluster(address: SocketAddr, application: &Application, cx: &ClusterContext<'_>) -> bool {
+    let Io { addresses, directory, .. } = &*cx.io;
+    let has_port = |place: rcsim_observe::Place| {
+        let announced = cx.hosts[place].machine().settings().get("cluster-announce-port");
+        addresses.ports(place).contains(address.port())
+            || announced.is_some_and(|it| it == address.port().to_string())
+    };
+    leads_to_node(address, application, cx)
         || addresses.current_ip_of_former_owner(address.ip()).is_some()
         // Nodes list a peer whose address they have lost with this port.
         || address.port() == 0
-        || is_announced(&address.ip().to_string(), cx)
+        || is_announced(&address.ip().to_string(), cx) && (!address.ip().is_loopback() || directory.places().any(has_port))
 }
 
 /// Whether nodes give clients this name or address, even if it leads nowhere. `?` stands for a missing host name.

@@ -89,6 +89,7 @@ impl Kernel {
             Role::Connection(_) | Role::Datagram => return fail(libc::EINVAL),
         }
         let local = self.claim_address(handle, local)?;
+        self.note(rcsim_binary::Note::Listens(local.port()));
         let is_reachable = family == address::family_of(own_ip)
             && (local.ip().is_unspecified() || local.ip() == own_ip || self.is_user_program());
         if is_reachable {

@@ -179,7 +179,10 @@ impl Kernel {
     }
 
     fn miss_service(&mut self, path: &str) -> Outcome<()> {
-        if OPTIONAL_SERVICES.iter().any(|known| path.starts_with(known)) {
+        // Without a real socket, Linux gives the same error.
+        if OPTIONAL_SERVICES.iter().any(|known| path.starts_with(known))
+            || !std::path::Path::new(path).exists()
+        {
             return Ok(());
         }
         refuse(&format!("connects to another service at the Unix socket {path:?}"))
