@@ -341,6 +341,7 @@ fn cluster() -> impl Strategy<Value = Cluster> {
         data: None,
         hosts: Vec::new(),
         included_bugs: Vec::from_iter((extra == 1).then(|| "tied-sort".to_owned())),
+        request_faults: None,
         formed: true,
         config_file: if extra == 0 { ConfigFile::Writable } else { ConfigFile::ReadOnly },
         settings: vec![("cluster-node-timeout".to_owned(), timeout.to_string())],

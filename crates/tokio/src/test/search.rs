@@ -98,7 +98,7 @@ impl Test {
         let not_tried =
             Vec::from_iter((!spared.is_empty()).then(|| format!("killing {spared} (see `Test::killable`)")));
         let abilities =
-            Abilities { killable: self.killable.clone(), can_pause: true, not_tried, ..Abilities::default() };
+            Abilities { killable: self.killable.clone(), can_pause: true, not_tried };
         let search = Search::plan(&calm.case.scenario, &summary, &abilities).ok_or_else(nothing_served)?;
         Ok((calm.case, search))
     }
