@@ -28,7 +28,7 @@ impl Accepted {
     pub fn text_for(findings: &[Finding<'_>]) -> String {
         let head =
             "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.\n";
-        findings.iter().fold(head.to_owned(), |text, finding| text + &finding.failure.id + "\n")
+        findings.iter().flat_map(|it| &it.ids).fold(head.to_owned(), |text, id| text + id + "\n")
     }
 
     pub(crate) fn covers(&self, id: &str) -> bool {
@@ -37,7 +37,7 @@ impl Accepted {
 
     /// The lines that accept none of these findings.
     pub(crate) fn unused(&self, findings: &[Finding<'_>]) -> Vec<&str> {
-        let is_used = |line: &str| findings.iter().any(|it| accepts(line, &it.failure.id));
+        let is_used = |line: &str| findings.iter().flat_map(|it| &it.ids).any(|id| accepts(line, id));
         self.0.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
     }
 }

@@ -8,8 +8,8 @@
 //! | depends | An acknowledged write was lost. |
 //! | depends | A message was published while a subscriber reconnected. |
 //! | depends | A key was used after its TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed. |
-//! | gave up | An outage only delayed requests, and one still waits or the failure names a timeout. |
-//! | depends | An outage only delayed requests, and all commands and replies are those of the run without faults. |
+//! | gave up | An outage only delayed requests, and the failure names a timeout. |
+//! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //!
 //! *Only delayed* means that none failed for good, and that there was no scan, subscription or WATCH. If a write ran twice,
 //! only the first two rows apply.
@@ -135,12 +135,19 @@ impl Search {
         let shown =
             |text: &str| String::from_iter(Secrets::of(summary).masked(text).chars().take(LONGEST_LINE));
         let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
+        let mut group = None;
         let mut id = vec![outcome.title(&occasion)];
         if hangs {
             id.push(COLUMNS[faults[0].column()].replace("- ", ""));
         } else if outcome != Outcome::GaveUp || later.is_some() {
             // The cases of a parametrised test are one test.
             id.extend(test.as_ref().and_then(|test| test.split('[').next()).map(str::to_owned));
+            let has_ignored_error = outcome.is_bug()
+                && test.is_some()
+                && !evidence.has_run_twice()
+                && evidence.has_failed_request();
+            let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
+            group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
             id.push(pattern::of_message(&line).chars().take(100).collect());
             // A line number does not survive an edit, so only a failure without a message has it.
             let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
@@ -148,6 +155,7 @@ impl Search {
         }
         let id = Vec::from_iter(id.join(": ").trim_end_matches('*').split_whitespace()).join(" ");
         InjectionResult::Failed(Box::new(Failure {
+            group: group.unwrap_or_else(|| id.clone()),
             id: rcsim_report::escape::in_line(&id).into_owned(),
             outcome,
             occasion,
@@ -184,8 +192,10 @@ impl Search {
             }
             () if run.ending == Ending::Hangs => (Outcome::NeverRecovers, ""),
             () if !ran_once || !evidence.is_only_delayed() => (Outcome::WrongResult, ""),
-            () if names_timeout(failure) || evidence.still_waits() => (Outcome::GaveUp, "on a late reply"),
-            () if evidence.has_results_of(&self.applications) => (Outcome::Depends, "on timing"),
+            () if names_timeout(failure) => (Outcome::GaveUp, "on a late reply"),
+            () if evidence.still_waits() || evidence.has_results_of(&self.applications) => {
+                (Outcome::Depends, "on timing")
+            }
             () => (Outcome::WrongResult, ""),
         };
         (outcome, occasion.to_owned())
@@ -309,10 +319,15 @@ impl<'a> Evidence<'a> {
         has_used
     }
 
+    /// What a frozen master executes when it wakes up is discarded, because another node has replaced it.
     fn has_run_twice(&self) -> bool {
         self.applications.iter().any(|Application { requests, .. }| {
-            let mut earlier = requests.all().iter().filter_map(|it| requests.earlier_execution(it));
-            earlier.any(|it| it.has_changed_data != Some(false))
+            requests.all().iter().any(|again| {
+                requests.earlier_execution(again).is_some_and(|first| {
+                    first.has_changed_data != Some(false)
+                        && (first.node == again.node || !self.faults.contains(&Fault::Freeze))
+                })
+            })
         })
     }
 
@@ -324,17 +339,17 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Whether the commands with their replies are those of another run, as far as they go.
+    /// Whether the keys and replies are those of another run, as far as they go. Arguments often contain the time.
     fn has_results_of(&self, other: &'a [Application]) -> bool {
         let results = |calls: &[Call<'a>]| {
             Vec::from_iter(
-                calls.iter().filter(|it| it.has_result()).map(|it| (it.command, &it.request.reply)),
+                calls.iter().filter(|it| it.has_result()).map(|it| (it.keys().next(), &it.request.reply)),
             )
         };
         results(&Evidence::of(other, &[]).calls).starts_with(&results(&self.calls))
     }
 
-    fn is_only_delayed(&self) -> bool {
+    fn has_failed_request(&self) -> bool {
         let is_work = |request: &LoggedRequest| {
             request.keys().next().is_some() || request.command().is_some_and(|it| it.is(0, "EXEC"))
         };
@@ -346,12 +361,16 @@ impl<'a> Evidence<'a> {
                     .is_some_and(|last| request.ended_ns.is_none_or(|ns| last.request.sent_ns < ns));
             is_work(request) && Trouble::of(request).is_some() && !still_waited
         };
+        self.last_attempts().any(has_failed)
+    }
+
+    fn is_only_delayed(&self) -> bool {
         // A cursor, a subscription and a WATCH belong to one node.
         let has_state = |call: &Call<'_>| {
             call.is_subscription() || call.is_any(&["SCAN", "SSCAN", "HSCAN", "ZSCAN", "WATCH"])
         };
         self.faults.iter().any(|fault| fault.is_outage())
-            && !self.last_attempts().any(has_failed)
+            && !self.has_failed_request()
             && !self.calls.iter().any(has_state)
     }
 }

@@ -39,6 +39,8 @@ pub struct Finding<'a> {
     /// The command that repeats it, which the caller fills in.
     pub command: String,
     runs: usize,
+    /// Those of all its failures.
+    pub ids: BTreeSet<&'a str>,
 }
 
 /// What the injections at one kind with the faults of one column have shown. The least counts.
@@ -57,13 +59,23 @@ impl<'a> Report<'a> {
     pub fn new(outline: &'a Outline, results: &'a Results, due: usize, accepted: &'a Accepted) -> Report<'a> {
         let mut failures =
             Vec::from_iter(results.iter().filter_map(|(index, it)| Some((*index, it.failure()?))));
-        failures.shared_sort_by_key(|(index, it)| (&*it.id, it.repeats == Some(false), *index));
+        let group = |it: &'a Failure| (&*it.group, accepted.covers(&it.id));
+        failures.shared_sort_by_key(|(index, it)| (group(it), it.repeats == Some(false), *index));
         let finding = |same: &[(usize, &'a Failure)]| {
             let (index, failure) = same[0];
             let (is_accepted, file_name) = (accepted.covers(&failure.id), file_name(outline, index, failure));
-            Finding { index, failure, is_accepted, file_name, command: String::new(), runs: same.len() }
+            Finding {
+                index,
+                failure,
+                is_accepted,
+                file_name,
+                command: String::new(),
+                runs: same.len(),
+                ids: same.iter().map(|(_, it)| &*it.id).collect(),
+            }
         };
-        let mut findings = Vec::from_iter(failures.chunk_by(|one, next| one.1.id == next.1.id).map(finding));
+        let mut findings =
+            Vec::from_iter(failures.chunk_by(|one, next| group(one.1) == group(next.1)).map(finding));
         findings.shared_sort_by_key(|it| {
             (it.is_accepted, it.failure.repeats == Some(false), it.failure.outcome, it.index)
         });

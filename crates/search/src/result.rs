@@ -36,7 +36,9 @@ pub enum Outcome {
 /// A failed run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The same for failures with one cause. It is also the line that accepts it.
+    /// The same for the failures of one finding: those at one place, or of one test after a request has failed for good.
+    pub(crate) group: String,
+    /// The line that accepts it.
     pub id: String,
     /// Its kind.
     pub outcome: Outcome,
@@ -102,10 +104,11 @@ impl InjectionResult {
     pub fn to_json(&self) -> Value {
         match self {
             InjectionResult::Failed(failure) => {
-                let Failure { id, occasion, test, line, place, requests, scenario, repeats, .. } = &**failure;
+                let Failure { group, id, occasion, test, line, place, requests, scenario, repeats, .. } =
+                    &**failure;
                 json!({
                     "outcome": self.word(), "id": id, "occasion": occasion, "test": test, "message": line, "place": place,
-                    "requests": requests, "scenario": scenario, "repeats": repeats,
+                    "group": group, "requests": requests, "scenario": scenario, "repeats": repeats,
                 })
             }
             InjectionResult::Error(reason) => json!({ "outcome": self.word(), "message": reason }),
@@ -123,6 +126,7 @@ impl InjectionResult {
                 .find(|it| json["outcome"] == it.word());
         };
         Some(InjectionResult::Failed(Box::new(Failure {
+            group: text("group")?,
             id: text("id")?,
             outcome,
             occasion: text("occasion")?,

@@ -78,8 +78,8 @@ impl Report<'_> {
             0 => String::new(),
             others => format!(" (and in {})", counted(others, "other run")),
         };
-        let mut lines = Vec::from_iter(failure.test.iter().map(|test| format!("in {test}")));
-        lines.push(format!("when {}{others}", self.outline.describe(finding.index)));
+        let test = String::from_iter(failure.test.iter().map(|test| format!("in {test}, ")));
+        let mut lines = vec![format!("{test}when {}{others}", self.outline.describe(finding.index))];
         lines.extend(failure.requests.iter().filter(|_| has_requests).map(|line| format!("  {line}")));
         lines.extend((!finding.command.is_empty()).then(|| format!("repeat: {}", finding.command)));
         lines

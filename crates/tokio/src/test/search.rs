@@ -29,7 +29,7 @@ impl Test {
     }
 
     /// Findings that do not fail a [search](Test::search), one on each line, as in the file of `rcsim test --expect`. A line
-    /// accepts all findings that begin with its words, such as `gave up` or `depends`. May be called repeatedly.
+    /// may end in `*` for any text, as in `gave up*`. May be called repeatedly.
     pub fn accept(mut self, findings: &str) -> Test {
         let lines = findings.trim_start_matches('\u{feff}').split(['\n', '\r']);
         self.accepted.extend(lines.map(str::to_owned));
@@ -97,8 +97,7 @@ impl Test {
         let spared = Vec::from_iter(hosts.filter(|host| !self.killable.contains(host)).cloned()).join(", ");
         let not_tried =
             Vec::from_iter((!spared.is_empty()).then(|| format!("killing {spared} (see `Test::killable`)")));
-        let abilities =
-            Abilities { killable: self.killable.clone(), can_pause: true, not_tried };
+        let abilities = Abilities { killable: self.killable.clone(), can_pause: true, not_tried };
         let search = Search::plan(&calm.case.scenario, &summary, &abilities).ok_or_else(nothing_served)?;
         Ok((calm.case, search))
     }
@@ -134,7 +133,8 @@ fn conclude(mut report: Report<'_>, runs: usize) -> Result {
         return Ok(());
     }
     let new = || report.findings.iter().filter(|it| !it.is_accepted).map(|it| it.failure);
-    text.extend(new().map(|failure| format!("to accept: .accept({:?})\n", failure.id)));
+    let ids = report.findings.iter().filter(|it| !it.is_accepted).flat_map(|it| &it.ids);
+    text.extend(ids.map(|id| format!("to accept: .accept({id:?})\n")));
     text.extend(isolation::caveat().map(|caveat| format!("warning: {caveat}\n")));
     if new().any(|failure| failure.repeats == Some(false)) {
         text += &repeatability(false);

@@ -22,7 +22,7 @@ fn counter(sim: &mut Sim) -> Result {
 #[ignore = "slow"]
 fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
     let test =
-        Test::new(Simulation::builder().masters(1).replicas(0)).accept("\u{feff}# known\r\ngave up\r\n");
+        Test::new(Simulation::builder().masters(1).replicas(0)).accept("\u{feff}# known\r\ngave up*\r\n");
     match role().as_deref() {
         Some("spared") => return test.search(counter),
         Some("killed") => return test.killable(&["app"]).search(counter),
