@@ -23,7 +23,7 @@ def ask(*words, tries=200):
             if reply[0] in ("-MOVED", "-ASK"):
                 node, prefix = reply[2], "ASKING\r\n" * (reply[0] == "-ASK")
                 continue
-            if not reply[0].startswith("-"):
+            if reply[0] == "-NOSCRIPT" or not reply[0].startswith("-"):
                 return None if reply == ["$-1"] else reply[-1].lstrip("+:")
         except OSError:
             if tries < 9:
@@ -67,6 +67,14 @@ def is_impatient():
     start = time.time()
     ask("GET", "b")
     assert time.time() < start + 1, "timed out" if "loudly" in sys.argv else "too slow"
+
+
+def sends_script():
+    start = time.time()
+    ask("GET", "b")
+    ask("EVALSHA", "1" * 40, "1", "b")
+    ask("EVAL", "return(1)", "1", "b") if "again" in sys.argv else None
+    assert time.time() < start + 2, "too slow"
 
 
 def guesses():

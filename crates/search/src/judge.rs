@@ -343,7 +343,10 @@ impl<'a> Evidence<'a> {
     fn has_results_of(&self, other: &'a [Application]) -> bool {
         let results = |calls: &[Call<'a>]| {
             Vec::from_iter(
-                calls.iter().filter(|it| it.has_result()).map(|it| (it.keys().next(), &it.request.reply)),
+                calls
+                    .iter()
+                    .filter(|it| it.has_result() && it.request.received().is_some())
+                    .map(|it| (it.keys().next(), &it.request.reply)),
             )
         };
         results(&Evidence::of(other, &[]).calls).starts_with(&results(&self.calls))
@@ -359,9 +362,21 @@ impl<'a> Evidence<'a> {
                     .calls
                     .last()
                     .is_some_and(|last| request.ended_ns.is_none_or(|ns| last.request.sent_ns < ns));
-            is_work(request) && Trouble::of(request).is_some() && !still_waited
+            is_work(request)
+                && Trouble::of(request).is_some()
+                && !still_waited
+                && !self.is_script_resent(request)
         };
         self.last_attempts().any(has_failed)
+    }
+
+    /// Whether it got NOSCRIPT, and the client then sent the script itself.
+    fn is_script_resent(&self, request: &LoggedRequest) -> bool {
+        let later = &self.calls[self.calls.partition_point(|it| it.request.sent_ns <= request.sent_ns)..];
+        matches!(Trouble::of(request), Some(Trouble::Error(text)) if text.starts_with("NOSCRIPT"))
+            && later
+                .iter()
+                .any(|it| it.is_any(&["EVAL", "EVAL_RO"]) && it.keys().next() == request.keys().next())
     }
 
     fn is_only_delayed(&self) -> bool {

@@ -60,6 +60,8 @@ fn the_outcomes_are_kept_apart() {
         ("never_recovers", 1, "node-gone never recovers: node dies".to_owned()),
         ("is_impatient", 5, "node-dies depends on timing: too slow".to_owned()),
         ("is_impatient loudly", 5, "node-dies gave up on a late reply".to_owned()),
+        ("sends_script again", 5, "node-dies depends on timing: too slow".to_owned()),
+        ("sends_script", 1, "node-dies wrong result: too slow".to_owned()),
         ("guesses", 1, "node-dies wrong result: a wrong guess after reconnect".to_owned()),
         ("caches", 5, format!("{lost}: not cached; app-paused {expired}: not cached")),
         (
