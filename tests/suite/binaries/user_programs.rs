@@ -219,11 +219,15 @@ fn a_thread_that_polls_lets_the_others_run() {
 fn what_is_not_simulated_ends_the_run_with_its_cause() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
+    let path = format!("/tmp/rcsim-{}-test.sock", std::process::id());
+    let _service = std::os::unix::net::UnixListener::bind(&path).unwrap();
     let cases: [(&str, &str); _] = [
         (r#"dial("app", "5432", SOCK_STREAM)"#, "PostgreSQL"),
         (&format!(r#"dial("localhost", "{port}", SOCK_DGRAM)"#), "UDP"),
         (
-            r#"connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&(struct sockaddr_un){ AF_UNIX, "test.sock" }, 99)"#,
+            &format!(
+                r#"connect(socket(AF_UNIX, SOCK_STREAM, 0), (void *)&(struct sockaddr_un){{ AF_UNIX, {path:?} }}, 110)"#
+            ),
             "test.sock",
         ),
     ];
@@ -244,6 +248,7 @@ fn what_is_not_simulated_ends_the_run_with_its_cause() {
             "{error}"
         );
     }
+    std::fs::remove_file(path).unwrap();
     listener.set_nonblocking(true).unwrap();
     assert!(listener.accept().is_err());
 }

@@ -140,5 +140,7 @@ fn files_are_kept_after_a_gap_and_never_over_a_renamed_one() {
 fn a_descriptor_names_its_own_file() {
     let script =
         "sh -ec 'echo old >f; exec 3<f; mv f g; echo new >f; grep old /dev/fd/3; cmp -l f g | grep 1'";
-    bash(&project("descriptor", ""), &format!("rcsim run my.json -- {script} && {script}"), 0);
+    let folder = project("descriptor", "");
+    bash(&folder, &format!("rcsim run my.json -- {script} && {script}"), 0);
+    bash(&folder, "rcsim run my.json -- sh -c '! echo >/dev/tty'", 0);
 }

@@ -83,6 +83,11 @@ impl Kernel {
     }
 
     fn absolute_path(&mut self, directory: i32, path: &[u8], follows_last: bool) -> Outcome<String> {
+        if std::str::from_utf8(path).is_err() {
+            self.note(rcsim_binary::Note::IgnoredOption(
+                "a byte of a file name that is not UTF-8".to_owned(),
+            ));
+        }
         let path = String::from_utf8_lossy(path);
         let base = match directory {
             _ if path.is_empty() => return fail(libc::ENOENT),

@@ -33,6 +33,10 @@ impl Kernel {
         if opens && let Some(file) = self.own_pseudo_file(&path) {
             return Some(self.open_object(Object::Pseudo(file), next as i32));
         }
+        // A program has no terminal, and O_CREAT would make a plain file.
+        if opens && path == "/dev/tty" {
+            return Some(fail(ENXIO));
+        }
         let Some(descriptor) = descriptor_named(&path) else {
             if path.starts_with("/proc/self/") {
                 self.link_own_folder();

@@ -119,6 +119,7 @@ fn ignored_option(call: &Call<'_>) -> Option<&'static str> {
         _ => None,
     };
     match call.number {
+        SYS_chown => Some("chown"),
         SYS_setrlimit => limit(call.int(0)),
         SYS_prlimit64 => limit(call.int(1)),
         SYS_prctl if call.int(0) == PR_SET_PDEATHSIG && call.int(1) != 0 => Some("PR_SET_PDEATHSIG"),
