@@ -469,8 +469,10 @@ mod tests {
         for variant in variants() {
             let keys: Vec<String> =
                 variant.keys.iter().map(|key| format!("\"{}\": {}", key.name, key.example)).collect();
+            let needs_request = super::ActionKind::from_word(variant.tag()).unwrap().needs_request();
+            let when = if needs_request { r#""when": { "command": "SET" }"# } else { r#""at": "1s""# };
             let text = format!(
-                r#"{{ "name": "x", "clients": [{{ "name": "c1" }}], "timeline": [{{ "at": "1s", {} }}] }}"#,
+                r#"{{ "name": "x", "clients": [{{ "name": "c1" }}], "timeline": [{{ {when}, {} }}] }}"#,
                 keys.join(", ")
             );
             let read = |text: &str| parse(text, "x.json", &Vocabulary::default());

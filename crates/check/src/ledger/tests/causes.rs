@@ -48,11 +48,9 @@ fn lw_1_a_successor_may_lack_only_what_it_had_not_received() {
 }
 
 #[test]
-fn lw_1_a_snapshot_lacks_the_later_writes_also_if_the_old_master_loads_again() {
+fn lw_1_a_successor_is_stale_if_its_full_sync_ended_after_the_write() {
     both_sides(["stale-successor", "unknown"], |is_bug| {
         let mut desk = written(LedgerBench::new(), is_bug);
-        desk.restart(3 * SECOND, Event::Crashed);
-        desk.world.places[0].node.is_loading = true;
         desk.event(5 * SECOND, 3, full_sync(0, is_bug.into()));
         desk.promoted(8 * SECOND, PromotionCause::Election);
         desk
