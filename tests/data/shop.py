@@ -104,6 +104,8 @@ def caches():
 def limits():
     ask("SET", "b", "0", "PX", "900")
     ask("INCR", "b")
+    if "watchful" in sys.argv and ask("TTL", "b") == "-1":
+        raise type("ExpiredError", (Exception,), {})("too late")
     assert ask("TTL", "b") != "-1", "the limit lasts for ever"
 
 

@@ -5,11 +5,12 @@ use rcsim_protocol::Reply;
 use rcsim_protocol::conversation::Rejection;
 
 /// How operating systems and client libraries word a connection that is lost, refused or silent, in lower case.
-const CONNECTION_WORDS: [&str; 28] = [
+const CONNECTION_WORDS: [&str; 29] = [
     "econnreset",
     "econnrefused",
     "econnaborted",
     "epipe",
+    "error processing response",
     "etimedout",
     "connection refused",
     "connection reset",
@@ -68,8 +69,9 @@ pub(crate) enum Trouble {
     Error(String),
     /// A redirection or a refusal, with its text.
     Rejection(String),
-    NodeDown,
     ConnectionLost,
+    /// It is last, because a program that dies of another error leaves requests without a reply.
+    NodeDown,
 }
 
 impl Trouble {
@@ -101,6 +103,7 @@ impl Trouble {
         let beginning: String = message.chars().take(30).collect();
         text.contains(&beginning)
             || text.contains(&format!("{code}error"))
+            || text.contains(&format!("({code})"))
             || matches!(self, Trouble::Rejection(_)) && has_any(&RETRY_WORDS)
     }
 

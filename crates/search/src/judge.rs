@@ -5,9 +5,9 @@
 //! | Outcome | Evidence |
 //! |---|---|
 //! | gave up | A request got an error or no reply, was not sent again with success, and the failure names that error. |
-//! | depends | An acknowledged write was lost. |
+//! | depends | An acknowledged write was lost, under a fault that can replace a master. |
 //! | depends | A message was published while a subscriber reconnected. |
-//! | depends | A key was used after its TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed. |
+//! | depends | A key was used after its TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed, unless the exception is one for expiry. |
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //!
@@ -179,7 +179,10 @@ impl Search {
         let may_lose_unseen = run.summary.judgement().why_losses_are_unknown().is_some()
             && evidence.faults.contains(&Fault::Freeze)
             && evidence.hit_is_write();
-        let has_lost_write = run.has_lost_write || evidence.faults.contains(&Fault::WriteLost);
+        // A write that vanishes without a change of master is nothing that Redis allows.
+        let has_lost_write = run.has_lost_write
+            && (evidence.is_node_down() || evidence.faults.contains(&Fault::Failover))
+            || evidence.faults.contains(&Fault::WriteLost);
         let (outcome, occasion) = match () {
             () if has_lost_write || ran_once && may_lose_unseen => {
                 (Outcome::Depends, "on a write that Redis may lose")
@@ -187,7 +190,7 @@ impl Search {
             () if ran_once && evidence.has_missed_message() => {
                 (Outcome::Depends, "on a message that Redis may lose")
             }
-            () if ran_once && evidence.has_used_expired_key() => {
+            () if ran_once && evidence.has_used_expired_key(failure) => {
                 (Outcome::Depends, "on a key that may expire")
             }
             () if run.ending == Ending::Hangs => (Outcome::NeverRecovers, ""),
@@ -287,11 +290,12 @@ impl<'a> Evidence<'a> {
         since_fault().any(|call| call.is_any(&may_publish) && Some(call.request.sent_ns) < back_ns)
     }
 
-    fn has_used_expired_key(&self) -> bool {
+    fn has_used_expired_key(&self, failure: &ProgramFailure) -> bool {
         let is_paused = self.faults.iter().any(|fault| fault.is_pause());
         if !is_paused && !self.faults.iter().any(|fault| fault.is_outage()) {
             return false;
         }
+        let has_noticed = failure.exception().is_some_and(|name| name.contains("Expired"));
         // For each key, the end of its TTL in ns and the call that has set it.
         let mut ttls = BTreeMap::<&[u8], (u64, &Call<'_>)>::new();
         let (mut has_used, mut rewritten) = (false, None);
@@ -302,6 +306,7 @@ impl<'a> Evidence<'a> {
             has_used |= setter.is_some();
             rewritten = rewritten.or(setter.filter(|_| call.is_write()));
             if is_paused
+                && !has_noticed
                 && call.is_write()
                 && rewritten.is_some_and(|setter| {
                     setter.kind(&Secrets::new(Vec::new())) != call.kind(&Secrets::new(Vec::new()))

@@ -41,6 +41,7 @@ fn findings(report: &Value) -> Vec<String> {
 #[ignore = "slow"]
 fn the_outcomes_are_kept_apart() {
     let folder = workplace("test-outcomes");
+    search(&folder, "", "limits watchful", 5);
     let lost = "write-lost depends on a write that Redis may lose";
     let expired = "depends on a key that may expire";
     for (application, code, expected) in [
@@ -59,7 +60,11 @@ fn the_outcomes_are_kept_apart() {
         ),
         ("never_recovers", 1, "node-gone never recovers: node dies".to_owned()),
         ("is_impatient", 5, "node-dies depends on timing: too slow".to_owned()),
-        ("is_impatient loudly", 5, "node-dies gave up on a late reply".to_owned()),
+        (
+            "is_impatient loudly",
+            5,
+            "node-dies gave up while a node was down; node-frozen gave up on a late reply".to_owned(),
+        ),
         ("sends_script again", 5, "node-dies depends on timing: too slow".to_owned()),
         ("sends_script", 1, "node-dies wrong result: too slow".to_owned()),
         ("guesses", 1, "node-dies wrong result: a wrong guess after reconnect".to_owned()),
@@ -120,7 +125,7 @@ fn a_saved_finding_survives_edits_passes_when_mended_and_needs_its_request() {
             "cannot run twice",
         ],
     );
-    bash(&folder, "grep -q 'counted twice' x.html", 0);
+    bash(&folder, "grep -q 'counted twice' x.html && grep -q '^repeat: ' x.html", 0);
     let repeat = report.stdout.lines().find_map(|line| line.trim().strip_prefix("repeat: ")).unwrap();
     bash(
         &moved,

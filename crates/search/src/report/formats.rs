@@ -93,13 +93,13 @@ impl Report<'_> {
             format!("<tr><th><code>{}</code></th>{}</tr>\n", text(label), String::from_iter(cells))
         };
         let finding = |finding: &Finding<'_>| {
-            let (title, details) = (finding.title(), self.details(finding, true).join("\n"));
+            let (title, details) = (finding.title(), self.details(finding, true));
             let class =
                 if finding.is_accepted { "note" } else { class(Cell::Failed(finding.failure.outcome)) };
             format!(
                 "<section><h2 class=\"{class}\">{}</h2><pre>{}</pre></section>\n",
                 text(&title),
-                text(&details)
+                Vec::from_iter(details.iter().map(|line| text(line).to_string())).join("\n")
             )
         };
         let body = format!(
