@@ -266,7 +266,7 @@ fn not_tried(calm: &Summary, has_long_ttl: bool) -> Vec<String> {
             forgotten > 0,
             format!("the kinds that occur only among the first {} requests", with_commas(forgotten)),
         ),
-        (true, "handshakes, partitions, power loss, wrong clocks".to_owned()),
+        (true, "handshakes, lasting silence, partitions, power loss, wrong clocks".to_owned()),
     ];
     all.into_iter().filter(|(applies, _)| *applies).map(|(_, what)| what).collect()
 }

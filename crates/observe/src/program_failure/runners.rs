@@ -66,7 +66,12 @@ fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, Reader)> {
 
 fn pytest(lines: &[&str]) -> Option<ProgramFailure> {
     let is_message = |line: &&str| *line == "E" || line.starts_with("E  ");
-    let Some(last) = lines.iter().rposition(is_message) else { return traces::last_in(lines) };
+    let Some(last) = lines.iter().rposition(is_message) else {
+        // Each line of an exception group begins with a bar.
+        let mut grouped = lines.iter().filter_map(|line| line.trim_start().strip_prefix("| "));
+        let member = grouped.rfind(|line| traces::exception_at_start(line).is_some());
+        return member.map(ProgramFailure::saying).or_else(|| traces::last_in(lines));
+    };
     let first = lines[..last].iter().rposition(|it| !is_message(it)).map_or(0, |it| it + 1);
     let frames = (0..lines.len()).rev().filter(|at| indentation(lines[*at]) == 0 && !is_message(&lines[*at]));
     let frames = frames.filter(|at| place_at_start(lines[*at]).is_some_and(|it| it.contains(".py:")));

@@ -110,3 +110,11 @@ fn any_other_output_is_quoted_by_its_last_line() {
     check("one\r\ngave up\r\n\r\n", &["|gave up||false"]);
     check(" \n", &[]);
 }
+
+#[test]
+fn pytest_shows_the_member_of_an_exception_group() {
+    let output = "=========== FAILURES ===========\n___________ test_a ___________\n  \
+        | ExceptionGroup: in a TaskGroup (1 sub-exception)\n    | ConnectionError: lost\n\
+        ====== short test summary info ======\nFAILED a.py::test_a - ConnectionErro...";
+    assert_eq!(ProgramFailure::all_in(output)[0].line, "ConnectionError: lost");
+}
