@@ -1,3 +1,5 @@
+"""Credits a wallet so that a resent command changes nothing."""
+
 from redis import RedisCluster
 
 redis = RedisCluster(host="n1", port=6379)

@@ -1,3 +1,5 @@
+"""Credits a wallet with one payment."""
+
 from redis import RedisCluster
 
 redis = RedisCluster(host="n1", port=6379)
