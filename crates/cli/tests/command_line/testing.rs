@@ -41,7 +41,10 @@ fn findings(report: &Value) -> Vec<String> {
 #[ignore = "slow"]
 fn the_outcomes_are_kept_apart() {
     let folder = workplace("test-outcomes");
-    search(&folder, "", "limits watchful", 5);
+    // Only the pause before INCR makes it run twice, which no expiry excuses.
+    let watchful = findings(&search(&folder, "", "limits watchful", 1));
+    assert!(watchful[0].starts_with("app-paused-before wrong result"), "{watchful:?}");
+    assert!(watchful[2].starts_with("app-paused depends on a key"), "{watchful:?}");
     let lost = "write-lost depends on a write that Redis may lose";
     let expired = "depends on a key that may expire";
     for (application, code, expected) in [
