@@ -87,7 +87,7 @@ fn real_and_simulated_servers_do_what_the_first_example_says() {
     if is_run_for_other_program() {
         return;
     }
-    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/gateway.md"));
+    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/serve.md"));
     let page = page.expect("the page is there");
     let block = page
         .split_once("## Real servers")
