@@ -87,16 +87,9 @@ fn real_and_simulated_servers_do_what_the_first_example_says() {
     if is_run_for_other_program() {
         return;
     }
-    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/serve.md"));
+    let page = fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/mixed-clusters.md"));
     let page = page.expect("the page is there");
-    let block = page
-        .split_once("## Real servers")
-        .expect("the section is there")
-        .1
-        .split("```")
-        .nth(1)
-        .and_then(|block| block.strip_prefix("text\n"))
-        .expect("an example");
+    let block = page.split("```").nth(1).and_then(|block| block.strip_prefix("text\n")).expect("an example");
     let first = free_ports(PORTS);
     let (orders, real) = (first + 6, first + 7);
     let mut script = block.replace("--bus", "--bus --port 7000");

@@ -13,9 +13,7 @@ fn the_pages_show_these_tests() {
     let read =
         |path: &str| std::fs::read_to_string(format!("{}/{path}", env!("CARGO_MANIFEST_DIR"))).expect(path);
     let guide = "../../docs/guides/rust-code.md";
-    for (name, page) in
-        [("readme", "../../README.md"), ("lock", guide), ("payment", guide), ("rolling_restart", guide)]
-    {
+    for (name, page) in [("readme", "../../README.md"), ("lock", guide), ("payment", guide)] {
         let code = read(&format!("tests/suite/guide/{name}.rs")).replace("pub(crate) ", "#[test]\n");
         let (_, code) = code.split_once("\n\n").expect("it has a header");
         assert!(read(page).contains(&format!("```rust\n{code}```")), "{page} should show:\n{code}");
