@@ -45,10 +45,10 @@ use values::{assignment, rule, seed, span, whole_seconds};
 
 const EXAMPLES: &str = "\
 Examples:
-  rcsim lab                                        break a live cluster in your browser
-  rcsim new node-timeout                           write a scenario for a usual question
-  rcsim run my.json --seed 7                       run a scenario; the seed repeats the run
   rcsim test -- pytest                             find failover bugs with the tests that you have
+  rcsim lab                                        break a live cluster in your browser
+  rcsim new node-timeout                           create a scenario from a template
+  rcsim run my.json --seed 7                       run a scenario; the seed repeats the run
   rcsim lookup L4                                  explain a code from a report";
 
 const RUN_EXAMPLES: &str = "\
@@ -157,7 +157,7 @@ pub(crate) enum CliCommand {
     /// Merge the results of `explore`, `test` or `compare` that were split with --shard
     #[command(after_help = sweeps::EXPLORE_EXIT_CODES)]
     Merge(MergeArguments),
-    /// Write a commented scenario for a usual question
+    /// Create a scenario from a template
     #[command(before_long_help = NEW_EXAMPLES)]
     New(NewArguments),
     /// Validate scenario files without running them
@@ -220,7 +220,8 @@ pub(crate) struct ScenarioArguments {
     /// Switch off a safeguard on all nodes, such as one-vote-per-epoch (see `rcsim rules`); repeatable
     #[arg(long, value_name = "SAFEGUARD", value_parser = rule, value_delimiter = ',')]
     pub(crate) without: Vec<Rule>,
-    /// Let plans for server binaries run into a known bug that they avoid, such as silent-bitfield, or all; repeatable
+    /// Also generate scenarios that trigger this known bug of server binaries, such as silent-bitfield, or all;
+    /// repeatable
     #[arg(long, value_name = "BUG", value_delimiter = ',')]
     pub(crate) include_bug: Vec<String>,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `rcsim new`: writes a commented scenario for a usual question.
+//! `rcsim new`: creates a scenario from a template.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};

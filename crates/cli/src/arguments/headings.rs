@@ -35,6 +35,7 @@ fn sorted(mut command: Command) -> Command {
     let name = command.get_name().to_owned();
     // The `--port` of other commands is a real one.
     let takes_program = command.get_arguments().any(|it| it.get_long() == Some("allow-exec"));
+    let takes_binary = command.get_arguments().any(|it| it.get_long() == Some("server"));
     for (heading, options) in HEADINGS.into_iter().filter(|(heading, _)| takes_program || *heading != PROGRAM)
     {
         for (position, long) in options.iter().enumerate() {
@@ -43,8 +44,10 @@ fn sorted(mut command: Command) -> Command {
             let Some(option) = option.filter(|_| (name.as_str(), *long) != ("shrink", "runs")) else {
                 continue;
             };
-            let (id, is_hidden) =
-                (option.get_id().clone(), option.is_hide_set() || (name == "learn" && heading == COMPOSE));
+            // Commands share their scenario options, and keep accepting those that they have no use for.
+            let is_useless =
+                (name == "learn" && heading == COMPOSE) || (*long == "include-bug" && !takes_binary);
+            let (id, is_hidden) = (option.get_id().clone(), option.is_hide_set() || is_useless);
             // This also moves the option to the end, which puts the headings in order.
             command = command.mut_arg(id, |it| {
                 it.help_heading(heading)

@@ -18,10 +18,11 @@ use super::values::with_home;
 const PIPE_WIDTH: usize = 100;
 
 /// Each group with its commands, in the order of the help.
-const GROUPS: [(&str, &[&str]); 6] = [
+const GROUPS: [(&str, &[&str]); 7] = [
+    ("Test your code", &["test", "serve", "test-client"]),
     ("Learn", &["learn", "lab", "grade"]),
-    ("Simulate", &["new", "run", "explain", "serve", "test-client", "cli", "check"]),
-    ("Search", &["test", "explore", "shrink", "compare", "diff", "model-check"]),
+    ("Simulate", &["new", "run", "explain", "cli", "check"]),
+    ("Search", &["explore", "shrink", "compare", "diff", "model-check"]),
     ("Real clusters", &["doctor", "import"]),
     ("Reference", &["lookup", "list", "bugs", "rules", "schema"]),
     ("Advanced", &["plan", "pin", "merge", "ablate", "bench", "completions", "man"]),

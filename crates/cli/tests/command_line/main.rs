@@ -21,6 +21,7 @@
 //! | `looking_up` | `check`, `plan`, `list`, `schema`, `bench`, `completions`, `man` |
 //! | `compose_projects` | `-f`, `COMPOSE_FILE`, links out of mounts, passwords in all outputs |
 //! | `documented`, `pages` | the commands in the manual; the output that it shows |
+//! | `subcommands` | the page that is generated from the help |
 //! | `files` | pipes, new folders, two processes in one sweep |
 //! | `overwriting`, `signals` | outputs that would replace other files; SIGTERM and SIGHUP |
 //! | `options` | options without effect, and unusual combinations that work |
@@ -87,6 +88,7 @@ mod shrinking;
 #[cfg(target_os = "linux")]
 mod signals;
 mod starting;
+mod subcommands;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod testing;
 #[cfg(unix)]
