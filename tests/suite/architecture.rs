@@ -151,6 +151,7 @@ const HOUSE: &[Arrows] = &[
             "clap",
             "clap_complete",
             "clap_mangen",
+            "csv",
             "ctrlc",
             "anstream",
             "anstyle",

@@ -30,7 +30,7 @@ pub(crate) use imports::{FuzzerArguments, ImportKind, LogsArguments, LogsFormat,
 pub(crate) use model_check::ModelCheckArguments;
 pub(crate) use programs::ProgramArguments;
 pub(crate) use questions::{
-    DiffArguments, ExplainArguments, GradeArguments, LabArguments, LearnArguments, LessonFormat,
+    DiffArguments, ExplainArguments, GradeArguments, GradeFormat, LabArguments, LearnArguments, LessonFormat,
     ServeArguments, ServeFormat, StartDate,
 };
 pub(crate) use servers::{BuildArguments, ServerArguments, ServerChoice};

@@ -7,6 +7,7 @@ mod worker;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use rcsim_lab::exercise::Answer;
 use rcsim_lab::lab::FIRST;
 use rcsim_report::escape::in_line;
 
@@ -27,7 +28,7 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
         return worker::work();
     }
     let source = match &arguments.scenario {
-        Some(name) => crate::grade::find(name)?,
+        Some(name) => source::find(Some(name))?,
         None => ScenarioSource {
             name: FIRST.0.to_owned(),
             text: FIRST.1.to_owned(),
@@ -42,8 +43,11 @@ pub(crate) fn lab(arguments: &LabArguments, terminal: &Terminal) -> Result<Exit,
         // Its texts describe another run.
         scenario.lesson.clear();
     }
+    // The lab keeps the changes in an answer apart from its exercise.
+    let text =
+        if !is_changed && Answer::saved(&source.text).is_some() { source.text } else { scenario.to_json() };
     let name = if is_changed { String::new() } else { source.name };
-    let setup = Setup { start: (name, scenario.to_json(), seed), share_url: arguments.share_url.clone() };
+    let setup = Setup { start: (name, text, seed), share_url: arguments.share_url.clone() };
     // What the lab cannot show is said here, not only on the page.
     setup.lab().start().map_err(CommandError::Message)?;
     let mut worker = Worker::new(setup);

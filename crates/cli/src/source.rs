@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
+use rcsim_lab::exercise::{self, Answer};
 use rcsim_scenario::{
     Diagnostic, Diagnostics, PublishedPort, Scenario, ScenarioFiles, Severity, Span, TextRange, Vocabulary,
     code, read_limited,
@@ -60,6 +61,14 @@ pub(crate) fn find(name: Option<&str>) -> Result<ScenarioSource, CommandError> {
     let path = Path::new(wanted);
     if name.is_some() && path.exists() && !path.is_dir() {
         return read(path);
+    }
+    if let Some((name, text)) = exercise::built_in(wanted) {
+        return Ok(ScenarioSource {
+            name: name.to_owned(),
+            text: text.to_owned(),
+            imported: None,
+            defaults: Vec::new(),
+        });
     }
     if library::find(wanted).is_none() {
         if compose::is_project(path) {
@@ -303,6 +312,11 @@ pub(crate) fn readable(
     arguments: &ComposeFileArguments,
     terminal: &Terminal,
 ) -> Result<ScenarioSource, CommandError> {
+    if let Some(answer) = Answer::saved(&source.text) {
+        let scenario = answer.and_then(|it| it.to_scenario());
+        let scenario = scenario.map_err(|why| CommandError::Message(format!("{}: {why}", source.name)))?;
+        return Ok(ScenarioSource { text: scenario.to_json(), ..source });
+    }
     let source = match source.imported {
         None => import::converted(&source, arguments, terminal).unwrap_or(Ok(source))?,
         Some(_) => source,

@@ -2,7 +2,7 @@
 
 import { ask } from "lab/engine.js";
 import { packed, unpacked } from "lab/link.js";
-import { planOf } from "lab/plan.js";
+import { answerOf, planOf, restoredPlan } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./course.js").Course} Course */
@@ -106,5 +106,7 @@ function written(plan) {
  * @returns {Promise<Plan>}
  */
 async function read({ from, scenario, seed, acts, timeout, version = null, size, settings, wait }) {
-  return { from, scenario: scenario ?? (await ask({ ask: "open", name: from })).scenario, seed, acts, timeout, version, size, settings, wait };
+  const plan = { from, scenario: scenario ?? (await ask({ ask: "open", name: from })).scenario, seed, acts, timeout, version, size, settings, wait };
+  // A link of release 0.4 to a reopened draft has the draft's changes inside its exercise.
+  return scenario?.exercise ? restoredPlan(await ask({ ask: "open", text: JSON.stringify(answerOf(plan)) })) : plan;
 }

@@ -3,7 +3,7 @@
 
 import { addButton, add, byId, clock, lasting } from "lab/dom.js";
 import { notify, report } from "lab/notice.js";
-import { idleActs, spanOf, timeoutOf, versionOf, whyIdle, wordsOf } from "lab/plan.js";
+import { idleActs, timeOfAct, timeoutOf, versionOf, whyIdle, wordsOf } from "lab/plan.js";
 import { isRecorded } from "lab/recorded-page.js";
 
 /** @typedef {import("./types.js").Entry} Entry */
@@ -140,7 +140,7 @@ export class Changes {
     const idle = idleActs(plan, this.screen.stage.run);
     plan.acts.forEach((entry, index) => {
       const item = add(acts, "li", { class: idle.includes(index) && "idle" });
-      const at = spanOf(entry.at);
+      const at = timeOfAct(plan, this.screen.stage.run, index);
       addButton(item, `${(at / 1000).toFixed(1)} s ${wordsOf(entry)}${idle.includes(index) ? ": no effect" : ""}`, () => this.screen.time.seek(at), { title: "Go to this moment" });
       const takeBack = () => void this.change((plan) => plan.acts.splice(index, 1));
       addButton(item, "×", takeBack, { "aria-label": `Undo: ${wordsOf(entry)}` });

@@ -4,7 +4,7 @@ import { add, addButton, byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { Lesson } from "lab/lesson.js";
 import { report } from "lab/notice.js";
-import { planOf } from "lab/plan.js";
+import { isChanged, planOf, restoredPlan } from "lab/plan.js";
 import { inputOf } from "lab/runs.js";
 
 /** @typedef {import("./types.js").Plan} Plan */
@@ -48,7 +48,7 @@ export class Course {
   async open(source) {
     byId("lessons-menu").hidePopover();
     try {
-      await this.begin(planOf(await ask({ ask: "open", ...source })));
+      await this.begin(restoredPlan(await ask({ ask: "open", ...source })));
     } catch (error) {
       report(error);
     }
@@ -56,7 +56,7 @@ export class Course {
 
   /** Starts the lesson of a scenario, or else shows its beginning. @param {Plan} plan */
   begin(plan) {
-    if (plan.scenario.lesson) return this.openLesson(plan);
+    if (plan.scenario.lesson && !isChanged(plan)) return this.openLesson(plan);
     this.branches.open(plan);
     return this.screen.show(false);
   }

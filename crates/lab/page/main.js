@@ -18,7 +18,7 @@ import { drawLegend } from "lab/messages.js";
 import { openNodeMenu } from "lab/node-menu.js";
 import { report } from "lab/notice.js";
 import { offerOperations } from "lab/operate-menu.js";
-import { planOf } from "lab/plan.js";
+import { planOf, restoredPlan } from "lab/plan.js";
 import { Questions } from "lab/questions.js";
 import { isRecorded, showCommands } from "lab/recorded-page.js";
 import { Screen } from "lab/screen.js";
@@ -109,8 +109,10 @@ async function start() {
     return false;
   });
   if (isLinked) return;
-  if (begun.scenario.exercise || (begun.scenario.lesson && !begun.from)) return course.begin(planOf(begun));
-  branches.open(planOf(begun));
+  // Here `version` is that of rcsim, not of the servers.
+  const first = restoredPlan({ ...begun, version: null });
+  if (begun.scenario.exercise || (begun.scenario.lesson && !begun.from)) return course.begin(first);
+  branches.open(first);
   branches.now.ms = 2000;
   await screen.show(true);
 }

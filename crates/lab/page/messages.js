@@ -25,6 +25,9 @@ const MOST_PINGS = 40;
 /** Messages keep this far to the right, so that those in opposite directions pass each other. */
 const LANE = 5;
 
+/** How long the mark of a dropped message stays, in virtual ms. */
+const MARKED = 1000;
+
 /** Names that say more than those of the protocol. @type {Record<string, string>} */
 const NAMES = { "auth-req": "a vote request", "auth-ack": "a vote" };
 
@@ -48,6 +51,11 @@ export function endOf([sent, read, , , , due]) {
   return read ?? due ?? sent;
 }
 
+/** @param {import("./types.js").Run} run @param {number} ms */
+export function droppedAt({ hits }, ms) {
+  return hits.filter(({ t, isDropped }) => isDropped && t <= ms + 1e-6 && ms < t + MARKED);
+}
+
 /**
  * Where a message is. It waits at its sender while its path is cut, and at its receiver until it is read.
  * @param {Packet} packet
@@ -68,14 +76,21 @@ export function positionOf([sent, read, from, to, , due], { points, radius }, ms
 /**
  * @param {{ trails: Element, packets: Element }} layers
  * @param {import("./layout.js").Layout} layout
- * @param {{ packets: Packet[], ms: number, shown: number }} scene `shown` is the shortest time that a flight is drawn to take,
+ * @param {import("./overlay.js").Scene} scene `shown` is the shortest time that a flight is drawn to take,
  *   in virtual ms: most are faster than an eye. It is 0 while the run is paused.
  * @param {(packet: Packet) => void} open
  * @param {(place: number) => boolean} isVoter
  */
-export function drawMessages(layers, layout, { packets, ms, shown }, open, isVoter) {
+export function drawMessages(layers, layout, { packets, dropped, ms, shown }, open, isVoter) {
   layers.trails.replaceChildren();
   layers.packets.replaceChildren();
+  for (const { from, to } of dropped) {
+    const [start, end] = [layout.points[from], layout.points[to]];
+    if (!start || !end) continue;
+    const { x, y } = towards(start, end, distance(start, end) / 2);
+    add(layers.trails, "line", { class: "trail onward fail", x1: start.x, y1: start.y, x2: end.x, y2: end.y });
+    add(layers.packets, "path", { class: "dropped", "data-way": `${from} ${to}`, d: SHAPES.lost, transform: `translate(${x} ${y}) scale(1.5)` });
+  }
   // The rare messages come last, so that they are on top.
   const pings = packets.filter((it) => isPing(it[4])).slice(0, shown ? MOST_PINGS : Infinity);
   for (const packet of [...pings, ...packets.filter((it) => !isPing(it[4]))]) {

@@ -27,6 +27,7 @@ import { calm } from "lab/transport.js";
  * @property {{ name: string, kind: string }[]} hosts the clients and the terminal that are shown
  * @property {ClientRequest[]} requests
  * @property {import("./types.js").Packet[]} packets
+ * @property {import("./types.js").MessageHit[]} dropped the messages that have just been dropped
  * @property {number} shown the shortest time for which a message can be seen; 0 while the run is paused
  * @property {import("./types.js").Rumour | undefined} rumour the news that is drawn instead of all else
  * @property {import("./ballots.js").Ballot[]} ballots

@@ -31,6 +31,25 @@ export function planOf({ from, scenario, seed }) {
 }
 
 /**
+ * A file as the engine has opened it. An answer comes with the reader's changes.
+ * @param {Parameters<typeof planOf>[0] & Partial<Plan>} opened
+ * @returns {Plan}
+ */
+export function restoredPlan(opened) {
+  const { acts = [], version = null, size, settings, wait } = opened;
+  return { ...planOf(opened), acts, version, size, settings, wait };
+}
+
+/**
+ * The answer to an exercise, as it is graded and saved (crates/lab/src/exercise/answer.rs).
+ * @param {Plan} plan
+ */
+export function answerOf({ from, scenario, seed, acts, timeout, version, size, settings, wait }) {
+  const all = { ...settings, ...(timeout !== null && { "cluster-node-timeout": String(timeout) }) };
+  return { actions: acts, settings: all, version: version ?? undefined, size, wait, seed, "answer-to": from || scenario };
+}
+
+/**
  * Whether the reader has changed the scenario.
  * @param {Plan} plan
  */
@@ -48,7 +67,7 @@ function setUpInWords({ size, timeout, version, settings, wait }) {
     size && `${size.masters} masters with ${size.replicas} replica${size.replicas === 1 ? "" : "s"} each${size.zones ? ` in ${size.zones} zones` : ""}`,
     timeout !== null && `timeout ${lasting(timeout)}`,
     version,
-    ...Object.entries(settings ?? {}).map((pair) => pair.join(" ")),
+    ...Object.entries(settings ?? {}).map(([name, value]) => `${name} ${value ?? "default"}`),
     wait && "WAIT",
   ];
   return all.flatMap((words) => (words ? [words] : []));
@@ -82,7 +101,9 @@ export function sizeOf({ size, scenario }) {
 export function scenarioOf(plan) {
   if (!isChanged(plan)) return plan.scenario;
   const scenario = structuredClone(plan.scenario);
-  scenario.timeline = [...(scenario.timeline ?? []), ...plan.acts];
+  // As in the grade, an act without effect does not spoil an answer.
+  const acts = scenario.exercise ? plan.acts.map((act) => ({ ...act, "must-fire": false })) : plan.acts;
+  scenario.timeline = [...(scenario.timeline ?? []), ...acts];
   const { masters, replicas, zones } = sizeOf(plan);
   const last = Math.max(0, ...plan.acts.map((act) => spanOf(act.at) + lengthOf(act, masters * (replicas + 1))));
   // The goals of an exercise count up to its own end.
@@ -94,6 +115,7 @@ export function scenarioOf(plan) {
   if (plan.size) scenario.cluster = { ...scenario.cluster, masters, replicas, zones: zones || undefined };
   if (sparesOf(plan.acts) > (scenario.cluster?.extra ?? 0)) scenario.cluster = { ...scenario.cluster, extra: sparesOf(plan.acts) };
   if (plan.settings) scenario.cluster = { ...scenario.cluster, settings: { ...scenario.cluster?.settings, ...plan.settings } };
+  for (const [name, value] of Object.entries(plan.settings ?? {})) if (value === null) delete scenario.cluster.settings[name];
   if (plan.wait) for (const client of scenario.clients ?? []) client.wait ??= { replicas: 1 };
   if (plan.timeout !== null) {
     scenario.cluster = { ...scenario.cluster, settings: { ...scenario.cluster?.settings, "cluster-node-timeout": String(plan.timeout) } };
@@ -103,7 +125,7 @@ export function scenarioOf(plan) {
 }
 
 /** Keys of an entry that say when and how, not what. */
-const DETAILS = ["at", "for", "id", "as"];
+const DETAILS = ["at", "for", "id", "as", "must-fire"];
 
 /**
  * An act in words.
@@ -138,7 +160,7 @@ function deedInWords(word, value, act) {
     case "heal":
       return "heal the network";
     case "network":
-      if (value.count) return `${value.drop ? "drop" : "delay"} ${messageName(value.drop ?? value.messages)} ${value.between.join(" → ")}`;
+      if (value.count) return `${value.drop ? "drop" : "delay"} ${messageName(String(value.drop ?? value.messages))} ${value.between.join(" → ")}`;
       return `${value.loss ? "lossy" : "slow"} link ${value.between.map(all).join(" – ")}`;
     case "clock":
       return `clock of ${value.node} ${value.jump}`;
@@ -159,6 +181,16 @@ function deedInWords(word, value, act) {
 export function idleActs({ acts, scenario }, { idle }) {
   const first = scenario.timeline?.length ?? 0;
   return idle.map((index) => index - first).filter((index) => index >= 0 && index < acts.length);
+}
+
+/**
+ * When an act takes effect, in ms. One that drops or delays a message waits for it.
+ * @param {Plan} plan
+ * @param {import("./types.js").Run} run
+ * @param {number} index
+ */
+export function timeOfAct({ acts, scenario }, { hits }, index) {
+  return hits.find(({ entry }) => entry === (scenario.timeline?.length ?? 0) + index)?.t ?? spanOf(acts[index].at);
 }
 
 /**
@@ -189,7 +221,7 @@ export function titleOf(plan) {
  * @param {Plan} plan
  */
 export function timeoutOf(plan) {
-  return plan.timeout ?? spanOf(plan.settings?.["cluster-node-timeout"] ?? plan.scenario.cluster?.settings?.["cluster-node-timeout"] ?? 15_000);
+  return plan.timeout ?? spanOf({ ...plan.scenario.cluster?.settings, ...plan.settings }["cluster-node-timeout"] ?? 15_000);
 }
 
 /**

@@ -226,7 +226,7 @@ export class Ring {
    */
   drawPackets(states, scene) {
     // A message that is drawn anew between the press and the release gets no click.
-    const key = String([scene.ms, scene.shown, scene.packets]);
+    const key = String([scene.ms, scene.shown, scene.packets, JSON.stringify(scene.dropped)]);
     if (key === this.packetsDrawn) return;
     this.packetsDrawn = key;
     this.packets.classList.toggle("still", !scene.shown);

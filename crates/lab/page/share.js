@@ -28,7 +28,11 @@ export function offerToShare(branches, address, hosted) {
     url.hash = await address.fragment();
     await copy(url.href, "The link is copied.");
   });
-  onClick("save-scenario", () => saveScenario(branches.now.plan, "lab.json"));
+  onClick("save-scenario", () => {
+    // The file has the seed, because with another one a dropped message may not exist.
+    const { scenario, seed } = inputOf(branches.now.plan);
+    saveJson("lab.json", { ...scenario, seed });
+  });
   onClick("save-svg", () => save("ring.svg", new Blob([pictureOf(svg())], { type: "image/svg+xml" })));
   onClick("save-png", () => pngOf(svg()).then((png) => save("ring.png", png), report));
   for (const [button, command] of [["copy", "command"], ["copy-live", "live"]]) {
@@ -38,20 +42,15 @@ export function offerToShare(branches, address, hosted) {
   }
 }
 
-/**
- * The file has the seed, because with another one a dropped message may not exist.
- * @param {import("./types.js").Plan} plan
- * @param {string} name
- */
-export function saveScenario(plan, name) {
-  const { scenario, seed } = inputOf(plan);
-  save(name, new Blob([`${JSON.stringify({ ...scenario, seed }, null, 2)}\n`], { type: "application/json" }));
+/** @param {string} name @param {object} value */
+export function saveJson(name, value) {
+  save(name, new Blob([`${JSON.stringify(value, null, 2)}\n`], { type: "application/json" }));
 }
 
 /** @param {import("./types.js").Plan} plan */
 export function drawCommand(plan) {
   if (isRecorded()) return;
-  const isNamed = plan.from && !plan.from.startsWith("lab/") && !plan.scenario.exercise && !isChanged(plan);
+  const isNamed = plan.from && !plan.from.startsWith("lab/") && !isChanged(plan);
   byId("command").textContent = isNamed ? `rcsim run ${plan.from} --seed ${plan.seed}` : `rcsim run lab.json --seed ${plan.seed}`;
   byId("command").title = isNamed ? "" : "This command needs the file lab.json. To create the file, open the Share menu and choose Save the scenario.";
 }

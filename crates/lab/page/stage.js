@@ -9,6 +9,7 @@ import { healthOf } from "lab/health.js";
 import { Lanes } from "lab/lanes.js";
 import { pilesAt } from "lab/losses.js";
 import { Matrix } from "lab/matrix.js";
+import { droppedAt } from "lab/messages.js";
 import { split } from "lab/operations.js";
 import { MOST_CLIENTS, RequestChoice, drawRequestLines, isOutdated } from "lab/request-choice.js";
 import { Ring } from "lab/ring.js";
@@ -152,7 +153,7 @@ export class Stage {
     const terminals = requests.filter((it) => it.sender === "terminal").map(({ who }) => ({ name: who, kind: "redis-cli" }));
     const hosts = [...clients.map((name) => ({ name, kind: run.applications?.names.includes(name) ? "program" : "client" })), ...terminals];
     const ballots = this.details.votes ? ballotsAt(electionAt(run, ms), ms) : [];
-    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, packets, shown, rumour, ballots, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
+    const scene = { ms, health: healthOf(run, states, ms), sides: sidesAt(run, this.history, ms), hosts, requests, packets, dropped: droppedAt(run, ms), shown, rumour, ballots, piles: pilesAt(run, ms), keys: { slot, holders }, epochs, details: this.details };
     this.ring.draw(states, scene, run.timeout);
     if (this.side) return;
     drawRequestLines(byId("requests"), run, requests, ms);

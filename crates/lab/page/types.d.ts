@@ -25,6 +25,7 @@ export interface Run {
   faults: Fault[];
   /** The entries of the timeline that had no effect, by their number. */
   idle: number[];
+  hits: MessageHit[];
   elections: Election[];
   programs: { t: number; typed: string; printed: string }[];
   /** Acknowledged writes that are lost at the end. */
@@ -81,6 +82,15 @@ export interface Rumour {
   subject: number;
   /** When which node first had it, and its teller; `null` if it found out by itself. */
   hops: [number, number, number | null][];
+}
+
+/** A message that a timeline entry drops or delays (crates/lab/src/message_hits.rs). */
+export interface MessageHit {
+  entry: number;
+  t: number;
+  from: number;
+  to: number;
+  isDropped: boolean;
 }
 
 export interface Goal {
@@ -365,8 +375,8 @@ export interface Plan {
   /** The version of the servers that the reader chose. */
   version: string | null;
   size?: ClusterSize;
-  /** Settings of all nodes that the reader chose. */
-  settings?: Record<string, string>;
+  /** Settings of all nodes that the reader chose; `null` for the server's default. */
+  settings?: Record<string, string | null>;
   /** Whether all clients follow their writes with WAIT. */
   wait?: boolean;
 }

@@ -1,17 +1,20 @@
 //! Grades answers to an exercise, for the page and for `rcsim grade`.
 //!
-//! An answer is the exercise's scenario with the learner's changes. It is never run itself: its allowed changes are applied
-//! to the lecturer's copy, and any other difference gets it refused.
+//! An answer is the learner's actions and settings. They are applied to the lecturer's copy, which alone decides the
+//! faults, the goals and the seeds.
 
 mod answer;
+mod changes;
 
 use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_runner::{Keep, Options, run_observed};
 use rcsim_scenario::{Exercise, Scenario};
 use serde_json::{Value, json};
 
+pub use self::answer::Answer;
+use self::changes::Changes;
 pub use crate::goals::Goal;
-use crate::goals::GoalWatch;
+use crate::goals::{GoalWatch, in_plain_words};
 
 macro_rules! built_in {
     ($($name:literal),+) => {
@@ -26,8 +29,14 @@ pub const BUILT_IN: &[(&str, &str)] = built_in!(
     "2-plan-a-shutdown",
     "3-stop-a-failover",
     "4-lose-fewer-writes",
-    "5-split-a-vote"
+    "5-split-a-vote",
+    "6-start-a-rumour"
 );
+
+/// The name and the text of a built-in exercise.
+pub fn built_in(name: &str) -> Option<(&'static str, &'static str)> {
+    BUILT_IN.iter().find(|(known, _)| *known == name).copied()
+}
 
 /// The lecturer's copy of an exercise.
 #[derive(Clone, Copy, Debug)]
@@ -67,23 +76,42 @@ impl<'a> Grader<'a> {
                 "an exercise cannot have a nemesis; `rcsim plan` turns its faults into a timeline".to_owned()
             );
         }
+        if scenario.runs_programs() {
+            return Err(r#"an exercise cannot run a program; remove "exec""#.to_owned());
+        }
         Ok(Grader { scenario, rules })
     }
 
     /// Grades an answer. The result is void if `go_on` has stopped a run.
-    pub fn grade(self, answer: &Scenario, go_on: &dyn Fn() -> bool) -> Grade {
-        let (scenario, actions) = match answer::apply(self.scenario, self.rules, answer) {
-            Ok(applied) => applied,
-            Err(why) => return Grade::Refused(why),
-        };
-        let seeds = (0..self.rules.seeds).map(|count| {
+    pub fn grade(self, answer: &Answer, go_on: &dyn Fn() -> bool) -> Grade {
+        match self.apply(answer) {
+            Ok((scenario, actions)) => {
+                Grade::Judged { actions, seeds: self.runs(&scenario, go_on).collect() }
+            }
+            Err(why) => Grade::Refused(why),
+        }
+    }
+
+    /// The exercise with the changes of an answer, and the number of actions among them; or why the answer is refused.
+    fn apply(self, answer: &Answer) -> Result<(Scenario, usize), String> {
+        let changed = answer.changes_to(self.scenario)?.added_to(self.scenario)?;
+        let changes = Changes::between(self.scenario, &changed)?.checked(self.scenario, self.rules)?;
+        let count = changes.action_count();
+        if let Some(most) = self.rules.most_actions.filter(|most| count > *most as usize) {
+            return Err(format!("the answer has {count} actions, and the exercise allows {most}"));
+        }
+        Ok((changes.added_to(self.scenario)?, count))
+    }
+
+    /// Each seed with its goals.
+    fn runs(self, scenario: &Scenario, go_on: &dyn Fn() -> bool) -> impl Iterator<Item = (u64, Vec<Goal>)> {
+        (0..self.rules.seeds).map(move |count| {
             let seed = self.scenario.seed.unwrap_or(1).wrapping_add(count.into());
             let (options, mut watch) =
                 (Options { keep: Keep::Nothing, ..Options::seeded(seed) }, GoalWatch::default());
-            let run = run_observed(&scenario, &options, go_on, &mut watch);
-            (seed, watch.goals(&scenario, &run))
-        });
-        Grade::Judged { actions, seeds: seeds.collect() }
+            let run = run_observed(scenario, &options, go_on, &mut watch);
+            (seed, in_plain_words(watch.goals(scenario, &run), scenario))
+        })
     }
 }
 
@@ -129,5 +157,7 @@ impl Grade {
     }
 }
 
+#[cfg(test)]
+mod search_tests;
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,7 @@
 //! The goals of a run: its expectations, and the conditions without which meeting them proves nothing.
 
+mod sentence;
+
 use rcsim_observe::{Observer, Operation, Summary, Verdict};
 use rcsim_scenario::{Expectation, Scenario};
 use serde_json::{Value, json};
@@ -19,6 +21,16 @@ impl Goal {
     pub(crate) fn to_json(&self) -> Value {
         json!({ "text": self.text, "met": self.is_met, "seen": self.seen })
     }
+}
+
+/// The goals of an exercise in a learner's words. Only without server binaries do they always begin with those of `expect`.
+pub(crate) fn in_plain_words(mut goals: Vec<Goal>, exercise: &Scenario) -> Vec<Goal> {
+    for (goal, expectation) in goals.iter_mut().zip(&exercise.expect) {
+        if let Some(text) = sentence::of(expectation) {
+            goal.text = text;
+        }
+    }
+    goals
 }
 
 /// Follows a run for what its summary lacks.

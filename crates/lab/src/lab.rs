@@ -10,8 +10,8 @@ use rcsim_scenario::{CommandLine, Scenario};
 use serde_json::{Value, json};
 
 use crate::diagnosis::diagnosis;
-use crate::exercise::{BUILT_IN, Grader};
-use crate::request::{Request, RunInput, scenario};
+use crate::exercise::{Answer, BUILT_IN, Grader};
+use crate::request::{Request, RunInput, check_fit, scenario};
 use crate::run_json::FinishedRun;
 use crate::traffic::{TrafficReplay, way_of_key};
 use crate::{lesson, questions};
@@ -129,8 +129,11 @@ impl Lab {
             }
             Request::Run(of) => Ok(self.run(of, go_on)?.to_json()),
             Request::OpenText(text) => opened("", &text, None),
-            Request::Grade { exercise, answer } => {
-                let grade = Grader::of(&exercise)?.grade(&answer, go_on);
+            Request::OpenAnswer(text, open) => Answer::read(&text)
+                .and_then(|answer| answer.replacing(&open))
+                .map_err(|why| format!("this file is refused: {why}")),
+            Request::Grade(answer) => {
+                let grade = Grader::of(answer.exercise())?.grade(&answer, go_on);
                 go_on()
                     .then(|| grade.to_json())
                     .ok_or_else(|| "grading takes too long for the lab: use `rcsim grade`".to_owned())
@@ -219,13 +222,15 @@ fn keep<T>(list: &mut Vec<T>, count: usize) {
 }
 
 /// A scenario as the page takes it over: what its seed draws is drawn now, so that a later end of the run changes nothing.
+/// An answer opens as its exercise with the reader's changes.
 fn opened(name: &str, text: &str, seed: Option<u64>) -> Result<Value, String> {
-    let scenario = scenario(text)?;
+    let answer = Answer::saved(text).unwrap_or_else(|| scenario(text).map(Answer::edited))?;
+    let scenario = answer.exercise();
+    check_fit(scenario)?;
     if scenario.exercise().is_some() {
-        Grader::of(&scenario)?;
+        Grader::of(scenario)?;
     }
-    let seed = seed.or(scenario.seed).unwrap_or(1);
-    Ok(plan(name, &scenario, seed))
+    Ok(answer.to_plan(seed).unwrap_or_else(|| plan(name, scenario, seed.or(scenario.seed).unwrap_or(1))))
 }
 
 /// What decides a run, as the page keeps it.

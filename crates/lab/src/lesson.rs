@@ -9,8 +9,8 @@
 //! | `topics` | answers to general questions, such as those in the titles of the lessons |
 
 use rcsim_observe::{Event, Names, Record, Summary};
-use rcsim_report::{Interest, LessonSection, Plain, sentence};
-use rcsim_runner::NoStop;
+use rcsim_report::{Interest, LessonSection, Plain, Tellers, sentence};
+use rcsim_runner::{Lesson, NoStop, lesson_observed};
 use rcsim_scenario::{Moment, Scenario, Span};
 use serde_json::{Value, json};
 
@@ -71,10 +71,16 @@ fn is_told(record: &Record, run: &Summary) -> bool {
     !is_input && sentence(&record.event, &run.names, &run.faults).interest == Interest::Story
 }
 
+/// Runs a lesson, and notes who told whom.
+fn with_tellers(scenario: &Scenario, seed: u64) -> (Lesson, Tellers) {
+    let mut tellers = Tellers::default();
+    (lesson_observed(scenario, seed, &mut tellers), tellers)
+}
+
 /// The steps of a lesson, each with the moment at which it stops the run.
 pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
     // The same order as in a terminal: first the random faults are drawn, then the run is made.
-    let lesson = rcsim_runner::lesson(&rcsim_runner::plan(scenario, seed), seed);
+    let (lesson, tellers) = with_tellers(&rcsim_runner::plan(scenario, seed), seed);
     let steps = scenario.lesson.iter().zip(&lesson.stops).map(|(step, stop)| {
         let stop = match stop {
             Ok(stop) => stop,
@@ -82,7 +88,7 @@ pub(crate) fn steps(scenario: &Scenario, seed: u64) -> Value {
         };
         let run = &lesson.run;
         let (records, until_ns) = (&run.records[stop.since.clone()], stop.state.at_ns);
-        let section = LessonSection { run, records, until_ns, width: usize::MAX };
+        let section = LessonSection { run, tellers: &tellers, records, until_ns, width: usize::MAX };
         let shows = step.shows.map(|side| {
             let lines = rcsim_report::aspect(side, &stop.state, &run.names);
             json!({ "side": side.word(), "lines": lines })

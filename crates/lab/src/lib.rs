@@ -11,6 +11,7 @@
 //! | `client_counts`, `lost_writes` | the successes, errors and losses of clients over time |
 //! | `traffic` | the period that the page shows: `client_requests` and `slot_keys` |
 //! | `message_log` | the bus messages, with their contents and their fate |
+//! | `message_hits` | the single messages that are dropped or delayed |
 //! | `news` | who told whom |
 //! | `goals`, [`exercise`] | the goals of a run, and the grade of an answer |
 //! | `diagnosis` | a pasted `CLUSTER NODES`, with doctor's answer |
@@ -42,6 +43,7 @@ mod lag;
 pub mod lesson;
 pub mod library;
 mod lost_writes;
+mod message_hits;
 mod message_log;
 mod news;
 mod packet_log;

@@ -39,6 +39,7 @@ pub fn resembling(name: &str) -> Vec<&'static str> {
     let word = name.trim_end_matches(".json").rsplit('/').next().unwrap_or_default().to_ascii_lowercase();
     ALL.iter()
         .map(|scenario| scenario.name)
+        .chain(crate::exercise::BUILT_IN.iter().map(|(name, _)| *name))
         .filter(|known| !word.is_empty() && known.contains(&word))
         .collect()
 }

@@ -71,6 +71,12 @@ impl MessageLog {
         shown.collect()
     }
 
+    /// The messages that are sent at an instant.
+    pub(crate) fn sent_at(&self, at_ns: u64) -> impl Iterator<Item = Packet> {
+        let first = self.messages.partition_point(|it| it.packet.sent_ns < at_ns);
+        self.messages[first..].iter().map(|it| it.packet).take_while(move |it| it.sent_ns == at_ns)
+    }
+
     /// One message, opened.
     pub(crate) fn open(&self, number: usize, scenario: &Scenario, run: &Summary) -> Result<Value, String> {
         let logged = self.messages.get(number).ok_or_else(|| format!("this run has no message {number}"))?;

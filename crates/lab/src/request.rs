@@ -4,6 +4,7 @@ use rcsim_observe::Aspect;
 use rcsim_scenario::Scenario;
 use serde_json::Value;
 
+use crate::exercise::Answer;
 use crate::questions::PageQuestion;
 
 /// A scenario may have this many bytes.
@@ -18,8 +19,10 @@ pub(crate) enum Request {
     Start,
     /// An embedded scenario.
     Open(String),
-    /// The text of a scenario file.
+    /// The text of a scenario or an answer.
     OpenText(String),
+    /// The text of an answer, and the answer that it is to replace.
+    OpenAnswer(String, Box<Answer>),
     /// A run.
     Run(RunInput),
     /// The steps of a scenario's lesson.
@@ -27,7 +30,7 @@ pub(crate) enum Request {
     /// The bus message with this number.
     Message(RunInput, usize),
     /// The grade of an answer to an exercise.
-    Grade { exercise: Box<Scenario>, answer: Box<Scenario> },
+    Grade(Box<Answer>),
     /// The traffic of a period, in virtual ns.
     Packets(RunInput, u64, u64),
     /// The way to a key at a time in virtual ns, from the node with this name and port.
@@ -74,16 +77,14 @@ impl Request {
             "start" => Request::Start,
             "open" if value["text"].is_string() => Request::OpenText(word("text")?),
             "open" => Request::Open(word("name")?),
+            "open-answer" => Request::OpenAnswer(word("text")?, answer_of(&value)?),
             "run" => Request::Run(run_of(&value)?),
             "lesson" => Request::Lesson(run_of(&value)?),
             "message" => {
                 let number = value["number"].as_u64().ok_or("the request needs a \"number\"")?;
                 Request::Message(run_of(&value)?, number as usize)
             }
-            "grade" => Request::Grade {
-                exercise: scenario(&value["exercise"].to_string())?.into(),
-                answer: run_of(&value)?.scenario.into(),
-            },
+            "grade" => Request::Grade(answer_of(&value)?),
             "packets" => Request::Packets(run_of(&value)?, time("from")?, time("to")?),
             "key" => {
                 let port = value["port"].as_u64().and_then(|port| u16::try_from(port).ok());
@@ -132,6 +133,12 @@ pub(crate) fn question_of(request: &Value) -> Result<PageQuestion, String> {
     })
 }
 
+fn answer_of(request: &Value) -> Result<Box<Answer>, String> {
+    let answer = Answer::of_file(&request["answer"])?;
+    check_fit(answer.exercise())?;
+    Ok(answer.into())
+}
+
 /// The scenario with its seed, which is a text: JavaScript has no whole numbers of 64 bits.
 fn run_of(request: &Value) -> Result<RunInput, String> {
     let text = match &request["scenario"] {
@@ -151,6 +158,12 @@ pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
     }
     let read = rcsim_scenario::parse(text, "the scenario", &rcsim_runner::vocabulary());
     let scenario = read.map_err(|wrong| wrong.render(rcsim_scenario::Colour::Plain))?;
+    check_fit(&scenario)?;
+    Ok(scenario)
+}
+
+/// Refuses a scenario that the lab cannot run or show.
+pub(crate) fn check_fit(scenario: &Scenario) -> Result<(), String> {
     if scenario.runs_programs() {
         return Err("the lab never runs the programs of \"exec\"; use `rcsim run --allow-exec`".to_owned());
     }
@@ -159,6 +172,6 @@ pub(crate) fn scenario(text: &str) -> Result<Scenario, String> {
         true => Err(format!(
             "the cluster has {nodes} nodes: the lab shows up to {NODES}; use `rcsim run` for more"
         )),
-        false => Ok(scenario),
+        false => Ok(()),
     }
 }

@@ -1,5 +1,7 @@
 //! A whole run as JSON: its story, its elections, its faults, and what the nodes believed at each moment.
 
+use std::borrow::Cow;
+
 use rcsim_observe::{ActionSubject, BinaryReport, Event, Record, Summary};
 use rcsim_report::narration::{fault_ends_ns, story};
 use rcsim_report::{Interest, NodeStates, RecordedRun, StoryLine, Symbol, VerdictText, results, sentence};
@@ -9,8 +11,9 @@ use serde_json::{Value, json};
 use crate::client_counts::ClientCounts;
 use crate::elections::Elections;
 use crate::frames::{StateFrames, millis};
-use crate::goals::Goal;
+use crate::goals::{Goal, in_plain_words};
 use crate::lost_writes::loss_groups;
+use crate::message_hits::MessageHit;
 use crate::message_log::MessageLog;
 use crate::news::News;
 use crate::partitions::Partitions;
@@ -50,6 +53,8 @@ impl FinishedRun {
         let Recording { frames, elections, partitions, clients, states, news, goals, messages, .. } =
             recording;
         let (goals, messages) = (goals.goals(&of.scenario, &summary), messages.unwrap_or_default());
+        let is_exercise = of.scenario.exercise().is_some() && binaries.is_empty();
+        let goals = if is_exercise { in_plain_words(goals, &of.scenario) } else { goals };
         FinishedRun {
             of,
             summary,
@@ -78,12 +83,19 @@ impl FinishedRun {
     /// The run up to a time.
     pub(crate) fn until(&self, end_ns: u64) -> Value {
         let run = &self.summary;
-        let lines = story(run, Interest::Story);
+        let hits = MessageHit::all(&self.of.scenario, run, &self.messages);
+        let mut without_hits = Cow::Borrowed(run);
+        for hit in &hits {
+            without_hits.to_mut().records.retain(|record| !hit.replaces(record));
+        }
+        let lines = story(&without_hits, Interest::Story);
         let shown = lines.iter().filter(|line| line.at_ns <= end_ns);
         let losses = loss_groups(run, end_ns);
         let mut lines: Vec<Value> = shown.map(|line| self.line(line)).collect();
         let gone = losses.iter().filter(|group| group.gone_ns().is_some_and(|at_ns| at_ns <= end_ns));
-        for line in gone.filter_map(|group| group.line(run)) {
+        for line in
+            gone.filter_map(|group| group.line(run)).chain(hits.iter().map(|hit| hit.line(&run.names)))
+        {
             lines.insert(lines.partition_point(|other| other["t"].as_f64() <= line["t"].as_f64()), line);
         }
         let mut told = json!({
@@ -102,13 +114,14 @@ impl FinishedRun {
             "partitions": self.partitions.to_json(end_ns),
             "clients": self.clients.to_json(run, end_ns),
             "lossGroups": losses.iter().map(|group| group.to_json(run)).collect::<Value>(),
-            "faults": self.faults(end_ns),
+            "faults": FinishedRun::faults(&without_hits, end_ns),
             "idle": self.idle(),
             "elections": self.elections.to_json(&run.names, end_ns),
             "lost": run.clients.lost_acknowledged,
         });
         // Server binaries do not show who told them.
         told["news"] = if self.binaries.is_empty() { self.news.to_json(end_ns) } else { json!([]) };
+        told["hits"] = hits.into_iter().map(MessageHit::to_json).collect();
         told["goals"] = self.goals.iter().map(Goal::to_json).collect();
         told["messagesEnd"] = self.messages.full_since_ns().map(|at_ns| millis(at_ns as i64)).into();
         // The frames are the largest part, and `json!` would copy them.
@@ -182,8 +195,7 @@ impl FinishedRun {
     }
 
     /// The faults that lasted: what is over at once is told by its line.
-    fn faults(&self, end_ns: u64) -> Vec<Value> {
-        let run = &self.summary;
+    fn faults(run: &Summary, end_ns: u64) -> Vec<Value> {
         let (mut faults, ends_ns) = (Vec::new(), fault_ends_ns(&run.records));
         for (index, record) in run.records.iter().enumerate() {
             let Event::FaultStarted { fault } = record.event else { continue };

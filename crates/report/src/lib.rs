@@ -129,6 +129,7 @@ pub use results::results;
 pub use sentence::{Interest, Sentence, Symbol, sentence};
 pub use similar_findings::{case_of, crash_in, masked};
 pub use stop::LessonSection;
+pub use tellers::Tellers;
 pub use time::rounded;
 pub use unjudged::UnjudgedGroup;
 pub use verdict::{VerdictText, verdict_word};

@@ -2,8 +2,9 @@
 
 use std::ops::RangeInclusive;
 
+use rcsim_observe::reason::Arrival;
 use rcsim_observe::summary::ProgramRun;
-use rcsim_observe::{ActionKind, Event, Finding, Record, Summary};
+use rcsim_observe::{ActionKind, Event, EventKind, Finding, Record, Summary};
 use rcsim_protocol::SharedSort;
 
 use crate::fitted::{fitted, wrap};
@@ -12,6 +13,7 @@ use crate::paint::{Paint, Style};
 use crate::passwords::without_passwords;
 use crate::programs::{LINES_AT_EACH_END, shortened};
 use crate::sentence::{Interest, Symbol, WhyKind};
+use crate::tellers::Tellers;
 use crate::time::{second_digits, stamp};
 
 /// Number of lines that are shown, from the end.
@@ -22,6 +24,8 @@ const LINES_SHOWN: usize = 24;
 pub struct LessonSection<'a> {
     /// The run.
     pub run: &'a Summary,
+    /// Who told whom in it.
+    pub tellers: &'a Tellers,
     /// The records between the stops.
     pub records: &'a [Record],
     /// The time of the second stop, in virtual ns.
@@ -46,7 +50,11 @@ impl LessonSection<'_> {
         told.iter_mut().for_each(without_fault_id);
         let hidden = told.len().saturating_sub(LINES_SHOWN);
         let first = (hidden > 0).then(|| format!("  … {hidden} earlier lines"));
-        let lines = fitted(&told[hidden..], second_digits(self.run), paint, self.width).concat();
+        // These are the point of a lesson on gossip, so none is hidden.
+        let mut told = told.split_off(hidden);
+        told.extend(self.records.iter().filter_map(|record| self.introduction(record)));
+        told.shared_sort_by_key(|line| line.at_ns);
+        let lines = fitted(&told, second_digits(self.run), paint, self.width).concat();
         first.into_iter().chain(lines.into_iter().map(|line| line.trim_end().to_owned())).collect()
     }
 
@@ -63,6 +71,19 @@ impl LessonSection<'_> {
             lines
         };
         self.ended().flat_map(told).collect()
+    }
+
+    /// The line for a node that hears of a newcomer through gossip. What the newcomer hears of all the others is left out.
+    fn introduction(&self, record: &Record) -> Option<StoryLine> {
+        let Event::NodeAdded { node, how: Arrival::Gossip } = record.event else { return None };
+        let Summary { names, faults, records, .. } = self.run;
+        let (teller, name) = (self.tellers.of(record)?, names.node(node));
+        let mut starts =
+            records.iter().filter(|it| it.event.kind() == EventKind::Started && it.at_ns <= record.at_ns);
+        starts.find(|it| it.place.is_some_and(|place| names.place(place) == name))?;
+        let mut line = narrate(std::slice::from_ref(record), names, faults, Interest::Trace).pop()?;
+        line.sentence.why = format!("{}, told by {}", line.sentence.why, names.node(teller));
+        Some(line)
     }
 
     /// Whether the record tells a reader nothing new: the output of a program stands for its start and end, that a process goes
@@ -126,7 +147,13 @@ mod tests {
         let first = all.iter().position(|record| matches!(record.event, Event::FaultStarted { .. }));
         let records = &all[first.expect("the example has a fault")..][..1];
         let at_ns = records[0].at_ns;
-        let stretch = LessonSection { run: &run.clone(), records, until_ns: at_ns, width: usize::MAX };
+        let stretch = LessonSection {
+            run: &run.clone(),
+            tellers: &Tellers::default(),
+            records,
+            until_ns: at_ns,
+            width: usize::MAX,
+        };
         assert_eq!((stretch.events(&Plain).len(), stretch.programs(&Plain).len()), (1, 0));
         run.programs = vec![ProgramRun {
             id: run.faults[0].id.clone(),

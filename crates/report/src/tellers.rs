@@ -1,6 +1,8 @@
 //! Who told a node a piece of news. Events do not say so, because their fields are part of every fingerprint.
 
-use rcsim_observe::{Event, EventKind, MessageStep, Place, Record};
+use rcsim_observe::{
+    DetailKinds, Details, Event, EventKind, MessageStep, Observer, Place, Record, WorldView,
+};
 use rcsim_protocol::NodeIx;
 
 /// The events in which a node learns something about another one.
@@ -15,11 +17,25 @@ const NEWS: [EventKind; 6] = [
 
 /// The senders of the bus messages that brought news.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tellers {
+pub struct Tellers {
     /// News whose record has not come yet, with its receiver and its sender.
     pending: Vec<(Place, Event, NodeIx)>,
     /// In order of time.
     told: Vec<(Record, NodeIx)>,
+}
+
+impl Observer for Tellers {
+    fn details(&self) -> DetailKinds {
+        DetailKinds { messages: true, ..DetailKinds::default() }
+    }
+
+    fn observe_details(&mut self, details: &Details, _: &dyn WorldView) {
+        self.note_messages(&details.messages);
+    }
+
+    fn record(&mut self, record: &Record, _: &dyn WorldView) {
+        self.note_record(record);
+    }
 }
 
 impl Tellers {

@@ -5,11 +5,11 @@
 
 use std::ops::Range;
 
-use rcsim_observe::{Names, Record, Summary, WorldSnapshot};
+use rcsim_observe::{Names, Observer, Record, Summary, WorldSnapshot};
 use rcsim_scenario::{Action, Moment, Scenario};
 
 use crate::options::{Keep, Options};
-use crate::run::run;
+use crate::run::run_observed;
 use crate::snapshots::{RunMoment, snapshots};
 
 /// The run of a lesson.
@@ -57,9 +57,14 @@ pub fn at_terminal(scenario: &Scenario) -> Scenario {
 
 /// Runs a scenario to its end and determines the stops of its lesson.
 pub fn lesson(scenario: &Scenario, seed: u64) -> Lesson {
+    lesson_observed(scenario, seed, &mut ())
+}
+
+/// Like [`lesson`], with an observer of the whole run.
+pub fn lesson_observed(scenario: &Scenario, seed: u64, observer: &mut dyn Observer) -> Lesson {
     let scenario = &at_terminal(scenario);
     let options = Options { keep: Keep::All, ..Options::seeded(seed) };
-    let run = run(scenario, &options);
+    let run = run_observed(scenario, &options, &|| true, observer);
     // The additional time at the end, in which the recovery is judged, does not belong to the lesson.
     let end_ns = scenario.until.as_nanos();
     let records = run.event_records();

@@ -57,7 +57,7 @@ pub use cluster_faults::disturbs;
 pub use everything::{Steering, draw_everything};
 pub use expectations::{REPLY_ID, entry_of_check, expectation_of_finding};
 pub use judged_run::JudgedRun;
-pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson};
+pub use lesson::{Lesson, LessonStop, NoStop, at_terminal, lesson, lesson_observed};
 pub use nemesis::{plan, plan_for};
 pub use options::{Keep, KnownWeaknesses, Options};
 pub use program::{call_program, call_program_with_servers};

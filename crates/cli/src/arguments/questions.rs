@@ -77,18 +77,27 @@ pub(crate) struct LabArguments {
 pub(super) const GRADE_EXAMPLES: &str = "\
 Examples:
   rcsim grade exercise.json ada.json bob.json          exits with 1 unless both are solutions
+  rcsim grade exercise.json handed-in --format csv     a whole folder, for a gradebook
   rcsim grade exercises/3-stop-a-failover ada.json     a built-in exercise";
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct GradeArguments {
     /// Your copy of the exercise, or the name of a built-in one
     pub(crate) exercise: String,
-    /// The scenarios that the learners have saved
+    /// Saved answers, files with a link of the lab, edited copies of the exercise, or folders of these
     #[arg(required = true)]
     pub(crate) answers: Vec<PathBuf>,
-    /// The output format; JSON has one line for each answer
+    /// The output format; each has one line for each answer
     #[arg(long, value_enum, default_value = "human")]
-    pub(crate) format: TableFormat,
+    pub(crate) format: GradeFormat,
+}
+
+/// The output format of grades.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum GradeFormat {
+    Human,
+    Json,
+    Csv,
 }
 
 fn web_address(text: &str) -> Result<String, String> {

@@ -216,6 +216,7 @@ impl<'r> InteractiveLesson<'r> {
         let count = self.before.first().map_or(count, |lesson| lesson.numbers.len());
         LessonPage {
             lesson: &self.now.lesson,
+            tellers: &self.now.tellers,
             index: step,
             number: self.now.numbers[step].map(|number| (number, count)),
             step: &self.now.scenario.lesson[step],

@@ -1,7 +1,7 @@
 //! Formats a step of a lesson, for a terminal or as Markdown.
 
 use rcsim_lab::lesson::why_missed;
-use rcsim_report::{LessonSection, Paint, Plain, Style, aspect, aspect_within, wrap};
+use rcsim_report::{LessonSection, Paint, Plain, Style, Tellers, aspect, aspect_within, wrap};
 use rcsim_runner::{Lesson, LessonStop, NoStop};
 use rcsim_scenario::{Answer, LessonStep, Question};
 
@@ -12,6 +12,7 @@ use crate::terminal::Ansi;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct LessonPage<'p> {
     pub(super) lesson: &'p Lesson,
+    pub(super) tellers: &'p Tellers,
     /// The index of the step in the run.
     pub(super) index: usize,
     /// Its number, and how many the lesson has; `None` for a stop after an action of the reader.
@@ -33,7 +34,13 @@ impl LessonPage<'_> {
 
     fn section<'s>(&'s self, stop: &LessonStop, width: usize) -> LessonSection<'s> {
         let run = &self.lesson.run;
-        LessonSection { run, records: &run.records[stop.since.clone()], until_ns: stop.state.at_ns, width }
+        LessonSection {
+            run,
+            tellers: self.tellers,
+            records: &run.records[stop.since.clone()],
+            until_ns: stop.state.at_ns,
+            width,
+        }
     }
 
     fn says(&self) -> String {

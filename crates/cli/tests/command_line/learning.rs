@@ -10,7 +10,7 @@ const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/course.md");
 const HEAD: &str = "\
 # How Redis Cluster works
 
-Each of these fourteen lessons is a simulated run that pauses at the important moments, to show what has happened and
+Each of these fifteen lessons is a simulated run that pauses at the important moments, to show what has happened and
 what the nodes believe. In a terminal, `rcsim learn` also lets you answer questions, go back, ask why something
 happened, and break the cluster yourself. The nodes behave like Redis 7.0.15, and
 [later versions](rules/20-later-versions.md) differ in details.
@@ -34,7 +34,7 @@ fn lesson_names() -> Vec<String> {
 #[ignore = "slow"]
 fn the_page_is_the_course() {
     let names = lesson_names();
-    assert_eq!(names.len(), 14);
+    assert_eq!(names.len(), 15);
     let mut page = HEAD.to_owned();
     for (number, name) in (1..).zip(&names) {
         let anchor: String = name.to_lowercase().replace(' ', "-").replace(',', "");
@@ -94,7 +94,7 @@ fn questions_and_mistakes_get_their_own_answer() {
         "n4 did not win the election: n7 did.",
         "I do not understand this question. You can ask these:",
         "I do not understand \"dance\". This is what you can type:",
-        "There is no lesson 99; the lessons are 1 to 14.",
+        "There is no lesson 99; the lessons are 1 to 15.",
         "Which node? For example: crash n1",
         "The rank of a replica is",
     ] {
@@ -124,9 +124,25 @@ fn with_other_settings_a_lesson_says_nothing_that_belongs_to_the_original() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn with_every_seed_five_nodes_hear_of_the_new_one_from_a_node_that_knows_it() {
+    let news =
+        regex_lite::Regex::new(r"(\w+) +learns of (\w+) +through gossip, told by (\w+)").expect("valid");
+    for seed in 1..=8 {
+        let lesson = rcsim_reading("", &["learn", "2", "--seed", &seed.to_string()]).stdout;
+        let mut informed = vec!["n1"];
+        for (_, [node, subject, teller]) in news.captures_iter(&lesson).map(|line| line.extract()) {
+            assert!(subject == "e1" && informed.contains(&teller) && !informed.contains(&node), "{lesson}");
+            informed.push(node);
+        }
+        assert_eq!(informed.len(), 6, "{lesson}");
+    }
+}
+
+#[test]
 fn what_is_no_lesson_is_refused_with_what_is_one() {
     let ended = rcsim(&["learn", "99"]);
-    assert_eq!((ended.code, ended.stderr.contains("the lessons are 1 to 14")), (2, true), "{}", ended.stderr);
+    assert_eq!((ended.code, ended.stderr.contains("the lessons are 1 to 15")), (2, true), "{}", ended.stderr);
     let ended = rcsim(&["learn", "lessons/hello"]);
     assert_eq!((ended.code, ended.stderr.contains("has no lesson steps")), (2, true), "{}", ended.stderr);
 }

@@ -25,6 +25,7 @@
 //! | `files` | pipes, new folders, two processes in one sweep |
 //! | `overwriting`, `signals` | outputs that would replace other files; SIGTERM and SIGHUP |
 //! | `options` | options without effect, and unusual combinations that work |
+//! | `grading` | `grade` with what a class hands in |
 //! | `traces` | `--trace` for Perfetto and Wireshark |
 //! | `texts` | names with control characters of terminals, shells and browsers |
 //! | `compatibility` | command lines, files and clients that were written by or for earlier releases |
@@ -42,6 +43,8 @@ mod compatibility;
 mod compatibility_0_3;
 #[path = "../../../../tests/compatibility/0.4/command_line.rs"]
 mod compatibility_0_4;
+#[path = "../../../../tests/compatibility/0.5/class/grades.rs"]
+mod compatibility_0_5_class;
 mod compose_projects;
 mod documented;
 mod earlier_versions;
@@ -49,6 +52,7 @@ mod exploring;
 mod files;
 #[path = "../../../../tests/golden/compare.rs"]
 mod golden_file;
+mod grading;
 mod judging;
 mod learning;
 #[cfg(target_os = "linux")]

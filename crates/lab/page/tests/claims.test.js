@@ -145,6 +145,15 @@ const CLAIMS = [
     { "one vote each": (s) => s.who("vote-received") === "n7 n4" && s.isDown(), "✓a new election, in a higher epoch": (s) => s.at(30_000).who("election-won", { epoch: 11 }) },
     { "n4 asks alone, and gets both votes": (s) => s.who("election-started") === "n4 n7 n4" && s.who("election-won", { epoch: 11, votes: 2 }) === "n4", "more than 12 seconds": (s) => s.since("vote-received") > 12_000 },
   ],
+  [
+    { "the connection breaks": (s) => /closed the connection/.test(s.printed), "✓nothing": (s) => s.who("keys-changed", { node: "n1" }) },
+    { "the counter is at 2": (s) => /2\s*$/.test(s.printed) },
+    { "INCR returns 1": (s) => /1\s*$/.test(s.printed), "cut off n1": (s) => s.run.partitions.some(({ t, sides }) => t < s.t && sides.some((it) => String(it) === "n1,shop")) },
+    { "n4 has replaced n1, and the counter is back at 0": (s) => s.owners(0) === "n4" && /0/.test(s.printed), "✓store the order's ID": (s) => /1\s*$/.test(s.at(49_000).printed) },
+    { "WAIT returns 0": (s) => /1\s+0/.test(s.printed) },
+    { "first retry loses its reply": (s) => /closed the connection/.test(s.at(38_000).printed), "already there, and WAIT returns 1": (s) => /0\s+1/.test(s.printed) },
+    { "a crash of the master, HLEN counts exactly one": (s) => s.who("crashed") === s.at(40_000).owners(0) && /1\s*$/.test(s.printed) },
+  ],
 ];
 
 /** @param {string[]} words */

@@ -3,8 +3,9 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
+import { fileURLToPath } from "node:url";
 import { inflateRawSync } from "node:zlib";
-import { ISOLATED, accessibility, changed, goOnTo, labForTests, linkTo, openPage, rcsim, seek } from "./browser.js";
+import { ISOLATED, ONE_FILE, accessibility, changed, goOnTo, labForTests, linkTo, openPage, rcsim, seek, startLab } from "./browser.js";
 
 /** @typedef {import("playwright-core").Page} Page */
 
@@ -18,6 +19,19 @@ async function follow(page, isReady) {
   return (await openPage(lab.browser, page.url(), { reducedMotion: "reduce" })).page;
 }
 
+/** The file of "Save my answer". @param {Page} page */
+async function saved(page) {
+  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save my answer" }).click()]);
+  return readFileSync(await download.path(), "utf8");
+}
+
+/** @param {Page} page @param {string} input @param {string} text */
+const upload = (page, input, text) => page.locator(input).setInputFiles({ name: "a.json", mimeType: "application/json", buffer: Buffer.from(text) });
+/** @param {string} name */
+const pathOf = (name) => fileURLToPath(new URL(`../../../../tests/compatibility/0.5/class/${name}`, import.meta.url));
+/** @param {string} name */
+const stored = (name) => readFileSync(pathOf(name), "utf8");
+
 test("a message shows its gossip and its effect, and a delay hits just that one", async () => {
   const { page, errors } = await open({ from: "course/14-a-split-vote", seed: "3", ms: 8550 });
   const card = page.locator("#message-card");
@@ -26,6 +40,7 @@ test("a message shows its gossip and its effect, and a delay hits just that one"
   assert.match(await card.innerText(), /n7, a replica of n1\s+current epoch\s+10\s+config epoch\s+1\b.*reads it at 8.605 s/s);
   assert.deepEqual(await accessibility(page), []);
   await changed(page, () => card.getByRole("button", { name: "Delay 100 ms" }).click());
+  await page.getByText("n7's vote request to n2 is delayed").first().waitFor({ state: "attached" });
   await page.getByRole("button", { name: "Messages" }).click();
   await page.getByRole("button", { name: "a vote request from n7 to n2" }).press("Enter");
   await card.getByText(/reads it at 8.70[456] s/).waitFor();
@@ -49,21 +64,79 @@ test("two dropped messages solve an exercise, and the link, the saved answer and
     await page.locator("#grade").getByText("Not solved").waitFor();
     await page.getByRole("button", { name: `a vote request from n6 to ${voter}` }).click();
     await changed(page, () => page.getByRole("button", { name: "Drop this message" }).click());
+    await page.locator("#says", { hasText: `n6's vote request to ${voter} is dropped` }).waitFor();
+    await page.getByRole("button", { name: `6.4 s drop a vote request n6 → ${voter}` }).waitFor();
+    await page.locator(`.dropped[data-way="5 ${Number(voter[1]) - 1}"]`).waitFor();
   }
   await page.getByText("✓ Solved").waitFor();
   assert.deepEqual(await accessibility(page), []);
-  const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Save my answer" }).click()]);
-  const answer = readFileSync(await download.path(), "utf8");
-  const files = { "a.json": answer, "b.json": answer.replace('"promoted"', '"paused"'), "c.json": "{" };
+  const answer = await saved(page);
+  const files = { "a.json": answer, "b.json": answer.replace('"count": 1', '"count": 2'), "c.json": "{" };
   const fingerprint = await page.locator("#fingerprint").textContent();
   assert.equal(JSON.parse(rcsim(["run", "a.json", "--format", "json"], files).stdout).fingerprint, fingerprint);
   const graded = rcsim(["grade", "exercises/3-stop-a-failover", "c.json", "b.json", "a.json"], files);
-  assert.match(graded.stdout, /^c.json: refused: .*\nb.json: refused: .*"expect"\na.json: solved on 5 seeds, with 2 actions\n$/);
+  assert.match(graded.stdout, /^c.json: refused: .*\nb.json: refused: .*does not allow.*\na.json: solved on 5 seeds, with 2 actions\n$/);
   assert.deepEqual([graded.status, rcsim(["grade", "exercises/3-stop-a-failover", "a.json"], files).status], [1, 0]);
   const other = await follow(page, (link) => link.acts.length === 2);
   assert.equal(await other.locator("#fingerprint").textContent(), fingerprint);
   assert.deepEqual(errors, []);
   await Promise.all([page.close(), other.close()]);
+});
+
+test("a reopened draft keeps its action as the learner's, in the lab as in grade", async () => {
+  const from = "exercises/3-stop-a-failover";
+  const { page, errors } = await open({ scenario: ISOLATED });
+  const graded = async () => rcsim(["grade", from, "a.json"], { "a.json": await saved(page) }).stdout;
+  await changed(page, () => upload(page, "#file", stored("draft-0.4.json")));
+  for (const voter of ["n2", "n3"]) {
+    await seek(page, 6402);
+    await page.getByRole("button", { name: `a vote request from n6 to ${voter}` }).click();
+    await changed(page, () => page.getByRole("button", { name: "Drop this message" }).click());
+  }
+  await page.getByText("Refused: the answer has 3 actions").waitFor();
+  assert.match(await graded(), /refused: the answer has 3 actions/);
+  await page.getByRole("button", { name: "Undo: drop a vote request n6 → n7" }).click();
+  await page.getByText("✓ Solved").waitFor();
+  assert.match(await graded(), /: solved on 5 seeds, with 2 actions/);
+  await page.goto(linkTo(lab.url, { scenario: JSON.parse(stored("draft-0.4.json")), acts: JSON.parse(await saved(page)).actions }));
+  await page.getByText("Refused: the answer has 3 actions").waitFor();
+  await upload(page, "#file", stored("answers/actions.json"));
+  await page.getByText("✓ Solved").waitFor();
+  assert.deepEqual([await page.locator("#acts li").count(), errors], [2, []]);
+  await page.close();
+});
+
+test("the lab starts with an exercise or with an answer", { skip: Boolean(ONE_FILE) }, async (context) => {
+  for (const [name, grade] of [["exercises/6-start-a-rumour", "✗ Not solved"], [pathOf("answers/settings.json"), "✓ Solved"]]) {
+    const own = await startLab([name]);
+    context.after(own.end);
+    const { page } = await openPage(lab.browser, own.url, { reducedMotion: "reduce" });
+    await page.getByText(grade).waitFor();
+    await page.close();
+  }
+});
+
+test("stored answers open in an exercise that has changed since", async () => {
+  const { page, errors } = await open({ scenario: JSON.parse(stored("answers-0.4/answer.json")) });
+  await page.getByText("The goals are met without any change").waitFor();
+  for (const name of ["answers-0.4/answer.json", "answers-0.4/link.txt", "answers/settings.json"]) {
+    await upload(page, "#file", stored("exercise.json").replace("Why do", "Why would").replace('"seeds": 3', '"seeds": 1'));
+    await page.getByText("✗ Not solved").waitFor();
+    await upload(page, "#answer-file", stored(name));
+    await page.getByText("✓ Solved").waitFor();
+    assert.deepEqual([await page.locator("#grade button").count(), JSON.parse(await saved(page)).settings], [1, { "cluster-require-full-coverage": "no" }]);
+  }
+  assert.deepEqual(errors, []);
+  await page.close();
+});
+
+test("a takeover after the kill plans no shutdown, and a failover in lower case does", async () => {
+  for (const [at, command, grade] of [["6001ms", "CLUSTER FAILOVER TAKEOVER", "✗ Not solved"], ["2s", "cluster failover", "✓ Solved"]]) {
+    const { page } = await open({ from: "exercises/2-plan-a-shutdown", acts: [{ at, cli: `-h n4 ${command}` }] });
+    await page.getByText(grade).waitFor();
+    await page.locator("#exercise-panel").getByText(`${grade[0]} n4 catches up with its master`).waitFor();
+    await page.close();
+  }
 });
 
 test("a changed run keeps its goals, and does not meet them by refusing every write", async () => {

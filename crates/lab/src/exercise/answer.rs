@@ -1,125 +1,216 @@
-//! Compares an answer with its exercise.
-//!
-//! Both are compared as written JSON, and only known keys are let through. So a key that scenarios gain later is refused
-//! until someone allows it here.
+//! Reads what a learner hands in: the file of "Save my answer", a text with a link of the lab, or an edited copy of the
+//! exercise, which is also what release 0.4 saved.
 
-use rcsim_protocol::Settings;
-use rcsim_scenario::{Exercise, LearnerAction, Scenario, Span, Traffic};
-use serde_json::{Value, json};
+use std::io::Read;
 
-/// The keys of an answer that do not count, because the lecturer's copy decides them or they do not affect a run.
-const IGNORED: [&str; 4] = ["name", "description", "lesson", "seed"];
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use flate2::read::DeflateDecoder;
+use rcsim_protocol::SharedSort;
+use rcsim_scenario::{Scenario, Severity, code};
+use serde_json::{Map, Value};
 
-/// The exercise with the changes of an answer, and the number of actions among them; or why the answer is refused.
-pub(super) fn apply(
-    exercise: &Scenario,
-    rules: &Exercise,
-    answer: &Scenario,
-) -> Result<(Scenario, usize), String> {
-    let (mut own, mut theirs) = (written(exercise), written(answer));
-    let settings = theirs["cluster"]["settings"].take();
-    let official = |name: &str| Settings::directive(name).map(|it| it.name);
-    let is_free = |name: &str| rules.settings.iter().any(|free| official(free) == official(name));
-    if let Some(name) = first_difference(&own["cluster"]["settings"].take(), &settings, &is_free) {
-        return Err(format!("the exercise does not let you change the setting {name}"));
-    }
-    let [mut timeline, mut added] = [&mut own, &mut theirs].map(|it| match it["timeline"].take() {
-        Value::Array(entries) => entries,
-        _ => Vec::new(),
-    });
-    if let Some(key) = first_difference(&own, &theirs, &|key| IGNORED.contains(&key)) {
-        return Err(format!("the exercise does not let you change \"{key}\""));
-    }
-    for entry in &timeline {
-        let same =
-            added.iter().position(|other| first_difference(entry, other, &|key| key == "id").is_none());
-        added.remove(
-            same.ok_or_else(|| {
-                format!("the exercise's timeline entry {} is missing or changed", entry["id"])
-            })?,
-        );
-    }
-    let count = added.len();
-    for entry in added {
-        timeline.push(checked(entry, exercise, rules)?);
-    }
-    if let Some(most) = rules.most_actions.filter(|most| count > *most as usize) {
-        return Err(format!("the answer has {count} actions, and the exercise allows {most}"));
-    }
-    own["timeline"] = timeline.into();
-    own["cluster"]["settings"] = if settings.is_null() { json!({}) } else { settings };
-    Ok((crate::request::scenario(&own.to_string())?, count))
+use super::changes::Changes;
+use super::{BUILT_IN, built_in};
+use crate::request::SCENARIO_BYTES;
+
+/// The key of an answer's file that has the name of a built-in exercise, or any other one whole.
+const ANSWER_TO: &str = "answer-to";
+/// The keys for those changes in the lab that no exercise allows, with their meaning.
+const NEVER_ALLOWED: [(&str, &str); 3] =
+    [("size", "the number of nodes"), ("version", "the server version"), ("wait", "the clients")];
+
+/// A learner's actions and settings.
+#[derive(Clone, Debug)]
+pub struct Answer {
+    /// The exercise as the learner has it.
+    copy: Scenario,
+    /// The name of `copy`, if it is a built-in one.
+    built_in: Option<&'static str>,
+    /// `None` if the learner has edited `copy` instead.
+    changes: Option<Changes>,
+    never_allowed: Map<String, Value>,
+    /// The seed that the learner was looking at. It does not count for the grade.
+    seed: Option<u64>,
 }
 
-fn written(scenario: &Scenario) -> Value {
-    serde_json::from_str(&scenario.to_json()).expect("a scenario is written as JSON")
-}
+impl Answer {
+    /// Reads an answer in any of its forms.
+    ///
+    /// # Errors
+    /// Why the text is no answer, in one line.
+    pub fn read(text: &str) -> Result<Answer, String> {
+        Answer::saved(text).unwrap_or_else(|| match scenario(text) {
+            Ok(copy) => Ok(Answer::edited(copy)),
+            Err(why) if text.trim_start().starts_with(['{', '/']) && links(text).is_empty() => Err(why),
+            Err(_) => Answer::linked(text),
+        })
+    }
 
-fn keys(object: &Value) -> impl Iterator<Item = &str> {
-    object.as_object().into_iter().flatten().map(|(key, _)| key.as_str())
-}
-
-fn first_difference(one: &Value, other: &Value, is_free: &dyn Fn(&str) -> bool) -> Option<String> {
-    keys(one).chain(keys(other)).find(|key| one[key] != other[key] && !is_free(key)).map(str::to_owned)
-}
-
-/// An added entry as it is run. A fault that outlasts the run would prolong it, and so dilute the failed requests.
-fn checked(mut entry: Value, exercise: &Scenario, rules: &Exercise) -> Result<Value, String> {
-    let id = entry.as_object_mut().and_then(|keys| keys.remove("id")).unwrap_or_default();
-    let action = action_of(&entry, &exercise.node_names()).filter(|action| rules.actions.contains(action));
-    let [at_ns, length_ns] =
-        ["at", "for"].map(|key| Some(entry[key].as_str()?.parse::<Span>().ok()?.as_nanos()));
-    let (action, at_ns) =
-        action.zip(at_ns).ok_or_else(|| format!("the exercise does not allow the action {id}"))?;
-    let left_ns = exercise.until.as_nanos().saturating_sub(at_ns);
-    if length_ns.is_none_or(|length_ns| length_ns > left_ns) {
-        match action {
-            LearnerAction::Drop | LearnerAction::Delay => entry["for"] = format!("{left_ns}ns").into(),
-            LearnerAction::Pause | LearnerAction::Partition => {
-                return Err(format!(
-                    "the action {id} must end by {}; give it a shorter duration",
-                    exercise.until
-                ));
+    /// Reads the file of "Save my answer"; `None` if the text is something else.
+    pub fn saved(text: &str) -> Option<Result<Answer, String>> {
+        if !text.contains(&format!("\"{ANSWER_TO}\"")) {
+            return None;
+        }
+        match serde_json::from_str::<Value>(text) {
+            Ok(file) => file.get(ANSWER_TO).map(|_| Answer::of_file(&file)),
+            Err(error) => {
+                scenario(text).is_err().then(|| Err(format!("the answer is not valid JSON: {error}")))
             }
-            LearnerAction::Crash | LearnerAction::Failover => {}
         }
     }
-    // With another seed, its message may never be sent.
-    entry["must-fire"] = false.into();
-    Ok(entry)
+
+    /// The run that the learner was looking at.
+    ///
+    /// # Errors
+    /// Why the changes do not fit the learner's copy of the exercise.
+    pub fn to_scenario(&self) -> Result<Scenario, String> {
+        let scenario = self.changes_to(&self.copy)?.added_to(&self.copy)?;
+        Ok(Scenario { seed: self.seed, lesson: Vec::new(), ..scenario })
+    }
+
+    pub(crate) fn edited(copy: Scenario) -> Answer {
+        Answer { seed: copy.seed, copy, built_in: None, changes: None, never_allowed: Map::new() }
+    }
+
+    pub(crate) fn of_file(file: &Value) -> Result<Answer, String> {
+        let is_known = |key: &str| {
+            [ANSWER_TO, "actions", "settings", "seed"].contains(&key)
+                || NEVER_ALLOWED.iter().any(|it| it.0 == key)
+        };
+        match file.as_object().into_iter().flatten().find(|(key, _)| !is_known(key)) {
+            Some((key, _)) => Err(format!(r#"an answer has no key "{key}"; use "actions" and "settings""#)),
+            None => Answer::new(&file[ANSWER_TO], Changes::read(&file["settings"], &file["actions"])?, file),
+        }
+    }
+
+    /// The exercise as the learner has it.
+    pub(crate) fn exercise(&self) -> &Scenario {
+        &self.copy
+    }
+
+    /// The answer as the page's plan. If its copy is a built-in exercise with allowed changes, those become the
+    /// learner's. `None` for any other plain scenario.
+    pub(crate) fn to_plan(&self, seed: Option<u64>) -> Option<Value> {
+        self.copy.exercise()?;
+        let known = BUILT_IN.iter().filter_map(|(name, text)| Some((*name, scenario(text).ok()?)));
+        let mut alike = known.filter(|(_, exercise)| self.has_task_of(exercise));
+        Some(match alike.find_map(|(name, exercise)| Some((name, self.edits_to(&exercise)?, exercise))) {
+            Some((name, edits, exercise)) => {
+                self.plan(Some(name), &exercise, edits.then(self.changes.clone().unwrap_or_default()), seed)
+            }
+            None => self.plan(self.built_in, &self.copy, self.changes.clone()?, seed),
+        })
+    }
+
+    /// The plan in which it replaces the answer that is open, and so belongs to that one's exercise.
+    pub(crate) fn replacing(&self, open: &Answer) -> Result<Value, String> {
+        Ok(self.plan(open.built_in, &open.copy, self.changes_to(&open.copy)?, None))
+    }
+
+    fn plan(&self, name: Option<&str>, exercise: &Scenario, changes: Changes, seed: Option<u64>) -> Value {
+        let mut plan = crate::lab::plan(name.unwrap_or_default(), exercise, seed.or(self.seed).unwrap_or(1));
+        changes.write_into(&mut plan);
+        for (key, value) in &self.never_allowed {
+            plan[key] = value.clone();
+        }
+        plan
+    }
+
+    /// What it changes in the lecturer's copy, which may be newer than the learner's.
+    pub(super) fn changes_to(&self, exercise: &Scenario) -> Result<Changes, String> {
+        let is_changed = |key: &str| {
+            self.never_allowed
+                .get(key)
+                .is_some_and(|it| key != "version" || it != exercise.cluster.version.name())
+        };
+        if let Some((_, what)) = NEVER_ALLOWED.iter().find(|(key, _)| is_changed(key)) {
+            return Err(format!("the exercise does not let you change {what}"));
+        }
+        match (Changes::between(exercise, &self.copy), &self.changes) {
+            (Err(_), _) if self.copy.name != exercise.name => {
+                Err(format!("it answers another exercise, \"{}\"", self.copy.name))
+            }
+            (edits, None) => edits,
+            // The learner may have begun in an editor, and continued in the lab.
+            (_, Some(changes)) => Ok(self.edits_to(exercise).unwrap_or_default().then(changes.clone())),
+        }
+    }
+
+    /// The differences of the copy, if it has some and all could be a learner's.
+    fn edits_to(&self, exercise: &Scenario) -> Option<Changes> {
+        let (edits, rules) = (Changes::between(exercise, &self.copy).ok()?, exercise.exercise()?);
+        let are_edits = self.built_in.is_none() && edits != Changes::default();
+        (are_edits && edits.clone().checked(exercise, rules).is_ok()).then_some(edits)
+    }
+
+    /// Tells an answer from a lecturer's variant. The exercise may have gained a goal since it was copied.
+    fn has_task_of(&self, exercise: &Scenario) -> bool {
+        let [own, other] = [&self.copy, exercise]
+            .map(|it| it.exercise().map(|it| (&it.settings, &it.actions, it.most_actions)));
+        self.copy.name == exercise.name
+            && own == other
+            && self.copy.expect.iter().all(|it| exercise.expect.contains(it))
+    }
+
+    fn linked(text: &str) -> Result<Answer, String> {
+        match &links(text)[..] {
+            [] => Err("it has no saved answer and no complete link of the lab".to_owned()),
+            [link] => {
+                let mut changes = Changes::read(&link["settings"], &link["acts"])?;
+                if let Some(ms) = link["timeout"].as_u64() {
+                    changes.set("cluster-node-timeout", ms.to_string().into());
+                }
+                Answer::new(link.get("scenario").unwrap_or(&link["from"]), changes, link)
+            }
+            _ => Err("it has several different links; hand in one".to_owned()),
+        }
+    }
+
+    /// `rest` has the keys that a file and a link share.
+    fn new(exercise: &Value, changes: Changes, rest: &Value) -> Result<Answer, String> {
+        let (built_in, copy) = match exercise.as_str() {
+            Some(name) => {
+                let (name, text) =
+                    built_in(name).ok_or_else(|| format!("{name} is not a built-in exercise"))?;
+                (Some(name), scenario(text)?)
+            }
+            None => (None, scenario(&exercise.to_string())?),
+        };
+        let given =
+            NEVER_ALLOWED.iter().filter(|(key, _)| !matches!(rest[key], Value::Null | Value::Bool(false)));
+        let never_allowed = given.map(|(key, _)| ((*key).to_owned(), rest[key].clone())).collect();
+        let seed =
+            rest["seed"].as_str().and_then(|it| it.parse().ok()).or(rest["seed"].as_u64()).or(copy.seed);
+        Ok(Answer { copy, built_in, changes: Some(changes), never_allowed, seed })
+    }
 }
 
-/// What an entry does, if it is exactly one action of a learner.
-fn action_of(entry: &Value, nodes: &[String]) -> Option<LearnerAction> {
-    let is_node = |name: &str| nodes.iter().any(|node| node == name);
-    let own_keys = Vec::from_iter(keys(entry).filter(|key| !["at", "for", "as", "must-fire"].contains(key)));
-    let [key] = own_keys[..] else { return None };
-    let value = &entry[key];
-    match key {
-        "crash" => is_node(value.as_str()?).then_some(LearnerAction::Crash),
-        "pause" => is_node(value.as_str()?).then_some(LearnerAction::Pause),
-        "partition" => Some(LearnerAction::Partition),
-        "network" if value["count"] == 1 => {
-            let has_only = |own: &[&str]| {
-                keys(value)
-                    .all(|key| own.contains(&key) || ["between", "one-way", "count", "skip"].contains(&key))
-            };
-            let kinds =
-                value["messages"].as_array().map_or(std::slice::from_ref(&value["messages"]), Vec::as_slice);
-            let is_bus =
-                |kind: &Value| matches!(kind.as_str().and_then(Traffic::from_word), Some(Traffic::Bus(_)));
-            let is_delay = has_only(&["messages", "latency"]) && kinds.iter().all(is_bus);
-            has_only(&["drop"]).then_some(LearnerAction::Drop).or(is_delay.then_some(LearnerAction::Delay))
+/// Reads a plain scenario, and no other file: an import or a redis.conf could read those of the lecturer.
+pub(super) fn scenario(text: &str) -> Result<Scenario, String> {
+    rcsim_scenario::parse(text, "the answer", &rcsim_runner::vocabulary()).map_err(|errors| {
+        if errors.iter().any(|it| it.code == code::BAD_CONF) {
+            return "an answer cannot use \"redis-conf\", because no other file is read for it; replace that key with \
+                    the \"settings\" that `rcsim plan` prints"
+                .to_owned();
         }
-        "cli" => {
-            let words = Vec::from_iter(value.as_str()?.split(' '));
-            let (["-h", node, "-p", _, command @ ..] | ["-h", node, command @ ..]) = &words[..] else {
-                return None;
-            };
-            let is_failover =
-                matches!(command, ["CLUSTER", "FAILOVER"] | ["CLUSTER", "FAILOVER", "FORCE" | "TAKEOVER"]);
-            (is_node(node) && is_failover).then_some(LearnerAction::Failover)
-        }
-        _ => None,
-    }
+        let first = errors.iter().find(|it| it.severity == Severity::Error);
+        format!("it is not valid: {}", first.map_or("", |it| it.message.as_str()))
+    })
+}
+
+/// The contents of the different links in a text, such as a mail, a web page or a browser's shortcut (page/link.js).
+fn links(text: &str) -> Vec<Value> {
+    let unpacked = |fragment: &str| {
+        let mut json = Vec::new();
+        let packed = URL_SAFE_NO_PAD.decode(fragment).ok()?;
+        DeflateDecoder::new(&packed[..]).take(4 * SCENARIO_BYTES as u64).read_to_end(&mut json).ok()?;
+        serde_json::from_slice::<Value>(&json).ok().filter(|link| link["acts"].is_array())
+    };
+    let is_end = |letter: char| !letter.is_ascii_alphanumeric() && !['-', '_'].contains(&letter);
+    let mut fragments = Vec::from_iter(text.split('#').skip(1).filter_map(|rest| rest.split(is_end).next()));
+    fragments.shared_sort();
+    fragments.dedup();
+    // A second one already makes the text ambiguous.
+    fragments.into_iter().filter_map(unpacked).take(2).collect()
 }

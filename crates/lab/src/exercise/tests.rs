@@ -10,7 +10,7 @@ fn grade_text(text: &str, edits: &[Edit]) -> Grade {
         let read = rcsim_scenario::parse_with(text, "x", &rcsim_runner::vocabulary(), &edits);
         read.unwrap_or_else(|diagnostics| panic!("{diagnostics}"))
     };
-    Grader::of(&read(&[])).expect("an exercise").grade(&read(edits), &|| true)
+    Grader::of(&read(&[])).expect("an exercise").grade(&Answer::edited(read(edits)), &|| true)
 }
 
 #[track_caller]
@@ -51,12 +51,14 @@ fn failover(at: &str) -> Edit {
 fn each_exercise_fails_as_it_is_and_with_a_near_miss_and_has_a_solution() {
     let votes = ["n2", "n3"].map(|voter| drop_first("auth-ack", voter, "n6"));
     let requests = [drop_first("auth-req", "n4", "n2"), drop_first("auth-req", "n7", "n3")];
-    let answers: [(&[Edit], &[Edit]); 5] = [
+    let cut = |other: &str| act(&json!({ "at": "1s", "partition": [["n1"], [other]] }));
+    let answers: [(&[Edit], &[Edit]); 6] = [
         (&[timeout("1s")], &[timeout("4s")]),
         (&[failover("6s")], &[failover("2s")]),
         (&votes[..1], &votes),
         (&[timeout("1s")], &[timeout("8s")]),
         (&requests[..1], &requests),
+        (&[cut("n5")], &[cut("n2")]),
     ];
     assert_eq!(answers.len(), BUILT_IN.len());
     for (number, (near_miss, solution)) in (1..).zip(answers) {
@@ -64,21 +66,22 @@ fn each_exercise_fails_as_it_is_and_with_a_near_miss_and_has_a_solution() {
         assert_grade(number, near_miss, "not solved");
         assert_grade(number, solution, "solved on");
     }
-    assert_grade(4, &[timeout("15s")], "operations of all clients are answered");
-    assert_grade(4, &[no_writes()], "operations of all clients are answered");
+    assert_grade(4, &[timeout("15s")], "at least 90 in 100 requests are served");
+    assert_grade(4, &[no_writes()], "at least 90 in 100 requests are served");
 }
 
 #[test]
-fn no_exercise_lets_an_answer_edit_its_goals_faults_or_rules() {
+fn no_exercise_lets_an_answer_edit_its_cluster_or_faults() {
     for number in 1..=BUILT_IN.len() {
-        assert_grade(number, &[set("expect", "[]")], r#"change "expect""#);
-        assert_grade(number, &[set("exercise.seeds", "1")], r#"change "exercise""#);
         assert_grade(number, &[set("until", "10min")], r#"change "until""#);
         assert_grade(number, &[set("cluster.replicas", "3")], r#"change "cluster""#);
-        assert_grade(number, &[set("timeline.0.at", "3s")], "missing or changed");
-        // The goal of the first exercise refers to its crash.
-        let rest = if number == 1 { r#"[{ "at": "10s", "crash": "n1" }]"# } else { "[]" };
-        assert_grade(number, &[set("timeline", rest)], "missing or changed");
+        // The last one has no fault.
+        if number != 6 {
+            assert_grade(number, &[set("timeline.0.at", "3s")], "missing or changed");
+            // The goal of the first exercise refers to its crash.
+            let rest = if number == 1 { r#"[{ "at": "10s", "crash": "n1" }]"# } else { "[]" };
+            assert_grade(number, &[set("timeline", rest)], "missing or changed");
+        }
         for entry in [
             json!({ "at": "3s", "heal": true }),
             json!({ "at": "3s", "cli": "-h n4 CONFIG SET cluster-replica-no-failover yes" }),
@@ -95,6 +98,41 @@ fn no_exercise_lets_an_answer_edit_its_goals_faults_or_rules() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_goals_and_rules_in_an_answer_do_not_count() {
+    assert_grade(3, &[set("expect", "[]"), set("exercise.seeds", "1")], "not solved on 5 of 5");
+    assert_grade(3, &[set("exercise.actions", r#"["failover"]"#), failover("2s")], "does not allow");
+}
+
+#[test]
+fn a_failover_counts_however_it_is_spelt() {
+    let text = r#"{ "name": "x", "until": "1s", "expect": [{ "event": "promoted" }],
+        "exercise": { "actions": ["failover"], "seeds": 1 } }"#;
+    for mut entry in [
+        json!({ "cli": "-h n4 cluster failover" }),
+        json!({ "cli": "redis-cli -c -p {port-of:n4} -h n4  Cluster Failover force" }),
+        json!({ "command": { "node": "n4", "argv": ["cluster", "failover"] } }),
+        json!({ "failover": "n4", "mode": "takeover" }),
+    ] {
+        entry["at"] = "100ms".into();
+        assert_eq!(grade_text(text, &[act(&entry)]).line(), "solved on 1 seed, with 1 action", "{entry}");
+    }
+}
+
+#[test]
+fn a_copy_of_a_built_in_exercise_opens_as_an_answer_unless_its_task_differs() {
+    let opened = |text: &str| Answer::read(text).expect("a scenario").to_plan(None);
+    let edited = BUILT_IN[0].1.replace("15s", "4s");
+    let plan = opened(&edited).expect("an answer");
+    assert_eq!(
+        (&plan["from"], &plan["settings"]),
+        (&json!(BUILT_IN[0].0), &json!({ "cluster-node-timeout": "4s" }))
+    );
+    assert_eq!(opened(&edited.replace("Choose", "Pick")), None);
+    assert_eq!(opened(&edited.replace("slots-covered", "cluster-ok")), None);
+}
+
+#[test]
 fn allowed_changes_cannot_refuse_all_writes_defuse_the_fault_or_prolong_the_run() {
     let text = r#"{ "name": "x", "clients": [{ "name": "c1", "rate": "20/s" }], "until": "2s",
         "timeline": [{ "at": "1s", "crash": "n4" }], "expect": [{ "lost-acknowledged-writes": 0 }],
@@ -103,7 +141,7 @@ fn allowed_changes_cannot_refuse_all_writes_defuse_the_fault_or_prolong_the_run(
     for (cheat, words) in [
         (no_writes(), "the cluster accepts writes"),
         (act(&json!({ "at": "500ms", "crash": "n4" })), "had no effect"),
-        (act(&json!({ "at": "500ms", "pause": "n5" })), "must end by 2s"),
+        (act(&json!({ "at": "500ms", "pause": "n5", "for": "9s" })), "must end by 2s"),
         (act(&json!({ "at": "500ms", "pause": "c1", "for": "1s" })), "does not allow"),
     ] {
         let grade = grade_text(text, &[cheat]);

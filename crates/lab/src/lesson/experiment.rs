@@ -6,10 +6,11 @@
 
 use rcsim_observe::{ActionSubject, Aspect, Event, EventKind, Place, Process, Record, Summary};
 use rcsim_protocol::SharedSort;
+use rcsim_report::Tellers;
 use rcsim_runner::{Lesson, LessonStop, NoStop, lesson};
 use rcsim_scenario::{Entry, LessonStep, Moment, Scenario, Span};
 
-use super::{glossary, is_told};
+use super::{glossary, is_told, with_tellers};
 
 /// Minimum duration of the run after an action.
 const TIME_AFTER: Span = Span::from_secs(60);
@@ -29,6 +30,8 @@ pub struct Position {
     pub scenario: Scenario,
     /// Its run.
     pub lesson: Lesson,
+    /// Who told whom in it.
+    pub tellers: Tellers,
     /// The index of the present step.
     pub step: usize,
     /// For each step its number in the lesson; `None` if an action of the reader made it.
@@ -41,7 +44,8 @@ impl Position {
     /// The beginning of a lesson.
     pub fn new(scenario: Scenario, seed: u64) -> Position {
         let numbers = (1..=scenario.lesson.len()).map(Some).collect();
-        Position { lesson: lesson(&scenario, seed), scenario, step: 0, numbers, is_own: false }
+        let (lesson, tellers) = with_tellers(&scenario, seed);
+        Position { lesson, tellers, scenario, step: 0, numbers, is_own: false }
     }
 
     /// The lesson after an action at the present step, which must be reached. The next step shows what came of it.
@@ -71,13 +75,8 @@ impl Position {
         let own = (scenario.clone(), numbers.clone());
         scenario.lesson.extend(rest);
         numbers.extend_from_slice(&self.numbers[self.step + 1..]);
-        let now = Position {
-            lesson: lesson(&scenario, seed),
-            scenario,
-            step: self.step + 1,
-            numbers,
-            is_own: self.is_own,
-        };
+        let (lesson, tellers) = with_tellers(&scenario, seed);
+        let now = Position { lesson, tellers, scenario, step: self.step + 1, numbers, is_own: self.is_own };
         if self.goes_on_in(&now) {
             return Ok(now);
         }
@@ -95,7 +94,8 @@ impl Position {
     ) -> Position {
         numbers.extend(steps.iter().map(|_| None));
         scenario.lesson.extend(steps);
-        Position { lesson: lesson(&scenario, seed), scenario, step: self.step + 1, numbers, is_own: true }
+        let (lesson, tellers) = with_tellers(&scenario, seed);
+        Position { lesson, tellers, scenario, step: self.step + 1, numbers, is_own: true }
     }
 
     /// An action on processes that are in that state already.

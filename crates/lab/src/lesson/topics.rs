@@ -46,6 +46,11 @@ const TOPICS: &[(&[Synonyms], &str)] = &[
          reached a majority of the masters for the node timeout refuses commands on keys (lesson 6).",
     ),
     (
+        &[&["count", "counts", "counted"], &["once", "twice"]],
+        "A client that gets no reply cannot know whether its write was executed, so a retry of INCR can count twice. \
+         Store an ID instead, which is safe to repeat, and retry until WAIT confirms that a replica has it (lesson 15).",
+    ),
+    (
         &[DATA, &["lost", "lose", "loses", "losing", "loss", "gone", "where"]],
         "A master replies OK before its replicas have a write. If one of them replaces it without that write, the write \
          is lost: the old master discards its data when it returns. WAIT and min-replicas-to-write make that rarer, but \

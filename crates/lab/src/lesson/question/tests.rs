@@ -86,7 +86,7 @@ fn what_is_not_understood_is_not_answered_with_something_else() {
 }
 
 /// For each lesson: words of the answer, and questions that its title suggests.
-const TITLES: [(&str, &[&str]); 14] = [
+const TITLES: [(&str, &[&str]); 15] = [
     (
         "CRC16",
         &["where do keys live?", "why do keys live in slots", "which slot is a key in", "what is a slot"],
@@ -123,6 +123,7 @@ const TITLES: [(&str, &[&str]); 14] = [
     ("rides out", &["how long to wait?", "how long should I wait", "which node timeout should I choose"]),
     ("TAKEOVER", &["why can nobody vote", "what happens when nobody can vote?", "what if no one can vote"]),
     ("neither a majority", &["what is a split vote", "how can votes be split"]),
+    ("(lesson 15)", &["why was the sale counted twice?"]),
 ];
 
 #[test]
