@@ -201,6 +201,7 @@ impl Interpreter {
         lua.gc_set_mode(GcMode::Incremental(GcIncParams::default().step_multiplier(0)));
         libraries::guard_pattern_functions(&lua)?;
         libraries::guard_long_functions(&lua)?;
+        libraries::widen_integers(&lua)?;
         let redis = libraries::redis(&lua, version)?;
         if kind == CodeKind::Library {
             ONLY_FOR_SCRIPTS.into_iter().try_for_each(|name| redis.raw_remove(name))?;

@@ -33,6 +33,7 @@ const OWN_ERRORS: [&str; 10] = [
     "invalid value (",
     "invalid order function",
 ];
+const FORMAT_ERRORS: [&str; 2] = ["invalid format", "invalid option"];
 
 /// Computes the steps of a call from its arguments, beside those for copying its results.
 type Estimate = fn(&Lua, &MultiValue) -> u64;
@@ -103,7 +104,7 @@ pub(super) fn number_at(lua: &Lua, arguments: &MultiValue, index: usize) -> Opti
 }
 
 /// The argument at an index, cut to 32 bits as Lua does for counts and places.
-fn int_at(lua: &Lua, arguments: &MultiValue, index: usize) -> Option<i32> {
+pub(super) fn int_at(lua: &Lua, arguments: &MultiValue, index: usize) -> Option<i32> {
     number_at(lua, arguments, index).map(|number| number as i64 as i32)
 }
 
@@ -157,12 +158,23 @@ impl LuaFunction {
             // The function may have filled all of it.
             count_steps(lua, memory_of(lua).values() as u64 / BYTES_PER_STEP)?;
         }
-        Err(as_direct_error(lua, failure))
+        Err(as_direct_error(lua, failure, &OWN_ERRORS))
+    }
+
+    /// Calls `string.format` or `tonumber`, which take no steps.
+    pub(super) fn call_uncounted(&self, lua: &Lua, mut arguments: MultiValue) -> Result<MultiValue> {
+        arguments.push_front(Value::Function(self.function.clone()));
+        match self.pcall.call::<(bool, MultiValue)>(arguments)? {
+            (true, results) => Ok(results),
+            (false, mut failure) => {
+                Err(as_direct_error(lua, failure.pop_front().unwrap_or(Value::Nil), &FORMAT_ERRORS))
+            }
+        }
     }
 }
 
 /// Adds the script's line and the function's name to an error, which Lua cannot know through `pcall`.
-fn as_direct_error(lua: &Lua, failure: Value) -> Error {
+fn as_direct_error(lua: &Lua, failure: Value, own_errors: &[&str]) -> Error {
     let text = failure.as_string().map(|text| text.to_string_lossy()).unwrap_or_default();
     let bad_argument = text
         .strip_prefix("bad argument #")
@@ -181,7 +193,7 @@ fn as_direct_error(lua: &Lua, failure: Value) -> Error {
                 error_at_script_line(lua, format_args!("bad argument #{position} to '{name}' {reason}"))
             }
         }
-    } else if OWN_ERRORS.iter().any(|beginning| text.starts_with(beginning)) {
+    } else if own_errors.iter().any(|beginning| text.starts_with(beginning)) {
         error_at_script_line(lua, text)
     } else if let Some(text) = text.strip_prefix(COMPARISON_PLACE) {
         Error::runtime(text)

@@ -12,6 +12,7 @@
 //! | `json_text`, `json_reader` | `cjson` |
 //! | `message_pack` | `cmsgpack` |
 //! | `structures` | `struct` |
+//! | `wide_integers` | 64 bits in `string.format` and `tonumber`, also on Windows |
 
 mod arguments;
 mod bits;
@@ -24,6 +25,7 @@ mod numbers;
 mod patterns;
 mod redis;
 mod structures;
+mod wide_integers;
 
 use mlua::{Lua, MultiValue, Result, Table};
 use rcsim_protocol::{Change, Model};
@@ -36,6 +38,7 @@ pub(super) use json_text::SharedJsonSettings;
 pub(super) use numbers::{Random, add_random, numbers};
 pub(super) use patterns::guard_pattern_functions;
 pub(super) use redis::{add_settings, redis};
+pub(super) use wide_integers::widen_integers;
 
 /// One step of a script encodes, decodes or hashes this many bytes.
 const CODED_BYTES_PER_STEP: u64 = 2;
