@@ -103,7 +103,7 @@ pub(crate) fn import(
     } else if named.is_dir() {
         ComposeProject::default()
     } else {
-        ComposeProject::of_file(&source.name, &source.text)
+        ComposeProject::of_file(&with_slashes(named), &source.text)
     };
     let options = ComposeOptions {
         profiles: arguments.profile.clone(),
@@ -120,6 +120,10 @@ pub(crate) fn import(
         *creation = creation.replace("docker compose exec", &format!("docker compose{options} exec"));
     }
     (imported, diagnostics)
+}
+
+fn with_slashes(path: &Path) -> String {
+    path.to_string_lossy().replace(std::path::MAIN_SEPARATOR, "/")
 }
 
 /// The folder of a compose file, with the environment of this process.
@@ -161,11 +165,11 @@ impl Surroundings for ComposeFolder {
     }
 
     fn folder(&self) -> Option<String> {
-        Some(self.0.to_string_lossy().trim_end_matches('/').to_owned())
+        Some(with_slashes(&self.0).trim_end_matches('/').to_owned())
     }
 
     fn link(&self, path: &str) -> Option<String> {
-        fs::read_link(self.0.join(path)).ok().map(|target| target.to_string_lossy().into_owned())
+        fs::read_link(self.0.join(path)).ok().map(|target| with_slashes(&target))
     }
 
     fn list(&self, path: &str) -> Option<Vec<String>> {

@@ -5,7 +5,7 @@ use rcsim_protocol::Reply;
 use rcsim_protocol::conversation::Rejection;
 
 /// How operating systems and client libraries word a connection that is lost, refused or silent, in lower case.
-const CONNECTION_WORDS: [&str; 29] = [
+const CONNECTION_WORDS: [&str; 36] = [
     "econnreset",
     "econnrefused",
     "econnaborted",
@@ -35,6 +35,14 @@ const CONNECTION_WORDS: [&str; 29] = [
     "unexpectedeof",
     "end of stream",
     "end of file",
+    // Windows translates its texts, but Python and Rust add the number.
+    "actively refused",
+    "connection was aborted",
+    "connectionaborted",
+    "forcibly closed",
+    "error 10053",
+    "error 10054",
+    "error 10061",
 ];
 pub(crate) const TIMEOUT_WORDS: [&str; 8] = [
     "timed out",

@@ -26,6 +26,8 @@ const OVERRIDE_FILES: [&str; 4] = [
 ];
 /// The keys that a file gets from an included one.
 const INCLUDED: [&str; 5] = ["services", "networks", "volumes", "configs", "secrets"];
+/// The default of `COMPOSE_PATH_SEPARATOR`.
+const LIST_SEPARATOR: &str = if cfg!(windows) { ";" } else { ":" };
 /// Maximum depth of `include`.
 const DEEPEST: usize = 16;
 /// Maximum number of YAML documents in a project, counting each time that a file is included or extended.
@@ -72,7 +74,7 @@ fn found_files(named: Option<&str>, place: TextRange, import: &mut Import<'_>) -
     if let Some(list) = import.value("COMPOSE_FILE").filter(|list| !list.is_empty()) {
         let separator = import.value("COMPOSE_PATH_SEPARATOR").filter(|it| !it.is_empty());
         let files: Vec<String> =
-            list.split(separator.as_deref().unwrap_or(":")).map(|path| base.join(path)).collect();
+            list.split(separator.as_deref().unwrap_or(LIST_SEPARATOR)).map(|path| base.join(path)).collect();
         if named.is_none_or(|named| files.iter().any(|path| paths::normalized(path) == named)) {
             import.notes.push(format!("COMPOSE_FILE names the files of the project: {}", files.join(", ")));
             return Some(files);

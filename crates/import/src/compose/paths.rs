@@ -52,17 +52,19 @@ pub(super) struct Base<'a> {
 impl Base<'_> {
     /// The path as it is seen from the working folder.
     pub(super) fn join(&self, path: &str) -> String {
+        let path = &with_slashes(path);
         let is_rest = |rest: &&str| rest.is_empty() || rest.starts_with('/');
         if let Some(rest) = path.strip_prefix('~').filter(is_rest) {
-            return self.surroundings.variable("HOME").map_or_else(|| path.to_owned(), |home| home + rest);
+            let home = self.surroundings.variable(if cfg!(windows) { "USERPROFILE" } else { "HOME" });
+            return home.map_or_else(|| path.to_owned(), |home| with_slashes(&home) + rest);
         }
-        if path.starts_with('/') {
+        if is_absolute(path) {
             let inside = path.strip_prefix(&working_folder(self.surroundings)).filter(is_rest);
             return inside.map_or_else(|| path.to_owned(), |rest| format!(".{rest}"));
         }
         match self.folder {
             "" => path.to_owned(),
-            folder if folder.starts_with('/') => format!("{folder}/{path}"),
+            folder if is_absolute(folder) => format!("{folder}/{path}"),
             folder => format!("./{folder}/{}", path.trim_start_matches("./")),
         }
     }
@@ -104,4 +106,12 @@ impl Base<'_> {
             *path = self.join(path);
         }
     }
+}
+
+fn is_absolute(path: &str) -> bool {
+    path.starts_with('/') || cfg!(windows) && has_drive(path)
+}
+
+fn with_slashes(path: &str) -> String {
+    path.replace(std::path::MAIN_SEPARATOR, "/")
 }

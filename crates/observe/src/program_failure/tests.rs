@@ -33,6 +33,20 @@ lock.NotOwned: gone
 }
 
 #[test]
+fn places_on_windows_are_found_too() {
+    let python = r#"Traceback (most recent call last):
+  File "C:\a\job.py", line 7, in <module>
+  File "C:\Python311\Lib\socket.py", line 9, in send
+OSError: gone"#;
+    check(python, &["|OSError: gone|C:/a/job.py:7|false"]);
+    let node = r"Error: gone
+    at send (C:\a\node_modules\b\c.js:1:2)
+    at file:///C:/a/job.mjs:3:4";
+    check(node, &["|Error: gone|/C:/a/job.mjs:3|false"]);
+    check("thread 'a' panicked at src\\a.rs:3:1:\r\ngone\r\n", &["|gone|src/a.rs:3|false"]);
+}
+
+#[test]
 fn each_failed_test_of_pytest_is_found_despite_colours() {
     let output = "=== FAILURES ===
 \u{1b}[31m\u{1b}[1m___ test_sum ___\u{1b}[0m

@@ -7,6 +7,7 @@ const TRACEBACK: &str = "Traceback (most recent call last):";
 const LIBRARIES: &[&str] = &[
     "-packages/",
     "/lib/python",
+    "/Lib/",
     "<frozen ",
     "node_modules/",
     "node:",
@@ -46,12 +47,16 @@ pub(super) fn exception_at_start(line: &str) -> Option<&str> {
 }
 
 pub(super) fn is_own(frame: &str) -> bool {
+    let frame = with_slashes(frame);
     !LIBRARIES.iter().any(|it| frame.contains(it))
 }
 
 /// The `file:line` at the start of a text.
 pub(super) fn place_at_start(text: &str) -> Option<String> {
-    let (file, rest) = text.trim_start().trim_start_matches("file://").split_once(':')?;
+    let text = with_slashes(text.trim_start().trim_start_matches("file://"));
+    let is_drive = |at: usize| at <= "/C".len() && text[at..].starts_with(":/");
+    let (colon, _) = text.match_indices(':').find(|(at, _)| !is_drive(*at))?;
+    let (file, rest) = (&text[..colon], &text[colon + 1..]);
     let number: u32 = rest.split([':', ')', ' ']).next()?.parse().ok()?;
     file.contains(['.', '/', '[']).then(|| format!("{file}:{number}"))
 }
@@ -89,6 +94,11 @@ pub(super) fn with_frames(message: &str, lines: &[&str], at: usize) -> ProgramFa
     }
 }
 
+/// A finding is named after its file, and must have the same name on Windows.
+fn with_slashes(path: &str) -> String {
+    path.replace('\\', "/")
+}
+
 /// The line from the exception's class on, if it reports one.
 fn thrown(line: &str) -> Option<&str> {
     let line = line.trim_start().trim_start_matches("=> ");
@@ -113,7 +123,7 @@ fn python(lines: &[&str]) -> Option<ProgramFailure> {
     let frame = frames.clone().filter(|at| is_own(lines[*at])).chain(frames).next();
     let place = frame.and_then(|at| {
         let (file, rest) = lines[at].split_once('"')?.1.split_once("\", line ")?;
-        Some(format!("{file}:{}", rest.split(',').next()?))
+        Some(format!("{}:{}", with_slashes(file), rest.split(',').next()?))
     });
     let source = frame.map(|at| lines[at + 1]).filter(|line| indentation(line) > 2);
     while start >= 2
