@@ -324,8 +324,8 @@ fn known_weaknesses(known: KnownWeaknessMode) -> Vec<String> {
 pub(crate) fn as_typed() -> String {
     let mut words = vec!["rcsim".to_owned()];
     words.extend(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
-    let seed = std::env::var("RCSIM_SEED").map(|seed| format!("RCSIM_SEED={} ", shell::quoted(&seed)));
-    format!("{}{}", seed.unwrap_or_default(), shell::command(&words))
+    let seed = std::env::var("RCSIM_SEED").map(|seed| ("RCSIM_SEED", seed));
+    shell::with_variables(seed.ok().as_slice(), &words)
 }
 
 #[cfg(test)]

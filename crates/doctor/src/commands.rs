@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use rcsim_protocol::SlotSet;
-use rcsim_report::shell;
+use rcsim_report::shell::posix;
 
 use crate::cluster_state::ClusterState;
 use crate::step::{Call, Step};
@@ -21,7 +21,7 @@ impl Commands<'_> {
     /// A command for one node.
     pub(crate) fn at(self, node: usize, command: &str) -> String {
         let (host, port, _) = self.address(node);
-        format!("{} -h {} -p {port} {command}", self.tool(), shell::quoted(&host)).trim_end().to_owned()
+        format!("{} -h {} -p {port} {command}", self.tool(), posix::quoted(&host)).trim_end().to_owned()
     }
 
     /// Prints the number of a master's keys that are not in its own slots. Some releases count no keys in other slots.
@@ -62,7 +62,7 @@ impl Commands<'_> {
     /// `host:port`, quoted.
     pub(crate) fn host_and_port(self, node: usize) -> String {
         let (host, port, _) = self.address(node);
-        shell::quoted(&format!("{host}:{port}"))
+        posix::quoted(&format!("{host}:{port}"))
     }
 
     /// A host that is unknown, or is neither an IP nor a host name, becomes a word for the user to replace.
@@ -94,7 +94,7 @@ impl Commands<'_> {
 
     fn line(self, call: &Call) -> String {
         match call {
-            Call::Command(node, words) => self.at(*node, &shell::command(words)),
+            Call::Command(node, words) => self.at(*node, &posix::command(words)),
             Call::AddSlots(node, slots) => self.at(*node, &format!("CLUSTER ADDSLOTS {}", numbers(slots))),
             Call::SetSlots(node, slots, words) if slots.len() == 1 => {
                 self.at(*node, &format!("CLUSTER SETSLOT {} {words}", numbers(slots)))
@@ -113,9 +113,9 @@ impl Commands<'_> {
                 };
                 self.for_each_database(*node, migrate) + " | sort | uniq -c"
             }
-            Call::Manager(words, false) => self.manager(&shell::command(words)),
+            Call::Manager(words, false) => self.manager(&posix::command(words)),
             // It asks before it assigns slots, whatever --cluster-yes says (CL-8).
-            Call::Manager(words, true) => format!("yes yes | {}", self.manager(&shell::command(words))),
+            Call::Manager(words, true) => format!("yes yes | {}", self.manager(&posix::command(words))),
         }
     }
 }

@@ -6,7 +6,7 @@ use rcsim::Simulation;
 use rcsim::prelude::Program;
 use rcsim_observe::{Event, Place, WorldView};
 use rcsim_protocol::{Command, Reply, Slot, SlotSet};
-use rcsim_report::shell;
+use rcsim_report::shell::posix;
 use rcsim_scenario::{Span, State};
 
 use crate::case::Case;
@@ -139,7 +139,7 @@ impl<'a> Trial<'a> {
                 if confirms {
                     self.cover_slots_without_keys();
                 }
-                let (line, typed) = (format!("--cluster {}", shell::command(&words)), ["yes"; 3]);
+                let (line, typed) = (format!("--cluster {}", posix::command(&words)), ["yes"; 3]);
                 let typed = if confirms { &typed[..] } else { &[] };
                 self.cluster.cli_typing(&line, typed, MANAGER_LIMIT).expect("the line is quoted");
             }

@@ -124,7 +124,7 @@ fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<S
         Some(test) => words.extend(["--include-ignored", "--exact", test].map(str::to_owned)),
         None => words.extend(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned())),
     }
-    let mut variables = String::new();
+    let mut variables = Vec::new();
     if let Some((case, inputs @ (Inputs::Case | Inputs::Random))) = case {
         let path =
             save(case, &own_folder(&binary), &[test.as_deref().unwrap_or("case"), file_suffix].concat())
@@ -136,13 +136,13 @@ fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<S
                 path.display()
             ));
         }
-        variables = format!("{CASE_VARIABLE}={} ", shell::quoted(&path.display().to_string()));
+        variables.push((CASE_VARIABLE, path.display().to_string()));
     }
     // An input that does not shrink goes unnoticed, so a saved case gets them too.
     for name in ["PROPTEST_RNG_SEED", "PROPTEST_CASES"] {
-        variables.extend(std::env::var(name).map(|value| format!("{name}={} ", shell::quoted(&value))));
+        variables.extend(std::env::var(name).map(|value| (name, value)));
     }
-    Ok(variables + &shell::command(&words))
+    Ok(shell::with_variables(&variables, &words))
 }
 
 fn save(scenario: &Scenario, folder: &Path, name: &str) -> Result<PathBuf, String> {

@@ -2,11 +2,12 @@
 //! [`screen::fit`](crate::screen::fit), it need not guess what a line is.
 
 use crate::screen::words;
+use crate::shell::CONTINUED;
 
 /// The lines of a shell command, each but the last with a backslash at its end. All begin with `indent`, and the later
-/// ones with two more blanks.
+/// ones with two more blanks. On Windows it stays one line.
 pub fn command_lines(command: &str, indent: &str, width: usize) -> Vec<String> {
-    divided(command, indent, width, " \\")
+    CONTINUED.map_or_else(|| vec![format!("{indent}{command}")], |mark| divided(command, indent, width, mark))
 }
 
 /// The lines of a text in which blanks only matter between quotes, such as JSON.

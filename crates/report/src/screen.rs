@@ -5,12 +5,12 @@
 
 use textwrap::core::display_width as columns;
 
+use crate::shell::CONTINUED;
+
 /// A line is a command if it begins with one of these programs, or has one of these signs outside of backticks.
 const PROGRAMS: [&str; 9] =
     ["$", "rcsim", "redis-cli", "valkey-cli", "redis-server", "docker", "kubectl", "cargo", "printf"];
-const SHELL_SIGNS: [&str; 4] = [" | redis-cli ", "$(", " && ", "; do "];
-/// What a shell needs at the end of a line that continues.
-const CONTINUED: &str = " \\";
+const SHELL_SIGNS: [&str; 5] = [" | redis-cli ", "$(", "$env:", " && ", "; do "];
 
 /// The text in lines of at most `width` columns. It may contain the escape sequences of colours.
 pub fn fit(text: &str, width: usize) -> String {
@@ -41,7 +41,8 @@ fn fit_line(line: &str, width: usize) -> String {
         // A break would change the meaning of a comment, or of an open quote.
         return line.to_owned();
     };
-    let command = filled(&arguments, [margin, margin + 2], CONTINUED, width);
+    let (end, room) = CONTINUED.map_or(("", usize::MAX), |end| (end, width));
+    let command = filled(&arguments, [margin, margin + 2], end, room);
     match words(description.trim_start(), false).filter(|_| gap.is_some()) {
         Some(words) => format!("{command}\n{}", filled(&words, [margin + 4; 2], "", width)),
         None => command,

@@ -1,7 +1,7 @@
 //! Replicas that receive no writes, and keys that no client can reach.
 
 use rcsim_protocol::phrases::counted;
-use rcsim_report::shell;
+use rcsim_report::shell::posix;
 
 use super::addresses::stale_master_address;
 use super::{Fault, infos};
@@ -155,7 +155,7 @@ pub(super) fn hidden_keys(state: &ClusterState) -> Vec<Fault> {
                     "This release shows the slots of such keys only while it imports them. Have {name} mark these slots \
                      as importing, which moves no key. Then collect again: doctor offers the repairs for the open slots."
                 ),
-                Commands(state).at(stray.node, &shell::command(&words)),
+                Commands(state).at(stray.node, &posix::command(&words)),
             ));
         }
         let keys = counted(stray.hidden as usize, "key");
