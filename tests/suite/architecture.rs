@@ -23,6 +23,7 @@ const fn arrows(
 }
 
 /// From the bottom to the top. Beside the house stand `xtask`, which may use anything, and this package.
+#[rustfmt::skip]
 const HOUSE: &[Arrows] = &[
     arrows("protocol", &[], &["crc16", "itoa", "smallvec", "thiserror"]),
     arrows("shell", &["protocol"], &["litemap", "regex-lite"]),
@@ -59,7 +60,8 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "driver",
         &["binary", "preload"],
-        &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls", "xxhash-rust"],
+        &["elf", "libc", "rand", "rand_chacha", "rustix", "serde_json", "sha2", "syscalls", "which",
+          "windows-sys", "xxhash-rust"],
     ),
     arrows("inspect", &["protocol", "observe", "formats", "binary"], &["litemap"]),
     arrows("client", &["protocol", "observe"], &["itoa", "litemap", "thiserror"]),
@@ -102,7 +104,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "tokio",
         &["protocol", "report", "search", "rcsim"],
-        &["libc", "proptest", "rand_chacha", "redis", "tokio", "tracing"],
+        &["getrandom", "libc", "proptest", "rand_chacha", "redis", "tokio", "tracing", "windows-sys"],
     ),
     arrows(
         "doctor",

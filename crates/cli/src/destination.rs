@@ -7,7 +7,7 @@ mod old_contents;
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf, Prefix};
 
 use rcsim_scenario::Scenario;
 
@@ -56,6 +56,10 @@ impl Destination {
         let (target, failed) = (used_files::resolved(path), |error| cannot_write(path, &error));
         if path.to_string_lossy().ends_with(std::path::is_separator) {
             return Err(failed(ErrorKind::IsADirectory.into()));
+        }
+        if is_windows_device(path) {
+            let sink = OutputSink::Stream(File::options().write(true).open(path).map_err(failed)?);
+            return Ok(Destination { path: path.to_owned(), sink });
         }
         if used_files::is_descriptor(&target) || fs::metadata(&target).is_ok_and(|there| !there.is_file()) {
             let sink = OutputSink::Stream(open_stream(&target).map_err(failed)?);
@@ -150,6 +154,13 @@ impl Destination {
 /// The error of a file that cannot be written.
 pub(crate) fn cannot_write(path: &Path, error: &io::Error) -> CommandError {
     CommandError::Message(format!("cannot write {}: {error}", path.display()))
+}
+
+/// Whether it is `NUL`, `CON` or a named pipe, which have no metadata.
+fn is_windows_device(path: &Path) -> bool {
+    std::path::absolute(path).is_ok_and(|path| {
+        matches!(path.components().next(), Some(Component::Prefix(it)) if matches!(it.kind(), Prefix::DeviceNS(_)))
+    })
 }
 
 fn open_stream(path: &Path) -> io::Result<File> {

@@ -89,7 +89,10 @@ pub(crate) fn variant(
 ) -> Result<(Scenario, u64), CommandError> {
     let (mut common, mut has_foreign_variables) = (common.clone(), false);
     if !program.words.is_empty() {
-        crate::build_tools::check(&program.words).map_err(|text| CommandError::from_lines(&text))?;
+        // Elsewhere, the command that it advises would be refused too.
+        if cfg!(target_os = "linux") {
+            crate::build_tools::check(&program.words).map_err(|text| CommandError::from_lines(&text))?;
+        }
         rcsim_driver::check_program(&program.words)
             .map_err(|error| CommandError::from_lines(&error.to_string()))?;
         // The user's `--set` can change the program's entry, and a new timeline does not remove it.

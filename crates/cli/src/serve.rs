@@ -5,7 +5,7 @@ mod output;
 mod ports_file;
 mod watchdog;
 
-use std::io::{self, BufRead, IsTerminal};
+use std::io::{self, BufRead};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::Ordering;
 use std::sync::mpsc::{Receiver, TryRecvError, sync_channel};
@@ -191,7 +191,7 @@ fn typed(watchdog: Watchdog) -> Receiver<Result<String, String>> {
 /// Whether the process is in the background (`rcsim serve &`), where reading from the terminal would stop it.
 fn is_in_background() -> bool {
     #[cfg(unix)]
-    if io::stdin().is_terminal() {
+    if io::IsTerminal::is_terminal(&io::stdin()) {
         let in_front = rustix::termios::tcgetpgrp(io::stdin()).ok();
         return in_front != Some(rustix::process::getpgrp());
     }

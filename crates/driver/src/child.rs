@@ -9,7 +9,11 @@ static RUNNING: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 
 /// A running program. When this is dropped, it is killed with the processes that it has started.
 #[derive(Debug)]
-pub struct ChildProcess(Option<Child>);
+pub struct ChildProcess {
+    child: Option<Child>,
+    #[cfg(windows)]
+    job: Option<std::os::windows::io::OwnedHandle>,
+}
 
 /// The standard streams of a program.
 #[derive(Debug)]
@@ -40,21 +44,38 @@ impl ChildProcess {
         arguments: &[String],
         variables: &[(&str, &str)],
     ) -> io::Result<(ChildProcess, Pipes)> {
+        // `Command` would find only an `.exe`, but npm, Maven and Gradle are batch files.
+        #[cfg(windows)]
+        let program = which::which(program).unwrap_or_else(|_| program.into());
         let mut command = Command::new(program);
         command.envs(variables.iter().copied());
         command.args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
         // Launchers such as `npx` and `go run` start the real program as a child, which a group of its own includes.
         #[cfg(unix)]
         std::os::unix::process::CommandExt::process_group(&mut command, 0);
+        // Ctrl-C must not reach it, or its end would count as a failure.
+        #[cfg(windows)]
+        std::os::windows::process::CommandExt::creation_flags(
+            &mut command,
+            windows_sys::Win32::System::Threading::CREATE_NEW_PROCESS_GROUP,
+        );
         let mut running = running();
         let mut child = command.spawn()?;
+        // It fails if the program has ended already.
+        #[cfg(windows)]
+        let job = crate::job::enclose(&child).ok();
         running.push(child.id());
         let (Some(input), Some(output), Some(errors)) =
             (child.stdin.take(), child.stdout.take(), child.stderr.take())
         else {
             unreachable!("all three streams are pipes")
         };
-        Ok((ChildProcess(Some(child)), Pipes { input, output, errors }))
+        let process = ChildProcess {
+            child: Some(child),
+            #[cfg(windows)]
+            job,
+        };
+        Ok((process, Pipes { input, output, errors }))
     }
 
     /// Kills all programs just before this process exits without running destructors. No further one can be started.
@@ -66,16 +87,18 @@ impl ChildProcess {
 
     /// Whether the program has ended by itself.
     pub fn has_exited(&mut self) -> bool {
-        self.0.as_mut().is_none_or(has_exited)
+        self.child.as_mut().is_none_or(has_exited)
     }
 
     /// Kills the program unless it has ended by itself, and returns how it ended.
     pub fn end(&mut self) -> Option<ExitStatus> {
         // Once it has been waited for, its number may belong to another process.
-        let mut child = self.0.take()?;
+        let mut child = self.child.take()?;
         kill_group(child.id());
         running().retain(|id| *id != child.id());
         let _ = child.kill();
+        #[cfg(windows)]
+        drop(self.job.take());
         child.wait().ok()
     }
 }
@@ -112,5 +135,6 @@ fn kill_group(leader: u32) {
     }
 }
 
+/// On Windows, the job does this.
 #[cfg(not(unix))]
 fn kill_group(_leader: u32) {}

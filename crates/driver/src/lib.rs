@@ -16,6 +16,9 @@
 
 mod child;
 mod hangup;
+#[cfg(windows)]
+#[expect(unsafe_code, reason = "it calls functions of Windows")]
+mod job;
 #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
 mod linux;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
@@ -26,6 +29,8 @@ use std::sync::Arc;
 
 pub use child::{ChildProcess, Pipes};
 pub use hangup::preserving_nohup;
+#[cfg(windows)]
+pub use job::limit_own_memory;
 use rcsim_binary::{Binary, BinaryError};
 pub use rcsim_binary::{Dependency, Launcher, LeftFiles};
 
@@ -65,5 +70,7 @@ pub fn check_program(words: &[String]) -> Result<(), BinaryError> {
 
 /// The error for something that a user's program can do only in real time.
 fn needs_serve(cause: &str) -> BinaryError {
-    BinaryError::Unsupported(format!("{cause}; `rcsim serve` works with any program, in real time"))
+    BinaryError::Unsupported(format!(
+        "{cause}; `rcsim test --real-time` and `rcsim serve` work with any program"
+    ))
 }

@@ -493,6 +493,8 @@ impl Folder {
             position = at + length;
             whole += length;
         }
+        // On Windows, not every file system replaces an open file.
+        drop(source);
         sink.flush().and_then(|()| fs::rename(&to, &from)).map_err(|error| io("write", &from, &error))?;
         self.whole = whole;
         Ok(())

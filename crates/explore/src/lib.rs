@@ -36,6 +36,7 @@
 
 pub mod ablation;
 pub mod answer;
+mod appending;
 mod binary_record;
 pub mod bug_trial;
 pub mod compare;

@@ -15,7 +15,12 @@ pub(crate) fn read_text(path: &Path) -> io::Result<String> {
 
 /// The text of a comparison's results, which may have any number of lines.
 pub(crate) fn read_results(path: &Path) -> io::Result<String> {
-    let (mut reader, mut text, mut line) = (BufReader::new(File::open(path)?), String::new(), String::new());
+    read_open_results(&File::open(path)?)
+}
+
+/// The same for an open file. On Windows, only the handle that has locked a file can read it.
+pub(crate) fn read_open_results(file: &File) -> io::Result<String> {
+    let (mut reader, mut text, mut line) = (BufReader::new(file), String::new(), String::new());
     while read_line(&mut reader, &mut line)? > 0 {
         text.push_str(&line);
         line.clear();

@@ -5,9 +5,9 @@ use std::io::{Write, stderr};
 use rcsim::prelude::Summary;
 use rcsim_protocol::phrases::{counted, counted_with_commas};
 
-use crate::isolation;
 use crate::problem::Problem;
 use crate::trial::not_judged;
+use crate::{isolation, seeding};
 
 /// All numbers except `requests` count cases.
 #[derive(Default)]
@@ -104,7 +104,12 @@ pub(crate) fn nothing_served() -> Problem {
 
 /// The test harness would hide the text of `eprintln!`.
 pub(crate) fn announce_pass(text: &str) {
-    let (thread, caveat) = (std::thread::current(), isolation::caveat().map(|it| format!("; warning: {it}")));
-    let line = format!("rcsim: {}: {text}{}\n", thread.name().unwrap_or("main"), caveat.unwrap_or_default());
+    let warnings = String::from_iter(caveats().map(|it| format!("; warning: {it}")));
+    let line = format!("rcsim: {}: {text}{warnings}\n", std::thread::current().name().unwrap_or("main"));
     _ = stderr().write_all(line.as_bytes());
+}
+
+/// What this build has left to the machine.
+pub(crate) fn caveats() -> impl Iterator<Item = String> {
+    isolation::caveat().map(str::to_owned).into_iter().chain(seeding::caveat())
 }

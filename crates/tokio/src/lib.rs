@@ -29,7 +29,7 @@
 //! | Feature | Adds |
 //! |---|---|
 //! | `redis` | the module `redis`, with connections of that crate |
-//! | `seeded-entropy` | the same `HashMap` order and `rand` numbers for the same case, on Linux |
+//! | `seeded-entropy` | the same `HashMap` order and `rand` numbers for the same case, on Linux, macOS and Windows |
 //! | `isolation` (default) | virtual time in `std::time`, and no real connections, on 64-bit Linux with a shared glibc |
 //! | `tracing` | the test's subscriber on the hosts, and a span with each host's name |
 //! | `binaries` | `Test::servers`, for unmodified server binaries |
@@ -40,8 +40,8 @@
 
 mod context;
 mod coverage;
-#[cfg(all(feature = "seeded-entropy", target_os = "linux"))]
-#[expect(unsafe_code, reason = "it defines a function of libc")]
+#[cfg(feature = "seeded-entropy")]
+#[expect(unsafe_code, reason = "it replaces functions of the system")]
 mod entropy;
 mod host;
 mod isolation;
@@ -50,6 +50,7 @@ mod panics;
 mod problem;
 #[cfg(feature = "redis")]
 pub mod redis;
+mod seeding;
 mod sim;
 mod test;
 mod trial;

@@ -16,7 +16,7 @@ use crate::coverage::{Coverage, announce_pass};
 use crate::panics::{PanicLog, check_hook};
 use crate::problem::{Cause, Problem};
 use crate::trial::{Body, Trial, not_judged};
-use crate::{Result, Sim, isolation};
+use crate::{Result, Sim, isolation, seeding};
 
 /// The `until` of a case without faults.
 const CALM_PERIOD: Span = Span::from_secs(5);
@@ -242,12 +242,10 @@ fn has_expectation(action: &Action) -> bool {
 
 /// Two equal runs can be luck, so the sources of randomness that this build leaves open are named in any event.
 fn repeatability(repeats: bool) -> String {
-    let is_seeded = cfg!(all(feature = "seeded-entropy", target_os = "linux"));
+    let unseeded =
+        seeding::obstacle().map(|why| format!("`HashMap` and `rand`, also in the redis client: {why}"));
     let reasons = [
-        (
-            !is_seeded,
-            "`HashMap` and `rand`, also in the redis client: use the feature `seeded-entropy`, on Linux",
-        ),
+        (unseeded.is_some(), unseeded.as_deref().unwrap_or_default()),
         (
             !cfg!(tokio_unstable),
             "`select!` without `biased;`, and `watch`: build with `--cfg tokio_unstable`",

@@ -49,7 +49,7 @@ impl Trial {
             #[cfg(feature = "tracing")]
             let _subscriber = (!subscriber.is::<tracing::subscriber::NoSubscriber>())
                 .then(|| tracing::dispatcher::set_default(&subscriber));
-            #[cfg(all(feature = "seeded-entropy", target_os = "linux"))]
+            #[cfg(feature = "seeded-entropy")]
             crate::entropy::seed_thread(case.seed);
             panics.watch_thread();
             Context::enter(cluster.reporting_panics(false), watchdog.clone(), |context| {

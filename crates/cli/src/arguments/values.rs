@@ -111,8 +111,8 @@ pub(super) fn whole_seconds(text: &str) -> Result<u32, String> {
 
 /// Replaces `~/` by the home folder. A shell does not do that behind `=` or a comma.
 pub(super) fn with_home(path: PathBuf) -> PathBuf {
-    match (path.strip_prefix("~"), std::env::var_os("HOME")) {
-        (Ok(rest), Some(home)) => PathBuf::from(home).join(rest),
+    match (path.strip_prefix("~"), std::env::home_dir()) {
+        (Ok(rest), Some(home)) => home.join(rest),
         _ => path,
     }
 }

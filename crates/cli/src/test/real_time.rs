@@ -181,8 +181,8 @@ fn forward(pipe: impl Read + Send + 'static, is_error: bool, to: Sender<Said>) {
     std::thread::spawn(move || {
         let mut pipe = std::io::BufReader::new(pipe);
         for line in pipe.by_ref().take(MOST_OUTPUT as u64).split(b'\n').map_while(Result::ok) {
-            let _ =
-                to.send(Said { at_ns: 0, is_error, text: format!("{}\n", String::from_utf8_lossy(&line)) });
+            let line = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(&line));
+            let _ = to.send(Said { at_ns: 0, is_error, text: format!("{line}\n") });
         }
         std::io::copy(&mut pipe, &mut std::io::sink())
     });

@@ -16,9 +16,10 @@ use thiserror::Error;
 
 use super::merge::plan;
 use super::{Compared, Comparison, RunFigures};
+use crate::appending;
 use crate::binary_record::BinaryRecord;
 use crate::earlier_results::{EarlierResults, name_for};
-use crate::limited::read_results;
+use crate::limited::read_open_results;
 use crate::program_record::{ProgramChange, ProgramRecord};
 
 /// A file with results.
@@ -143,12 +144,12 @@ impl ResultsFile {
     ) -> Result<(ResultsFile, Compared), ResultsError> {
         let name = path.display().to_string();
         let failed = |error| ResultsError::Io { path: name.clone(), error };
-        let mut file = OpenOptions::new().create(true).append(true).open(path).map_err(failed)?;
+        let mut file = appending::open(path).map_err(failed)?;
         // Some network file systems have no locks.
         if matches!(file.try_lock(), Err(TryLockError::WouldBlock)) {
             return Err(ResultsError::Busy { path: name });
         }
-        let mut text = read_results(path).map_err(failed)?;
+        let mut text = read_open_results(&file).map_err(failed)?;
         let mut earlier = None;
         if let Some(other) = version_of(&text).filter(|other| other != version) {
             read(whole_lines(&text), &definition(comparison, &other), &name)?;
@@ -166,7 +167,7 @@ impl ResultsFile {
         let mut done = read(whole, &definition, &name)?;
         done.retain(|(_, seed), _| comparison.seeds.contains(*seed));
         let program = read_program(whole, comparison, &name)?;
-        file.set_len(whole.len() as u64).map_err(failed)?;
+        appending::continue_at(&mut file, whole.len() as u64).map_err(failed)?;
         if whole.is_empty() {
             file.write_all(first_line.as_bytes()).map_err(failed)?;
         }

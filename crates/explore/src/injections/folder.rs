@@ -9,6 +9,7 @@ use rcsim_scenario::Scenario;
 use rcsim_search::{InjectionResult, Outline, Results};
 use serde_json::{Value, json};
 
+use crate::appending;
 use crate::folder::io;
 use crate::limited::read_results;
 use crate::lock::Lock;
@@ -67,7 +68,7 @@ impl SearchFolder {
         let failed = |error| io("write", &path, &error).to_string();
         fs::create_dir_all(folder).map_err(failed)?;
         let lock = Lock::take(folder).map_err(|error| error.to_string())?;
-        let mut file = File::options().create(true).append(true).open(&path).map_err(failed)?;
+        let mut file = appending::open(&path).map_err(failed)?;
         let mut stored = Stored::default();
         if file.metadata().map_err(failed)?.len() == 0 {
             file.write_all(format!("{head}\n").as_bytes()).map_err(failed)?;
@@ -77,7 +78,7 @@ impl SearchFolder {
                 .map_or(Ok(()), |it| stored.program.check(it))
                 .map_err(|change| other(folder, &change))?;
             stored.check_same(head, folder)?;
-            file.set_len(stored.length).map_err(failed)?;
+            appending::continue_at(&mut file, stored.length).map_err(failed)?;
         }
         Ok((SearchFolder { path, file, program: stored.program, _lock: lock }, stored.results))
     }

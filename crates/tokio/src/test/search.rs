@@ -9,11 +9,11 @@ use rcsim_report::{Interest, Plain};
 use rcsim_search::{Abilities, Accepted, Ending, InjectionResult, Observed, Report, Results, Search};
 
 use super::{Test, repeatability};
-use crate::coverage::{announce_pass, nothing_served};
+use crate::coverage::{announce_pass, caveats, nothing_served};
 use crate::panics::{PanicLog, check_hook};
 use crate::problem::{Cause, Problem};
 use crate::trial::{Body, not_judged};
-use crate::{Result, Sim, isolation};
+use crate::{Result, Sim};
 
 impl Test {
     /// Calls `body` once without faults, and then with each fault that fits at each kind of request: a lost reply, a lost
@@ -135,7 +135,7 @@ fn conclude(mut report: Report<'_>, runs: usize) -> Result {
     let new = || report.findings.iter().filter(|it| !it.is_accepted).map(|it| it.failure);
     let ids = report.findings.iter().filter(|it| !it.is_accepted).flat_map(|it| &it.ids);
     text.extend(ids.map(|id| format!("to accept: .accept({id:?})\n")));
-    text.extend(isolation::caveat().map(|caveat| format!("warning: {caveat}\n")));
+    text.extend(caveats().map(|caveat| format!("warning: {caveat}\n")));
     if new().any(|failure| failure.repeats == Some(false)) {
         text += &repeatability(false);
     }

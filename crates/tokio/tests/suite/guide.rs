@@ -5,7 +5,7 @@ mod payment;
 mod readme;
 mod rolling_restart;
 
-use crate::assert_fails;
+use crate::{assert_fails, pasted, role, run};
 
 /// A page shows a file without its header, and has `#[test]` in place of `pub(crate)`.
 #[test]
@@ -24,13 +24,28 @@ fn the_pages_show_these_tests() {
 #[test]
 #[ignore = "slow"]
 fn the_search_finds_the_bug_of_the_readme_and_passes_its_twin() -> rcsim_tokio::Result {
+    let result = readme::a_payment_counts_once();
+    if role().is_some() {
+        return result;
+    }
+    let report = result.as_ref().expect_err("it has a bug").to_string();
+    let command = report.lines().find_map(|line| line.strip_prefix("  repeat: ")).expect(&report);
+    let replay = || {
+        let (passed, output) = run(&mut pasted(command), "user");
+        assert!(
+            !passed && output.contains("the balance is wrong") && output.contains("was identical"),
+            "{output}"
+        );
+        output.lines().rfind(|line| line.starts_with("fingerprint ")).expect(&output).to_owned()
+    };
+    assert_eq!(replay(), replay());
     let parts = [
         "\nwrong result: ",
         "the balance is wrong (readme.rs:",
         "the reply is lost after INCRBY wallet:*",
         "\ndepends on a write",
     ];
-    assert_fails(readme::a_payment_counts_once(), &parts);
+    assert_fails(result, &parts);
     payment::a_payment_counts_once()
 }
 

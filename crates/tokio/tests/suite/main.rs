@@ -53,6 +53,16 @@ fn run_self(role: &str) -> (bool, String) {
     run(&mut command, role)
 }
 
+/// The user's shell with a printed command.
+fn pasted(line: &str) -> Command {
+    let mut shell = Command::new(if cfg!(windows) { "pwsh" } else { "sh" });
+    match cfg!(windows) {
+        true => shell.args(["-NoProfile", "-Command", &format!("{line}; exit $LASTEXITCODE")]),
+        false => shell.args(["-c", line]),
+    };
+    shell
+}
+
 fn run(command: &mut Command, role: &str) -> (bool, String) {
     let output = command.env(ROLE, role).output().expect("it starts");
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
@@ -66,7 +76,8 @@ fn failure_and_its_repetition(role: &str) -> String {
     };
     let (passed, first) = run_self(role);
     assert!(!passed && !first.contains("rcsim run "), "{first}");
-    let (passed, second) = run(Command::new("sh").args(["-c", &last(&first, "RCSIM_CASE=")]), role);
+    let start = if cfg!(windows) { "try { $env:RCSIM_CASE=" } else { "RCSIM_CASE=" };
+    let (passed, second) = run(&mut pasted(&last(&first, start)), role);
     assert!(!passed && !second.contains("was shrunk"), "{second}");
     assert_eq!(last(&first, "fingerprint "), last(&second, "fingerprint "));
     first

@@ -5,7 +5,7 @@ use proptest::test_runner::{RngSeed, TestCaseResult, TestError, TestRunner};
 use rcsim::prelude::*;
 use rcsim::strategies::{self, Case, Family, hold};
 
-use crate::{failure_and_its_repetition, ms, role, run, run_self};
+use crate::{failure_and_its_repetition, ms, pasted, role, run, run_self};
 
 fn smallest(cases: impl Strategy<Value = Case>, property: impl Fn(Case) -> TestCaseResult) -> (String, Case) {
     let config = ProptestConfig {
@@ -54,8 +54,7 @@ fn every_kind_of_assertion_gets_a_report_and_a_command_that_fails() {
 fn assert_command_fails(role: &str) {
     let (passed, output) = run_self(role);
     let command = output.lines().rfind(|line| line.contains("--exact")).expect(&output);
-    let mut shell = std::process::Command::new("sh");
-    let (passed_again, again) = run(shell.args(["-c", command]).env_remove("PROPTEST_RNG_SEED"), role);
+    let (passed_again, again) = run(pasted(command).env_remove("PROPTEST_RNG_SEED"), role);
     assert!(!passed && !passed_again && again.contains("on purpose"), "{command}\n{again}");
 }
 

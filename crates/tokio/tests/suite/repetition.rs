@@ -1,7 +1,5 @@
 //! One seed is one run, and a failure's command repeats it.
 
-#![cfg(target_os = "linux")]
-
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, RandomState};
 use std::thread;
@@ -90,6 +88,12 @@ fn entropy_is_seeded_only_on_the_thread_of_the_simulation() -> Result {
 }
 
 #[test]
+fn the_seeding_passes_its_own_check() {
+    let report = calm().check(|_| Err("on purpose".into())).expect_err("it fails").to_string();
+    assert!(report.contains("A second run was identical") && !report.contains("seeded-entropy"), "{report}");
+}
+
+#[test]
 fn select_repeats_or_the_report_names_the_flag() {
     let result = calm().check(|sim| {
         sim.block_on("app", async {
@@ -100,7 +104,7 @@ fn select_repeats_or_the_report_names_the_flag() {
         })
     });
     match cfg!(tokio_unstable) {
-        true => assert_fails(result, &["A second run was identical.\n"]),
+        true => assert_fails(result, &["A second run was identical."]),
         false => assert_fails(result, &["It does not repeat", "--cfg tokio_unstable"]),
     }
 }

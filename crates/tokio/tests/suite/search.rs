@@ -5,7 +5,7 @@ use rcsim_tokio::prelude::*;
 use rcsim_tokio::redis::node;
 use redis::cmd;
 
-use crate::{assert_fails, calm, quick_failovers, role, run, run_self};
+use crate::{assert_fails, calm, pasted, quick_failovers, role, run, run_self};
 
 async fn count() -> Result {
     let count: u8 = cmd("INCR").arg("b").query_async(&mut node("redis://n1").await?).await?;
@@ -37,7 +37,7 @@ fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
     for (role, text) in
         [("killed", "counted twice"), ("without the request", "not judged: the fault app-killed")]
     {
-        let (passed, output) = run(std::process::Command::new("sh").args(["-c", command]), role);
+        let (passed, output) = run(&mut pasted(command), role);
         assert!(!passed && output.contains(text) && !output.contains("not tried"), "{output}");
     }
     Ok(())
