@@ -20,7 +20,8 @@ case $(uname -sm) in
   'Linux x86_64' | 'Linux aarch64') archive=rcsim-$(uname -m)-unknown-linux-gnu.tar.gz ;;
   'Darwin x86_64') archive=rcsim-x86_64-apple-darwin.tar.gz ;;
   'Darwin arm64') archive=rcsim-aarch64-apple-darwin.tar.gz ;;
-  *) fail "rcsim has no build for $(uname -sm): use Linux or macOS on x86-64 or arm64" ;;
+  MINGW*' x86_64') archive=rcsim-x86_64-pc-windows-gnu.tar.gz ;;
+  *) fail "rcsim has no build for $(uname -sm): use Linux or macOS on x86-64 or arm64, or Windows on x86-64" ;;
 esac
 
 mkdir -p "$folder" && cd "$folder"
@@ -29,7 +30,8 @@ for file in SHA256SUMS "$archive"; do
     fail "cannot download $url/$file: check that this version has been released"
 done
 if command -v sha256sum >/dev/null; then sum=$(sha256sum "$archive"); else sum=$(shasum -a 256 "$archive"); fi
-grep -qxF "$sum" SHA256SUMS || fail "$archive does not match its checksum: download it again"
+# On Windows, a star precedes the name.
+grep -qxF "${sum%% *}  $archive" SHA256SUMS || fail "$archive does not match its checksum: download it again"
 tar -xzf "$archive" --strip-components 1
 rm "$archive" SHA256SUMS
 ./rcsim --version

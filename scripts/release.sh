@@ -9,7 +9,7 @@
 # profile-guided only for this machine's own target, because the first build must run.
 #
 # Needs rustup's llvm-tools, the targets and wasm32-unknown-unknown, Python, Node.js, cargo-about, and buildah for the
-# image. It installs its other tools.
+# image. Windows needs Debian's gcc-mingw-w64-x86-64-win32. It installs its other tools.
 # RCSIM_PROFILE names another Cargo profile than dist, for a quick trial. RCSIM_BASE_IMAGE replaces the image's base.
 # RCSIM_LAB names a file of `cargo xtask lab` to pack instead of building one.
 set -euo pipefail
@@ -28,7 +28,8 @@ export PATH=$tools/bin:$PATH
 platforms='x86_64-unknown-linux-gnu manylinux*x86_64 linux-x64 linux/amd64
 aarch64-unknown-linux-gnu manylinux*aarch64 linux-arm64 linux/arm64
 x86_64-apple-darwin macosx*x86_64 darwin-x64
-aarch64-apple-darwin macosx*arm64 darwin-arm64'
+aarch64-apple-darwin macosx*arm64 darwin-arm64
+x86_64-pc-windows-gnu win_amd64 win32-x64'
 
 fail() {
   echo "error: $1" >&2
@@ -65,6 +66,7 @@ check_target() {
   cut -d ' ' -f 1 <<<"$platforms" | grep -qxF -- "$1" ||
     fail "rcsim is not released for $1, only for $(cut -d ' ' -f 1 <<<"$platforms" | xargs)"
   [ -d "$(rustc --print target-libdir --target "$1")" ] || fail "Rust lacks $1: run 'rustup target add $1'"
+  [[ $1 != *-windows-* ]] || need x86_64-w64-mingw32-gcc
 }
 
 build_wheel() {
@@ -79,10 +81,12 @@ build_wheel() {
   case $target in
     # Zig links against glibc 2.28, whichever this machine has. The driver needs memfd_create, which came with 2.27.
     *-linux-*) options=(--zig --compatibility manylinux_2_28) ;;
+    *-windows-*) cp /usr/share/doc/mingw-w64-common/copyright packages/python/LICENSE-MINGW ;;
     *) [ "$(uname)" = Darwin ] || options=(--zig) ;;
   esac
   CARGO_ENCODED_RUSTFLAGS=$flags run_maturin build --locked --profile "$profile" --target "$target" --out "$out" \
     ${options[@]+"${options[@]}"}
+  rm -f packages/python/LICENSE-MINGW
 }
 
 build_wheels() {
@@ -92,7 +96,7 @@ build_wheels() {
   need cargo-about
   install_tools
   # maturin takes licence files only from the package's folder.
-  trap 'rm -f "$root"/packages/python/LICENSE-{CRATES,RUST.html,ZIG}' EXIT
+  trap 'rm -f "$root"/packages/python/LICENSE-{CRATES,MINGW,RUST.html,ZIG}' EXIT
   scripts/third-party-notices.sh packages/python
   python -c 'import importlib.resources as r; print((r.files("ziglang") / "LICENSE").read_text())' \
     >packages/python/LICENSE-ZIG
@@ -104,7 +108,7 @@ pack_archive() {
   local wheel=$1 name=rcsim-$2
   python3 -m zipfile -e "$wheel" "$work/wheel-$2"
   mkdir "$work/$name"
-  install -m 755 "$work/wheel-$2"/rcsim-*.data/scripts/rcsim "$work/$name"
+  install -m 755 "$work/wheel-$2"/rcsim-*.data/scripts/rcsim* "$work/$name"
   cp "$work/wheel-$2"/rcsim-*.dist-info/licenses/* scripts/cluster-bus.lua "$work/$name"
   tar -C "$work" --owner 0 --group 0 -czf "$out/$name.tar.gz" "$name"
 }
@@ -155,7 +159,7 @@ pack() {
     wheel=$(compgen -G "$out/rcsim-$version-*$pattern.whl") || continue
     pack_archive "$wheel" "$target"
     mkdir -p "$work/npm/binaries/$npm_folder"
-    cp "$work/rcsim-$target/rcsim" "$work/npm/binaries/$npm_folder"
+    cp "$work/rcsim-$target"/rcsim* "$work/npm/binaries/$npm_folder"
     cp "$work/rcsim-$target"/LICENSE-* "$work/npm"
     [ -n "$image_platform" ] || continue
     mkdir -p "$work/image/linux"

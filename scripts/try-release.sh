@@ -14,6 +14,13 @@ trap 'rm -rf "$place"' EXIT
 unset RCSIM_BINARY
 export npm_config_audit=false npm_config_fund=false npm_config_loglevel=error PIP_DISABLE_PIP_VERSION_CHECK=1
 
+python=python3 programs=venv/bin checksum=(sha256sum)
+case $(uname) in
+  Darwin) target=$(uname -m | sed s/arm64/aarch64/)-apple-darwin checksum=(shasum -a 256) ;;
+  MINGW*) target=x86_64-pc-windows-gnu python=python programs=venv/Scripts ;;
+  *) target=$(uname -m)-unknown-linux-gnu ;;
+esac
+
 mkdir "$place"/{no-rust,archive,python,npm}
 for program in cargo rustc; do ln -s /usr/bin/false "$place/no-rust/$program"; done
 export PATH=$place/no-rust:$PATH
@@ -29,7 +36,7 @@ has_notices() {
 }
 
 echo '== checksums'
-(cd "$files" && shasum -a 256 -c SHA256SUMS)
+(cd "$files" && "${checksum[@]}" -c SHA256SUMS)
 
 echo '== the lab'
 for part in embedded-lab.wasm licences; do
@@ -38,7 +45,6 @@ done
 
 echo '== the archive'
 cd "$place/archive"
-target=$(uname -m | sed s/arm64/aarch64/)-$([ "$(uname)" = Darwin ] && echo apple-darwin || echo unknown-linux-gnu)
 tar -xzf "$files/rcsim-$target.tar.gz"
 has_notices "rcsim-$target"
 first_example "rcsim-$target/rcsim"
@@ -46,13 +52,13 @@ first_example "rcsim-$target/rcsim"
 
 echo '== the wheel'
 cd "$place/python"
-python3 -m venv venv
-venv/bin/pip install --quiet --no-index --only-binary :all: --find-links "$files" rcsim
-venv/bin/pip install --quiet pytest redis
-has_notices venv/lib/*/site-packages/rcsim-*.dist-info/licenses
-first_example venv/bin/rcsim
+"$python" -m venv venv
+"$programs/pip" install --quiet --no-index --only-binary :all: --find-links "$files" rcsim
+"$programs/pip" install --quiet pytest redis
+has_notices "$(find venv -name 'rcsim-*.dist-info')/licenses"
+first_example "$programs/rcsim"
 cp "$root/packages/python/tests/test_order_failover.py" .
-venv/bin/pytest --quiet
+"$programs/pytest" --quiet
 
 echo '== the npm package'
 cd "$place/npm"

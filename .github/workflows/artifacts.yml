@@ -26,8 +26,23 @@ jobs:
           name: wheel-${{ matrix.runner }}
           path: target/artifacts
 
+  # With MinGW, like the build that scripts/test-windows.sh tests.
+  windows-wheel:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+      - run: sudo apt-get update && sudo apt-get install -y gcc-mingw-w64-x86-64-win32
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --target x86_64-pc-windows-gnu
+      - run: cargo install --locked --features cli cargo-about@0.9.3
+      - run: scripts/release.sh --wheel x86_64-pc-windows-gnu
+      - uses: actions/upload-artifact@v4
+        with:
+          name: wheel-windows
+          path: target/artifacts
+
   pack:
-    needs: wheel
+    needs: [wheel, windows-wheel]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -50,7 +65,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm, macos-15, macos-15-intel, windows-2025]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 30
     steps:
@@ -60,3 +75,4 @@ jobs:
           name: release
           path: target/artifacts
       - run: scripts/try-release.sh
+        shell: bash

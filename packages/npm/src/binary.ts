@@ -25,9 +25,7 @@ export function findBinary(): string {
   }
   const present = existsSync(BINARIES) ? readdirSync(BINARIES).join(", ") : "";
   const advice =
-    process.platform === "win32"
-      ? "on Windows, install and run Node.js and this package inside WSL"
-      : "released packages have it for Linux (glibc) and macOS on x64 and arm64; elsewhere, clone rcsim's repository, " +
-        "run `cargo install --locked --path crates/cli` in it, and set RCSIM_BINARY to the installed command";
+    "released packages have it for Linux (glibc) and macOS on x64 and arm64, and for Windows on x64; elsewhere, clone " +
+    "rcsim's repository, run `cargo install --locked --path crates/cli` in it, and set RCSIM_BINARY to the installed command";
   throw new ServerError(`this package has no rcsim for ${platform}, only for ${present || "no platform at all"}; ${advice}`);
 }

@@ -150,13 +150,6 @@ test("a platform without a binary is named", (context) => {
   assert.throws(findBinary, /no rcsim for \w+-abacus, only for \w+-\w+; released packages .* clone .* set RCSIM_BINARY/);
 });
 
-test("a user of Windows is sent to WSL", (context) => {
-  const platform = Object.getOwnPropertyDescriptor(process, "platform");
-  context.after(() => Object.defineProperty(process, "platform", platform));
-  Object.defineProperty(process, "platform", { ...platform, value: "win32" });
-  assert.throws(findBinary, /no rcsim for win32-.* inside WSL$/);
-});
-
 test("a server that has ended is named as the cause, with its last output", async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "rcsim-test-"));
   const [script, pidFile] = [join(folder, "rcsim"), join(folder, "pid")];

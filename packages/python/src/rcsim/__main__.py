@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 
@@ -17,7 +18,8 @@ def main() -> None:
     except ServerError as error:
         sys.exit(f"error: {error}")
     if os.name == "nt":
-        # There `exec` would return to the shell at once.
+        # There `exec` would return to the shell at once. Ctrl-C reaches both processes, and this one waits.
+        signal.signal(signal.SIGINT, lambda *_: None)
         sys.exit(subprocess.run(command, check=False).returncode)
     os.execv(command[0], command)
 

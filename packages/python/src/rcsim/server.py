@@ -49,6 +49,7 @@ class Server:
                     stderr=output,
                     # Ctrl-C at the prompt of a debugger must not end the cluster.
                     start_new_session=True,
+                    creationflags=getattr(subprocess, "CREATE_NEW_PROCESS_GROUP", 0),
                 )
         except OSError as error:
             shutil.rmtree(folder, ignore_errors=True)
