@@ -3,7 +3,7 @@
 //! | Meaning | Encoding |
 //! |---|---|
 //! | aim, restart changes and origin of an entry | side tables in [`Cluster`], by the entry's id |
-//! | a `crash` of the forked child | also its target in two lists, so that a copy of the entry cannot kill the server |
+//! | a `crash` of the forked child | also its target in a list after `children-of:`, so that a copy of the entry cannot kill the server |
 //! | an [`Extension`] | a `Command` with one [`Argument::Extension`] |
 //! | a [`Session`] in its older spelling | a `Command` whose first argument is `session:NAME`; `random-NAME` is not tracked |
 //! | a [`Model`] without a [`Version`] | the closest version, and a row in a side table |
@@ -32,6 +32,8 @@ pub const END_OF: &str = "end-of:";
 pub(crate) const TARGETS_OF: &str = "targets-of:";
 /// In [`Target::Terminal`]: the host that has sent the triggering request.
 pub(crate) const SENDER: &str = "host-of:it";
+/// In [`Target::Node`], where no name of a node has a colon: the forked children of the next target in the list.
+const CHILDREN_OF: &str = "children-of:";
 const REQUEST: &str = "request";
 const SESSION: &str = "session:";
 const UNTRACKED: &str = "random-";
@@ -85,14 +87,9 @@ impl Target {
 
     /// The nodes whose forked children it stands for, if it does.
     pub(crate) fn parents(&self) -> Option<&Target> {
-        let Target::List(outer) = self else { return None };
-        if let [Target::List(inner)] = outer.as_slice()
-            && let [parents] = inner.as_slice()
-        {
-            Some(parents)
-        } else {
-            None
-        }
+        let Target::List(list) = self else { return None };
+        let [Target::Node(mark), parents] = list.as_slice() else { return None };
+        (mark == CHILDREN_OF).then_some(parents)
     }
 
     /// Its [`Target::parents`], or else the target itself.
@@ -100,9 +97,8 @@ impl Target {
         if self.parents().is_none() {
             return self;
         }
-        let Target::List(outer) = self else { unreachable!() };
-        let Target::List(inner) = &mut outer[0] else { unreachable!() };
-        &mut inner[0]
+        let Target::List(list) = self else { unreachable!() };
+        &mut list[1]
     }
 }
 
@@ -212,7 +208,7 @@ impl Scenario {
             && let Some(Entry { action: Action::Crash(who), .. }) =
                 self.timeline.iter_mut().find(|it| it.id == id)
         {
-            *who = Target::List(vec![Target::List(vec![who.clone()])]);
+            *who = Target::List(vec![Target::Node(CHILDREN_OF.to_owned()), who.clone()]);
         }
         self.cluster.aims.insert(id, aim);
     }

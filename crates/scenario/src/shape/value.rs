@@ -146,7 +146,7 @@ fn wanted(kind: &ValueKind) -> &'static str {
 pub(super) fn check_scalar(node: &TreeNode, kind: &ValueKind, diagnostics: &mut Diagnostics) {
     let verdict = match kind {
         ValueKind::Flag => node.flag().map(|_| Ok(())),
-        ValueKind::Yes => node.flag().filter(|flag| *flag).map(|_| Ok(())),
+        ValueKind::Yes => node.flag().map(only_true),
         ValueKind::Whole(least, most) => node.number().map(|number| whole(number, *least, *most)),
         ValueKind::Integer => node.number().map(integer),
         ValueKind::Seed => {
@@ -162,6 +162,12 @@ pub(super) fn check_scalar(node: &TreeNode, kind: &ValueKind, diagnostics: &mut 
         }
         Some(Ok(())) => (),
     }
+}
+
+fn only_true(flag: bool) -> Result<(), InvalidValue> {
+    let message = "this key can only be true".to_owned();
+    let help = "to do without the action, remove its whole entry from the timeline".to_owned();
+    flag.then_some(()).ok_or((code::BAD_VALUE, QuantityError { message, help }))
 }
 
 fn names_model(text: Option<&str>, known: &[(&str, &str)]) -> bool {
