@@ -18,15 +18,18 @@ const READING_NS: u64 = 1_000;
 #[unsafe(no_mangle)]
 unsafe extern "C" fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
     // SAFETY: this is the system call behind libc's function. `dlsym` could allocate, and allocators read the clock.
-    let status = unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } as c_int;
-    if status == 0 {
+    let read_real = || unsafe { libc::syscall(libc::SYS_clock_gettime, clock, time) } as c_int;
+    let real_ns = || {
         // SAFETY: the kernel has just written it.
-        let time = unsafe { &mut *time };
-        if let Some(ns) = if_isolated(|it| it.read(clock, time)).flatten() {
-            (time.tv_sec, time.tv_nsec) = (ns / SECOND_NS, ns % SECOND_NS);
-        }
-    }
-    status
+        let real = (read_real() == 0).then(|| unsafe { time.read() });
+        real.map_or(0, |it| it.tv_sec * SECOND_NS + it.tv_nsec)
+    };
+    // Tokio reads the clock several times in each turn of a host, so virtual time must not cost a system call.
+    let ns = if time.is_null() { None } else { if_isolated(|it| it.read(clock, &real_ns)).flatten() };
+    let Some(ns) = ns else { return read_real() };
+    // SAFETY: the caller's pointer is valid for writes.
+    unsafe { time.write(timespec { tv_sec: ns / SECOND_NS, tv_nsec: ns % SECOND_NS }) };
+    0
 }
 
 /// # Safety
@@ -73,15 +76,13 @@ unsafe extern "C" fn getaddrinfo(
 
 impl Isolation {
     /// In ns; `None` for the clocks of processor time.
-    fn read(&self, clock: clockid_t, real: &timespec) -> Option<i64> {
+    fn read(&self, clock: clockid_t, real_ns: &dyn Fn() -> i64) -> Option<i64> {
         let start_ns = match clock {
             libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI => self.start_unix_ns,
             libc::CLOCK_MONOTONIC
             | libc::CLOCK_MONOTONIC_COARSE
             | libc::CLOCK_MONOTONIC_RAW
-            | libc::CLOCK_BOOTTIME => {
-                *self.start_monotonic_ns.get_or_init(|| real.tv_sec * SECOND_NS + real.tv_nsec)
-            }
+            | libc::CLOCK_BOOTTIME => *self.start_monotonic_ns.get_or_init(real_ns),
             _ => return None,
         };
         let step_ns = if self.readings.fetch_add(1, Relaxed) < MOST_READINGS { 0 } else { READING_NS };
