@@ -8,12 +8,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use indexmap::IndexMap;
-use rcsim_observe::{Event, KeyState, MissingWrite, Place, Receipt, Record, RecordedWrite, WorldView};
+use rcsim_observe::{
+    Event, KeyState, KeyWrite, MissingWrite, Place, Receipt, Record, RecordedWrite, WorldView,
+};
 use rcsim_protocol::key_hash::KeyHash;
 use rcsim_protocol::{Gather, SharedSort, Slot, key_slot};
 
 use super::follow::{Missing, Symptom};
 use super::history::own_slots;
+use super::hosts::Position;
 use super::trail::{self, Trail};
 use super::{Server, WriteLedger, explained, open_towards_loaded, owner};
 
@@ -40,17 +43,28 @@ pub(super) struct RealWrites {
 #[derive(Clone, Debug)]
 struct KeyHistory {
     slot: Slot,
+    /// The state before all of them.
+    initial: Option<KeyState>,
     versions: Vec<KeyVersion>,
 }
 
+/// There may be a million, so it has only those parts of a [`RecordedWrite`] and its [`Trail`] that nothing else gives.
 #[derive(Clone, Debug)]
 struct KeyVersion {
-    recorded: RecordedWrite,
+    place: Place,
+    at_ns: u64,
+    connection: Option<u32>,
+    earlier_replies: u64,
+    command: &'static str,
+    after: Option<KeyState>,
     /// The index of the write that left the state which this one found; `None` for the state before all writes.
-    parent: Option<usize>,
+    parent: Option<u32>,
     /// A flush or an eviction may have removed the key after this write.
     may_be_deleted: bool,
-    trail: Trail,
+    position: Option<Position>,
+    /// The last look that found it, which all writes share. If earlier looks matter too, it is the result of all.
+    seen: Option<Arc<trail::Sighting>>,
+    do_earlier_looks_matter: bool,
     /// Whether it was missing at the last comparison. Only the write of a real client has a `loss` then.
     is_missing: bool,
     loss: Option<Box<MissingWrite>>,
@@ -100,13 +114,30 @@ impl WriteLedger {
         let (write, past) = (&recorded.write, &self.history);
         let seen = Sighting { state: write.before, clock_ms: write.clock_ms, place: recorded.place };
         let keys = self.real.databases.entry(write.database).or_default();
-        let new = || KeyHistory { slot: key_slot(&write.key), versions: Vec::with_capacity(1) };
+        let new = || KeyHistory {
+            slot: key_slot(&write.key),
+            initial: write.before,
+            versions: Vec::with_capacity(1),
+        };
         let history = keys.entry(Arc::clone(&write.key)).or_insert_with(new);
         let slot = history.slot;
         let parent = history.find(seen, || past.serves_since(slot, seen.place));
         let trail = Trail::new(Some(recorded.place), (recorded.at_ns, recorded.at_ns), None, past, world);
-        let (may_be_deleted, is_missing) = (false, false);
-        history.versions.push(KeyVersion { recorded, parent, may_be_deleted, trail, is_missing, loss: None });
+        history.versions.push(KeyVersion {
+            place: recorded.place,
+            at_ns: recorded.at_ns,
+            connection: recorded.connection,
+            earlier_replies: write.earlier_replies,
+            command: write.command,
+            after: write.after,
+            parent: parent.map(|index| index as u32),
+            may_be_deleted: false,
+            position: trail.position,
+            seen: None,
+            do_earlier_looks_matter: false,
+            is_missing: false,
+            loss: None,
+        });
     }
 
     /// Reads the settings of a node again, after a CONFIG SET.
@@ -118,10 +149,7 @@ impl WriteLedger {
     pub fn note_receipt(&mut self, receipt: Receipt, world: &dyn WorldView) {
         self.real.has_seen_binary |= world.node(receipt.node).is_some_and(|node| node.is_binary());
         if self.receipts.needs_pruning(self.real.count + self.real.earlier_losses.len(), world.now_ns()) {
-            let writes = self
-                .real
-                .versions()
-                .filter_map(|it| Some((it.recorded.connection?, it.recorded.write.earlier_replies)));
+            let writes = self.real.versions().filter_map(|it| Some((it.connection?, it.earlier_replies)));
             let lost = self.real.earlier_losses.iter().map(|it| (it.connection, it.earlier_replies));
             self.receipts.prune(&writes.chain(lost).gather());
         }
@@ -153,8 +181,9 @@ impl WriteLedger {
         }
         let (mut owners, receipts, gap) = (BTreeMap::new(), &self.receipts, &mut self.real.gap);
         *gap = None;
+        let mut looks = BTreeMap::new();
         let mut leave_out = |history: &KeyHistory, why| {
-            let mut connections = history.versions.iter().filter_map(|version| version.recorded.connection);
+            let mut connections = history.versions.iter().filter_map(|version| version.connection);
             if connections.any(|connection| receipts.has_connection(connection)) {
                 *gap = Some(why);
             }
@@ -188,11 +217,12 @@ impl WriteLedger {
                 let seen = Sighting { state: state_at(place), clock_ms: world.key_clock_ms(place), place };
                 let present = history.find(seen, || past.serves_since(slot, place));
                 let symptom = if seen.state.is_some() { Symptom::OtherValue } else { Symptom::NoKey };
-                history.mark_all_but_path_to(present, trail::Sighting::of(place, past, world), |version| {
-                    let KeyVersion { ref recorded, mut trail, .. } = *version;
-                    let connection = recorded.connection?;
+                let look =
+                    looks.entry(place).or_insert_with(|| Arc::new(trail::Sighting::of(place, past, world)));
+                history.mark_all_but_path_to(present, look, |version| {
+                    let (connection, mut trail) = (version.connection?, version.trail());
                     if let Some(wait) =
-                        receipts.wait_after(connection, recorded.write.earlier_replies, recorded.at_ns)
+                        receipts.wait_after(connection, version.earlier_replies, version.at_ns)
                     {
                         (trail.is_on_all_replicas, trail.is_unconfirmed) =
                             (wait.is_on_all_replicas, wait.replicas == 0);
@@ -203,7 +233,7 @@ impl WriteLedger {
                         Missing { trail, key: None, slot, home: place, symptom, ends_ns: None, is_at };
                     let (fate, remedies) = explained(write, past, world);
                     Some(MissingWrite::new(
-                        recorded,
+                        &version.recorded(*database, key),
                         connection,
                         (place, world.now_ns()),
                         (fate.cause, remedies),
@@ -233,13 +263,12 @@ impl WriteLedger {
                 .take_while(|it| it.is_missing)
                 .find(|it| it.loss.as_deref().is_some_and(is_acknowledged))
         });
-        let would_exist = |it: &&RecordedWrite| {
-            it.write.after.is_some_and(|state| state.expires_ms > world.key_clock_ms(it.place))
-        };
+        let would_exist =
+            |it: &&KeyVersion| it.after.is_some_and(|state| state.expires_ms > world.key_clock_ms(it.place));
         latest
-            .map(|it| &it.recorded)
             .filter(would_exist)
-            .map(|it| (it.write.database, &*it.write.key))
+            .filter_map(|it| it.loss.as_deref())
+            .map(|it| (it.database, &*it.key))
             .collect()
     }
 
@@ -279,31 +308,26 @@ impl KeyHistory {
     /// time since which the node has served the slot.
     fn find(&self, seen: Sighting, serves_since_ns: impl FnOnce() -> u64) -> Option<usize> {
         let (versions, last) = (&self.versions, self.versions.last()?);
-        if last.recorded.place == seen.place && last.recorded.write.after == seen.state {
+        if last.place == seen.place && last.after == seen.state {
             return Some(versions.len() - 1);
         }
         // Two nodes that both serve the slot may reach equal states, as a counter does. Each continues its own writes.
         let since_ns = serves_since_ns();
-        let mut recent =
-            versions.iter().enumerate().rev().take_while(|(_, it)| it.recorded.at_ns >= since_ns);
-        let own = recent.find(|(_, version)| version.recorded.place == seen.place);
-        if let Some((index, _)) = own.filter(|(_, version)| version.recorded.write.after == seen.state) {
+        let mut recent = versions.iter().enumerate().rev().take_while(|(_, it)| it.at_ns >= since_ns);
+        let own = recent.find(|(_, version)| version.place == seen.place);
+        if let Some((index, _)) = own.filter(|(_, version)| version.after == seen.state) {
             return Some(index);
         }
         let latest = versions.iter().rposition(|version| !version.is_missing);
         // The expiry of a field leaves a state that no write has made.
         let fits = |index: &usize| {
             let (version, is_latest) = (&versions[*index], Some(*index) == latest);
-            let may_have_changed = version.may_be_deleted || has_expired(version.recorded.write.after, seen);
-            version.recorded.write.after == seen.state
-                || may_have_changed && (seen.state.is_none() || is_latest)
+            let may_have_changed = version.may_be_deleted || has_expired(version.after, seen);
+            version.after == seen.state || may_have_changed && (seen.state.is_none() || is_latest)
         };
-        let first = versions[0].recorded.write.before;
-        let is_initial = first == seen.state || seen.state.is_none();
+        let is_initial = self.initial == seen.state || seen.state.is_none();
         match (0..versions.len()).rev().filter(|index| !versions[*index].is_missing).find(fits) {
-            None if !is_initial => {
-                versions.iter().rposition(|it| it.recorded.write.after == seen.state).or(latest)
-            }
+            None if !is_initial => versions.iter().rposition(|it| it.after == seen.state).or(latest),
             found => found,
         }
     }
@@ -312,14 +336,14 @@ impl KeyHistory {
     fn mark_all_but_path_to(
         &mut self,
         mut present: Option<usize>,
-        look: trail::Sighting,
+        look: &Arc<trail::Sighting>,
         loss: impl Fn(&KeyVersion) -> Option<MissingWrite>,
     ) {
         for (index, version) in self.versions.iter_mut().enumerate().rev() {
             if present == Some(index) {
-                version.trail.see(look);
+                version.see(look);
                 (version.is_missing, version.loss) = (false, None);
-                present = version.parent;
+                present = version.parent.map(|index| index as usize);
             } else if !version.is_missing {
                 (version.is_missing, version.loss) = (true, loss(version).map(Box::new));
             }
@@ -333,7 +357,45 @@ impl KeyHistory {
     }
 
     fn was_last_written_at(&self, place: Place) -> bool {
-        self.versions.last().is_some_and(|version| version.recorded.place == place)
+        self.versions.last().is_some_and(|version| version.place == place)
+    }
+}
+
+impl KeyVersion {
+    /// Without the earlier state and the clock, which a loss does not have.
+    fn recorded(&self, database: u32, key: &Arc<[u8]>) -> RecordedWrite {
+        let KeyVersion { place, at_ns, connection, earlier_replies, command, after, .. } = *self;
+        let key = Arc::clone(key);
+        let write = KeyWrite { database, key, command, before: None, after, clock_ms: 0, earlier_replies };
+        RecordedWrite { write, place, at_ns, connection }
+    }
+
+    fn trail(&self) -> Trail {
+        let mut trail = Trail {
+            by: Some(self.place),
+            invoked_ns: self.at_ns,
+            told_ns: self.at_ns,
+            position: self.position,
+            is_on_all_replicas: false,
+            is_unconfirmed: false,
+            seen: None,
+        };
+        match self.seen.as_deref() {
+            Some(look) if !self.do_earlier_looks_matter => trail.see(*look),
+            seen => trail.seen = seen.copied(),
+        }
+        trail
+    }
+
+    fn see(&mut self, look: &Arc<trail::Sighting>) {
+        let earlier = self.seen.is_some().then(|| self.trail());
+        (self.seen, self.do_earlier_looks_matter) = (Some(Arc::clone(look)), false);
+        if let Some(mut whole) = earlier {
+            whole.see(**look);
+            if whole.seen != self.trail().seen {
+                (self.seen, self.do_earlier_looks_matter) = (whole.seen.map(Arc::new), true);
+            }
+        }
     }
 }
 

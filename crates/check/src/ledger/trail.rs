@@ -25,7 +25,7 @@ pub(super) struct Trail {
 }
 
 /// A write in the copy that counted.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sighting {
     pub(super) place: Place,
     /// The position of that copy, and the time in ns, when it first had the write.
