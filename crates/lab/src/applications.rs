@@ -7,7 +7,6 @@ use rcsim_protocol::phrases::with_commas;
 use rcsim_report::applications::output;
 use rcsim_report::failed_application::headline;
 use rcsim_report::requests::{RunRequests, ShownRequest, Trouble};
-use rcsim_report::secrets::Secrets;
 use serde_json::{Value, json};
 
 use crate::frames::millis;
@@ -67,17 +66,6 @@ pub(crate) fn add(run: &Summary, told: &mut Value) {
     });
     told["applications"]["requests"] = kept.iter().map(|index| row(all[*index])).collect();
     told["applications"]["output"] = lines.collect();
-}
-
-/// Masks inherited values in all texts: findings and explanations quote keys and output too.
-pub(crate) fn mask(value: &mut Value, secrets: &Secrets) {
-    match value {
-        _ if secrets.is_empty() => {}
-        Value::String(text) => *text = secrets.masked(text),
-        Value::Array(items) => items.iter_mut().for_each(|it| mask(it, secrets)),
-        Value::Object(fields) => fields.values_mut().for_each(|it| mask(it, secrets)),
-        _ => {}
-    }
 }
 
 /// The `most` indexes below `count` that are nearest to an anchor or to the end, in order.

@@ -148,7 +148,7 @@ impl Recording {
         let packets = packets.map_or(Value::Null, |packets| packets.to_json(&seconds(&told)));
         let mut why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
         let secrets = Secrets::of(&run.summary);
-        [&mut told, &mut why].into_iter().for_each(|it| applications::mask(it, &secrets));
+        [&mut told, &mut why].into_iter().for_each(|it| rcsim_report::secrets::mask_json(it, &secrets));
         let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
         page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))], Packing::Quick)

@@ -14,6 +14,7 @@ use crate::ending;
 use crate::history;
 use crate::losses;
 use crate::passwords::without_passwords;
+use crate::secrets::{Secrets, mask_json};
 use crate::time::millis_json;
 use crate::unjudged::outcomes_json;
 use crate::verdict::{Membership, VerdictText};
@@ -68,6 +69,7 @@ pub fn to_json(summary: &Summary, binaries: &BinaryReport, wall_ms: f64) -> Valu
     if !binaries.is_empty() {
         object["servers"] = crate::binaries::json(binaries, &summary.names);
     }
+    mask_json(&mut object, &Secrets::of(summary));
     object
 }
 
