@@ -55,6 +55,22 @@ def swallows():
     assert value, "nothing was saved"
 
 
+def leaves_a_thread():
+    import _thread
+
+    done = []
+
+    def work():
+        try:
+            gives_up()
+        finally:
+            done.append(True)
+
+    _thread.start_new_thread(work, ())
+    time.sleep(0.9)
+    assert done, "not yet"
+
+
 def never_recovers():
     while True:
         try:

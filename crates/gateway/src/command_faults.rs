@@ -149,6 +149,13 @@ impl Gateway {
                     let why = format!("{node} has executed it; the connection is closed");
                     (Symbol::Fault, format!("lose the reply to {}", beginning(&request)), why)
                 }
+                RequestNotice::MayHaveRunAgain(request) => {
+                    let what = format!(
+                        "send {} again; if that is a retry, it is executed twice",
+                        beginning(&request)
+                    );
+                    (Symbol::Down, what, "the reply to an equal command was lost".to_owned())
+                }
                 RequestNotice::RanAgain(request) => {
                     let what = format!("send {} again, so it is executed twice", beginning(&request));
                     (Symbol::Down, what, "its first reply was lost".to_owned())

@@ -57,7 +57,7 @@ mod turn;
 pub use boot::{Boot, BootError, Formed, LongRunning, Recorded};
 pub use cluster::link::LinkId;
 pub use cluster::{nodes_conf, standalone, stepwise, view};
-pub use command_table::find::{command_names, is_known_in_stream, keys_of, may_change_keys};
+pub use command_table::find::{command_names, is_known_in_stream, key_words_of, keys_of, may_change_keys};
 pub use context::{Chance, Context, IdPurpose};
 pub use data::bulk::BulkWrites;
 pub use data::disk::{DiskAnswer, DiskError, DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};

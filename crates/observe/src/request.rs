@@ -17,6 +17,7 @@ pub const CUT_MARK: &str = "…";
 pub struct RequestLog {
     requests: Arc<VecDeque<LoggedRequest>>,
     forgotten: u64,
+    given_up_until_ns: Option<u64>,
 }
 
 /// One attempt at a command, or something else that happened on a connection.
@@ -45,12 +46,24 @@ pub struct LoggedRequest {
     pub has_changed_data: Option<bool>,
     /// The longest TTL that it has given a key, in ms. Only simulated nodes report it.
     pub ttl_ms: Option<u32>,
-    /// The number of the last equal command of this host, if that was redirected or refused, or got no reply.
-    pub previous_attempt: Option<u64>,
+    /// Why it may repeat an earlier, equal command of its host, and how many requests earlier that is.
+    resend: Option<Resend>,
+    resend_distance: u32,
     /// Whether a change was acknowledged, and lost later. Only reliable if the run's losses are known.
     pub is_lost: bool,
     /// The first fault that it has triggered, as an index into the run's faults.
     pub fault: Option<u32>,
+}
+
+/// How a command follows an equal one. The wire does not show whether its sender means the same operation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum Resend {
+    /// That one was redirected or refused, or got no reply, and the host has begun no other work since.
+    Direct,
+    /// The same after other work. It is a retry, or belongs to another task or a later test.
+    AfterOtherWork,
+    /// That one's reply is overdue. It is a retry after a timeout, or belongs to another task.
+    WhileWaiting,
 }
 
 /// What a [`LoggedRequest`] is about.
@@ -98,6 +111,8 @@ pub enum RequestNotice {
     ReplyLost(LoggedRequest),
     /// It has run before, without its reply arriving.
     RanAgain(LoggedRequest),
+    /// An equal command has, of which it may be a retry.
+    MayHaveRunAgain(LoggedRequest),
 }
 
 impl RequestLog {
@@ -112,25 +127,38 @@ impl RequestLog {
     }
 
     /// The request with this number, unless it is forgotten.
+    #[inline]
     pub fn get(&self, number: u64) -> Option<&LoggedRequest> {
         self.requests.get(number.checked_sub(self.forgotten)? as usize)
     }
 
-    /// The earlier attempts at a request, the latest first.
-    pub fn earlier_attempts<'a>(
-        &'a self,
-        request: &LoggedRequest,
-    ) -> impl Iterator<Item = &'a LoggedRequest> + use<'a> {
-        let previous = move |request: &LoggedRequest| self.get(request.previous_attempt?);
-        std::iter::successors(previous(request), move |request| previous(request))
+    /// For a request that has run, the equal one that it may repeat and that has run too. With it comes whether each
+    /// attempt since was [direct](Resend::Direct).
+    pub fn earlier_execution(&self, request: &LoggedRequest) -> Option<(&LoggedRequest, bool)> {
+        let (mut link, mut is_direct) = (request.resend().filter(|_| request.has_run())?, true);
+        loop {
+            let earlier = self.get(link.0)?;
+            is_direct &= link.1 == Resend::Direct;
+            if earlier.has_run() {
+                return Some((earlier, is_direct));
+            }
+            link = earlier.resend()?;
+        }
     }
 
-    /// For a request that has run, the earlier attempt that had run too, without its reply arriving.
-    pub fn earlier_execution(&self, request: &LoggedRequest) -> Option<&LoggedRequest> {
-        request.has_run().then(|| self.earlier_attempts(request).find(|it| it.has_run()))?
+    /// Whether a program has closed the connection of a request that waited, and has printed more afterwards. So the request
+    /// did not merely end with its process.
+    pub fn was_given_up(&self, request: &LoggedRequest) -> bool {
+        request.end == RequestEnd::Abandoned && request.ended_ns <= self.given_up_until_ns
+    }
+
+    /// Makes [`RequestLog::was_given_up`] true of the requests that were abandoned up to this time.
+    pub fn give_up_until(&mut self, ns: u64) {
+        self.given_up_until_ns = Some(ns);
     }
 
     /// Appends a request that waits, and returns it. At most `limit` are kept.
+    #[inline]
     pub fn begin(
         &mut self,
         subject: RequestSubject,
@@ -142,6 +170,9 @@ impl RequestLog {
         if requests.len() >= limit {
             requests.pop_front();
             self.forgotten += 1;
+        } else if requests.len() == requests.capacity() {
+            // Growing copies all requests, whereas room that is never used takes no real memory.
+            requests.reserve_exact((7 * requests.len()).max(32).min(limit - requests.len()));
         }
         requests.push_back(LoggedRequest {
             number: self.forgotten + requests.len() as u64,
@@ -155,7 +186,8 @@ impl RequestLog {
             end: RequestEnd::Waiting,
             has_changed_data: Some(false),
             ttl_ms: None,
-            previous_attempt: None,
+            resend: None,
+            resend_distance: 0,
             is_lost: false,
             fault: None,
         });
@@ -163,6 +195,7 @@ impl RequestLog {
     }
 
     /// Like [`RequestLog::get`], to change it.
+    #[inline]
     pub fn get_mut(&mut self, number: u64) -> Option<&mut LoggedRequest> {
         Arc::make_mut(&mut self.requests).get_mut(number.checked_sub(self.forgotten)? as usize)
     }
@@ -179,6 +212,23 @@ impl LoggedRequest {
     /// Its command, if it is one.
     pub fn command(&self) -> Option<&Command> {
         if let RequestSubject::Command(command) = &self.subject { Some(command) } else { None }
+    }
+
+    /// The number of the equal command that it may repeat.
+    pub fn resend(&self) -> Option<(u64, Resend)> {
+        Some((self.number - u64::from(self.resend_distance), self.resend?))
+    }
+
+    /// Sets [`LoggedRequest::resend`], unless that command is not an earlier one.
+    pub fn set_resend(&mut self, (number, resend): (u64, Resend)) {
+        if let Ok(distance @ 1..) = u32::try_from(self.number.saturating_sub(number)) {
+            (self.resend, self.resend_distance) = (Some(resend), distance);
+        }
+    }
+
+    /// The number of the equal command that was redirected or refused, or got no reply, before it was sent.
+    pub fn previous_attempt(&self) -> Option<u64> {
+        self.resend().filter(|(_, resend)| *resend != Resend::WhileWaiting).map(|(number, _)| number)
     }
 
     /// The keys among the recorded words.

@@ -108,6 +108,14 @@ impl Command {
         self.word(index).is_some_and(|word| has_length(word) && are_alike(word, text.as_bytes()))
     }
 
+    /// Whether its name [is](Command::is) one of these.
+    #[inline]
+    pub fn is_any(&self, names: &[&str]) -> bool {
+        let name = self.name();
+        let length = name.iter().position(|byte| *byte == 0).unwrap_or(name.len());
+        names.iter().any(|it| it.len() == length && are_alike(name, it.as_bytes()))
+    }
+
     /// Writes it as a RESP array of bulk strings, as replication streams and append-only files hold it.
     pub fn write_resp(&self, bytes: &mut Vec<u8>) {
         headline('*', self.len() as i64, bytes);

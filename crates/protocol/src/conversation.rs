@@ -12,6 +12,10 @@ use crate::{Command, Reply, RespVersion};
 const BLOCKING: [&str; 10] =
     ["BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BLMPOP", "BZPOPMIN", "BZPOPMAX", "BZMPOP", "WAIT", "WAITAOF"];
 
+/// The commands, apart from subscriptions, that can take a connection out of its first state.
+const WITH_STATE: [&str; 9] =
+    ["MULTI", "CLIENT", "CLUSTER", "SYNC", "PSYNC", "REPLCONF", "MONITOR", "HELLO", "RESET"];
+
 /// The errors with which a node refuses a correct command, because of its own state or that of the cluster.
 const REFUSALS: [&str; 10] = [
     "CLUSTERDOWN",
@@ -52,6 +56,8 @@ pub struct Asked<T> {
     /// What the caller has attached.
     pub note: T,
     confirmations: usize,
+    /// Whether neither it nor its reply can change the state.
+    is_plain: bool,
 }
 
 /// The meaning of a reply.
@@ -112,10 +118,11 @@ impl<T> Default for Conversation<T> {
 impl<T> Conversation<T> {
     /// Notes a command that is sent. Returns whether a reply will complete it.
     pub fn ask(&mut self, command: &Command, note: T) -> bool {
-        let is_answered = self.expects_reply(command);
+        let is_plain = !command.is_any(&WITH_STATE) && !is_subscription(command);
+        let is_answered = is_plain && !self.is_irregular || self.expects_reply(command);
         let mut queued = Vec::new();
         match &mut self.transaction {
-            None if command.is(0, "MULTI") => self.transaction = Some(Vec::new()),
+            None if !is_plain && command.is(0, "MULTI") => self.transaction = Some(Vec::new()),
             None => {}
             Some(commands) if command.is(0, "EXEC") => (queued, self.transaction) = (take(commands), None),
             Some(_) if command.is(0, "DISCARD") || command.is(0, "RESET") => self.transaction = None,
@@ -123,7 +130,13 @@ impl<T> Conversation<T> {
             Some(commands) => commands.push(command.clone()),
         }
         if is_answered {
-            self.waiting.push_back(Asked { command: command.clone(), queued, note, confirmations: 0 });
+            self.waiting.push_back(Asked {
+                command: command.clone(),
+                queued,
+                note,
+                confirmations: 0,
+                is_plain,
+            });
         }
         is_answered
     }
@@ -148,6 +161,7 @@ impl<T> Conversation<T> {
                     self.note_result(command, reply);
                 }
             }
+            _ if asked.is_plain => {}
             _ => self.note_result(&asked.command, reply),
         }
         Paired::Complete(asked)
@@ -303,8 +317,8 @@ impl Rejection {
 
 /// Whether a healthy node may leave a command unanswered for a long time.
 pub fn may_block(command: &Command) -> bool {
-    BLOCKING.iter().any(|name| command.is(0, name))
-        || (command.is(0, "XREAD") || command.is(0, "XREADGROUP"))
+    command.is_any(&BLOCKING)
+        || command.is_any(&["XREAD", "XREADGROUP"])
             && command.words().any(|word| word.eq_ignore_ascii_case(b"BLOCK"))
 }
 

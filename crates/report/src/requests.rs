@@ -12,6 +12,7 @@ mod words;
 
 use std::collections::BTreeMap;
 
+use rcsim_observe::request::Resend;
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestSubject, Summary};
 use rcsim_protocol::SharedSort;
@@ -162,11 +163,14 @@ impl ShownRequest<'_> {
     /// What the sender cannot see of it, and whether it is a retry.
     pub fn notes(self) -> Vec<String> {
         let mut notes = Vec::new();
-        if self.is_second_execution() {
-            notes.push("RAN TWICE: sent again after it had run".to_owned());
-        } else if self.logged.previous_attempt.is_some() {
-            notes.push("sent again".to_owned());
-        }
+        let resend = match (self.has_run_twice(), self.logged.resend()) {
+            (Some(true), _) => Some("RAN TWICE: sent again after it had run"),
+            (None, _) => Some("MAY HAVE RUN TWICE: an equal command was unanswered, and ran too"),
+            (_, Some((_, Resend::Direct))) => Some("sent again"),
+            (_, Some((_, Resend::AfterOtherWork))) => Some("perhaps sent again"),
+            _ => None,
+        };
+        notes.extend(resend.map(str::to_owned));
         if self.has_unseen_result() {
             let reply =
                 self.reply().map(|it| format!(" {}", words::cut(it, words::SHORT))).unwrap_or_default();
@@ -198,8 +202,8 @@ impl ShownRequest<'_> {
             "end": end_word(logged.end),
             "reply": self.reply(),
             "changed_data": logged.has_changed_data,
-            "previous_attempt": logged.previous_attempt,
-            "ran_twice": self.is_second_execution(),
+            "previous_attempt": logged.previous_attempt(),
+            "ran_twice": self.has_run_twice(),
             "lost": is_loss_known.then_some(logged.is_lost),
             "fault": logged.fault.and_then(|it| run.faults.get(it as usize)).map(|it| &it.id),
         })

@@ -100,11 +100,13 @@ impl Trouble {
         }
     }
 
-    /// Whether a text in lower case names it.
-    pub(crate) fn is_named_in(&self, text: &str) -> bool {
+    /// Whether a text in lower case names it. `may_time_out` if it can have left the application waiting.
+    pub(crate) fn is_named_in(&self, text: &str, may_time_out: bool) -> bool {
         let has_any = |words: &[&str]| words.iter().any(|word| text.contains(word));
         let (Trouble::Error(error) | Trouble::Rejection(error)) = self else {
-            return has_any(&CONNECTION_WORDS) || has_any(&TIMEOUT_WORDS) || has_any(&RETRY_WORDS);
+            return has_any(&CONNECTION_WORDS)
+                || may_time_out && has_any(&TIMEOUT_WORDS)
+                || has_any(&RETRY_WORDS);
         };
         let error = error.to_lowercase();
         let (code, message) = error.split_once(' ').unwrap_or((&error, &error));

@@ -4,30 +4,35 @@
 //!
 //! | Outcome | Evidence |
 //! |---|---|
-//! | gave up | A request got an error or no reply, was not sent again with success, and the failure names that error. |
-//! | depends | An acknowledged write was lost, under a fault that can replace a master. |
-//! | depends | A message was published while a subscriber reconnected. |
-//! | depends | A key was used after its TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed, unless the exception is one for expiry. |
+//! | gave up | A request got an error or no reply, and the failure names that error. Outside of a test, it was not sent again with success. |
+//! | depends | An acknowledged write was lost, under a fault that can replace a master, and a later request *saw* its key. |
+//! | depends | A message was published on a channel whose subscriber was reconnecting. |
+//! | depends | A request saw a key whose TTL had ended during a pause or an outage. After a pause, not if the key was written again and other work followed, unless the exception is one for expiry. |
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //!
-//! *Only delayed* means that none failed for good, and that there was no scan, subscription or WATCH. If a write ran twice,
-//! only the first two rows apply.
+//! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
+//! *Only delayed* means that none failed for good or was given up, and that there was no scan, subscription or WATCH. If a
+//! write ran twice, only the first two rows apply. Each row has a twin in `tests` that stays a bug.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod evidence;
+mod losses;
+#[cfg(test)]
+mod tests;
 
 use rcsim_observe::program_failure::ProgramFailure;
-use rcsim_observe::{Application, LoggedRequest, RequestEnd, Summary};
+use rcsim_observe::{Application, Summary};
 use rcsim_protocol::SharedSort;
-use rcsim_protocol::conversation::may_block;
+use rcsim_report::escape::in_line;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
 
-use crate::errors::{TIMEOUT_WORDS, Trouble};
+use crate::errors::TIMEOUT_WORDS;
 use crate::fault::{COLUMNS, Fault};
-use crate::kinds::{Call, calls};
+use crate::kinds::Call;
 use crate::result::{Failure, InjectionResult, Outcome};
 use crate::{Search, pattern};
+use evidence::Evidence;
 
 const REQUEST_LINES: usize = 6;
 /// In characters.
@@ -40,8 +45,8 @@ pub struct Observed {
     pub summary: Summary,
     /// How the user's code has ended.
     pub ending: Ending,
-    /// Whether an acknowledged write was lost.
-    pub has_lost_write: bool,
+    /// The acknowledged writes that are known to be lost: the key of each, and a time in ns during its request.
+    pub lost_writes: Vec<(Vec<u8>, u64)>,
 }
 
 /// How the user's code has ended.
@@ -91,9 +96,9 @@ impl Observed {
 
     /// Takes the lost writes from the summary.
     pub fn new(summary: Summary, ending: Ending) -> Observed {
-        let has_lost_write =
-            summary.losses.iter().any(|loss| summary.judgement().application(loss.client).is_some());
-        Observed { summary, ending, has_lost_write }
+        let own = summary.losses.iter().filter(|loss| summary.judgement().application(loss.client).is_some());
+        let lost_writes = own.map(|loss| (loss.key.as_bytes().to_vec(), loss.acknowledged_ns)).collect();
+        Observed { summary, ending, lost_writes }
     }
 }
 
@@ -108,101 +113,137 @@ impl Search {
     /// Judges the run of [`Search::scenario`].
     pub fn judge(&self, index: usize, scenario: &Scenario, run: &Observed) -> InjectionResult {
         let faults = Vec::from_iter(self.outline().injections[index].iter().map(|(fault, _)| *fault));
-        let (summary, applications) = (&run.summary, run.summary.judgement().applications());
-        let evidence = Evidence::of(applications, &faults);
-        let (failures, output) = match &run.ending {
-            Ending::Passed if run.has_met_faults() => return InjectionResult::Passed,
-            Ending::Passed => return InjectionResult::NotMet,
-            _ if evidence.start_ns == u64::MAX => {
-                return InjectionResult::Error("it failed before any fault".to_owned());
+        judge(&faults, &self.applications, scenario, run)
+    }
+}
+
+/// `calm` has the applications of the run without faults.
+fn judge(faults: &[Fault], calm: &[Application], scenario: &Scenario, run: &Observed) -> InjectionResult {
+    let summary = &run.summary;
+    let (failures, output) = match &run.ending {
+        Ending::Passed if run.has_met_faults() => return InjectionResult::Passed,
+        Ending::Passed => return InjectionResult::NotMet,
+        Ending::Hangs => (vec![hang(summary)], ""),
+        Ending::Failed(output) => (ProgramFailure::all_in(output), &**output),
+    };
+    let started = faults.iter().copied().filter(|fault| has_come(*fault, summary)).collect();
+    let Some(evidence) = Evidence::of(summary.judgement().applications(), calm, started) else {
+        return InjectionResult::Error("it failed before any fault".to_owned());
+    };
+    let hangs = run.ending == Ending::Hangs;
+    let trouble = |failure: &ProgramFailure| evidence.fatal_trouble(failure, output).filter(|_| !hangs);
+    let mut failure = failures.first().cloned().unwrap_or_default();
+    let is_unexplained = |it: &&ProgramFailure| trouble(it).is_none() && !names_timeout(it);
+    let fatal = trouble(&failure);
+    let dependence = Dependence::of(run, &evidence, &failure).filter(|_| fatal.is_none());
+    let (outcome, mut occasion) = match (fatal, &dependence) {
+        (Some(trouble), _) => (Outcome::GaveUp, trouble.occasion(evidence.is_node_down())),
+        (_, Some(dependence)) => (Outcome::Depends, dependence.occasion.to_owned()),
+        _ if hangs => (Outcome::NeverRecovers, String::new()),
+        _ if names_timeout(&failure) && evidence.is_only_delayed() && !evidence.has_run_twice() => {
+            (Outcome::GaveUp, "on a late reply".to_owned())
+        }
+        _ => (Outcome::WrongResult, String::new()),
+    };
+    // A later failure may only follow from what the first has left behind, but it must not hide behind it.
+    let later = failures.iter().skip(1).find(is_unexplained).filter(|_| outcome == Outcome::GaveUp);
+    if let Some(later) = later {
+        (failure, occasion) = (later.clone(), "in one test, and then another failed".to_owned());
+    }
+    let shown = |text: &str| String::from_iter(Secrets::of(summary).masked(text).chars().take(LONGEST_LINE));
+    let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
+    let mut group = None;
+    let mut id = vec![outcome.title(&occasion)];
+    if hangs {
+        id.push(COLUMNS[faults[0].column()].replace("- ", ""));
+    } else if outcome != Outcome::GaveUp || later.is_some() {
+        // The cases of a parametrised test are one test.
+        id.extend(test.as_ref().and_then(|test| test.split('[').next()).map(str::to_owned));
+        let has_ignored_error =
+            outcome.is_bug() && test.is_some() && !evidence.has_run_twice() && evidence.has_failed_request();
+        let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
+        group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
+        id.push(pattern::of_message(&line).chars().take(100).collect());
+        // A line number does not survive an edit, so only a failure without a message has it.
+        let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
+        id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
+    }
+    let id = Vec::from_iter(id.join(": ").trim_end_matches('*').split_whitespace()).join(" ");
+    let mut requests = rcsim_report::requests::around_fault(summary, REQUEST_LINES);
+    requests.extend(dependence.map(|it| it.line(&Secrets::of(summary))));
+    InjectionResult::Failed(Box::new(Failure {
+        group: group.unwrap_or_else(|| id.clone()),
+        id: in_line(&id).into_owned(),
+        outcome,
+        occasion,
+        test,
+        line,
+        place: failure.place,
+        requests,
+        scenario: scenario.to_json(),
+        repeats: None,
+    }))
+}
+
+/// What a failure depends on.
+struct Dependence<'a> {
+    /// The words after "depends".
+    occasion: &'static str,
+    /// The request that shows it, which is the subject of `evidence`.
+    witness: Option<&'a Call<'a>>,
+    evidence: &'static str,
+}
+
+impl<'a> Dependence<'a> {
+    /// That of a failure which does not name the error of a request.
+    fn of(run: &Observed, evidence: &'a Evidence<'a>, failure: &ProgramFailure) -> Option<Dependence<'a>> {
+        let (lost, timing) = ("on a write that Redis may lose", "on timing");
+        let found = |occasion, witness, evidence| Some(Dependence { occasion, witness, evidence });
+        if let Some(keys) = evidence.lost_keys(run) {
+            if let Some(call) = evidence.first_to_see(&keys) {
+                return found(lost, Some(call), "came to a master that lacks an acknowledged write");
             }
-            Ending::Hangs => (vec![hang(summary)], ""),
-            Ending::Failed(output) => (ProgramFailure::all_in(output), &**output),
-        };
-        let hangs = run.ending == Ending::Hangs;
-        let trouble = |failure: &ProgramFailure| evidence.fatal_trouble(failure, output).filter(|_| !hangs);
-        let mut failure = failures.first().cloned().unwrap_or_default();
-        let is_unexplained = |it: &&ProgramFailure| trouble(it).is_none() && !names_timeout(it);
-        let (outcome, mut occasion) = match trouble(&failure) {
-            Some(trouble) => (Outcome::GaveUp, trouble.occasion(evidence.is_node_down())),
-            None => self.outcome(run, &evidence, &failure),
-        };
-        // A later failure may only follow from what the first has left behind, but it must not hide behind it.
-        let later = failures.iter().skip(1).find(is_unexplained).filter(|_| outcome == Outcome::GaveUp);
-        if let Some(later) = later {
-            (failure, occasion) = (later.clone(), "in one test, and then another failed".to_owned());
+            if evidence.has_unrecorded_reader(&run.summary) {
+                return found(
+                    lost,
+                    None,
+                    "a write was lost, and the scenario's own commands or checks may have missed it",
+                );
+            }
         }
-        let shown =
-            |text: &str| String::from_iter(Secrets::of(summary).masked(text).chars().take(LONGEST_LINE));
-        let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
-        let mut group = None;
-        let mut id = vec![outcome.title(&occasion)];
-        if hangs {
-            id.push(COLUMNS[faults[0].column()].replace("- ", ""));
-        } else if outcome != Outcome::GaveUp || later.is_some() {
-            // The cases of a parametrised test are one test.
-            id.extend(test.as_ref().and_then(|test| test.split('[').next()).map(str::to_owned));
-            let has_ignored_error = outcome.is_bug()
-                && test.is_some()
-                && !evidence.has_run_twice()
-                && evidence.has_failed_request();
-            let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
-            group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
-            id.push(pattern::of_message(&line).chars().take(100).collect());
-            // A line number does not survive an edit, so only a failure without a message has it.
-            let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
-            id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
+        if evidence.has_run_twice() {
+            None
+        } else if let Some(call) = evidence.missed_message() {
+            found("on a message that Redis may lose", Some(call), "ran while a subscriber was reconnecting")
+        } else if let Some(call) = evidence.use_of_expired_key(failure) {
+            found("on a key that may expire", Some(call), "came after the key's TTL had ended")
+        } else if run.ending == Ending::Hangs || names_timeout(failure) || !evidence.is_only_delayed() {
+            None
+        } else if let Some(call) = evidence.still_waiting() {
+            found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed")
+        } else {
+            found(timing, None, "the replies were late, but the same as without faults")
+                .filter(|_| evidence.has_calm_results())
         }
-        let id = Vec::from_iter(id.join(": ").trim_end_matches('*').split_whitespace()).join(" ");
-        InjectionResult::Failed(Box::new(Failure {
-            group: group.unwrap_or_else(|| id.clone()),
-            id: rcsim_report::escape::in_line(&id).into_owned(),
-            outcome,
-            occasion,
-            test,
-            line,
-            place: failure.place,
-            requests: rcsim_report::requests::around_fault(summary, REQUEST_LINES),
-            scenario: scenario.to_json(),
-            repeats: None,
-        }))
     }
 
-    /// That of a failure which does not name the error of a request.
-    fn outcome(
-        &self,
-        run: &Observed,
-        evidence: &Evidence<'_>,
-        failure: &ProgramFailure,
-    ) -> (Outcome, String) {
-        let ran_once = !evidence.has_run_twice();
-        let may_lose_unseen = run.summary.judgement().why_losses_are_unknown().is_some()
-            && evidence.faults.contains(&Fault::Freeze)
-            && evidence.hit_is_write();
-        // A write that vanishes without a change of master is nothing that Redis allows.
-        let has_lost_write = run.has_lost_write
-            && (evidence.is_node_down() || evidence.faults.contains(&Fault::Failover))
-            || evidence.faults.contains(&Fault::WriteLost);
-        let (outcome, occasion) = match () {
-            () if has_lost_write || ran_once && may_lose_unseen => {
-                (Outcome::Depends, "on a write that Redis may lose")
-            }
-            () if ran_once && evidence.has_missed_message() => {
-                (Outcome::Depends, "on a message that Redis may lose")
-            }
-            () if ran_once && evidence.has_used_expired_key(failure) => {
-                (Outcome::Depends, "on a key that may expire")
-            }
-            () if run.ending == Ending::Hangs => (Outcome::NeverRecovers, ""),
-            () if !ran_once || !evidence.is_only_delayed() => (Outcome::WrongResult, ""),
-            () if names_timeout(failure) => (Outcome::GaveUp, "on a late reply"),
-            () if evidence.still_waits() || evidence.has_results_of(&self.applications) => {
-                (Outcome::Depends, "on timing")
-            }
-            () => (Outcome::WrongResult, ""),
-        };
-        (outcome, occasion.to_owned())
+    fn line(&self, secrets: &Secrets) -> String {
+        let words = self
+            .witness
+            .into_iter()
+            .flat_map(|call| [call.command.name()].into_iter().chain(call.keys().next()));
+        let subject = String::from_iter(
+            words.map(|it| format!("{} ", String::from_utf8_lossy(&secrets.masked_word(it)))),
+        );
+        format!("evidence: {}{}", in_line(&subject), self.evidence)
     }
+}
+
+/// The second fault of a pair may never get its request.
+fn has_come(fault: Fault, summary: &Summary) -> bool {
+    let is_own = |id: &str| id.rsplit_once('-').is_some_and(|(word, _)| word == fault.word());
+    !summary.faults.iter().any(|entry| is_own(&entry.id))
+        || summary.faults.iter().any(|entry| is_own(&entry.id) && !entry.started_ns.is_empty())
 }
 
 fn names_timeout(failure: &ProgramFailure) -> bool {
@@ -216,181 +257,4 @@ fn hang(summary: &Summary) -> ProgramFailure {
         None => "it does not end".to_owned(),
     };
     failure
-}
-
-/// The requests of all applications in a run.
-struct Evidence<'a> {
-    applications: &'a [Application],
-    faults: &'a [Fault],
-    /// Those that are work of an application, by time.
-    calls: Vec<Call<'a>>,
-    /// When the first request that has triggered a fault was sent.
-    start_ns: u64,
-}
-
-impl<'a> Evidence<'a> {
-    fn of(applications: &'a [Application], faults: &'a [Fault]) -> Evidence<'a> {
-        let all = applications.iter().flat_map(|it| calls(&it.requests));
-        let mut calls = Vec::from_iter(all.filter(|call| call.kind(&Secrets::new(Vec::new())).is_some()));
-        calls.shared_sort_by_key(|call| call.request.sent_ns);
-        let hit = calls.iter().find(|call| call.request.fault.is_some()).map(|call| call.request.sent_ns);
-        let may_be_forgotten = applications.iter().any(|it| it.requests.forgotten() > 0);
-        Evidence {
-            applications,
-            faults,
-            start_ns: hit.unwrap_or(if may_be_forgotten { 0 } else { u64::MAX }),
-            calls,
-        }
-    }
-
-    fn is_node_down(&self) -> bool {
-        self.faults.iter().any(|it| it.is_outage() || matches!(it, Fault::BriefCrash | Fault::WriteLost))
-    }
-
-    fn hit_is_write(&self) -> bool {
-        self.calls.iter().any(|call| call.request.fault.is_some() && call.is_write())
-    }
-
-    /// The requests since the fault that have no later attempt.
-    fn last_attempts(&self) -> impl Iterator<Item = &'a LoggedRequest> {
-        self.applications.iter().flat_map(move |application| {
-            let all = application.requests.all();
-            let retried = BTreeSet::from_iter(all.iter().filter_map(|it| it.previous_attempt));
-            all.iter().filter(move |it| {
-                it.ended_ns.is_none_or(|ns| ns >= self.start_ns) && !retried.contains(&it.number)
-            })
-        })
-    }
-
-    /// An exception may wrap the error, but a check has to quote it. Errors that were only logged do not count.
-    fn fatal_trouble(&self, failure: &ProgramFailure, output: &str) -> Option<Trouble> {
-        let trace =
-            output.lines().take(failure.span.end).skip(failure.span.start).filter(|_| !failure.is_assertion);
-        let troubles = BTreeSet::from_iter(self.last_attempts().filter_map(Trouble::of));
-        let named_in = |text: String| troubles.iter().find(|it| it.is_named_in(&text)).cloned();
-        let is_message =
-            |line: &&str| line.contains("Error: ") || line.contains("Exception: ") || line.contains("code: ");
-        named_in(failure.line.to_lowercase())
-            .or_else(|| named_in(Vec::from_iter(trace.filter(is_message)).join("\n").to_lowercase()))
-    }
-
-    fn has_missed_message(&self) -> bool {
-        let since_fault =
-            || self.calls.iter().filter(|it| it.request.sent_ns >= self.start_ns && it.request.has_run());
-        let is_renewal = |call: &&Call<'_>| {
-            let is_earlier = |it: &Call<'_>| {
-                it.request.connection != call.request.connection
-                    && it.request.sent_ns < call.request.sent_ns
-                    && it.command == call.command
-            };
-            call.is_subscription() && self.calls.iter().any(is_earlier)
-        };
-        let back_ns = since_fault().rfind(is_renewal).and_then(|call| call.request.ended_ns);
-        let may_publish = ["PUBLISH", "SPUBLISH", "EVAL", "EVALSHA", "FCALL", "EXEC"];
-        since_fault().any(|call| call.is_any(&may_publish) && Some(call.request.sent_ns) < back_ns)
-    }
-
-    fn has_used_expired_key(&self, failure: &ProgramFailure) -> bool {
-        let is_paused = self.faults.iter().any(|fault| fault.is_pause());
-        if !is_paused && !self.faults.iter().any(|fault| fault.is_outage()) {
-            return false;
-        }
-        let has_noticed = failure.exception().is_some_and(|name| name.contains("Expired"));
-        // For each key, the end of its TTL in ns and the call that has set it.
-        let mut ttls = BTreeMap::<&[u8], (u64, &Call<'_>)>::new();
-        let (mut has_used, mut rewritten) = (false, None);
-        for call in self.calls.iter().filter(|call| call.request.has_run()) {
-            let is_over =
-                |(end_ns, _): &&(u64, _)| self.start_ns < *end_ns && Some(*end_ns) < call.request.ended_ns;
-            let setter = call.keys().find_map(|key| ttls.get(key).filter(is_over)).map(|(_, setter)| *setter);
-            has_used |= setter.is_some();
-            rewritten = rewritten.or(setter.filter(|_| call.is_write()));
-            if is_paused
-                && !has_noticed
-                && call.is_write()
-                && rewritten.is_some_and(|setter| {
-                    setter.kind(&Secrets::new(Vec::new())) != call.kind(&Secrets::new(Vec::new()))
-                })
-            {
-                return false;
-            }
-            if call.is_write() && call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) {
-                call.keys().for_each(|key| _ = ttls.remove(key));
-            }
-            let end_ns =
-                call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
-            ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call)))));
-        }
-        has_used
-    }
-
-    /// What a frozen master executes when it wakes up is discarded, because another node has replaced it.
-    fn has_run_twice(&self) -> bool {
-        self.applications.iter().any(|Application { requests, .. }| {
-            requests.all().iter().any(|again| {
-                requests.earlier_execution(again).is_some_and(|first| {
-                    first.has_changed_data != Some(false)
-                        && (first.node == again.node || !self.faults.contains(&Fault::Freeze))
-                })
-            })
-        })
-    }
-
-    fn still_waits(&self) -> bool {
-        self.last_attempts().any(|it| {
-            matches!(it.end, RequestEnd::Abandoned | RequestEnd::Waiting)
-                && it.keys().next().is_some()
-                && !it.command().is_some_and(may_block)
-        })
-    }
-
-    /// Whether the keys and replies are those of another run, as far as they go. Arguments often contain the time.
-    fn has_results_of(&self, other: &'a [Application]) -> bool {
-        let results = |calls: &[Call<'a>]| {
-            Vec::from_iter(
-                calls
-                    .iter()
-                    .filter(|it| it.has_result() && it.request.received().is_some())
-                    .map(|it| (it.keys().next(), &it.request.reply)),
-            )
-        };
-        results(&Evidence::of(other, &[]).calls).starts_with(&results(&self.calls))
-    }
-
-    fn has_failed_request(&self) -> bool {
-        let is_work = |request: &LoggedRequest| {
-            request.keys().next().is_some() || request.command().is_some_and(|it| it.is(0, "EXEC"))
-        };
-        let has_failed = |request: &LoggedRequest| {
-            let still_waited = matches!(request.end, RequestEnd::Abandoned | RequestEnd::Waiting)
-                && self
-                    .calls
-                    .last()
-                    .is_some_and(|last| request.ended_ns.is_none_or(|ns| last.request.sent_ns < ns));
-            is_work(request)
-                && Trouble::of(request).is_some()
-                && !still_waited
-                && !self.is_script_resent(request)
-        };
-        self.last_attempts().any(has_failed)
-    }
-
-    /// Whether it got NOSCRIPT, and the client then sent the script itself.
-    fn is_script_resent(&self, request: &LoggedRequest) -> bool {
-        let later = &self.calls[self.calls.partition_point(|it| it.request.sent_ns <= request.sent_ns)..];
-        matches!(Trouble::of(request), Some(Trouble::Error(text)) if text.starts_with("NOSCRIPT"))
-            && later
-                .iter()
-                .any(|it| it.is_any(&["EVAL", "EVAL_RO"]) && it.keys().next() == request.keys().next())
-    }
-
-    fn is_only_delayed(&self) -> bool {
-        // A cursor, a subscription and a WATCH belong to one node.
-        let has_state = |call: &Call<'_>| {
-            call.is_subscription() || call.is_any(&["SCAN", "SSCAN", "HSCAN", "ZSCAN", "WATCH"])
-        };
-        self.faults.iter().any(|fault| fault.is_outage())
-            && !self.has_failed_request()
-            && !self.calls.iter().any(has_state)
-    }
 }

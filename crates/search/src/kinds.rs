@@ -76,6 +76,11 @@ impl<'a> Call<'a> {
         self.parts().flat_map(LoggedRequest::keys)
     }
 
+    /// Its command, and those of its transaction.
+    pub(crate) fn commands(&self) -> impl Iterator<Item = &'a Command> {
+        self.parts().filter_map(LoggedRequest::command)
+    }
+
     /// Whether it has changed a key, or may have on a server binary.
     pub(crate) fn is_write(&self) -> bool {
         self.request.has_changed_data != Some(false)

@@ -103,7 +103,7 @@ fn the_record_marks_the_fault_the_second_execution_and_the_loss() {
     };
     let (twice, lost) = (play(STORIES[0], None), play(STORIES[2], None));
     assert_eq!(numbers(&twice, &|it| it.fault.is_some()), [4]);
-    assert_eq!(numbers(&twice, &|it| it.previous_attempt.is_some()), [2, 6]);
+    assert_eq!(numbers(&twice, &|it| it.previous_attempt().is_some()), [2, 6]);
     assert_eq!(numbers(&twice, &|it| twice.log().earlier_execution(it).is_some()), [6]);
     assert_eq!(numbers(&twice, &|it| it.has_changed_data == Some(true)), [1, 2, 4, 6]);
     assert_eq!((numbers(&twice, &|it| it.is_lost), numbers(&lost, &|it| it.is_lost)), (vec![], vec![2]));
@@ -118,7 +118,49 @@ fn a_command_that_runs_after_its_sender_has_left_is_recorded() {
     client.cluster.host_close(client.host, stream);
     assert_eq!(client.ask("n1", "INCR b"), "2");
     let log = client.log();
-    assert_eq!(log.earlier_execution(&log.all()[1]).map(|first| first.has_changed_data), Some(Some(true)));
+    assert_eq!(
+        log.earlier_execution(&log.all()[1]).map(|(first, _)| first.has_changed_data),
+        Some(Some(true))
+    );
+}
+
+/// For the last request: `None` if it has not run before, and else whether it is a direct retry.
+fn second_execution(client: &Client) -> Option<bool> {
+    let log = client.log();
+    log.earlier_execution(log.all().back()?).map(|(_, is_direct)| is_direct)
+}
+
+#[test]
+fn an_equal_command_after_other_work_need_not_be_a_retry() {
+    for (between, expected) in
+        [("PING", Some(true)), ("DEL {b}2", Some(false)), ("DEL b", None), ("FLUSHALL", None)]
+    {
+        for (last, write) in [("INCR", "INCR b"), ("EXEC", "MULTI; INCR b; EXEC")] {
+            let entry = format!(r#"{{ "when": {{ "command": "{last}" }}, "lose-reply": true }}"#);
+            let mut client = Client::new(&entry, None);
+            client.ask("n1", write);
+            client.ask("n1", &format!("{between}; {write}"));
+            assert_eq!(second_execution(&client), expected, "{between}; {write}");
+        }
+    }
+}
+
+#[test]
+fn an_equal_command_may_be_a_retry_while_the_first_is_overdue() {
+    for (wait_ms, next, expected) in
+        [(100, "INCR b", Some(false)), (100, "DECR b", None), (1, "INCR b", None), (400, "INCR b", None)]
+    {
+        for is_same_connection in [true, false] {
+            let mut client = Client::new(r#"{ "at": "50ms", "pause": "n1", "for": "300ms" }"#, None);
+            let (stream, other) = (client.connect("n1"), client.connect("n1"));
+            client.read(stream, 100);
+            client.write(stream, "INCR b");
+            client.read(stream, wait_ms);
+            client.write(if is_same_connection { stream } else { other }, next);
+            client.read(stream, 300);
+            assert_eq!(second_execution(&client), expected, "{next} after {wait_ms} ms");
+        }
+    }
 }
 
 #[test]
@@ -172,4 +214,10 @@ fn entries_that_cannot_act_as_written_are_refused() {
     ] {
         assert!(parse(entry).is_err_and(|error| error.contains(cause)), "{entry}");
     }
+}
+
+#[test]
+fn an_action_that_is_false_gets_advice() {
+    let error = parse(r#"{ "when": { "command": "INCR" }, "lose-reply": false }"#).unwrap_err();
+    assert!(error.contains("can only be true") && error.contains("remove its whole entry"), "{error}");
 }

@@ -123,13 +123,14 @@ impl Venue for RealTime<'_> {
             Some(ProgramEnd { status, .. }) => Ending::of_status(status, run.shown()),
             None => Ending::Hangs,
         };
-        let has_lost_write = gateway.lost_writes().is_ok_and(|lost| !lost.is_empty());
+        let lost = gateway.lost_writes().unwrap_or_default();
+        let lost_writes = lost.into_iter().map(|it| (it.key, it.at.as_nanos())).collect();
         let mut summary = gateway.into_summary_of(run);
         // Reports mask their values.
         let inherited_variables = self.arguments.program.variables.clone();
         let circumstances = Circumstances { inherited_variables, ..Circumstances::of(&summary).clone() };
         summary.names.judgement = Some(circumstances.attach_to(summary.judgement().clone()).into());
-        Ok(Observed { summary, ending, has_lost_write })
+        Ok(Observed { summary, ending, lost_writes })
     }
 
     fn abilities(&self, _: &Observed) -> Abilities {

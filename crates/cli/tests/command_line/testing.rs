@@ -55,12 +55,8 @@ fn the_outcomes_are_kept_apart() {
             5,
             "node-replaced gave up while a node was down; reset gave up on a lost connection".to_owned(),
         ),
-        (
-            "swallows",
-            1,
-            "reply-lost wrong result: nothing was saved; node-frozen depends on timing: nothing was saved"
-                .to_owned(),
-        ),
+        ("swallows", 1, "reply-lost wrong result: nothing was saved".to_owned()),
+        ("leaves_a_thread", 5, "node-frozen depends on timing: not yet".to_owned()),
         ("never_recovers", 1, "node-gone never recovers: node dies".to_owned()),
         ("is_impatient", 5, "node-dies depends on timing: too slow".to_owned()),
         (

@@ -218,6 +218,17 @@ pub fn keys_of(command: &Command) -> Option<Vec<&[u8]>> {
     look_up_any(command).map(|declaration| declaration.keys.of(command).collect())
 }
 
+/// Bit `i` is set if word `i` of the command is among [its keys](keys_of).
+pub fn key_words_of(command: &Command) -> u32 {
+    let Some(Declaration { keys, .. }) = look_up_any(command) else { return 0 };
+    if keys.only(command).is_some() {
+        return 1 << keys.first;
+    }
+    let index =
+        |key: &[u8]| command.words().take(u32::BITS as usize).position(|word| std::ptr::eq(word, key));
+    keys.of(command).take(u32::BITS as usize).filter_map(index).fold(0, |bits, index| bits | 1 << index)
+}
+
 /// The names of all simulated commands and subcommands of a version, the latter like `config|get`.
 pub fn command_names(version: Model) -> impl Iterator<Item = &'static str> {
     CommandTable::of(version).rows().filter(|row| row.is_simulated()).map(|row| row.name)

@@ -130,7 +130,7 @@ fn folded<'a>(contents: Vec<(u64, Content<'a>)>, worst: Option<ShownRequest<'_>>
 
 fn repeats(request: ShownRequest<'_>, last: ShownRequest<'_>) -> bool {
     let [one, other] =
-        [request.logged, last.logged].map(|it| (it.node, &it.subject, &it.reply, it.previous_attempt));
+        [request.logged, last.logged].map(|it| (it.node, &it.subject, &it.reply, it.previous_attempt()));
     one == other && request.application.client == last.application.client && last.trouble().is_none()
 }
 
@@ -164,7 +164,7 @@ fn ranks(rows: &[Row<'_>], focus: usize) -> Vec<usize> {
     spread(focus, 3, 1, &|row| trouble(row).is_some());
     spread(focus, 4, 2, &|_| true);
     spread(focus, 4, 4, &|row| {
-        row.request().is_some_and(|it| it.logged.previous_attempt.is_some() && !it.has_failed())
+        row.request().is_some_and(|it| it.logged.previous_attempt().is_some() && !it.has_failed())
     });
     spread(focus, 5, 3, &is_printed);
     spread(rows.len(), 5, 4, &is_printed);

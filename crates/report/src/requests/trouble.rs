@@ -35,6 +35,8 @@ pub enum Trouble {
     Triggered,
     /// It is a write that has run, and its sender did not get the reply.
     RanUnseen,
+    /// It is a write that may be the retry of an equal one, and both have run.
+    MayHaveRunTwice,
     /// It is a write that was acknowledged, and lost later.
     Lost,
     /// It is a write that was sent again after it had run, and ran again.
@@ -47,8 +49,9 @@ impl ShownRequest<'_> {
         let logged = self.logged;
         let is_slow = self.wait_ns() >= LONG_WAIT_NS && !logged.command().is_some_and(may_block);
         Some(match () {
-            () if self.is_second_execution() => Trouble::RanTwice,
+            () if self.has_run_twice() == Some(true) => Trouble::RanTwice,
             () if logged.is_lost => Trouble::Lost,
+            () if self.has_run_twice().is_none() => Trouble::MayHaveRunTwice,
             () if self.has_unseen_result() => Trouble::RanUnseen,
             () if logged.fault.is_some() => Trouble::Triggered,
             () if self.is_idle_close() => return None,
@@ -90,11 +93,12 @@ impl ShownRequest<'_> {
             && !is_subscriber
     }
 
-    pub(super) fn is_second_execution(self) -> bool {
-        self.application
-            .requests
-            .earlier_execution(self.logged)
-            .is_some_and(|it| it.has_changed_data != Some(false))
+    /// Whether it is a write that has run before; `None` if it may just as well be an operation of its own.
+    pub(super) fn has_run_twice(self) -> Option<bool> {
+        match self.application.requests.earlier_execution(self.logged) {
+            Some((first, is_direct)) if first.has_changed_data != Some(false) => is_direct.then_some(true),
+            _ => Some(false),
+        }
     }
 
     pub(super) fn has_unseen_result(self) -> bool {

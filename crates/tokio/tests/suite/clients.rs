@@ -109,3 +109,21 @@ fn the_lost_writes_of_a_host_are_known_with_the_reply_to_wait() -> Result {
         Ok(rcsim::keeps_confirmed_writes(&summary, 1)?)
     })
 }
+
+#[test]
+fn a_retry_after_a_response_timeout_is_marked() {
+    let text = r#"{ "name": "x", "seed": 1, "until": "400ms", "timeline": [
+        { "when": { "command": "INCR", "moment": "before" }, "pause": "it", "for": "300ms" } ] }"#;
+    let result = Test::from_scenario(rcsim::parse(text).unwrap()).check(|sim| {
+        sim.block_on("app", async {
+            let config = AsyncConnectionConfig::new().set_response_timeout(Some(ms(200)));
+            let mut redis = node_with("redis://n1", config).await?;
+            loop {
+                if let Ok(count) = cmd("INCR").arg("b").query_async::<u8>(&mut redis).await {
+                    return if count == 1 { Ok(()) } else { Err("counted twice".into()) };
+                }
+            }
+        })
+    });
+    assert_fails(result, &["counted twice", "MAY HAVE RUN TWICE"]);
+}

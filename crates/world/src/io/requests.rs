@@ -4,13 +4,15 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `sender` | the record of one host, its retries, and when it last felt a fault |
+//! | `sender` | the record of one host, and when it last felt a fault |
+//! | `resends` | the earlier command that a command may repeat |
 //! | `excerpt` | shortens commands and replies for the record |
 //! | `waiters` | the entries that wait for a request |
 //! | `holding` | holds requests and replies back until the fault of such an entry is in place |
 
 mod excerpt;
 mod holding;
+mod resends;
 mod sender;
 mod waiters;
 
@@ -231,6 +233,11 @@ impl Requests {
         }
     }
 
+    /// Notes what the program of a host does. Within one instant, only the order shows whether it has outlived a request.
+    pub(crate) fn note_output(&mut self, host: HostIx, output: &rcsim_binary::Output) {
+        self.sender_mut(host).into_iter().for_each(|sender| sender.note_output(output));
+    }
+
     /// Notes that a host fares worse than it would without faults.
     pub(crate) fn note_trouble(&mut self, host: HostIx, now_ns: u64) {
         self.sender_mut(host).into_iter().for_each(|sender| sender.note_trouble(now_ns));
@@ -272,7 +279,7 @@ impl Requests {
 
 impl Connection {
     /// The commands whose reply the sender has not read, oldest first, each with those of its transaction.
-    fn open_requests(&self) -> impl Iterator<Item = (&Command, &[Command], Sent)> {
+    fn open_requests(&self) -> impl DoubleEndedIterator<Item = (&Command, &[Command], Sent)> {
         let asked = self.unread.iter().filter_map(completed).chain(self.conversation.waiting());
         let unsent = self.unsent.iter().map(|(command, sent)| (command, &[][..], *sent));
         asked.map(|it| (&it.command, &it.queued[..], it.note)).chain(unsent)

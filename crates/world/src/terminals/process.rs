@@ -197,6 +197,7 @@ impl Process {
             }
             let (wait, mut has_input) = (self.program.0.run(clock, &mut outputs), false);
             for output in outputs.drain(..) {
+                cx.io.requests.note_output(application.host(), &output);
                 match output {
                     Output::Log(bytes) => self.printer.print(&bytes, false, cx),
                     Output::ErrorLog(bytes) => self.printer.print(&bytes, true, cx),

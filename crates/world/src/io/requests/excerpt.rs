@@ -12,16 +12,13 @@ const ROOM: usize = 240;
 
 /// The beginning of a command, with a bit for each of its words that is a key.
 pub(super) fn of_command(command: &Command) -> (Command, u32) {
-    let keys = rcsim_node::keys_of(command).unwrap_or_default();
-    let is_key = |word: &[u8]| keys.iter().take(u32::BITS as usize).any(|key| std::ptr::eq(*key, word));
-    let words = || (0..u32::BITS).zip(command.words());
-    let key_words = words().fold(0, |bits, (index, word)| bits | u32::from(is_key(word)) << index);
+    let key_words = rcsim_node::key_words_of(command);
     if command.resp_len() <= 2 * LONGEST_VALUE as u64 {
         return (command.clone(), key_words);
     }
     let (mut kept, mut bytes) = (Vec::new(), 0);
-    for (index, whole) in words().take(u32::BITS as usize - 1) {
-        let mut word = cut(whole, if is_key(whole) { LONGEST_KEY } else { LONGEST_VALUE });
+    for (index, whole) in (0..u32::BITS - 1).zip(command.words()) {
+        let mut word = cut(whole, if key_words >> index & 1 == 1 { LONGEST_KEY } else { LONGEST_VALUE });
         // The scripts of a library often begin alike.
         if index == 1 && word != whole && (command.is(0, "EVAL") || command.is(0, "EVAL_RO")) {
             word.extend(format!(" (digest {:08x})", digest(whole) as u32).bytes());

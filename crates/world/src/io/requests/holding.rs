@@ -23,9 +23,19 @@ impl Io {
             return self.send(conn, End::Opener, Payload::Pipeline(commands.into()), schedule);
         };
         let sender = &mut self.requests.senders[connection.sender];
+        connection.unsent.reserve(commands.len());
         for command in commands {
             let sent = sender.note_command(&command, (connection.number, connection.node), schedule.now().0);
             connection.unsent.push_back((command, sent));
+        }
+        if let Some(numbers) = sender.take_overdue(schedule.now().0) {
+            let index = connection.sender;
+            for other in self.requests.connections.values().filter(|it| it.sender == index && !it.is_closed) {
+                let recent = other.open_requests().rev().take_while(|(.., it)| it.number >= numbers.start);
+                for (command, queued, sent) in recent.filter(|(.., it)| it.number < numbers.end) {
+                    sender.note_overdue(sent.number, (command, queued));
+                }
+            }
         }
         self.pass_commands(conn, true, schedule);
     }
@@ -77,7 +87,7 @@ impl Io {
                 continue;
             }
             let hides_changes = is_binary || connection.silent_write.is_some();
-            sender.note_departure(number, request, hides_changes);
+            sender.note_departure(number, request, is_only_queued, hides_changes);
             if !connection.conversation.ask(command, *sent) && sender.note_silence(*sent, command) {
                 connection.silent_write.get_or_insert(number);
             }

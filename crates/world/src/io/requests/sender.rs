@@ -1,21 +1,20 @@
 //! One host that sends requests: their record, which of them are retries, and when it last felt a fault.
 
-use std::collections::BTreeSet;
+use std::ops::Range;
 
+use rcsim_binary::Output;
 use rcsim_devices::HostIx;
 use rcsim_node::may_change_keys;
 use rcsim_observe::{LoggedRequest, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
-use rcsim_protocol::conversation::{Asked, Rejection, is_queued};
-use rcsim_protocol::key_hash::{digest, mix};
+use rcsim_protocol::conversation::{Asked, Rejection, is_queued, may_block};
 use rcsim_protocol::{Command, Reply};
 
-use super::{Sent, excerpt};
+use super::resends::Resends;
+use super::{LATE_NS, Sent, excerpt};
 
 /// The requests that are kept of an application, and of served clients, whose run has no end.
 const MOST_REQUESTS: usize = 1 << 20;
 const MOST_SERVED_REQUESTS: usize = 1 << 15;
-/// The failed requests whose retry is awaited.
-const MOST_FAILED: usize = 100_000;
 
 /// A command, with those of its transaction if it is EXEC.
 pub(super) type WithQueued<'a> = (&'a Command, &'a [Command]);
@@ -26,17 +25,31 @@ pub(super) struct Sender {
     name: String,
     is_served: bool,
     log: RequestLog,
-    /// The requests that may be sent again: the hash of each, and its number.
-    failed: BTreeSet<(u64, u64)>,
+    resends: Resends,
+    /// The requests before this number have ended, or were found overdue.
+    first_recent: u64,
     late_ns: u64,
     troubled_ns: Option<u64>,
+    /// When it last abandoned a request, unless a process has ended since.
+    abandoned_ns: Option<u64>,
     notices: Vec<RequestNotice>,
 }
 
 impl Sender {
     pub(super) fn new(host: HostIx, name: &str, is_served: bool, late_ns: u64) -> Sender {
-        let (log, failed, troubled_ns, notices) = Default::default();
-        Sender { host, name: name.to_owned(), is_served, log, failed, late_ns, troubled_ns, notices }
+        let (log, resends, first_recent, troubled_ns, notices) = Default::default();
+        Sender {
+            host,
+            name: name.to_owned(),
+            is_served,
+            log,
+            resends,
+            first_recent,
+            late_ns,
+            troubled_ns,
+            abandoned_ns: None,
+            notices,
+        }
     }
 
     pub(super) fn host(&self) -> HostIx {
@@ -77,25 +90,57 @@ impl Sender {
         place: (u32, Option<Place>),
         at_ns: u64,
     ) -> Sent {
-        let (excerpt, key_words) = excerpt::of_command(command);
+        // The requests of a loop that polls or counts share their bytes.
+        let last = self.log.all().back().and_then(|last| Some((last.command()?, last.key_words)));
+        let (excerpt, key_words) = match last {
+            Some((last, key_words)) if last == command => (last.clone(), key_words),
+            _ => excerpt::of_command(command),
+        };
         let request = self.begin(RequestSubject::Command(excerpt), place, at_ns);
         request.key_words = key_words;
         Sent { number: request.number, at_ns }
     }
 
+    /// The numbers of the requests that have become old enough to be overdue since the last call, if one of them is.
+    pub(super) fn take_overdue(&mut self, now_ns: u64) -> Option<Range<u64>> {
+        let (first, mut is_any_overdue) = (self.first_recent.max(self.log.forgotten()), false);
+        self.first_recent = first;
+        // The slowest round trip without its margin, because timeouts of 100 ms are common.
+        let due_ns = (self.late_ns - LATE_NS).max(LATE_NS);
+        while let Some(request) = self.log.get(self.first_recent) {
+            if request.end == RequestEnd::Waiting {
+                if now_ns - request.sent_ns <= due_ns {
+                    break;
+                }
+                is_any_overdue |= !request.command().is_some_and(may_block);
+            }
+            self.first_recent += 1;
+        }
+        is_any_overdue.then_some(first..self.first_recent)
+    }
+
+    pub(super) fn note_overdue(&mut self, number: u64, request: WithQueued<'_>) {
+        if !may_block(request.0) {
+            self.resends.add_overdue(number, request);
+        }
+    }
+
     /// Notes that a command is on its way. `hides_changes` if [`Sender::note_change`] will not be called for it.
-    pub(super) fn note_departure(&mut self, number: u64, request: WithQueued<'_>, hides_changes: bool) {
-        let previous_attempt = self.take_failed(request);
+    pub(super) fn note_departure(
+        &mut self,
+        number: u64,
+        request: WithQueued<'_>,
+        is_only_queued: bool,
+        hides_changes: bool,
+    ) {
+        if let Some(resend) = self.resends.link(request, is_only_queued, &self.log) {
+            self.log.get_mut(number).into_iter().for_each(|logged| logged.set_resend(resend));
+        }
         // Nodes report the changes of named keys only.
-        let is_hidden = |it: &Command| {
-            it.is(0, "FLUSHALL") || it.is(0, "FLUSHDB") || hides_changes && may_change_keys(it)
-        };
-        let is_unknown = is_hidden(request.0) || request.1.iter().any(is_hidden);
-        if (is_unknown || previous_attempt.is_some())
-            && let Some(logged) = self.log.get_mut(number)
-        {
-            (logged.previous_attempt, logged.has_changed_data) =
-                (previous_attempt, (!is_unknown).then_some(false));
+        let is_hidden =
+            |it: &Command| it.is_any(&["FLUSHALL", "FLUSHDB"]) || hides_changes && may_change_keys(it);
+        if is_hidden(request.0) || request.1.iter().any(is_hidden) {
+            self.log.get_mut(number).into_iter().for_each(|logged| logged.has_changed_data = None);
         }
     }
 
@@ -136,15 +181,18 @@ impl Sender {
         }
         let number = asked.note.number;
         let is_retry =
-            self.end(number, RequestEnd::Answered, now_ns).is_some_and(|it| it.previous_attempt.is_some());
+            self.end(number, RequestEnd::Answered, now_ns).is_some_and(|it| it.previous_attempt().is_some());
         // Between two executions of a request there may be NOSCRIPT or EXECABORT.
         if Rejection::of(reply).is_some() || is_retry && reply.is_error() {
-            self.add_failed(number, (&asked.command, &asked.queued));
-        } else if is_retry && self.is_served {
-            let matters =
-                |first: &LoggedRequest| first.fault.is_some() || first.has_changed_data == Some(true);
-            let again = self.log.get(number).filter(|it| self.log.earlier_execution(it).is_some_and(matters));
-            self.notices.extend(again.cloned().map(RequestNotice::RanAgain));
+            self.resends.add_failed(number, (&asked.command, &asked.queued));
+        } else if is_retry
+            && self.is_served
+            && let Some(again) = self.log.get(number)
+            && let Some((first, is_direct)) = self.log.earlier_execution(again)
+            && (first.fault.is_some() || first.has_changed_data == Some(true))
+        {
+            let notice = if is_direct { RequestNotice::RanAgain } else { RequestNotice::MayHaveRunAgain };
+            self.notices.push(notice(again.clone()));
         }
     }
 
@@ -156,7 +204,17 @@ impl Sender {
         now_ns: u64,
     ) {
         self.end(number, end, now_ns);
-        self.add_failed(number, request);
+        self.abandoned_ns = self.abandoned_ns.max((end == RequestEnd::Abandoned).then_some(now_ns));
+        self.resends.add_failed(number, request);
+    }
+
+    pub(super) fn note_output(&mut self, output: &Output) {
+        match (output, self.abandoned_ns) {
+            (Output::Log(_) | Output::ErrorLog(_), Some(ns)) => self.log.give_up_until(ns),
+            // What is printed next comes from a test runner or a shell.
+            (Output::ChildFailed(_), _) => self.abandoned_ns = None,
+            _ => {}
+        }
     }
 
     pub(super) fn note_push(&mut self, message: &Reply, place: (u32, Option<Place>), now_ns: u64) {
@@ -204,25 +262,8 @@ impl Sender {
         (logged.end, logged.ended_ns) = (end, Some(now_ns));
         Some(logged)
     }
-
-    fn add_failed(&mut self, number: u64, request: WithQueued<'_>) {
-        if self.failed.len() >= MOST_FAILED {
-            self.failed.retain(|(_, other)| other.abs_diff(number) < MOST_FAILED as u64 / 4);
-        }
-        self.failed.insert((hash(request), number));
-    }
-
-    fn take_failed(&mut self, request: WithQueued<'_>) -> Option<u64> {
-        let hash = (!self.failed.is_empty()).then(|| hash(request))?;
-        let oldest = *self.failed.range((hash, 0)..=(hash, u64::MAX)).next()?;
-        self.failed.take(&oldest).map(|(_, number)| number)
-    }
 }
 
 fn may_write(command: &Command) -> bool {
     may_change_keys(command) || command.is(0, "EXEC")
-}
-
-fn hash((command, queued): WithQueued<'_>) -> u64 {
-    queued.iter().chain([command]).flat_map(Command::words).fold(0, |hash, word| mix(hash ^ digest(word)))
 }

@@ -1,0 +1,238 @@
+//! What Redis may lose: writes, messages and keys with a TTL; and whether a loss has reached the application.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_node::matches_glob;
+use rcsim_observe::program_failure::ProgramFailure;
+use rcsim_observe::request::CUT_MARK;
+use rcsim_observe::summary::Millis;
+use rcsim_observe::{LoggedRequest, RequestEnd, Summary};
+use rcsim_protocol::conversation::{Rejection, may_block};
+use rcsim_protocol::{Command, Reply, Slot, key_slot};
+use rcsim_report::secrets::Secrets;
+use rcsim_scenario::ActionKind;
+
+use super::Observed;
+use super::evidence::{Evidence, is_unanswered, reads_all_keys};
+use crate::fault::Fault;
+use crate::kinds::Call;
+
+const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
+
+/// The keys that a loss has changed.
+#[derive(Default)]
+pub(super) struct Reach {
+    /// As text, which is all that a summary has of them.
+    keys: BTreeSet<String>,
+    slots: BTreeSet<Slot>,
+    /// The slots in which keys of unknown names may have changed; `None` stands for all.
+    open_slots: BTreeSet<Option<Slot>>,
+    /// A time in ns during each lost write.
+    written_ns: BTreeSet<u64>,
+}
+
+impl Reach {
+    fn add(&mut self, key: &[u8]) {
+        self.keys.insert(String::from_utf8_lossy(key).into_owned());
+        self.slots.insert(key_slot(key));
+    }
+
+    fn add_write(&mut self, call: &Call<'_>) {
+        call.keys().for_each(|key| self.add(key));
+        // Of a write that is marked as lost, the summary has all keys.
+        let is_open = has_unnamed_keys(call) && !call.request.is_lost;
+        self.open_slots.extend(is_open.then(|| slot_of(call)));
+        self.written_ns.extend(call.request.ended_ns);
+    }
+
+    fn covers(&self, call: &Call<'_>) -> bool {
+        reads_all_keys(call)
+            || call.keys().any(|key| self.keys.contains(&*String::from_utf8_lossy(key)))
+            || [None, slot_of(call)].iter().any(|slot| self.open_slots.contains(slot))
+            || has_unnamed_keys(call) && slot_of(call).is_none_or(|slot| self.slots.contains(&slot))
+    }
+
+    fn is_cause(&self, call: &Call<'_>) -> bool {
+        let LoggedRequest { sent_ns, ended_ns, .. } = *call.request;
+        call.is_write()
+            && ended_ns
+                .is_some_and(|ns| self.written_ns.range(sent_ns + 1..).next().is_some_and(|it| *it <= ns))
+    }
+}
+
+impl<'a> Evidence<'a> {
+    /// `None` if no write was lost in a way that Redis allows, which needs a change of master.
+    pub(super) fn lost_keys(&self, run: &Observed) -> Option<Reach> {
+        let mut reach = Reach::default();
+        if self.is_node_down() || self.faults.contains(&Fault::Failover) {
+            run.lost_writes.iter().for_each(|(key, _)| reach.add(key));
+            reach.written_ns.extend(run.lost_writes.iter().map(|(_, ns)| ns));
+        }
+        let are_losses_unknown = run.summary.judgement().why_losses_are_unknown().is_some();
+        for hit in self.calls.iter().map(|call| call.request) {
+            let Some(entry) = hit.fault.and_then(|it| run.summary.faults.get(it as usize)) else { continue };
+            let loses_writes = entry.action_kind() == Some(ActionKind::LoseWrite);
+            // A master that wakes up acknowledges writes until it learns that it was replaced.
+            let may_wake = are_losses_unknown && self.faults.contains(&Fault::Freeze);
+            let promotions = run.summary.failovers.iter().filter(|it| {
+                may_wake && hit.node.is_some_and(|node| run.summary.names.place(node) == it.master)
+            });
+            let replaced = promotions.filter_map(|it| it.promoted_ms).min();
+            let is_lost =
+                |ns| loses_writes && ns > hit.sent_ns || replaced.is_some_and(|at| at < Millis::from_ns(ns));
+            for call in self.calls.iter().filter(|it| it.request.node == hit.node && it.is_write()) {
+                if call.request.has_run()
+                    && call.request.received().and(call.request.ended_ns).is_some_and(is_lost)
+                {
+                    reach.add_write(call);
+                }
+            }
+        }
+        (!reach.written_ns.is_empty()).then_some(reach)
+    }
+
+    /// The first request that may have read these keys, once the replies about them differ from those without faults.
+    pub(super) fn first_to_see(&self, reach: &Reach) -> Option<&Call<'a>> {
+        let counts = |call: &&Call<'a>| has_reached_data(call) && reach.covers(call);
+        let result = |call: &Call<'a>| (call.command.name(), call.keys().next(), call.request.received());
+        let mut calm = self.calm.iter().filter(counts).map(result);
+        let is_as_before = |call: &&Call<'a>| {
+            calm.next() == Some(result(call)) && !call.request.received().is_some_and(is_cut)
+        };
+        self.calls.iter().filter(counts).skip_while(is_as_before).find(|call| {
+            call.request.ended_ns.is_none_or(|ns| ns > self.start_ns)
+                && !reach.is_cause(call)
+                && !only_overwrites(call.command)
+        })
+    }
+
+    /// Whether commands of the scenario or of a Rust test have run since the fault, or only an expectation has failed.
+    pub(super) fn has_unrecorded_reader(&self, run: &Summary) -> bool {
+        let readers =
+            [ActionKind::Command, ActionKind::Cli, ActionKind::Script, ActionKind::Session].map(Some);
+        let have_programs_passed = run.programs.iter().all(|it| it.ended.is_some_and(|end| end.status == 0));
+        run.faults
+            .iter()
+            .any(|it| readers.contains(&it.action_kind()) && it.started_ns.last() > Some(&self.start_ns))
+            || have_programs_passed && run.expectations.iter().any(|it| it.held == Some(false))
+    }
+
+    /// A request that may have published to a subscriber which was away, and has come back.
+    pub(super) fn missed_message(&self) -> Option<&Call<'a>> {
+        let since_fault =
+            || self.calls.iter().filter(|it| it.request.sent_ns >= self.start_ns && it.request.has_run());
+        let all = self.applications.iter().flat_map(|it| it.requests.all());
+        let broken =
+            all.filter(|it| matches!(it.end, RequestEnd::Closed | RequestEnd::Reset | RequestEnd::TimedOut));
+        let broken = BTreeSet::from_iter(broken.map(|it| it.connection));
+        let is_renewal = |call: &&Call<'_>| {
+            // The record does not show that a client has left an idle connection to a frozen node or an old owner.
+            let is_gone = |old: &LoggedRequest| {
+                broken.contains(&old.connection)
+                    || old.node != call.request.node
+                    || self.faults.contains(&Fault::Freeze)
+            };
+            let is_earlier = |it: &Call<'_>| {
+                it.request.connection != call.request.connection
+                    && it.request.sent_ns < call.request.sent_ns
+                    && it.command == call.command
+                    && is_gone(it.request)
+            };
+            call.is_subscription() && self.calls.iter().any(is_earlier)
+        };
+        since_fault().filter(is_renewal).find_map(|back| {
+            since_fault().find(|call| {
+                Some(call.request.sent_ns) < back.request.ended_ns && may_publish_to(back.command, call)
+            })
+        })
+    }
+
+    pub(super) fn use_of_expired_key(&self, failure: &ProgramFailure) -> Option<&Call<'a>> {
+        let is_paused = self.faults.iter().any(|fault| fault.is_pause());
+        if !is_paused && !self.faults.iter().any(|fault| fault.is_outage()) {
+            return None;
+        }
+        let has_noticed = failure.exception().is_some_and(|name| name.contains("Expired"));
+        // For each key, the end of its TTL in ns and the call that has set it.
+        let mut ttls = BTreeMap::<&[u8], (u64, &Call<'_>)>::new();
+        let (mut expired, mut first_use, mut rewritten) = (Reach::default(), None, None);
+        for call in self.calls.iter().filter(|call| call.request.has_run()) {
+            let is_over =
+                |(end_ns, _): &&(u64, _)| self.start_ns < *end_ns && Some(*end_ns) < call.request.ended_ns;
+            let setter = call.keys().find_map(|key| ttls.get(key).filter(is_over)).map(|(_, setter)| *setter);
+            first_use = first_use.or(setter.map(|_| call));
+            call.keys().filter(|_| setter.is_some()).for_each(|key| expired.add(key));
+            rewritten = rewritten.or(setter.filter(|_| call.is_write()));
+            if is_paused
+                && !has_noticed
+                && call.is_write()
+                && rewritten
+                    .is_some_and(|setter| setter.kind(&Secrets::default()) != call.kind(&Secrets::default()))
+            {
+                return None;
+            }
+            if call.is_write() && call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) {
+                call.keys().for_each(|key| _ = ttls.remove(key));
+            }
+            let end_ns =
+                call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
+            ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call)))));
+        }
+        first_use.filter(|_| has_noticed || self.first_to_see(&expired).is_some())
+    }
+}
+
+/// Whether its sender has got a reply that the data has caused, or waits for data.
+fn has_reached_data(call: &Call<'_>) -> bool {
+    match call.request.received() {
+        Some(Reply::Error(text)) if text.starts_with("NOSCRIPT") || text.starts_with("EXECABORT") => false,
+        Some(reply) => Rejection::of(reply).is_none(),
+        None => is_unanswered(call.request) && may_block(call.command),
+    }
+}
+
+fn only_overwrites(command: &Command) -> bool {
+    let has_only_ttl = command.len() == 5 && ["EX", "PX", "EXAT", "PXAT"].iter().any(|it| command.is(3, it));
+    command.is_any(&["SETEX", "PSETEX", "MSET"])
+        || command.is(0, "SET") && (command.len() == 3 || has_only_ttl)
+}
+
+/// Whether it may use keys that the record does not have in full.
+fn has_unnamed_keys(call: &Call<'_>) -> bool {
+    call.keys().any(is_cut_word)
+        || call
+            .commands()
+            .any(|it| it.is_any(&SCRIPTS) || it.is_any(&["SORT", "SORT_RO"]) || it.is(it.len() - 1, CUT_MARK))
+}
+
+fn slot_of(call: &Call<'_>) -> Option<Slot> {
+    call.keys().find(|key| !is_cut_word(key)).map(key_slot)
+}
+
+fn may_publish_to(subscription: &Command, call: &Call<'_>) -> bool {
+    let mut channels = subscription.words().skip(1);
+    channels.any(|own| {
+        let hears = |channel: &[u8]| {
+            own == channel
+                || is_cut_word(own)
+                || subscription.is(0, "PSUBSCRIBE") && (is_cut_word(channel) || matches_glob(own, channel))
+        };
+        let publishes = |it: &Command| it.is_any(&["PUBLISH", "SPUBLISH"]) && it.word(1).is_some_and(hears);
+        // Any write may cause a keyspace notification.
+        call.commands().any(|it| it.is_any(&SCRIPTS) || publishes(it))
+            || own.starts_with(b"__key") && call.is_write()
+    })
+}
+
+fn is_cut_word(word: &[u8]) -> bool {
+    word.ends_with(CUT_MARK.as_bytes())
+}
+
+fn is_cut(reply: &Reply) -> bool {
+    match reply {
+        Reply::Bulk(bytes) => is_cut_word(bytes),
+        Reply::Simple(text) | Reply::Error(text) | Reply::Verbatim(text) => text.ends_with(CUT_MARK),
+        Reply::Array(items) | Reply::Set(items) => items.iter().any(is_cut),
+        _ => false,
+    }
+}
