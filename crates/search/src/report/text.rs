@@ -81,6 +81,8 @@ impl Report<'_> {
         let test = String::from_iter(failure.test.iter().map(|test| format!("in {test}, ")));
         let mut lines = vec![format!("{test}when {}{others}", self.outline.describe(finding.index))];
         lines.extend(failure.requests.iter().filter(|_| has_requests).map(|line| format!("  {line}")));
+        let has_only_evidence = !has_requests && failure.outcome == crate::Outcome::Depends;
+        lines.extend(failure.requests.last().filter(|_| has_only_evidence).cloned());
         lines.extend((!finding.command.is_empty()).then(|| format!("repeat: {}", finding.command)));
         lines
     }
