@@ -8,7 +8,7 @@ use rcsim_explore::shrink::choose;
 use rcsim_explore::{SeedResult, Signature};
 use rcsim_observe::{Finding, Place, Record, Summary};
 use rcsim_report::human::joined;
-use rcsim_report::secrets::Secrets;
+use rcsim_report::secrets::{Secrets, mask_json};
 use rcsim_report::{Explanation, ExplanationRequest, Interest, NodeStates, RecordedRun, advice};
 use rcsim_runner::{Excuse, Keep, Options};
 use rcsim_scenario::{Expectation, Scenario, State, Target};
@@ -51,6 +51,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
         TableFormat::Json => {
             let mut object = answer.to_json();
             object["advice"] = advice::json(&run);
+            mask_json(&mut object, &Secrets::of(&run));
             terminal.exact(&format!("{object}\n"))?;
         }
         TableFormat::Human => {
