@@ -18,12 +18,23 @@ pub trait Launcher: Debug + Send + Sync {
     /// Makes each process that starts from now on send its files when it is dropped; `None` ends that.
     fn send_files_to(&self, _collector: Option<Sender<LeftFiles>>) {}
 
+    /// A launcher that records the first run of a program, and forks later ones from it where their inputs first differ.
+    /// The runs stay the same, but fail with an error if the program is nondeterministic.
+    fn with_branches(&self) -> Arc<dyn Launcher>;
+
+    /// A launcher for one run of one program, which the watcher can end.
+    fn with_watcher(&self, watcher: OutputWatcher) -> Arc<dyn Launcher>;
+
     /// What the programs that it has started depend on so far.
     fn dependencies(&self) -> Vec<Dependency>;
 
     /// A hash of a dependency as its programs see it.
     fn digest(&self, dependency: &Dependency) -> u64;
 }
+
+/// Gets each write of a program to its standard output or error, after the number of bytes before it, and may get one
+/// again. Returns the status with which the program is to end there.
+pub type OutputWatcher = Arc<dyn Fn(usize, &[u8]) -> Option<i32> + Send + Sync>;
 
 /// Something of the real machine that makes a program what it is. Paths near the working directory are relative to it, so
 /// that two copies of a project agree.

@@ -67,7 +67,7 @@ type Smallest = Option<(Scenario, u64, ShrinkStop)>;
 fn keeping_finding(
     arguments: &ShrinkArguments,
     scenario: &Scenario,
-    servers: Servers,
+    mut servers: Servers,
     go_on: &dyn Fn() -> bool,
     terminal: &Terminal,
 ) -> Result<Smallest, CommandError> {
@@ -83,6 +83,7 @@ fn keeping_finding(
                 first.seed
             )));
         }
+        servers = servers.with_programs(crate::program_inputs::launcher().with_branches());
     }
     pulse.note(&format!("shrinking the scenario while keeping the finding {signature}"));
     let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };

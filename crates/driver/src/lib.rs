@@ -10,6 +10,7 @@
 //! * `server` connects the two, and `executable` checks a file before it is started.
 //! * `launcher` starts a user's program. Its disk is an `overlay` in memory above the `machine_files`, and
 //!   `dependencies` names what it has used of them.
+//! * `branches` forks the later runs of a program from its first.
 //! * `coverage`, `gcov` and `sanitizer` serve builds with `--coverage` and `-fsanitize`.
 //!
 //! As the crate that starts processes, it also has [`ChildProcess`] and [`preserving_nohup`], which work on every platform.

@@ -1,5 +1,6 @@
 //! A server binary on Linux.
 
+mod branches;
 mod coverage;
 mod dependencies;
 mod executable;

@@ -1,6 +1,8 @@
 //! Refuses users' programs on a platform that has no simulated kernel.
 
-use rcsim_binary::{BinaryError, BinaryProcess, Dependency, Invocation, Launcher};
+use std::sync::Arc;
+
+use rcsim_binary::{BinaryError, BinaryProcess, Dependency, Invocation, Launcher, OutputWatcher};
 
 const CAUSE: &str = "programs run in virtual time only with a build of rcsim for Linux on x86-64 with glibc";
 
@@ -10,6 +12,14 @@ pub(crate) struct Programs;
 impl Launcher for Programs {
     fn start(&self, _: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {
         Err(crate::needs_serve(CAUSE))
+    }
+
+    fn with_branches(&self) -> Arc<dyn Launcher> {
+        Arc::new(Programs)
+    }
+
+    fn with_watcher(&self, _: OutputWatcher) -> Arc<dyn Launcher> {
+        Arc::new(Programs)
     }
 
     fn dependencies(&self) -> Vec<Dependency> {

@@ -478,6 +478,10 @@ pub mod query {
     pub const SCRIPT_RUNS: u64 = 7;
     /// The results of the checks before a command.
     pub const REFUSALS: u64 = 8;
+    /// Forks a copy of a user's program that uses another channel, and claims its ID in [`SNAPSHOT_SLOT`]. The argument is
+    /// the path of that channel's file with a zero byte, and then the address, length, access and offset of each mapping of
+    /// the present one, in 8 bytes each.
+    pub const BRANCH: u64 = 9;
     /// The slot that is reserved for [`SNAPSHOT`].
     pub const SNAPSHOT_SLOT: usize = super::SLOTS - 1;
 }

@@ -12,6 +12,7 @@
 //! nothing in the channel.
 
 mod baton;
+mod branch;
 mod clock;
 mod counters;
 pub mod debugging;

@@ -1,5 +1,6 @@
 //! Small C programs as `exec` entries: their kernel, their disk, their host's faults, and what is refused.
 
+mod branches;
 mod files;
 mod tcp;
 

@@ -50,6 +50,7 @@ use unix::UnixNames;
 use user_program::UserProgram;
 pub(super) use user_program::{TEMPORARY_DIRECTORY, USER_NAME};
 
+#[derive(Clone)]
 pub(super) struct Kernel {
     clock: Clock,
     machine: Machine,

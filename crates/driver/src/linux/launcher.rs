@@ -11,9 +11,11 @@ use std::sync::{Arc, Mutex};
 use std::{env, fmt};
 
 use rcsim_binary::{
-    BinaryError, BinaryProcess, Dependency, HostFiles, Invocation, Launch, Launcher, LeftFiles, Tuning,
+    BinaryError, BinaryProcess, Dependency, HostFiles, Invocation, Launch, Launcher, LeftFiles,
+    OutputWatcher, Tuning,
 };
 
+use super::branches::Trunks;
 use super::dependencies::Project;
 use super::executable::Executable;
 use super::kernel::{TEMPORARY_DIRECTORY, USER_NAME};
@@ -60,12 +62,14 @@ pub(super) const LONGEST_FIRST_LINE: u64 = 256;
 /// PATH is padded to a multiple of this many bytes.
 const PATH_ROOM: usize = 2048;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Programs {
     files: Arc<MachineFiles>,
     /// The file that each name of a program or an interpreter first stood for.
     commands: Arc<Mutex<BTreeMap<String, PathBuf>>>,
-    collector: Mutex<Option<Sender<LeftFiles>>>,
+    collector: Arc<Mutex<Option<Sender<LeftFiles>>>>,
+    trunks: Option<Arc<Trunks>>,
+    watcher: Option<OutputWatcher>,
 }
 
 /// What a user's program needs beyond its [`Launch`].
@@ -126,8 +130,8 @@ fn environment(given: Vec<(String, Option<String>)>) -> Result<BTreeMap<String, 
     }
 }
 
-impl Launcher for Programs {
-    fn start(&self, invocation: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {
+impl Programs {
+    pub(super) fn start_anew(&self, invocation: Invocation) -> Result<Server, BinaryError> {
         let Invocation { host_name, ip, words, variables, seed, keeps_inputs, files: earlier_files } =
             invocation;
         let Command { executable, path, arguments, chain } = Command::find(&words)?;
@@ -152,10 +156,31 @@ impl Launcher for Programs {
             keeps_inputs,
             reports_steps: false,
         };
-        Ok(Box::new(
-            Server::start_in(Some(surroundings), &Arc::new(executable), &path.to_string_lossy(), launch)?
-                .sending_files_to(lock(&self.collector).clone()),
-        ))
+        Server::start_in(Some(surroundings), &Arc::new(executable), &path.to_string_lossy(), launch)
+    }
+
+    pub(super) fn watcher(&self) -> Option<OutputWatcher> {
+        self.watcher.clone()
+    }
+}
+
+impl Launcher for Programs {
+    fn start(&self, invocation: Invocation) -> Result<Box<dyn BinaryProcess>, BinaryError> {
+        let collector = lock(&self.collector).clone();
+        if collector.is_none()
+            && let Some(process) = self.trunks.as_ref().and_then(|trunks| trunks.start(self, &invocation))
+        {
+            return Ok(process);
+        }
+        Ok(Box::new(self.start_anew(invocation)?.watched_by(self.watcher()).sending_files_to(collector)))
+    }
+
+    fn with_branches(&self) -> Arc<dyn Launcher> {
+        Arc::new(Programs { trunks: Some(Arc::default()), ..self.clone() })
+    }
+
+    fn with_watcher(&self, watcher: OutputWatcher) -> Arc<dyn Launcher> {
+        Arc::new(Programs { watcher: Some(watcher), ..self.clone() })
     }
 
     fn send_files_to(&self, collector: Option<Sender<LeftFiles>>) {

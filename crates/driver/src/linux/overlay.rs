@@ -19,6 +19,7 @@ const MOST_LINKS: u32 = 40;
 
 type Answer<T> = Result<T, FileError>;
 
+#[derive(Clone)]
 pub(super) struct Overlay {
     machine: Arc<MachineFiles>,
     /// By file ID.

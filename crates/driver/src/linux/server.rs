@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rcsim_binary::{
     Awaited, BinaryError, BinaryProcess, Clock, Exit, FilesRead, HANG_STACK, Input, Launch, LeftFiles,
-    Output, Query, STACK_OVERFLOW, SocketId, Wait,
+    Output, OutputWatcher, Query, STACK_OVERFLOW, SocketId, Wait,
 };
 use rcsim_preload::channel::{CallHeader, request};
 
@@ -17,7 +17,7 @@ use super::launcher::Surroundings;
 use super::letter::Letter;
 use super::queries::{Queries, Question};
 use super::sanitizer::REPORTED;
-use super::system::{Loss, Processes, overwritten};
+use super::system::{Loss, Processes, Usage, overwritten};
 
 /// Names the host whose system calls are printed.
 const TRACE_VARIABLE: &str = "RCSIM_TRACE_CALLS";
@@ -109,6 +109,46 @@ impl Server {
     pub(super) fn sending_files_to(mut self, collector: Option<Sender<LeftFiles>>) -> Self {
         self.collector = collector;
         self
+    }
+
+    pub(super) fn watched_by(mut self, watcher: Option<OutputWatcher>) -> Self {
+        self.state_mut().kernel.set_watcher(watcher);
+        self
+    }
+
+    /// Copies a user's program with all its processes. `None` if it does not run, or cannot be copied.
+    pub(super) fn fork(&self) -> Option<Self> {
+        let mut original = self.lock();
+        if original.is_loading || original.failure.is_some() {
+            return None;
+        }
+        let (processes, mut kernel) = (original.processes.fork()?, original.kernel.clone());
+        kernel.map_files_in(processes.mapped_memory()?);
+        let state = State {
+            kernel,
+            processes,
+            letter: Letter::default(),
+            queries: Queries::default(),
+            is_loading: false,
+            surroundings: self.surroundings.clone(),
+            failure: None,
+            history: original.history.clone(),
+        };
+        Some(Self {
+            executable: Arc::clone(&self.executable),
+            program: self.program.clone(),
+            launch: self.launch.clone(),
+            surroundings: self.surroundings.clone(),
+            collector: None,
+            state: state.into(),
+        })
+    }
+
+    /// What its processes have used since their start or their fork, with its files.
+    pub(super) fn usage(&self) -> Usage {
+        let mut state = self.lock();
+        let usage = state.processes.usage();
+        Usage { bytes: usage.bytes + state.kernel.written_bytes(), ..usage }
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -263,6 +303,7 @@ impl State {
                 None => self.processes.resume(turn.slot, &self.letter),
             };
             self.receive(turn.slot, outcome)?;
+            self.kernel.obey_watcher();
             if self.kernel.has_just_reported_polling() {
                 return Ok(());
             }
@@ -323,7 +364,7 @@ impl State {
 
 /// The result of a replay that has failed.
 #[derive(Clone, Debug)]
-struct FailedCopy(BinaryError);
+pub(super) struct FailedCopy(pub(super) BinaryError);
 
 impl BinaryProcess for FailedCopy {
     fn push(&mut self, _: Input) {}

@@ -5,6 +5,7 @@
 
 mod affinity;
 mod family;
+mod fork;
 mod limits;
 mod mapped_memory;
 mod real;
@@ -28,6 +29,7 @@ use super::letter::Letter;
 use super::sanitizer::Sanitizer;
 use affinity::Placement;
 use family::{ChildState, Family, ProcessId};
+pub(super) use fork::Usage;
 pub(super) use mapped_memory::MappedMemory;
 use real::Linux;
 use shared_memory::SharedMemory;

@@ -5,7 +5,7 @@ use core::sync::atomic::Ordering;
 
 use super::Global;
 use super::linux::{self, system_call};
-use crate::channel::{BATON, Batons, CHANNEL_DESCRIPTOR, Channel, Mailbox};
+use crate::channel::{BATON, Batons, CHANNEL_DESCRIPTOR, Channel, Mailbox, query};
 
 /// CLONE_PARENT, CLONE_PARENT_SETTID and SIGCHLD. The child becomes a child of the driver, which can thus check its ID,
 /// and reap it even after the server has been killed.
@@ -68,21 +68,33 @@ fn batons() -> &'static Batons {
 
 /// Passes the baton to the driver, and waits until it comes back.
 pub(super) fn pass() {
+    wake_driver();
+    wait();
+}
+
+fn wake_driver() {
     const FUTEX_WAKE: u64 = 1;
     assert!(!IS_LENT.get(), "the baton is passed while the mailbox is lent");
     let word = &batons().driver;
     word.store(BATON, Ordering::Release);
     // SAFETY: the address is that of a futex word.
     unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAKE, 1]) };
-    wait();
 }
 
 fn wait() {
     const FUTEX_WAIT: u64 = 0;
     let word = &batons().processes[SLOT.get()];
-    while word.swap(0, Ordering::Acquire) != BATON {
-        // SAFETY: the address is that of a futex word.
-        unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAIT, 0]) };
+    loop {
+        while word.swap(0, Ordering::Acquire) != BATON {
+            // SAFETY: the address is that of a futex word.
+            unsafe { system_call(linux::FUTEX, [word.as_ptr() as u64, FUTEX_WAIT, 0]) };
+        }
+        if with_mailbox(|mailbox| mailbox.order.query) != query::BRANCH {
+            return;
+        }
+        if !super::branch::fork(&batons().claimed_ids[query::SNAPSHOT_SLOT]) {
+            wake_driver();
+        }
     }
 }
 

@@ -93,6 +93,7 @@ pub(super) const UTIMENSAT: i64 = 280;
 pub(super) const EPOLL_PWAIT: i64 = 281;
 pub(super) const TIMERFD_SETTIME: i64 = 286;
 pub(super) const ACCEPT4: i64 = 288;
+pub(super) const DUP3: i64 = 292;
 pub(super) const PREADV: i64 = 295;
 pub(super) const PWRITEV: i64 = 296;
 pub(super) const PRLIMIT: i64 = 302;

@@ -81,8 +81,15 @@ const OWN_CALLS: [(i64, Option<ArgumentTest>); 9] = [
     (linux::WRITE, Some((0, JUMP_IF_EQUAL, 2))),
 ];
 
+/// The further ones that copy a user's program.
+const BRANCH_CALLS: [(i64, Option<ArgumentTest>); 3] = [
+    (linux::OPENAT, Some((0, JUMP_IF_EQUAL, super::branch::NO_FOLDER))),
+    (linux::DUP3, Some((1, JUMP_IF_EQUAL, CHANNEL_DESCRIPTOR as u64))),
+    (linux::CLOSE, None),
+];
+
 /// Returns the program and its length.
-fn filter_program() -> ([Instruction; 64], usize) {
+fn filter_program() -> ([Instruction; 96], usize) {
     // The offsets in `seccomp_data`.
     const NUMBER: u32 = 0;
     const ARCHITECTURE: u32 = 4;
@@ -102,6 +109,13 @@ fn filter_program() -> ([Instruction; 64], usize) {
     // Under `int 0x80` the numbers of the harmless calls mean `unlink` and `execve`.
     append(&require(ARCHITECTURE, JUMP_IF_EQUAL, X86_64, KILL));
     append(&[load(NUMBER)]);
+    if user_program::is_running() {
+        // A copy needs all memory. So MADV_DONTFORK is ignored, and MADV_WIPEONFORK is unknown, as before Linux 4.14.
+        let answer = |errno: i64| Instruction(RETURN, 0, 0, 0x5_0000 | errno as u32);
+        append(&[Instruction(JUMP_IF_EQUAL, 0, 6, linux::MADVISE as u32), load(ARGUMENTS + 8 * 2)]);
+        append(&[Instruction(JUMP_IF_EQUAL, 0, 1, 10), answer(0)]);
+        append(&[Instruction(JUMP_IF_EQUAL, 0, 1, 18), answer(linux::EINVAL), ALLOW]);
+    }
     for number in HARMLESS {
         append(&[Instruction(JUMP_IF_EQUAL, 0, 1, number as u32), ALLOW]);
     }
@@ -114,7 +128,9 @@ fn filter_program() -> ([Instruction; 64], usize) {
         append(&[Instruction(JUMP_IF_EQUAL, 0, 3, linux::MMAP as u32), load(ARGUMENTS + 8 * 4)]);
         append(&[Instruction(JUMP_IF_EQUAL, 0, 1, CHANNEL_DESCRIPTOR as u32), ALLOW, load(NUMBER)]);
     }
-    for (number, condition) in OWN_CALLS {
+    for (number, condition) in
+        OWN_CALLS.into_iter().chain(BRANCH_CALLS.into_iter().filter(|_| user_program::is_running()))
+    {
         append(&[Instruction(JUMP_IF_EQUAL, 0, if condition.is_some() { 4 } else { 1 }, number as u32)]);
         if let Some((index, test, value)) = condition {
             append(&require(ARGUMENTS + 8 * index, test, value as u32, KILL));

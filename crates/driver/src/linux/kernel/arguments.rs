@@ -14,6 +14,7 @@ pub(super) trait Stored {
 }
 
 /// A pointer to a result, which may be null.
+#[derive(Clone)]
 pub(super) struct Out<T>(u64, PhantomData<T>);
 
 impl Call<'_> {

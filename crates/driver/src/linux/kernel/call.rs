@@ -110,7 +110,7 @@ pub(super) enum Blocker {
 }
 
 /// Writes to the memory of a process, in the form of the mailbox.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Stores(Vec<u8>);
 
 impl Stores {

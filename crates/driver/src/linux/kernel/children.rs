@@ -7,7 +7,7 @@ use super::arguments::{Out, Stored};
 use super::call::{Blocker, Outcome, Stop, fail};
 use super::signals::SignalInfo;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Children {
     zombies: Vec<Zombie>,
     /// What children of `vfork` have written to their parent's memory, each after the child's ID.

@@ -14,7 +14,7 @@ const POLLING_SLEEPS: u32 = 10_000;
 const POLLING_NS: u64 = 10_000_000_000;
 
 /// The sleeps of the main thread since any thread of the server last made another call.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct SleepsInARow {
     count: u32,
     since_ns: u64,

@@ -23,6 +23,7 @@ pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
 pub(super) struct Handle(usize);
 
 #[expect(clippy::large_enum_variant, reason = "most descriptors are sockets")]
+#[derive(Clone)]
 pub(super) enum Object {
     /// Standard output and a server's standard error.
     Log,
@@ -40,6 +41,7 @@ pub(super) enum Object {
     Poller(Poller),
 }
 
+#[derive(Clone)]
 pub(super) struct OpenFile {
     pub(super) object: Object,
     pub(super) is_nonblocking: bool,
@@ -55,7 +57,7 @@ pub(super) struct OpenFile {
     is_idle: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct OpenFiles {
     all: Vec<Option<OpenFile>>,
     last_rank: u64,

@@ -31,6 +31,7 @@ pub(super) struct Image {
 }
 
 /// The arguments of `execve`.
+#[derive(Clone)]
 pub(in crate::linux) struct Command {
     path: Vec<u8>,
     pub(in crate::linux) arguments: Vec<Vec<u8>>,
@@ -39,8 +40,9 @@ pub(in crate::linux) struct Command {
 }
 
 /// A program that must replace the real process in a slot.
+#[derive(Clone)]
 pub(in crate::linux) struct Load {
-    pub(in crate::linux) executable: Executable,
+    pub(in crate::linux) executable: Arc<Executable>,
     pub(in crate::linux) command: Command,
     /// The path that the caller has given.
     pub(in crate::linux) name: String,
@@ -118,7 +120,7 @@ impl Kernel {
         (process.image, process.suspends_parent) = (image, false);
         process.signals.reset_handlers();
         let (id, thread_name) = (process.id, name.rsplit('/').next().unwrap_or_default().into());
-        process.load = Some(Box::new(Load { executable, command, name }));
+        process.load = Some(Box::new(Load { executable: Arc::new(executable), command, name }));
         self.timers.remove_those_of(id);
         self.threads.make_current_the_only_one(id, thread_name);
         Ok(0)

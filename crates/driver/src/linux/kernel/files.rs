@@ -24,6 +24,7 @@ const LONGEST_NAME: usize = 255;
 const NOT_ON_DISK: Attributes =
     Attributes { device: 1, number: 1, links: 1, permissions: None, modified_ns: 0, accessed_ns: None };
 
+#[derive(Clone)]
 pub(super) struct DiskFile {
     pub(super) id: FileId,
     path: String,

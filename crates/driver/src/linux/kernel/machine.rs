@@ -11,6 +11,7 @@ use super::descriptors::DESCRIPTOR_LIMIT;
 pub(super) const MEMORY: u64 = rcsim_preload::channel::MEMORY;
 pub(super) const USER_ID: i64 = 1000;
 
+#[derive(Clone)]
 pub(super) struct Machine {
     host_name: String,
     random: ChaCha8Rng,

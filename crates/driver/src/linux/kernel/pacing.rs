@@ -38,6 +38,7 @@ pub(super) enum Subject {
     Other,
 }
 
+#[derive(Clone)]
 pub(super) struct Pacing {
     seed: u64,
     for_network: ChaCha8Rng,
@@ -45,7 +46,7 @@ pub(super) struct Pacing {
     calls: u64,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ThreadPace {
     /// Both since the thread last waited.
     calls: u64,

@@ -14,7 +14,7 @@ const CAPACITY: usize = 64 << 10;
 const PAGE: usize = 4096;
 
 /// The content of a pipe, which its reading end owns.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Pipe {
     bytes: VecDeque<u8>,
     /// The number of bytes that have been read from the first page, and still take room.
@@ -61,6 +61,7 @@ pub(super) fn move_bytes(
     length
 }
 
+#[derive(Clone)]
 pub(super) struct EventCounter {
     count: u64,
     /// The ID of the timer whose expirations it counts.

@@ -17,7 +17,7 @@ const BUSY_POLL_STEP_NS: u64 = 2000;
 const LONGEST_BUSY_POLL_NS: u64 = 10_000_000;
 
 /// An epoll instance.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Poller {
     watches: Watches,
 }
@@ -48,7 +48,7 @@ impl Poller {
 }
 
 /// The calls of `epoll_wait` by the main thread.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct EventLoop {
     /// The epoll descriptor of the last call.
     descriptor: Option<i32>,

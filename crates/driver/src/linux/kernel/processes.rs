@@ -17,6 +17,7 @@ const RESOURCES: usize = 16;
 const STOP_SIGNALS: [i32; 6] =
     [libc::SIGPIPE, libc::SIGHUP, libc::SIGINT, libc::SIGQUIT, libc::SIGKILL, libc::SIGTERM];
 
+#[derive(Clone)]
 pub(super) struct Process {
     pub(super) id: i32,
     pub(super) parent_id: i32,
@@ -53,6 +54,7 @@ impl Process {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct ProcessTable {
     server_id: i32,
     /// By slot.

@@ -20,6 +20,7 @@ const TEXTS: &[(&str, &str)] = &[
     ("/sys/kernel/mm/transparent_hugepage/enabled", "always [madvise] never\n"),
 ];
 
+#[derive(Clone)]
 pub(super) enum PseudoFile {
     Null,
     Zero,

@@ -27,6 +27,7 @@ const NO_THREAD: usize = usize::MAX;
 /// No run reaches this time (146 years), and the host can add to any earlier one without an overflow.
 const NEVER_NS: u64 = 1 << 62;
 
+#[derive(Clone)]
 pub(super) struct Thread {
     pub(super) id: i32,
     /// The slot of its process.
@@ -63,6 +64,7 @@ enum State {
     Blocked(Blocker, Option<u64>),
 }
 
+#[derive(Clone)]
 pub(super) enum Answer {
     File(Result<FileAnswer, FileError>),
     Address(Option<IpAddr>),
@@ -81,6 +83,7 @@ impl Turn {
     }
 }
 
+#[derive(Clone)]
 pub(super) struct Threads {
     /// In the order of their creation.
     all: Vec<Thread>,

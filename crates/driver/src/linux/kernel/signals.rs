@@ -30,6 +30,7 @@ struct Alarm {
     interval_ns: u64,
 }
 
+#[derive(Clone)]
 pub(super) struct ProcessSignals {
     /// By signal number.
     actions: [Action; SIGNALS + 1],
@@ -54,7 +55,7 @@ impl Stored for SignalInfo {
     }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ThreadSignals {
     mask: u64,
     /// The usual mask, while a call such as `sigsuspend` waits with another.

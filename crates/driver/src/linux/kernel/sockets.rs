@@ -31,6 +31,7 @@ const SEGMENT: usize = 1448;
 const SHORT_WRITE_ONE_IN: u32 = 8;
 
 /// The sockets that the host knows of.
+#[derive(Clone)]
 pub(super) struct Network {
     own_ip: IpAddr,
     pub(super) tuning: Tuning,
@@ -44,6 +45,7 @@ pub(super) struct Network {
     pub(super) loopback: Loopback,
 }
 
+#[derive(Clone)]
 pub(super) struct Socket {
     family: i32,
     local: SocketAddr,
@@ -51,6 +53,7 @@ pub(super) struct Socket {
     options: Options,
 }
 
+#[derive(Clone)]
 enum Role {
     Unused,
     /// A UDP socket. Libraries create one to ask about interfaces; it cannot send.
@@ -59,6 +62,7 @@ enum Role {
     Connection(Connection),
 }
 
+#[derive(Clone)]
 pub(super) struct Connection {
     id: SocketId,
     remote: SocketAddr,

@@ -9,12 +9,13 @@ use super::signals::SignalInfo;
 
 const SI_TIMER: i32 = -2;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Timers {
     all: Vec<Timer>,
     next_id: i32,
 }
 
+#[derive(Clone)]
 struct Timer {
     id: i32,
     target: Target,

@@ -34,6 +34,7 @@ enum Kind {
     Packets = SOCK_SEQPACKET as isize,
 }
 
+#[derive(Clone)]
 pub(super) struct UnixSocket {
     kind: Kind,
     name: Name,
@@ -50,6 +51,7 @@ pub(super) struct UnixSocket {
     options: BTreeMap<i32, u64>,
 }
 
+#[derive(Clone)]
 struct Peer {
     /// `None` once it is closed.
     handle: Option<Handle>,

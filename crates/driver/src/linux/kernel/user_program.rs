@@ -25,6 +25,7 @@ pub(in crate::linux) use system_files::{TEMPORARY_DIRECTORY, USER_NAME};
 /// The unit of `times`, in ns.
 const CLOCK_TICK_NS: u64 = 10_000_000;
 
+#[derive(Clone)]
 pub(super) struct UserProgram {
     disk: Overlay,
     /// The working directory at the start.

@@ -23,7 +23,7 @@ pub(super) struct Window {
     length: u64,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Windows {
     /// `None` in a copy of a disk.
     memory: Option<MappedMemory>,
@@ -70,6 +70,10 @@ impl Node {
 impl Overlay {
     pub(in crate::linux) fn map_files_in(&mut self, memory: MappedMemory) {
         self.windows.memory = Some(memory);
+    }
+
+    pub(in crate::linux) fn used_bytes(&self) -> u64 {
+        self.used_bytes
     }
 
     /// Prepares a shared mapping, and returns the number of the file's window.

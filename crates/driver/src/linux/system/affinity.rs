@@ -48,6 +48,11 @@ impl Placement {
         }
     }
 
+    /// Lets go of the thread, because the processes will rest.
+    pub(super) fn release_thread(&mut self) {
+        self.pin = None;
+    }
+
     /// Notes that the process in a slot has ended.
     pub(super) fn forget(&mut self, slot: usize) {
         self.cores[slot] = None;

@@ -41,6 +41,8 @@ pub(super) trait OperatingSystem {
     /// Sends a child the signal that asks for the stack of its loop.
     fn interrupt(&mut self, id: ProcessId);
     fn reap(&mut self, id: ProcessId);
+    /// Moves a child to a process group, and returns whether that has worked.
+    fn set_group(&mut self, id: ProcessId, group: ProcessId) -> bool;
 }
 
 #[derive(Debug)]
@@ -86,6 +88,12 @@ impl<S: OperatingSystem> Family<S> {
         let id = ProcessId::new(claim).filter(|&id| self.ids[slot].is_none() && self.is_unknown_member(id));
         self.ids[slot] = self.ids[slot].or(id);
         id.is_some()
+    }
+
+    /// Moves a forked child to the group of another family, or to a new one. `None` if the claim is false.
+    pub(super) fn give_away(&mut self, claim: u32, group: Option<ProcessId>) -> Option<ProcessId> {
+        let id = ProcessId::new(claim).filter(|&id| self.is_unknown_member(id))?;
+        self.system.set_group(id, group.unwrap_or(id)).then_some(id)
     }
 
     /// Kills the process in a slot, which keeps its ID and its slot.
@@ -181,6 +189,10 @@ mod tests {
             self.kill(id);
         }
 
+        fn set_group(&mut self, id: ProcessId, group: ProcessId) -> bool {
+            self.processes.iter_mut().find(|it| it.0 == id.0).map(|it| it.1 = group.0).is_some()
+        }
+
         fn reap(&mut self, id: ProcessId) {
             self.processes.retain(|it| it.0 != id.0);
         }
@@ -204,6 +216,7 @@ mod tests {
         assert!(family.adopt(1, CHILDREN[0] as u32));
         for claim in [-1, 0, 1, -SERVER, i32::MIN, SERVER, CHILDREN[0], OTHER_SERVER, GUEST, STRANGER, 999] {
             assert!(!family.adopt(2, claim as u32), "{claim}");
+            assert_eq!(family.give_away(claim as u32, None), None);
             family.remove(2);
         }
         assert!(!family.adopt(0, CHILDREN[1] as u32) && !family.adopt(1, CHILDREN[1] as u32));

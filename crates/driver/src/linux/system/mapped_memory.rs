@@ -13,6 +13,7 @@ use rcsim_preload::channel::FILE_WINDOW;
 use super::Processes;
 use super::limits::check_file_length;
 
+#[derive(Clone)]
 pub(in crate::linux) struct MappedMemory(Arc<File>);
 
 impl MappedMemory {

@@ -37,6 +37,11 @@ impl OperatingSystem for Linux {
         unsafe { libc::kill(id.get(), HANG_SIGNAL) };
     }
 
+    fn set_group(&mut self, id: ProcessId, group: ProcessId) -> bool {
+        // SAFETY: the call takes no pointer.
+        unsafe { libc::setpgid(id.get(), group.get()) == 0 }
+    }
+
     fn reap(&mut self, id: ProcessId) {
         wait_for_end(id, 0);
     }

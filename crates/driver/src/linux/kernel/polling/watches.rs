@@ -8,7 +8,7 @@ use crate::linux::kernel::descriptors::Handle;
 /// A descriptor with its file.
 type Key = (i32, Handle);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Watches {
     /// Each after its number in the order of addition.
     all: BTreeMap<Key, (u64, Watch)>,

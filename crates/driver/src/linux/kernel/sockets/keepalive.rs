@@ -9,7 +9,7 @@ use crate::linux::kernel::Kernel;
 use crate::linux::kernel::call::SECOND_NS;
 use crate::linux::kernel::descriptors::Object;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct KeepAlive {
     /// The connections that have had input since the clock was last set.
     changed: Vec<SocketId>,

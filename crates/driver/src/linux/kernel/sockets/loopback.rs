@@ -12,7 +12,7 @@ use super::{Phase, Socket};
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::descriptors::{Handle, Object};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::linux::kernel) struct Loopback {
     /// The other end of each open end.
     peers: BTreeMap<SocketId, SocketId>,

@@ -13,6 +13,7 @@ use crate::linux::kernel::{Kernel, address};
 /// The ports that Linux chooses from (`ip_local_port_range`).
 pub(super) const EPHEMERAL_PORTS: std::ops::RangeInclusive<u16> = 32_768..=60_999;
 
+#[derive(Clone)]
 pub(super) struct Listener {
     /// Whether other hosts can connect to it, or a user's program itself.
     is_reachable: bool,

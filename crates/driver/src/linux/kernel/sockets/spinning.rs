@@ -15,7 +15,7 @@ const FREE_CALLS: u64 = 1000;
 const STEP_NS: u64 = 10_000;
 
 /// By thread ID: the connection, and the calls that have met its end since the thread last read any bytes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Spins(BTreeMap<i32, (SocketId, u64)>);
 
 impl Spins {

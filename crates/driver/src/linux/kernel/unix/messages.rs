@@ -17,7 +17,7 @@ const PACKET_OVERHEAD: usize = 768;
 const MOST_DESCRIPTORS: usize = 253;
 const CONTROL_HEADER: usize = size_of::<cmsghdr>();
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Inbox {
     packets: VecDeque<Packet>,
     bytes: usize,
@@ -25,6 +25,7 @@ pub(super) struct Inbox {
     awaited: usize,
 }
 
+#[derive(Clone)]
 struct Packet {
     bytes: VecDeque<u8>,
     sender: Name,

@@ -26,19 +26,20 @@ pub(super) enum Name {
 }
 
 /// A socket follows its file to a new path.
-#[derive(PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 enum Binding {
     File(Inode),
     Abstract(Kind, Vec<u8>),
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(in crate::linux::kernel) struct UnixNames {
     bound: Vec<(Binding, Handle)>,
     /// The number of names that the kernel has chosen.
     chosen: u32,
 }
 
+#[derive(Clone)]
 pub(super) struct Listener {
     process: i32,
     /// Linux queues one connection more than this.

@@ -55,6 +55,10 @@ impl Kernel {
         self.user_program.as_ref().map(|it| it.disk.written_paths(&it.project)).unwrap_or_default()
     }
 
+    pub(in crate::linux) fn written_bytes(&mut self) -> u64 {
+        self.disk().used_bytes()
+    }
+
     pub(in crate::linux) fn copy_files(&self) -> LeftFiles {
         let program = self.user_program.as_ref().expect("only a user's program is asked for its files");
         let disk = program.disk.copy().map_err(|_| {

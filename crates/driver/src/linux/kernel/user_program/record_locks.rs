@@ -10,7 +10,7 @@ use crate::linux::kernel::call::{Blocker, Call, Outcome, Stop, fail, field, word
 use crate::linux::kernel::descriptors::Handle;
 use crate::linux::kernel::inodes::Inode;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct RecordLocks {
     held: Vec<Lock>,
     /// The lock for which each thread waits, by thread ID.
