@@ -4,12 +4,14 @@ mod output;
 mod real_time;
 mod simulated;
 
+use std::fs::File;
+use std::io::Read;
 use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rcsim_explore::Control;
-use rcsim_explore::injections::{self, SearchFolder};
+use rcsim_explore::injections::{self, Extent, SearchFolder};
 use rcsim_protocol::phrases::counted;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{ActionKind, Scenario};
@@ -21,6 +23,7 @@ use crate::exit::{CommandError, Exit};
 use crate::progress::Spinner;
 use crate::servers::OpenBinaries;
 use crate::source::ScenarioSource;
+use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
 use crate::{interrupt, program_inputs, used_files};
 use output::Output;
@@ -36,6 +39,10 @@ trait Venue: Sync {
     fn base(&self) -> &Scenario;
     /// The error says why the run cannot be judged.
     fn run(&self, scenario: &Scenario) -> Result<Observed, String>;
+    /// The same, but the venue may leave out what the extent allows.
+    fn run_part(&self, scenario: &Scenario, _: Extent) -> Result<Observed, String> {
+        self.run(scenario)
+    }
     fn abilities(&self, calm: &Observed) -> Abilities;
     /// The command that repeats a saved scenario, whose file is `None`.
     fn repeat(&self) -> Vec<Option<String>>;
@@ -43,6 +50,16 @@ trait Venue: Sync {
 }
 
 pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    let (given, mut arguments) = (arguments.program.words.len(), arguments.clone());
+    if ends_runs_early(&arguments) {
+        let program = &mut arguments.program;
+        program.words = rcsim_search::with_runner_options(
+            &program.words,
+            &program.variables,
+            is_script(&program.words[0]),
+        );
+    }
+    let arguments = &arguments;
     let (folder, binaries) = (folder(arguments)?, OpenBinaries::open(&arguments.servers)?);
     let venue: Box<dyn Venue> = match arguments.real_time {
         true => Box::new(RealTime::new(arguments, terminal)?),
@@ -62,7 +79,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let files = (arguments.expect.as_deref(), arguments.write_expected.as_deref(), arguments.html.as_deref());
     let output = Output::open(arguments.format, files, folder)?;
     let (spinner, interrupted) = (Spinner::new("running without faults", terminal), interrupt::flag());
-    let planned = plan(&*venue, arguments);
+    let planned = plan(&*venue, arguments, arguments.program.words.len() > given);
     if interrupted.load(Ordering::Relaxed) {
         terminal.interrupted("no fault was tried");
         return Ok(Exit::Interrupted);
@@ -85,12 +102,31 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     results.retain(|index, _| is_due(index));
     let budget = Some(Duration::from_nanos(arguments.budget.as_nanos()));
     let (control, mut unsaved) = (Control { jobs: venue.jobs(), budget, interrupted }, None);
-    injections::run(&search, &due, &mut results, (&control, &|it| venue.run(it)), &mut |index, results| {
-        unsaved = unsaved.take().or_else(|| store.as_mut()?.add(index, &results[&index], &*launcher).err());
-        let failed = results.values().filter(|it| it.failure().is_some()).count();
-        spinner.update_or_log(format!("{} of {}, {failed} failed", results.len(), counted(due.len(), "run")));
-    });
+    let (stopwatch, stored) = (Stopwatch::start(), results.len());
+    injections::run(
+        &search,
+        &due,
+        &mut results,
+        (&control, &|it, extent| venue.run_part(it, extent)),
+        &mut |index, results| {
+            unsaved =
+                unsaved.take().or_else(|| store.as_mut()?.add(index, &results[&index], &*launcher).err());
+            let failed = results.values().filter(|it| it.failure().is_some()).count();
+            spinner.update_or_log(format!(
+                "{} of {}, {failed} failed",
+                results.len(),
+                counted(due.len(), "run")
+            ));
+        },
+    );
     drop(spinner);
+    if ends_runs_early(arguments) && !search.knows_tests() && results.len() > stored {
+        terminal.note(&format!(
+            "{} took {:.1} s; each went to the command's end, because its output shows no single tests",
+            counted(results.len() - stored, "run"),
+            stopwatch.millis() / 1000.0
+        ));
+    }
     let exit = output.write((search.outline(), &results, due.len()), &venue.repeat(), terminal)?;
     if let Some(error) = unsaved {
         return Err(CommandError::Message(error));
@@ -119,8 +155,14 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     output.write((&outline, &results, outline.injection_count()), &repeat, terminal)
 }
 
-fn plan(venue: &dyn Venue, arguments: &TestArguments) -> Result<Search, CommandError> {
-    let calm = venue.run(venue.base()).map_err(|error| CommandError::from_lines(&error))?;
+fn plan(
+    venue: &dyn Venue,
+    arguments: &TestArguments,
+    has_added_options: bool,
+) -> Result<Search, CommandError> {
+    let calm = venue
+        .run_part(venue.base(), Extent::Needed(None))
+        .map_err(|error| CommandError::from_lines(&error))?;
     let with_output = |message: String| {
         let output = calm.summary.programs.last().map(|run| run.shown()).unwrap_or_default();
         let output = if let Ending::Failed(output) = &calm.ending { output } else { &output };
@@ -141,9 +183,24 @@ fn plan(venue: &dyn Venue, arguments: &TestArguments) -> Result<Search, CommandE
         let how = if calm.ending == Ending::Hangs { "does not end" } else { "fails" };
         return Err(with_output(format!("the command {how} even without faults, so none was tried; {help}")));
     }
-    Search::plan(venue.base(), &calm.summary, &venue.abilities(&calm)).ok_or_else(|| {
+    let mut search = Search::plan(venue.base(), &calm.summary, &venue.abilities(&calm)).ok_or_else(|| {
         with_output(format!("the command got no request served, so no fault was tried; {help}"))
-    })
+    })?;
+    if ends_runs_early(arguments) {
+        search.end_runs_early(&calm.summary, has_added_options);
+    }
+    Ok(search)
+}
+
+fn is_script(path: &str) -> bool {
+    let mut start = [0; 2];
+    Path::new(path).is_file()
+        && File::open(path).and_then(|mut file| file.read_exact(&mut start)).is_ok()
+        && start == *b"#!"
+}
+
+fn ends_runs_early(arguments: &TestArguments) -> bool {
+    !arguments.real_time && !arguments.whole_runs
 }
 
 fn folder(arguments: &TestArguments) -> Result<Option<&Path>, CommandError> {

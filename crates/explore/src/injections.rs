@@ -5,15 +5,24 @@ mod folder;
 use std::sync::atomic::Ordering;
 
 use rcsim_scenario::Scenario;
-use rcsim_search::{Accepted, InjectionResult, Observed, Report, Results, Search};
+use rcsim_search::{Accepted, InjectionResult, Observed, Report, Results, Search, Watch};
 
 use crate::sweep::Control;
 use crate::sweep_timer::SweepTimer;
 use crate::threads;
 pub use folder::SearchFolder;
 
-/// Runs a scenario. The error says why it could not be judged.
-pub type RunScenario<'a> = &'a (dyn Fn(&Scenario) -> Result<Observed, String> + Sync);
+/// Runs the scenario of an injection. The error says why it could not be judged.
+pub type RunScenario<'a> = &'a (dyn Fn(&Scenario, Extent) -> Result<Observed, String> + Sync);
+
+/// How much of a command is executed.
+#[derive(Clone, Debug)]
+pub enum Extent {
+    /// All, in a new process.
+    Whole,
+    /// It may be forked from the run without faults, and the watch may end it.
+    Needed(Option<Watch>),
+}
 
 /// Makes the `due` injections that `results` lacks. `note` gets the index of each new or confirmed result.
 pub fn run(
@@ -25,11 +34,22 @@ pub fn run(
 ) {
     let (timer, goes_on) = (SweepTimer::start(), || !control.interrupted.load(Ordering::Relaxed));
     let is_in_budget = || goes_on() && control.budget.is_none_or(|budget| timer.elapsed() < budget);
-    let work = |index: &usize| {
-        let scenario = search.scenario(*index);
-        let result =
-            run(&scenario).map_or_else(InjectionResult::Error, |it| search.judge(*index, &scenario, &it));
-        goes_on().then_some(result)
+    let judge = |index: usize, extent| {
+        let scenario = search.scenario(index);
+        run(&scenario, extent).map(|observed| (search.judge(index, &scenario, &observed), observed))
+    };
+    let finish =
+        |judged: Result<_, _>| goes_on().then(|| judged.map_or_else(InjectionResult::Error, |(it, _)| it));
+    let work = |&index: &usize| match judge(index, Extent::Needed(search.watch(index))) {
+        Ok((result, observed)) if search.needs_whole_run(index, &observed, &result) => {
+            finish(judge(index, Extent::Needed(None)))
+        }
+        judged => finish(judged),
+    };
+    // The rest of the command can change the outcome, so a run that a watch may have ended is first made to its end.
+    let repeat = |&index: &usize| {
+        let first = search.watch(index).and_then(|_| finish(judge(index, Extent::Needed(None))));
+        Some((first, finish(judge(index, Extent::Whole))?))
     };
     let missing = Vec::from_iter(due.iter().copied().filter(|index| !results.contains_key(index)));
     let mut add = |at: usize, result| {
@@ -44,10 +64,14 @@ pub fn run(
         if unconfirmed.is_empty() || !goes_on() {
             return;
         }
-        let mut confirm = |at: usize, again| {
-            results.entry(unconfirmed[at]).and_modify(|first| first.confirm(&again));
-            note(unconfirmed[at], results);
+        let mut confirm = |at: usize, (first, again): (Option<InjectionResult>, InjectionResult)| {
+            let index = unconfirmed[at];
+            let result = results.get_mut(&index).expect("a finding has a result");
+            // A failure is never replaced by a pass: it then counts as one that does not repeat.
+            first.into_iter().filter(|it| it.failure().is_some()).for_each(|first| *result = first);
+            result.confirm(&again);
+            note(index, results);
         };
-        threads::for_each(control.jobs, &unconfirmed, &goes_on, &work, &mut confirm, &mut || {});
+        threads::for_each(control.jobs, &unconfirmed, &goes_on, &repeat, &mut confirm, &mut || {});
     }
 }

@@ -38,6 +38,16 @@ pub(crate) fn is_unfinished(world: &World) -> bool {
         .any(|entry| is_foreground(entry) && last_run(entry).is_none_or(|run| run.ended.is_none()))
 }
 
+/// Whether all programs have exited with 0, and only faults at their requests are left of the timeline.
+pub(crate) fn have_passed(world: &World) -> bool {
+    world.programs().iter().all(|run| run.ended.is_some_and(|end| end.status == 0))
+        && world.plan().iter().all(|entry| {
+            entry.request.is_some() && entry.checks().is_none() && entry.program().is_none()
+                || entry.kind == ActionKind::Restart
+                || world.has_entry_ended(&entry.id) == Some(true)
+        })
+}
+
 /// Whether the scenario demands a fault, and yet none of its programs has met one.
 pub(crate) fn have_missed_faults(world: &World, applications: &[Application]) -> bool {
     !applications.is_empty()

@@ -61,6 +61,30 @@ pub fn run_with_servers(
     finish(&mut run, is_complete)
 }
 
+/// Like [`run_with_servers`], but ends once the programs have passed, without waiting for the cluster to recover.
+///
+/// # Errors
+/// The scenario needs the model, or a binary cannot be simulated.
+pub fn run_until_programs_pass(
+    scenario: &Scenario,
+    options: &Options,
+    servers: &Servers,
+    go_on: &dyn Fn() -> bool,
+) -> Result<(Summary, BinaryReport), ServerError> {
+    if scenario.end() != RunEnd::Timeline || !scenario.expect.is_empty() || scenario.budget.is_some() {
+        return run_with_servers(scenario, options, servers, go_on, &mut ());
+    }
+    let run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
+    let mut driver =
+        Driver { run, budget: EVENT_BUDGET, servers, has_passed_breakpoint: false, go_on, observer: &mut () };
+    let is_open = |run: &JudgedRun| !run.has_timeline_ended() && !applications::have_passed(run.world());
+    let is_complete = driver.advance_while(scenario.until.as_nanos(), is_open).is_ok()
+        && (applications::have_passed(driver.run.world()) || driver.complete(None));
+    check_servers(driver.run.world())?;
+    driver.run.abandon_commands(&mut ());
+    finish(&mut driver.run, is_complete)
+}
+
 /// Like [`run_with_servers`], with the transcript of [`Servers::keeping_transcript`].
 ///
 /// # Errors

@@ -8,6 +8,7 @@
 //! | `kinds`, `pattern` | groups requests into kinds, and makes the trigger for one of them |
 //! | `fault` | the faults, where they fit, and their timeline entries |
 //! | `plan` | which fault is tried at which request, in which order |
+//! | `suite` | the tests of a command, and when a run can end early |
 //! | `judge`, `errors` | the outcome of one run; whether a program has died of the error that it got |
 //! | `result` | that outcome as it is stored |
 //! | `accepted` | the file of accepted findings |
@@ -22,9 +23,11 @@ mod pattern;
 mod plan;
 mod report;
 mod result;
+mod suite;
 
 pub use accepted::Accepted;
 pub use judge::{Ending, Observed};
 pub use plan::{Abilities, Outline, Search, node_timeout_ms};
 pub use report::{Finding, Report};
 pub use result::{Failure, InjectionResult, Outcome, Results};
+pub use suite::{Watch, with_runner_options};

@@ -1,6 +1,9 @@
 //! Decides which fault is tried at which request, and in which order.
 
+mod early_ends;
+
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::key_hash::mix;
@@ -12,6 +15,7 @@ use serde_json::{Value, json};
 
 use crate::fault::Fault;
 use crate::kinds::{self, Call, Kind};
+use crate::suite::Suite;
 
 /// No application is paused for longer. A longer TTL is that of a cache, and not of a lock.
 const LONGEST_PAUSE: Span = Span::from_secs(600);
@@ -40,6 +44,8 @@ pub struct Search {
     kinds: Vec<(usize, Kind)>,
     injections: Vec<Vec<AimedFault>>,
     outline: Outline,
+    /// With the number of its results that each injection needs; `None` stands for the whole command.
+    suite: Option<(Arc<Suite>, Vec<Option<usize>>)>,
 }
 
 /// What a report needs to know of a search.
@@ -115,7 +121,7 @@ impl Search {
         let end_ns = calm.programs.iter().filter_map(|it| Some(it.ended?.at_ns)).fold(last_ns, u64::max);
         let until = Span::from_secs(end_ns.div_ceil(1_000_000_000)).saturating_add(MARGIN).max(base.until);
         let base = Scenario { until, seed: Some(calm.seed), ..base.clone() };
-        Some(Search { base, applications: applications.to_vec(), kinds, injections, outline })
+        Some(Search { base, applications: applications.to_vec(), kinds, injections, outline, suite: None })
     }
 
     /// What a report needs to know of it.

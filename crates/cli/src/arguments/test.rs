@@ -41,6 +41,12 @@ pub(crate) struct TestArguments {
     /// services, once for each fault and by default one run at a time
     #[arg(long)]
     pub(crate) real_time: bool,
+    /// Run all later tests after each fault too, and add no options to a test runner
+    #[arg(long)]
+    pub(crate) whole_runs: bool,
+    /// Start the command anew for each fault, instead of forking it at the request
+    #[arg(long)]
+    pub(crate) no_branches: bool,
     /// A file of accepted findings, which do not fail the search
     #[arg(long, value_name = "FILE")]
     pub(crate) expect: Option<PathBuf>,

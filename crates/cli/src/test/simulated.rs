@@ -1,17 +1,20 @@
 //! Runs the command of `rcsim test` inside the simulation.
 
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex};
 
+use rcsim_driver::Launcher;
+use rcsim_explore::injections::Extent;
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario};
-use rcsim_search::{Abilities, Ending, Observed};
+use rcsim_search::{Abilities, Ending, Observed, Watch};
 
 use super::{Venue, around_file, default_source};
 use crate::arguments::{ProgramArguments, TestArguments};
 use crate::exit::CommandError;
 use crate::servers::OpenBinaries;
 use crate::terminal::Terminal;
-use crate::{interrupt, programs};
+use crate::{interrupt, program_inputs, programs};
 
 /// A command with one of these words runs tests, which need not cope with the data of a run that was killed.
 const TEST_WORDS: [&str; 11] =
@@ -21,6 +24,8 @@ pub(super) struct Simulated<'a> {
     arguments: &'a TestArguments,
     base: Scenario,
     servers: Servers,
+    /// `None` with `--no-branches`.
+    branches: Option<Arc<dyn Launcher>>,
 }
 
 impl<'a> Simulated<'a> {
@@ -38,8 +43,30 @@ impl<'a> Simulated<'a> {
         Ok(Simulated {
             arguments,
             servers: binaries.servers_for(&scenario)?,
+            branches: (!arguments.no_branches).then(|| program_inputs::launcher().with_branches()),
             base: Scenario { seed: Some(seed), ..scenario },
         })
+    }
+
+    fn run_with(
+        &self,
+        scenario: &Scenario,
+        mut launcher: Arc<dyn Launcher>,
+        watch: Option<Watch>,
+    ) -> Result<Observed, String> {
+        if let Some(watch) = watch.map(Mutex::new) {
+            launcher = launcher
+                .with_watcher(Arc::new(move |position, bytes| watch.lock().ok()?.read(position, bytes)));
+        }
+        let servers = self.servers.clone().with_programs(launcher);
+        let (options, interrupted) = (Options::seeded(scenario.seed.unwrap_or(1)), interrupt::flag());
+        let go_on = || !interrupted.load(Ordering::Relaxed);
+        let ran = rcsim_runner::run_until_programs_pass(scenario, &options, &servers, &go_on);
+        let (summary, binaries) = ran.map_err(|error| error.to_string())?;
+        if !binaries.crashes.is_empty() || summary.verdict == rcsim_observe::Verdict::Unknown {
+            return Err(rcsim::verdict_line(&summary));
+        }
+        Ok(Observed::of_programs(scenario, summary))
     }
 
     /// Why the command is not killed; `None` if it can be.
@@ -54,7 +81,8 @@ impl<'a> Simulated<'a> {
         let mut twice = self.base.clone();
         let first = twice.timeline.iter().find(|entry| is_command(entry))?.clone();
         twice.timeline.push(Entry { id: format!("{}-again", first.id), ..first });
-        let passes = self.run(&twice).is_ok_and(|run| run.ending == Ending::Passed);
+        let passes =
+            self.run_part(&twice, Extent::Needed(None)).is_ok_and(|run| run.ending == Ending::Passed);
         (!passes).then_some("killing the program, which cannot run twice on the same data")
     }
 }
@@ -65,14 +93,16 @@ impl Venue for Simulated<'_> {
     }
 
     fn run(&self, scenario: &Scenario) -> Result<Observed, String> {
-        let (options, interrupted) = (Options::seeded(scenario.seed.unwrap_or(1)), interrupt::flag());
-        let go_on = || !interrupted.load(Ordering::Relaxed);
-        let ran = rcsim_runner::run_with_servers(scenario, &options, &self.servers, &go_on, &mut ());
-        let (summary, binaries) = ran.map_err(|error| error.to_string())?;
-        if !binaries.crashes.is_empty() || summary.verdict == rcsim_observe::Verdict::Unknown {
-            return Err(rcsim::verdict_line(&summary));
+        self.run_with(scenario, program_inputs::launcher(), None)
+    }
+
+    fn run_part(&self, scenario: &Scenario, extent: Extent) -> Result<Observed, String> {
+        let Extent::Needed(watch) = extent else { return self.run(scenario) };
+        match self.branches.clone().map(|launcher| self.run_with(scenario, launcher, watch.clone())) {
+            Some(result) if result.is_ok() || *scenario == self.base => result,
+            // A program that does not repeat itself cannot be forked from a record.
+            _ => self.run_with(scenario, program_inputs::launcher(), watch),
         }
-        Ok(Observed::of_programs(scenario, summary))
     }
 
     fn abilities(&self, calm: &Observed) -> Abilities {

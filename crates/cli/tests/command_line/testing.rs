@@ -236,3 +236,26 @@ fn a_program_gets_sigterm_and_a_wrong_clock_at_a_request() {
     );
     assert_says(&run(stop, "moves", 1), &["unclean"]);
 }
+
+#[test]
+#[ignore = "slow"]
+fn branches_and_jobs_change_no_finding() {
+    let folder = workplace("test-branches");
+    assert_eq!(
+        search(&folder, "--jobs 2", "moves", 1),
+        search(&folder, "--jobs 1 --no-branches", "moves", 1)
+    );
+}
+
+/// A branch spins, so the search still has its snapshots when the signal comes.
+#[test]
+#[ignore = "slow"]
+fn a_killed_search_leaves_no_process() {
+    let script = format!(
+        r#"rcsim test -- sh -c '{SHOP} counts || while :; do :; done' & search=$!
+        until set -- $(grep -ls "^PPid:.$search$" /proc/[0-9]*/status); [ $# -ge 3 ]; do kill -0 $search; sleep 0.05; done
+        kill -KILL $search
+        for child; do timeout 60 sh -c "while grep -qs '^State:.[RS]' $child; do sleep 0.05; done"; done"#
+    );
+    bash(&workplace("test-killed"), &script, 0);
+}

@@ -1,0 +1,110 @@
+//! Decides after which test each run can end.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use rcsim_observe::{RequestLog, Summary};
+
+use super::{AimedFault, Search};
+use crate::fault::Fault;
+use crate::kinds::calls;
+use crate::suite::{Suite, Watch};
+use crate::{InjectionResult, Observed, Outcome};
+
+impl Search {
+    /// Lets runs end with the last test that uses a key of their request.
+    /// `has_added_options` tells that [`with_runner_options`](crate::with_runner_options) has changed the command.
+    pub fn end_runs_early(&mut self, calm: &Summary, has_added_options: bool) {
+        self.suite = Suite::of(&self.base, calm).and_then(|suite| {
+            let [application] = &self.applications[..] else { return None };
+            let (last_uses, mut seen) = (last_uses(&application.requests), BTreeSet::new());
+            let needed = |injection: &Vec<AimedFault>| {
+                // The first fault of a pair can move the second to another test.
+                let [aimed] = injection[..] else { return None };
+                // One run of each fault shows what it does to later tests, as with a shared client that stays broken.
+                (!seen.insert(aimed.fault)).then_some(())?;
+                suite.results_covering(application.requests.get(aimed.request)?.sent_ns)?;
+                suite.results_covering(*last_uses.get(&aimed.request)?)
+            };
+            let counts = self.injections.iter().map(needed).collect();
+            Some((Arc::new(suite), counts))
+        });
+        let ends_early = |index: usize| self.early_end(index).is_some_and(|(_, count)| count.is_some());
+        let test = match (0..self.injections.len()).any(ends_early) {
+            true => "the test with the fault",
+            false if has_added_options || self.knows_tests() => "a failed test",
+            false => return,
+        };
+        self.outline.not_tried.insert(0, format!("what follows {test} (--whole-runs tries it)"));
+    }
+
+    /// Whether [`Search::end_runs_early`] has found the command's tests.
+    pub fn knows_tests(&self) -> bool {
+        self.suite.is_some()
+    }
+
+    /// What can end the run of an injection early.
+    pub fn watch(&self, index: usize) -> Option<Watch> {
+        self.early_end(index).map(|(suite, count)| suite.watch(count))
+    }
+
+    /// Whether the result of a run with a watch must be replaced by that of a run without.
+    pub fn needs_whole_run(&self, index: usize, run: &Observed, result: &InjectionResult) -> bool {
+        let Some((suite, count)) = self.early_end(index) else { return false };
+        match result.failure() {
+            // The early end leaves requests of the next test without a reply, which must excuse nothing.
+            Some(failure) => {
+                suite.prints_late() && failure.outcome == Outcome::Depends && run.lost_writes.is_empty()
+            }
+            // A rejected promise that no test has awaited is reported only at the end.
+            None => count.is_some() && has_unserved_hit(run),
+        }
+    }
+
+    fn early_end(&self, index: usize) -> Option<(&Arc<Suite>, Option<usize>)> {
+        // A restarted command prints its results again.
+        let (suite, counts) =
+            self.suite.as_ref().filter(|_| self.injections[index][0].fault != Fault::Killed)?;
+        Some((suite, counts[index]))
+    }
+}
+
+/// Whether no attempt at the request with the fault has got a result.
+fn has_unserved_hit(run: &Observed) -> bool {
+    run.summary.judgement().applications().iter().any(|application| {
+        let all = calls(&application.requests);
+        let since = &all[all.iter().position(|call| call.request.fault.is_some()).unwrap_or(all.len())..];
+        !since.iter().any(|call| {
+            call.command == since[0].command && call.has_result() && call.request.received().is_some()
+        })
+    })
+}
+
+/// By the number of a request: when the last one that can see any of its keys has ended, in ns.
+fn last_uses(log: &RequestLog) -> BTreeMap<u64, u64> {
+    // For each node the last use of each key before its next deletion. The key `None` stands for all others.
+    let (mut of_requests, mut nodes) = (BTreeMap::new(), BTreeMap::<_, BTreeMap<Option<&[u8]>, u64>>::new());
+    for call in calls(log).iter().rev().filter(|call| call.has_result()) {
+        let last_use =
+            |key| nodes.values().filter_map(|uses| uses.get(&Some(key)).or(uses.get(&None)).copied()).max();
+        // The test that waited for the reply may print its result at the same time.
+        let ended_ns = call.request.ended_ns.map_or(u64::MAX, |ns| ns.saturating_sub(1));
+        // A subscription serves all later tests.
+        if !call.is_subscription() {
+            of_requests
+                .insert(call.request.number, call.keys().filter_map(last_use).fold(ended_ns, u64::max));
+        }
+        let uses = nodes.entry(call.request.node).or_default();
+        if call.is_any(&["FLUSHALL", "FLUSHDB"]) {
+            uses.clear();
+        } else if call.is_any(&["SCAN", "KEYS", "DBSIZE"]) {
+            uses.entry(None).or_insert(ended_ns);
+        } else if call.is_any(&["DEL", "UNLINK"]) {
+            nodes.values_mut().for_each(|uses| uses.extend(call.keys().map(|key| (Some(key), ended_ns))));
+        } else {
+            let last_ns = uses.get(&None).copied().unwrap_or(ended_ns);
+            call.keys().for_each(|key| _ = uses.entry(Some(key)).or_insert(last_ns));
+        }
+    }
+    of_requests
+}

@@ -1,0 +1,98 @@
+//! The tests of a command, so that a run can end with the test that meets the fault.
+//!
+//! The run without faults shows when each result was printed. That bounds when each test has begun, and so which tests can
+//! have sent a request. If the output leaves any doubt, there is no suite, and all runs go to their end.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `options` | the options that make a runner print each result, and stop at a failure |
+//! | `progress` | reads the results and their times |
+//! | `watch` | follows the output of a run with a fault |
+
+mod options;
+mod progress;
+mod watch;
+
+use std::sync::Arc;
+
+use rcsim_observe::Summary;
+use rcsim_observe::summary::Said;
+use rcsim_scenario::{ActionKind, Scenario};
+
+pub use options::with_runner_options;
+pub use watch::Watch;
+
+/// The tests as they have passed without faults.
+#[derive(Clone, Debug)]
+pub(crate) struct Suite {
+    runner: Runner,
+    /// In the order of their results.
+    tests: Vec<Test>,
+    output: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Runner {
+    Pytest,
+    Node,
+    Vitest,
+    Go,
+    Cargo,
+}
+
+#[derive(Clone, Debug)]
+struct Test {
+    /// Empty for pytest, which may print only a dot.
+    name: String,
+    /// It has not begun earlier. Like the next, in virtual ns.
+    earliest_ns: u64,
+    printed_ns: u64,
+    /// The bytes of output up to the end of its result.
+    end: usize,
+}
+
+impl Suite {
+    /// `None` unless the verdict depends on nothing but the tests of one program.
+    pub(crate) fn of(base: &Scenario, calm: &Summary) -> Option<Suite> {
+        let of_kind = |kind| base.timeline.iter().filter(move |entry| entry.action.kind() == kind);
+        let [entry] = Vec::from_iter(of_kind(ActionKind::Exec))[..] else { return None };
+        let run = calm.programs.last().filter(|run| run.id == entry.id)?;
+        let is_alone = base.expect.is_empty() && of_kind(ActionKind::Check).next().is_none();
+        let command = entry.action.program()?.title;
+        (is_alone && run.ended?.status == 0).then(|| Suite::read(&command, &run.output))?
+    }
+
+    fn read(command: &str, printed: &[Said]) -> Option<Suite> {
+        let output = String::from_iter(printed.iter().map(|said| &*said.text));
+        // These hold back the results of tests that run side by side.
+        let signs = ["--test-concurrency", " workers [", "bringing up nodes"];
+        if signs.iter().any(|sign| command.contains(sign) || output.contains(sign)) {
+            return None;
+        }
+        let (runner, tests) = progress::read(&output, printed)?;
+        Some(Suite { runner, tests, output })
+    }
+
+    /// The number of results after which all tests that can have begun by this time have ended; `None` if that takes all.
+    pub(crate) fn results_covering(&self, at_ns: u64) -> Option<usize> {
+        let last = self.tests.iter().rposition(|test| test.earliest_ns <= at_ns)?;
+        // Between two tests, it is the next one that needs the request. Before the first result, it may set up all.
+        let next = self.tests.iter().position(|test| test.printed_ns > at_ns).filter(|next| *next > 0)?;
+        // pytest prints a result before the teardown, which can still fail.
+        let count = last.max(next) + 1 + usize::from(self.runner == Runner::Pytest);
+        (count < self.tests.len()).then_some(count)
+    }
+
+    /// Whether the next test has begun when a failure ends the run.
+    pub(crate) fn prints_late(&self) -> bool {
+        self.runner == Runner::Node
+    }
+
+    /// Ends a run after this many results, or when it has reported a failure.
+    pub(crate) fn watch(self: &Arc<Self>, results: Option<usize>) -> Watch {
+        Watch::new(Arc::clone(self), results)
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,96 @@
+use super::*;
+
+/// A `|` separates writes, which are this many ms apart.
+fn suite(output: &str, gap_ms: u64) -> Option<Arc<Suite>> {
+    let said = |(text, at): (&str, u64)| Said {
+        at_ns: at * gap_ms * 1_000_000,
+        is_error: false,
+        text: text.to_owned(),
+    };
+    Suite::read("tests", &Vec::from_iter(output.split('|').zip(0..).map(said))).map(Arc::new)
+}
+
+/// The number of writes after which a run ends that has its fault in the second of these seconds, and its status.
+fn end(calm: &str, output: &str) -> Option<(usize, i32)> {
+    let suite = suite(calm, 1_000).expect(calm);
+    let (mut watch, mut position) = (suite.watch(suite.results_covering(1_500_000_000)), 0);
+    output.split('|').zip(1..).find_map(|(text, count)| {
+        let status = watch.read(position, text.as_bytes());
+        assert_eq!(watch.read(position, text.as_bytes()), status);
+        position += text.len();
+        Some((count, status?))
+    })
+}
+
+fn four(test: &str) -> String {
+    ["a", "b", "c", "d"].map(|name| test.replace('@', name)).concat()
+}
+
+const TAP: &str = "|ok 1 - @\n  ---\n  duration_ms: 999.5\n  ...\n";
+
+#[test]
+fn a_run_passes_with_the_test_of_its_request_but_not_if_that_fails() {
+    let cargo = four("test @ ... |ok\n") + "test result: ok. 4 passed; 0 failed\n";
+    for (calm, pass, failure, failed_end) in [
+        (four(TAP), "ok 1 - b", "not ok 1 - b", Some((3, 1))),
+        (four("| ✓ x.js > @ 999ms\n"), "✓ x.js > b", "× x.js > b", None),
+        (four("=== RUN   @\n|--- PASS: @ (1.00s)\n"), "PASS: b", "FAIL: b", None),
+        (cargo, "b ... |ok", "b ... |FAILED", None),
+    ] {
+        assert_eq!(end(&calm, &calm), Some((3, 0)), "{calm}");
+        assert_eq!(end(&calm, &calm.replace(pass, failure)), failed_end, "{calm}");
+        assert_eq!(end(&calm, &calm.replace(pass, "|unreadable")), None, "{calm}");
+    }
+}
+
+#[test]
+fn pytest_passes_only_after_the_teardown() {
+    let calm = "t.py |.|.|s.|.   [100%]\n== 4 passed, 1 skipped in 4.00s ==\n";
+    assert_eq!(end(calm, calm), Some((4, 0)));
+    assert_eq!(end(calm, "t.py |.|.|E|s.|.\n|4 passed, 1 error in 4.00s\n"), Some((7, 1)));
+    assert_eq!(end(calm, "t.py |.|\n9 sent, 1 failed in 0.5s\n0 errors in 1s\n|..."), None);
+    let verbose = four("t.py::@ |PASSED  [ 25%]\n") + "4 passed in 4.00s\n";
+    assert_eq!(end(&verbose, &verbose), Some((4, 0)));
+}
+
+#[test]
+fn a_run_waits_for_a_test_that_surrounds_others() {
+    let go = format!("=== RUN   p\n{}|--- PASS: p (5s)\n", four("=== RUN   @\n|--- PASS: @ (1.00s)\n"));
+    let nested = four("|    ok 1 - @\n      ---\n      duration_ms: 999\n      ...\n")
+        + "ok 1 - p\n  ---\n  duration_ms: 4000\n";
+    assert_eq!((end(&go, &go), end(&nested, &nested)), (None, None));
+    let described = nested + "  type: 'suite'\n";
+    assert_eq!(end(&described, &described), Some((3, 0)));
+}
+
+#[test]
+fn output_that_leaves_a_doubt_is_no_suite() {
+    for output in [
+        four(TAP),
+        four("| ✓ x.js > @ 999ms\n"),
+        four("|test @ ... ok\n") + "test result: ok. 4 passed; 0 failed\n",
+        "2 workers [2 items]\n|.|.\n2 passed in 1.00s\n".to_owned(),
+        "t.py |printed\n...\n.|.\n2 passed in 1.00s\n".to_owned(),
+        "PASS\n".to_owned(),
+    ] {
+        assert!(suite(&output, 500).is_none(), "{output}");
+    }
+}
+
+#[test]
+fn a_runner_gets_only_the_options_that_it_lacks() {
+    for (command, expected) in [
+        ("python3 -m pytest t.py", "python3 -m pytest -x --tb=native t.py"),
+        ("bin/pytest --maxfail=3 --tb short", "bin/pytest --maxfail=3 --tb short"),
+        ("npx vitest run", "npx vitest run --reporter=verbose --bail=1"),
+        ("node --test", "node --test-reporter=tap --test"),
+        ("./queue.test -test.v=true", "./queue.test -test.failfast -test.v=true"),
+        ("./check.sh pytest", "./check.sh pytest"),
+        ("npm run pytest", "npm run pytest"),
+    ] {
+        assert_eq!(
+            with_runner_options(&Vec::from_iter(command.split(' ').map(str::to_owned)), &[], false).join(" "),
+            expected
+        );
+    }
+}

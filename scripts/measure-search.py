@@ -1,0 +1,101 @@
+#!/usr/bin/env python3
+"""Measures what `rcsim test` saves by branches and by ending a run with its test.
+
+    measure-search.py RCSIM              suites of 10 and 100 tests; needs pytest and redis-py
+    measure-search.py RCSIM --real-time  the suite of 10 tests, also through real ports
+    measure-search.py RCSIM COMMAND...   each quoted command with and without branches, whose reports must agree
+"""
+
+import json
+import resource
+import shlex
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+from typing import Any, NamedTuple
+
+HEAD = """
+import pytest
+from redis.cluster import ClusterNode, RedisCluster
+
+@pytest.fixture(scope="module")
+def redis():
+    return RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", port) for port in (17000, 17001, 17002)])
+"""
+TEST = """
+def test_{0}(redis):
+    redis.set("{0}", "1")
+    assert redis.get("{0}") == b"1"
+"""
+
+
+class Cost(NamedTuple):
+    processor_s: float
+    wall_s: float
+    report: dict[str, Any]
+
+
+def measure(words: list[str], folder: str = ".") -> Cost:
+    def used() -> float:
+        return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
+
+    processor, wall = used(), time.monotonic()
+    ended = subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False)
+    if ended.returncode not in (0, 1, 5):
+        sys.exit(f"{shlex.join(words)}: exit code {ended.returncode}\n{ended.stderr}")
+    return Cost(used() - processor, time.monotonic() - wall, json.loads(ended.stdout))
+
+
+def compare_branches(search: list[str], commands: list[str]) -> None:
+    forked_s = anew_s = 0.0
+    for command in commands:
+        words = ["--", *shlex.split(command)]
+        forked, anew = measure([*search, *words]), measure([*search, "--no-branches", *words])
+        if forked.report != anew.report:
+            sys.exit(f"{command}: the reports differ")
+        forked_s, anew_s = forked_s + forked.processor_s, anew_s + anew.processor_s
+        print(f"{command}: {forked.processor_s:.1f} s, without branches {anew.processor_s:.1f} s", flush=True)
+    print(f"in all: {forked_s:.1f} s against {anew_s:.1f} s, {forked_s / anew_s:.2f}")
+
+
+def write_suite(folder: str, tests: int) -> list[str]:
+    """Returns its arguments. Keys have no digits, so that each test has kinds of its own."""
+    names = (str(number).translate(str.maketrans("0123456789", "ghijklmnop")) for number in range(tests))
+    Path(folder, f"test_{tests}.py").write_text(HEAD + "".join(map(TEST.format, names)))
+    return ["--port", "17000", "--", sys.executable, "-m", "pytest", f"test_{tests}.py"]
+
+
+def compare_suites(search: list[str], folder: str) -> None:
+    small, large = (measure([*search, *write_suite(folder, tests)], folder) for tests in (10, 100))
+    Path(folder, "quiet.json").write_text('{"name": "quiet", "end": "timeline"}')
+    plain = measure([search[0], "run", "quiet.json", "--format", "json", *write_suite(folder, 100)], folder)
+    for tests, cost in ((10, small), (100, large)):
+        print(f"{tests} tests: {len(cost.report['runs'])} runs, {cost.processor_s:.1f} s")
+    fault_s = large.processor_s / len(large.report["runs"])
+    print(f"100 against 10: {large.processor_s / small.processor_s:.1f}")
+    print(f"a fault: {fault_s:.3f} s; a plain run: {plain.processor_s:.2f} s; {fault_s / plain.processor_s:.2f}")
+
+
+def compare_real_time(search: list[str], folder: str) -> None:
+    inside, real = (measure([*search, *mode, *write_suite(folder, 10)], folder) for mode in ([], ["--real-time"]))
+    print(f"wall time: {inside.wall_s:.1f} s against {real.wall_s:.1f} s, {inside.wall_s / real.wall_s:.3f}")
+
+
+def main() -> None:
+    if len(sys.argv) < 2:
+        sys.exit(__doc__)
+    search = [str(Path(sys.argv[1]).resolve()), "test", "--jobs", "1", "--budget", "60min", "--format", "json"]
+    with tempfile.TemporaryDirectory() as folder:
+        match sys.argv[2:]:
+            case []:
+                compare_suites(search, folder)
+            case ["--real-time"]:
+                compare_real_time(search, folder)
+            case commands:
+                compare_branches(search, commands)
+
+
+if __name__ == "__main__":
+    main()
