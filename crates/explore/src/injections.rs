@@ -46,9 +46,10 @@ pub fn run(
         }
         judged => finish(judged),
     };
-    // The rest of the command can change the outcome, so a run that a watch may have ended is first made to its end.
+    // Later tests can change the outcome, so both runs of a finding must have the same ones.
     let repeat = |&index: &usize| {
-        let first = search.watch(index).and_then(|_| finish(judge(index, Extent::Needed(None))));
+        let first =
+            search.cuts_into_next_test().then(|| finish(judge(index, Extent::Needed(None)))).flatten();
         Some((first, finish(judge(index, Extent::Whole))?))
     };
     let missing = Vec::from_iter(due.iter().copied().filter(|index| !results.contains_key(index)));

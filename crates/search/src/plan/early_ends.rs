@@ -43,6 +43,11 @@ impl Search {
         self.suite.is_some()
     }
 
+    /// Whether a watch ends a failed run that would go on with further tests.
+    pub fn cuts_into_next_test(&self) -> bool {
+        self.suite.as_ref().is_some_and(|(suite, _)| suite.prints_late())
+    }
+
     /// What can end the run of an injection early.
     pub fn watch(&self, index: usize) -> Option<Watch> {
         self.early_end(index).map(|(suite, count)| suite.watch(count))
@@ -50,11 +55,13 @@ impl Search {
 
     /// Whether the result of a run with a watch must be replaced by that of a run without.
     pub fn needs_whole_run(&self, index: usize, run: &Observed, result: &InjectionResult) -> bool {
-        let Some((suite, count)) = self.early_end(index) else { return false };
+        let Some((_, count)) = self.early_end(index) else { return false };
         match result.failure() {
             // The early end leaves requests of the next test without a reply, which must excuse nothing.
             Some(failure) => {
-                suite.prints_late() && failure.outcome == Outcome::Depends && run.lost_writes.is_empty()
+                self.cuts_into_next_test()
+                    && failure.outcome == Outcome::Depends
+                    && run.lost_writes.is_empty()
             }
             // A rejected promise that no test has awaited is reported only at the end.
             None => count.is_some() && has_unserved_hit(run),
