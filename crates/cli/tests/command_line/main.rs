@@ -45,6 +45,8 @@ mod compatibility_0_3;
 mod compatibility_0_4;
 #[path = "../../../../tests/compatibility/0.5/class/grades.rs"]
 mod compatibility_0_5_class;
+#[path = "../../../../tests/compatibility/0.5/search/stored.rs"]
+mod compatibility_0_5_search;
 mod compose_projects;
 mod documented;
 mod earlier_versions;
