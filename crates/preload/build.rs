@@ -12,7 +12,7 @@ fn main() {
     println!("cargo::rustc-check-cfg=cfg(preloaded, supported)");
     let variable = |name: &str| env::var(name).unwrap_or_else(|_| panic!("Cargo sets {name}"));
     let platform = ["OS", "ARCH", "ENV"].map(|part| variable(&format!("CARGO_CFG_TARGET_{part}")));
-    if platform != ["linux", "x86_64", "gnu"] {
+    if !matches!(platform.each_ref().map(String::as_str), ["linux", "x86_64" | "aarch64", "gnu"]) {
         return;
     }
     println!("cargo::rustc-cfg=supported");
@@ -29,9 +29,11 @@ fn main() {
     // A missing symbol is an error now, and not when a server starts.
     rustc.arg("-Clink-arg=-Wl,-z,defs");
     // Zig, which links our releases, refuses `initfirst`. The system's linker is as good here: the library uses nothing
-    // that is newer than glibc 2.14.
+    // that is newer than glibc 2.17.
     if let Some(linker) = env::var("RUSTC_LINKER").ok().filter(|linker| !linker.contains("zigcc")) {
         rustc.arg(format!("-Clinker={linker}"));
+    } else if !variable("HOST").starts_with(&platform[1]) {
+        rustc.arg(format!("-Clinker={}-linux-gnu-gcc", platform[1]));
     }
     rustc.arg("-o").arg(PathBuf::from(variable("OUT_DIR")).join("preload.so"));
     let status = rustc.status().expect("the compiler starts");

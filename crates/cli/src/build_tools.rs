@@ -26,7 +26,11 @@ fn replacement(own: &[String], words: &[String]) -> Option<String> {
     let (tool, rest) = words.split_first()?;
     let whole = match Path::new(tool).file_name()?.to_str()? {
         "cargo" => {
-            let runner = format!("target.x86_64-unknown-linux-gnu.runner={}", serde_json::json!(own));
+            let runner = format!(
+                "target.{}-unknown-linux-gnu.runner={}",
+                std::env::consts::ARCH,
+                serde_json::json!(own)
+            );
             let (tool, rest) = words.split_at(1 + rest.iter().take_while(|it| it.starts_with('+')).count());
             format!("{} --config {} {}", line(tool), quoted(&runner), line(rest))
         }

@@ -11,6 +11,7 @@
 //! * `launcher` starts a user's program. Its disk is an `overlay` in memory above the `machine_files`, and
 //!   `dependencies` names what it has used of them.
 //! * `branches` forks the later runs of a program from its first.
+//! * `processor` has what differs between x86-64 and arm64.
 //! * `coverage`, `gcov` and `sanitizer` serve builds with `--coverage` and `-fsanitize`.
 //!
 //! As the crate that starts processes, it also has [`ChildProcess`] and [`preserving_nohup`], which work on every platform.
@@ -20,9 +21,13 @@ mod hangup;
 #[cfg(windows)]
 #[expect(unsafe_code, reason = "it calls functions of Windows")]
 mod job;
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"), target_env = "gnu"))]
 mod linux;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+#[cfg(not(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64"),
+    target_env = "gnu"
+)))]
 mod other_platform;
 
 use std::path::Path;
@@ -35,9 +40,17 @@ pub use job::limit_own_memory;
 use rcsim_binary::{Binary, BinaryError};
 pub use rcsim_binary::{Dependency, Launcher, LeftFiles};
 
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64"),
+    target_env = "gnu"
+))]
 use linux::launcher as platform;
-#[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+#[cfg(not(all(
+    target_os = "linux",
+    any(target_arch = "x86_64", target_arch = "aarch64"),
+    target_env = "gnu"
+)))]
 use other_platform as platform;
 
 /// Checks that a file is a server that can be simulated, and reads its identity.
@@ -45,13 +58,21 @@ use other_platform as platform;
 /// # Errors
 /// The platform or the file is not supported; the text names the cause.
 pub fn open(path: &Path) -> Result<Arc<dyn Binary>, BinaryError> {
-    #[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+    #[cfg(all(
+        target_os = "linux",
+        any(target_arch = "x86_64", target_arch = "aarch64"),
+        target_env = "gnu"
+    ))]
     return Ok(Arc::new(linux::ServerBinary::open(path)?));
 
-    #[cfg(not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")))]
+    #[cfg(not(all(
+        target_os = "linux",
+        any(target_arch = "x86_64", target_arch = "aarch64"),
+        target_env = "gnu"
+    )))]
     Err(BinaryError::Unsupported(format!(
-        "cannot run {}: server binaries need a build of rcsim for Linux on x86-64 with glibc; use such a machine, or run \
-         the model",
+        "cannot run {}: server binaries need a build of rcsim for Linux on x86-64 or arm64 with glibc; use such a \
+         machine, or run the model",
         path.display()
     )))
 }

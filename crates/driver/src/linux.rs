@@ -1,5 +1,8 @@
 //! A server binary on Linux.
 
+// In a pattern, the name of a call that this processor lacks would be a variable, and match every call.
+#![deny(non_snake_case)]
+
 mod branches;
 mod coverage;
 mod dependencies;
@@ -10,6 +13,9 @@ pub(crate) mod launcher;
 mod letter;
 mod machine_files;
 mod overlay;
+#[cfg_attr(target_arch = "aarch64", path = "linux/processor/aarch64.rs")]
+#[cfg_attr(target_arch = "x86_64", path = "linux/processor/x86_64.rs")]
+mod processor;
 mod queries;
 mod runnable;
 mod sanitizer;

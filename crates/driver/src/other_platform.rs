@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use rcsim_binary::{BinaryError, BinaryProcess, Dependency, Invocation, Launcher, OutputWatcher};
 
-const CAUSE: &str = "programs run in virtual time only with a build of rcsim for Linux on x86-64 with glibc";
+const CAUSE: &str =
+    "programs run in virtual time only with a build of rcsim for Linux on x86-64 or arm64 with glibc";
 
 #[derive(Debug, Default)]
 pub(crate) struct Programs;

@@ -2,6 +2,7 @@
 //!
 //! A seccomp filter turns each system call into SIGSYS (`trap`), whose handler sends it to the driver (`forward`).
 //! Frequent calls, and functions that make no system call, are replaced in the C library instead (`exports`).
+//! All that depends on the processor is in `processor`, which has the same items for each.
 //!
 //! A process has one real thread. The threads of the server are stacks between which the library switches (`threads`),
 //! so nothing here needs a lock, and no state depends on the scheduler of Linux.
@@ -24,6 +25,10 @@ mod linux;
 mod memory;
 pub mod names;
 mod openssl;
+mod pages;
+#[cfg_attr(target_arch = "aarch64", path = "inside/processor/aarch64.rs")]
+#[cfg_attr(target_arch = "x86_64", path = "inside/processor/x86_64.rs")]
+mod processor;
 mod queries;
 mod query_heap;
 mod real_clocks;

@@ -1,4 +1,4 @@
-//! Runs unmodified binaries of Redis or Valkey instead of the model, in virtual time. Feature `binaries`; Linux on x86-64.
+//! Runs unmodified binaries of Redis or Valkey instead of the model, in virtual time. Feature `binaries`; Linux.
 //!
 //! [`Servers`] says which nodes run which binary. The same scenario, seed and binaries give the same run.
 //!

@@ -70,7 +70,7 @@ static void record_locks(void) {
     ASK((wait(&number), error + WEXITSTATUS(number)));
 }
 
-static char *map(int file, int flags, long offset) { return mmap(0, 8192, PROT_READ | PROT_WRITE, flags, file, offset); }
+static char *map(int file, int flags, long offset) { return mmap(0, 2 * getpagesize(), PROT_READ | PROT_WRITE, flags, file, offset); }
 
 static void mappings(void) {
     int file = open("real", O_RDWR);
@@ -78,10 +78,10 @@ static void mappings(void) {
     ASK(map(open("real", O_RDONLY), MAP_SHARED, 0));
     ASK((shared[0] = 'n', private[1] = '!', pread(file, text, 99, 0)));
     ASK((pwrite(file, " one", 4, 4), *strcpy(text, shared)));
-    ASK((ftruncate(file, 2), ftruncate(file, 8192), *strcpy(text, shared)));
-    IN_CHILD(strcpy(map(file, MAP_SHARED, 4096), "child"); raise(SIGKILL));
-    ASK((wait(0), *strcpy(text, shared + 4096)));
-    ASK(msync(shared, 8192, MS_SYNC));
+    ASK((ftruncate(file, 2), ftruncate(file, 2 * getpagesize()), *strcpy(text, shared)));
+    IN_CHILD(strcpy(map(file, MAP_SHARED, getpagesize()), "child"); raise(SIGKILL));
+    ASK((wait(0), *strcpy(text, shared + getpagesize())));
+    ASK(msync(shared, 2 * getpagesize(), MS_SYNC));
     /* The waiter has the semaphore at another address. */
     sem_init((sem_t *)(shared + 64), 1, 0);
     IN_CHILD(sem_wait((sem_t *)(map(file, MAP_SHARED, 0) + 64)));
@@ -89,8 +89,8 @@ static void mappings(void) {
     /* A deleted file stays while it is mapped, even when others are freed. */
     close(file), close(file + 1), unlink("real");
     file = open("other", O_RDWR | O_CREAT, 0600);
-    munmap(map(file, MAP_SHARED, 0), 8192), ftruncate(file, 64 << 20), unlink("other"), close(file);
-    ASK(*strcpy(text, shared + 4096));
+    munmap(map(file, MAP_SHARED, 0), 2 * getpagesize()), ftruncate(file, 64 << 20), unlink("other"), close(file);
+    ASK(*strcpy(text, shared + getpagesize()));
 }
 
 static void copies_and_times(void) {

@@ -95,7 +95,12 @@ static void children(void) {
     ASK(status_of(-child));
     ASK(waitid(P_ALL, 0, &info, WEXITED));
     catch(SIGCHLD);
-    if (!(child = syscall(SYS_fork))) usleep(1000), _exit(5);
+#ifdef SYS_fork
+    child = syscall(SYS_fork);
+#else
+    child = syscall(SYS_clone, SIGCHLD, 0, 0, 0, 0);
+#endif
+    if (!child) usleep(1000), _exit(5);
     ASK(status_of(child));
     ASK(value);
     signal(SIGCHLD, SIG_DFL);

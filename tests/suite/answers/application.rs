@@ -10,7 +10,7 @@ use rcsim_runner::Servers;
 pub(super) const HOST: &str = "worker";
 pub(super) const PATH: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/answers-application");
 pub(super) const IS_SUPPORTED: bool =
-    cfg!(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"));
+    cfg!(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"), target_env = "gnu"));
 
 /// The model, with the compiled program.
 pub(super) fn servers() -> Servers {

@@ -70,11 +70,11 @@ mod options;
 mod overwriting;
 #[cfg(unix)]
 mod pages;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod program_reports;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod programs;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod programs_with_children;
 #[cfg(unix)]
 #[path = "../../../../tests/support/real_server.rs"]
@@ -95,7 +95,7 @@ mod shrinking;
 mod signals;
 mod starting;
 mod subcommands;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
 mod testing;
 #[cfg(unix)]
 mod testing_clients;

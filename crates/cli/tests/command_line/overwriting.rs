@@ -43,7 +43,7 @@ fn no_output_replaces_an_input_under_any_name() {
 
 #[test]
 #[ignore = "slow"]
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"), target_env = "gnu"))]
 fn no_output_replaces_a_file_of_a_program() {
     let setup = r#"ln -s "$(python3 -c 'import sys; print(sys.executable)')" python
         echo 'import plain, compiled; 1 / 0' > app.py; echo 'a = 1' | tee plain.py compiled.py; ln plain.py hard

@@ -121,6 +121,7 @@ fn a_sweep_needs_no_scenario_and_stores_no_value_of_a_variable() {
 }
 
 #[test]
+#[cfg(target_arch = "x86_64")]
 #[ignore = "slow"]
 fn a_failure_that_does_not_repeat_is_reported_as_such() {
     let folder = workplace("exec-differs", "");

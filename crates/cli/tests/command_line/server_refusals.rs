@@ -35,7 +35,7 @@ fn a_wrong_value_gets_the_next_step() {
 }
 
 #[test]
-#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"), target_env = "gnu"))]
 fn a_low_limit_on_file_sizes_gets_the_next_step() {
     // Any program will do, because it is never started.
     let script = r#"ulimit -f 10000 && exec "$0" run lessons/hello --server /bin/sh"#;

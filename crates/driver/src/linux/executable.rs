@@ -16,6 +16,7 @@ use sha2::{Digest, Sha256};
 
 use super::coverage::Counters;
 use super::sanitizer::Sanitizer;
+use super::{processor, system};
 
 /// The processor time after which a process that makes no system call is ended.
 const SPIN_LIMIT: Duration = Duration::from_secs(10);
@@ -51,6 +52,7 @@ impl Executable {
         let mut elf = Elf::open_stream(&file)
             .map_err(|_| "it is not a Linux executable; give the path of redis-server or valkey-server")?;
         check_linking(&elf, &file)?;
+        check_clock(&mut elf)?;
         let mut functions = find_functions(&mut elf);
         let counters = find_counters(&mut elf, &mut functions)?;
         let symbols = all_functions(&mut elf);
@@ -140,8 +142,8 @@ fn check_mode(path: &Path) -> Result<(), String> {
 }
 
 fn check_linking(elf: &Elf<'_>, file: &File) -> Result<(), &'static str> {
-    if elf.ehdr.e_machine != abi::EM_X86_64 || elf.ehdr.class != Class::ELF64 {
-        return Err("it is built for another architecture; use a build for x86-64");
+    if elf.ehdr.e_machine != processor::ELF_MACHINE || elf.ehdr.class != Class::ELF64 {
+        return Err(processor::OTHER_MACHINE);
     }
     let Some(segment) = elf.segments().iter().find(|segment| segment.p_type == abi::PT_INTERP) else {
         return Err(
@@ -153,6 +155,20 @@ fn check_linking(elf: &Elf<'_>, file: &File) -> Result<(), &'static str> {
         && String::from_utf8_lossy(&loader).contains("ld-musl")
     {
         return Err("it is built for musl; use a build for glibc");
+    }
+    Ok(())
+}
+
+/// A server whose timers run in real time would give wrong results.
+fn check_clock(elf: &mut Elf<'_>) -> Result<(), String> {
+    if !system::can_trap_counter()
+        && let Ok(Some(&text)) = elf.section_header_by_name(".text")
+        && elf.section_data(&text).is_ok_and(|(code, _)| processor::needs_counter(code))
+    {
+        return Err(format!(
+            "it takes its time from the processor, and {}; use a newer kernel, or a build without the processor clock",
+            processor::REAL_COUNTER
+        ));
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use rcsim_preload::channel::{Order, query, request};
 
 use super::kernel::{Call, Calls, Kernel};
 use super::letter::Letter;
+use super::processor::abi;
 use super::sanitizer::REPORTED;
 use super::system::{Loss, Processes, overwritten};
 
@@ -125,8 +126,8 @@ fn collect_snapshot(
     let mut snapshot = Vec::new();
     let is_saved = converse(query::SNAPSHOT_SLOT, Order::default(), kernel, processes, letter, |call| {
         Some(match call.number {
-            libc::SYS_open | libc::SYS_openat if call.inputs[0].ends_with(b".rdb") => SNAPSHOT_DESCRIPTOR,
-            libc::SYS_open | libc::SYS_openat => OTHER_DESCRIPTOR,
+            abi::SYS_open | libc::SYS_openat if call.inputs[0].ends_with(b".rdb") => SNAPSHOT_DESCRIPTOR,
+            abi::SYS_open | libc::SYS_openat => OTHER_DESCRIPTOR,
             libc::SYS_write if snapshot.len() > LARGEST_SNAPSHOT => (-libc::ENOSPC).into(),
             libc::SYS_write => {
                 if call.arguments[0] as i64 == SNAPSHOT_DESCRIPTOR {

@@ -3,6 +3,7 @@
 //! A server can overwrite the shared memory at any moment, also while it does not hold the baton. So nothing that is
 //! read from there is trusted: `shared_memory` only copies, `family` checks process IDs, and no wait is endless.
 
+mod abilities;
 mod affinity;
 mod family;
 mod fork;
@@ -27,6 +28,7 @@ use super::executable::{Executable, function_at};
 use super::kernel::Load;
 use super::letter::Letter;
 use super::sanitizer::Sanitizer;
+pub(super) use abilities::{can_trap_counter, page_size};
 use affinity::Placement;
 use family::{ChildState, Family, ProcessId};
 pub(super) use fork::Usage;

@@ -1,5 +1,7 @@
 //! Tests that run real processes on a minimal host.
 
+#[cfg(target_arch = "aarch64")]
+mod arm64;
 mod builds;
 mod disk;
 mod host;

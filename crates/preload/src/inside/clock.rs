@@ -40,7 +40,7 @@ static REPEATS: Global<u64> = Global::new(0);
 static LAST_FRAME: Global<usize> = Global::new(0);
 
 pub(super) const REALTIME: i32 = 0;
-const MONOTONIC: i32 = 1;
+pub(super) const MONOTONIC: i32 = 1;
 const MONOTONIC_RAW: i32 = 4;
 const REALTIME_COARSE: i32 = 5;
 const MONOTONIC_COARSE: i32 = 6;

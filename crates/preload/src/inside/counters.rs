@@ -7,8 +7,7 @@
 use core::ptr::copy_nonoverlapping;
 
 use super::baton::with_mailbox;
-use super::linux::{self, system_call};
-use super::queries;
+use super::{linux, pages, processor, queries};
 use crate::channel::{Area, Function, Mailbox};
 
 /// Keeps the compiler's code from learning of the counters, so that it neither saves nor resets them.
@@ -54,24 +53,9 @@ fn for_each_span(action: impl Fn(*mut u8, *mut u8, usize)) {
 
 /// Makes a function return 0 at once, if the program has it.
 fn skip(function: Function) {
-    const RETURN_0: [u8; 3] = [0x31, 0xc0, 0xc3];
-    const PAGE: u64 = 4096;
-    const READ_AND_WRITE: u64 = 3;
-    const READ_AND_EXECUTE: u64 = 5;
     let Some(address) = queries::address_of(function) else { return };
-    let start = address / PAGE * PAGE;
-    let protect = |access| {
-        // SAFETY: the pages hold code of the program, none of which has begun to run.
-        if unsafe { system_call(linux::MPROTECT, [start, address + RETURN_0.len() as u64 - start, access]) }
-            != 0
-        {
-            linux::fail(
-                "the operating system forbids changing its code, which a build with --coverage needs",
-            );
-        }
-    };
-    protect(READ_AND_WRITE);
-    // SAFETY: the function is longer than the new code, and its pages are writable.
-    unsafe { (address as *mut [u8; 3]).write(RETURN_0) };
-    protect(READ_AND_EXECUTE);
+    // SAFETY: the function is no shorter than the new code, and has not begun to run.
+    if !unsafe { pages::write_code(address, processor::RETURN_0) } {
+        linux::fail("the operating system forbids changing its code, which a build with --coverage needs");
+    }
 }

@@ -89,11 +89,12 @@ pub unsafe extern "C" fn epoll_wait(poller: i32, events: *mut c_void, capacity: 
         }
     }
     // SAFETY: the function has the contract of the system call.
-    unsafe { call(linux::EPOLL_WAIT, [poller as u64, events as u64, capacity as u64, timeout_ms as u64]) }
+    unsafe { call(linux::EPOLL_PWAIT, [poller as u64, events as u64, capacity as u64, timeout_ms as u64]) }
 }
 
 #[cfg_attr(preloaded, unsafe(no_mangle))]
 pub unsafe extern "C" fn open64(path: *const c_char, flags: i32, mode: u32) -> i64 {
+    const AT_FDCWD: i64 = -100;
     // SAFETY: the path is a string.
     if unsafe { CStr::from_ptr(path) } == c"/proc/self/stat" && !user_program::is_running() {
         IS_STATUS_READ.set(false);
@@ -101,7 +102,7 @@ pub unsafe extern "C" fn open64(path: *const c_char, flags: i32, mode: u32) -> i
         return STATUS_DESCRIPTOR.into();
     }
     // SAFETY: the function has the contract of the system call.
-    unsafe { call(linux::OPEN, [path as u64, flags as u64, mode.into()]) }
+    unsafe { call(linux::OPENAT, [AT_FDCWD as u64, path as u64, flags as u64, mode.into()]) }
 }
 
 #[cfg_attr(preloaded, unsafe(no_mangle))]

@@ -183,8 +183,8 @@ fn run_handler(signal: Delivery, Interruption { mut info, mut context }: Interru
     }
     // A crash report prints the code and the stack at these two addresses, so they must be readable.
     let mut own_context = Context::EMPTY;
-    own_context.registers[Context::RIP] = signal.handler;
-    own_context.registers[Context::RSP] = &raw const own_info as u64;
+    own_context.registers[Context::PROGRAM_COUNTER] = signal.handler;
+    own_context.registers[Context::STACK_POINTER] = &raw const own_info as u64;
     if context.is_null() {
         context = &raw mut own_context;
     }

@@ -4,8 +4,8 @@
 use core::ffi::CStr;
 use core::slice;
 
-use super::Global;
 use super::linux::*;
+use super::{Global, processor};
 use crate::channel::{LARGEST_TRANSFER, request};
 
 /// The size of an `fd_set` in bytes.
@@ -50,7 +50,7 @@ pub(super) unsafe fn of_call(number: i64, arguments: &[u64; 6]) -> [&'static [u8
         ACCEPT | ACCEPT4 | GETSOCKNAME | GETPEERNAME => [sized(2, 4), NONE],
         SETSOCKOPT => [sized(3, u64::from(arguments[4] as u32)), NONE],
         IOCTL if second == FIONBIO => [sized(2, 4), NONE],
-        EPOLL_CTL => [sized(3, 12), NONE],
+        EPOLL_CTL => [sized(3, processor::EPOLL_EVENT_SIZE), NONE],
         POLL => [sized(0, second * 8), NONE],
         PPOLL => [sized(0, second * 8), sized(2, TIME)],
         SELECT | PSELECT => {

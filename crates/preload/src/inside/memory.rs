@@ -13,7 +13,7 @@ pub(super) const NO_MEMORY: &str = "the machine refuses it more memory; raise `u
     both unlimited), free some memory, or use fewer --jobs";
 
 /// The next free address. Linux maps nothing here by itself, and addresses are never used twice.
-static NEXT: Global<u64> = Global::new(0x2000_0000_0000);
+static NEXT: Global<u64> = Global::new(super::processor::FIRST_MAPPING);
 
 /// An `mmap` of memory. The simulated machine refuses only what exceeds its memory, so that a refusal of the real one
 /// never reaches the server.

@@ -3,9 +3,8 @@
 //! OpenSSL mixes a heap address into its own generator, from which Node.js seeds `Math.random`. The length of any path
 //! or variable would thus change all random numbers.
 
-use core::arch::asm;
-
 use super::exports::getrandom;
+use super::processor::weak_symbol;
 
 /// `RAND_METHOD`. The functions that add entropy ignore their arguments.
 #[repr(C)]
@@ -22,15 +21,9 @@ static METHOD: Method =
     Method { seed: succeed, bytes: fill, cleanup: None, add: succeed, pseudo_bytes: fill, status: succeed };
 
 pub(super) fn replace_generator() {
-    let address: usize;
     // SAFETY: a weak symbol is 0 or the address of the function, which has this signature and needs no initialisation.
     unsafe {
-        asm!(
-            ".weak RAND_set_rand_method",
-            "mov {}, [rip + RAND_set_rand_method@GOTPCREL]",
-            out(reg) address,
-            options(nostack, readonly),
-        );
+        let address = weak_symbol!("RAND_set_rand_method");
         if let Some(set) =
             core::mem::transmute::<usize, Option<extern "C" fn(&'static Method) -> i32>>(address)
         {

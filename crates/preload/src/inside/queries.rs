@@ -8,7 +8,7 @@ use core::mem::transmute_copy;
 use core::ptr::{null, null_mut};
 
 use super::baton::{self, with_mailbox};
-use super::{Global, counters, decimal, forward, linux, memory, query_heap, sanitizer, threads};
+use super::{Global, counters, decimal, forward, linux, memory, processor, query_heap, sanitizer, threads};
 use crate::channel::{Function, query, request};
 
 const LAST_HASH_SLOT: u16 = 16383;
@@ -61,11 +61,11 @@ pub(super) fn answer(query: u64) -> bool {
     if is_uncounted {
         counters::remember();
     }
-    // SAFETY: `errno` is valid, and no other query uses the stack. A function expects rsp 8 bytes below a multiple of 16.
+    // SAFETY: `errno` is valid, and no other query uses the stack.
     unsafe {
         let errno = *linux::errno();
-        let stack = threads::prepare_stack(STACK_TOP.get() - 8, run as *const () as u64);
-        threads::switch_stack(CALLER_STACK.as_ptr(), stack);
+        let stack = processor::prepare_call(STACK_TOP.get(), run);
+        processor::switch_stack(CALLER_STACK.as_ptr(), stack);
         *linux::errno() = errno;
     }
     if is_uncounted {
@@ -85,7 +85,7 @@ pub(super) fn abandon() -> ! {
 fn leave() -> ! {
     let mut unused = 0;
     // SAFETY: `answer` has saved this stack pointer, and waits there.
-    unsafe { threads::switch_stack(&raw mut unused, CALLER_STACK.get()) };
+    unsafe { processor::switch_stack(&raw mut unused, CALLER_STACK.get()) };
     unreachable!("nothing switches to an abandoned query")
 }
 

@@ -12,8 +12,7 @@ use core::ffi::CStr;
 use core::ptr::copy_nonoverlapping;
 use core::slice;
 
-use super::linux::{self, system_call};
-use super::{Global, debugging, queries};
+use super::{Global, debugging, linux, pages, processor, queries};
 
 /// In bytes; enough for the node table of thousands of nodes. A query that needs more continues on the server's heap.
 const CAPACITY: usize = 4 << 20;
@@ -46,8 +45,6 @@ unsafe extern "C" {
 
 /// Redirects the program's calls of the allocator, if that is glibc's.
 pub(super) fn install() {
-    const PAGE: usize = 4096;
-    const READ_AND_WRITE: u64 = 3;
     // Every allocator replaces `valloc`. Unlike `malloc`, no program takes its address, which would give it another one.
     if core::hint::black_box(valloc as *const ()) != __libc_valloc as *const () {
         return;
@@ -64,8 +61,8 @@ pub(super) fn install() {
                 b"malloc_usable_size" => usable_size as *const (),
                 _ => continue,
             };
-            let (slot, page) = (base + offset, (base + offset) / PAGE * PAGE);
-            if system_call(linux::MPROTECT, [page as u64, PAGE as u64, READ_AND_WRITE]) != 0 {
+            let slot = base + offset;
+            if !pages::unprotect(slot as u64, size_of::<usize>()) {
                 linux::fail("cannot redirect the allocator of the server");
             }
             *(slot as *mut *const ()) = replacement;
@@ -89,8 +86,6 @@ unsafe fn imports(entries: *const [usize; 2]) -> impl Iterator<Item = (&'static 
     const SYMBOLS: usize = 6;
     /// The tags of the address and the size of both tables of relocations.
     const TABLES: [[usize; 2]; 2] = [[7, 8], [23, 2]];
-    /// `R_X86_64_GLOB_DAT` and `R_X86_64_JUMP_SLOT`.
-    const KINDS: [u32; 2] = [6, 7];
     /// The size of a symbol, and of a relocation.
     const ENTRY: usize = 24;
     let value = move |tag: usize| {
@@ -105,7 +100,7 @@ unsafe fn imports(entries: *const [usize; 2]) -> impl Iterator<Item = (&'static 
         .flat_map(|[address, size]| unsafe {
             slice::from_raw_parts(address as *const [usize; 3], size / ENTRY)
         })
-        .filter(|[_, info, _]| KINDS.contains(&(*info as u32)))
+        .filter(|[_, info, _]| processor::IMPORT_RELOCATIONS.contains(&(*info as u32)))
         .map(move |&[offset, info, _]| {
             // SAFETY: a relocation names a symbol, which begins with the offset of its name.
             let name = unsafe { names + *((symbols + (info >> 32) * ENTRY) as *const u32) as usize };

@@ -3,21 +3,10 @@
 use core::ffi::CStr;
 use core::slice;
 
-use super::baton::with_mailbox;
 use super::forward::Interruption;
 use super::linux::{self, Context, SignalInfo, system_call};
-use super::{Global, forward, user_program};
+use super::{Global, forward, pages, processor, user_program};
 use crate::channel::request;
-
-/// The functions of the vDSO, with the system calls that do the same.
-const VDSO_FUNCTIONS: [(&CStr, i64); 6] = [
-    (c"__vdso_clock_gettime", linux::CLOCK_GETTIME),
-    (c"__vdso_clock_getres", linux::CLOCK_GETRES),
-    (c"__vdso_gettimeofday", linux::GETTIMEOFDAY),
-    (c"__vdso_time", linux::TIME_IN_SECONDS),
-    (c"__vdso_getcpu", linux::GETCPU),
-    (c"__vdso_getrandom", linux::GETRANDOM),
-];
 
 /// The address and the size of the vDSO.
 static VDSO: Global<(u64, u64)> = Global::new((0, 0));
@@ -27,65 +16,50 @@ static VDSO: Global<(u64, u64)> = Global::new((0, 0));
 pub(super) fn forbid(vdso: u64) {
     const PR_SET_TSC: u64 = 26;
     const PR_TSC_SIGSEGV: u64 = 2;
-    const PAGE: u64 = 4096;
     const PROT_READ: u64 = 1;
-    linux::set_attribute(PR_SET_TSC, PR_TSC_SIGSEGV);
+    // On arm64 this needs Linux 6.12. The driver warns of an older one.
+    let traps_counter = linux::set_attribute(PR_SET_TSC, PR_TSC_SIGSEGV);
     if vdso != 0 {
         // SAFETY: the address comes from Linux. The section headers are the end of the file.
         let size = unsafe { sections(vdso) }.as_ptr_range().end as u64 - vdso;
-        VDSO.set((vdso, size.next_multiple_of(PAGE)));
+        VDSO.set((vdso, size.next_multiple_of(pages::size())));
         // Some kernels seal the vDSO and refuse this. Then its use of the counter reveals it.
         // SAFETY: the pages stay readable, for unwinders and debuggers.
-        unsafe { system_call(linux::MPROTECT, [vdso, VDSO.get().1, PROT_READ]) };
+        if unsafe { system_call(linux::MPROTECT, [vdso, VDSO.get().1, PROT_READ]) } != 0 && !traps_counter {
+            linux::fail("this kernel cannot hide its real clocks; use Linux 6.12 or later");
+        }
     }
 }
 
-/// Emulates a function of the vDSO, or `rdtsc` or `rdtscp` with a counter of 1 GHz. Returns `false` for other faults.
+/// Emulates a function of the vDSO, or a read of the counter, which has 1 GHz. Returns `false` for other faults.
 ///
 /// # Safety
 /// The arguments must be those of a signal handler.
-pub(super) unsafe fn handle_fault(info: &SignalInfo, Context { registers, .. }: &mut Context) -> bool {
+pub(super) unsafe fn handle_fault(info: &SignalInfo, context: &mut Context) -> bool {
     const SI_KERNEL: i32 = 0x80;
-    let (address, (vdso, size)) = (registers[Context::RIP], VDSO.get());
+    let (address, (vdso, size)) = (context.registers[Context::PROGRAM_COUNTER], VDSO.get());
     if (vdso..vdso + size).contains(&address) {
         // SAFETY: the caller vouches for the registers.
-        unsafe { emulate_vdso(address - vdso, registers) };
+        unsafe { emulate_vdso(address - vdso, context) };
         return true;
     }
-    if info.code != SI_KERNEL {
-        return false;
-    }
-    // SAFETY: this code means that the processor has fetched the instruction. Each byte is read only if the bytes before
-    // it show that the instruction continues.
-    let byte = |offset: u64| unsafe { *((address + offset) as *const u8) };
-    let length = match byte(0) {
-        0x0f if byte(1) == 0x31 => 2,
-        0x0f if byte(1) == 0x01 && byte(2) == 0xf9 => 3,
-        _ => return false,
-    };
-    let ticks = with_mailbox(|mailbox| mailbox.monotonic_ns);
-    (registers[Context::RDX], registers[Context::RAX]) = (ticks >> 32, ticks & 0xffff_ffff);
-    if length == 3 {
-        registers[Context::RCX] = 0;
-    }
-    registers[Context::RIP] += length;
-    true
+    // SAFETY: this code means that the processor has fetched the instruction.
+    info.code == SI_KERNEL && unsafe { processor::emulate_counter(context) }
 }
 
 /// Makes the system call that corresponds to the function at an offset of the vDSO, and returns from that function.
 ///
 /// # Safety
-/// The registers must be those of a thread that has just called that function.
-unsafe fn emulate_vdso(offset: u64, registers: &mut [u64; 23]) {
+/// The context must be that of a thread that has just called that function.
+unsafe fn emulate_vdso(offset: u64, context: &mut Context) {
     let number = system_call_at(offset).unwrap_or(request::REAL_CLOCK);
-    let arguments = Context::ARGUMENTS.map(|index| registers[index]);
+    let (_, arguments) = context.system_call();
     let call = if user_program::is_running() { user_program::call } else { forward::call };
-    // SAFETY: the first three arguments of the function are those of the call, and the stack has the return address.
+    // SAFETY: the first three arguments of the function are those of the call, and the function has not begun.
     unsafe {
-        registers[Context::RAX] = call(number, arguments, Interruption::NONE) as u64;
-        registers[Context::RIP] = *(registers[Context::RSP] as *const u64);
+        context.registers[Context::RESULT] = call(number, arguments, Interruption::NONE) as u64;
+        context.return_to_caller();
     }
-    registers[Context::RSP] += 8;
 }
 
 /// `Elf64_Shdr`.
@@ -131,7 +105,7 @@ fn system_call_at(offset: u64) -> Option<i64> {
         let symbols = slice::from_raw_parts((vdso + table.offset) as *const Symbol, count);
         symbols.iter().filter(|symbol| symbol.value == offset).find_map(|symbol| {
             let name = CStr::from_ptr((names + u64::from(symbol.name)) as *const _);
-            VDSO_FUNCTIONS.iter().find(|(known, _)| *known == name).map(|(_, number)| *number)
+            processor::VDSO_FUNCTIONS.iter().find(|(known, _)| *known == name).map(|(_, number)| *number)
         })
     }
 }

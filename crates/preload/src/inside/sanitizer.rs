@@ -7,7 +7,7 @@ use core::ptr::copy_nonoverlapping;
 
 use super::baton::with_mailbox;
 use super::linux::{self, system_call};
-use super::{Global, forward};
+use super::{Global, forward, pages, processor};
 use crate::channel::{SANITIZER_OPTIONS, SANITIZER_PROGRAM, STACK_LIMIT, Sanitizers};
 
 /// The descriptor of the file that is being read, which the driver never hears of.
@@ -15,16 +15,15 @@ const DESCRIPTOR: i32 = 0x4000_0001;
 
 static SANITIZERS: Global<Sanitizers> = Global::new(Sanitizers::NONE);
 /// The content of `/proc/self/maps`. The main stack is all that they need from it.
-static MAPS: Global<[u8; 53]> = Global::new(*b"000000000000-000000000000 rw-p 0 00:00 0     [stack]\n");
+static MAPS: Global<[u8; 55]> = Global::new(*b"0000000000000-0000000000000 rw-p 0 00:00 0     [stack]\n");
 static UNREAD: Global<&[u8]> = Global::new(&[]);
 
 /// `last_string` is the address of the uppermost string on the main stack.
 pub(super) fn prepare(last_string: u64) {
-    const PAGE: u64 = 4096;
     SANITIZERS.set(with_mailbox(|mailbox| mailbox.setup.sanitizers));
-    let (top, mut maps) = (last_string.next_multiple_of(PAGE), MAPS.get());
-    for (digits, address) in maps.chunks_mut(13).zip([top - STACK_LIMIT, top]) {
-        for (place, digit) in digits[..12].iter_mut().rev().enumerate() {
+    let (top, mut maps) = (last_string.next_multiple_of(pages::size()), MAPS.get());
+    for (digits, address) in maps.chunks_mut(14).zip([top - STACK_LIMIT, top]) {
+        for (place, digit) in digits[..13].iter_mut().rev().enumerate() {
             *digit = b"0123456789abcdef"[(address >> (4 * place)) as usize % 16];
         }
     }
@@ -39,7 +38,7 @@ pub(super) unsafe fn answer(number: i64, arguments: &[u64; 6]) -> Option<i64> {
     if SANITIZERS.get() == Sanitizers::NONE {
         return None;
     }
-    let [first, second, third, ..] = *arguments;
+    let [first, second, third, fourth, ..] = *arguments;
     // SAFETY: the caller vouches for the paths and the buffers.
     unsafe {
         match (number, first as i32) {
@@ -47,6 +46,9 @@ pub(super) unsafe fn answer(number: i64, arguments: &[u64; 6]) -> Option<i64> {
             (linux::OPENAT, _) => open(CStr::from_ptr(second as *const _)),
             (linux::READLINK, _) if CStr::from_ptr(first as *const _) == c"/proc/self/exe" => {
                 Some(copy(SANITIZER_PROGRAM.as_bytes(), second, third) as i64)
+            }
+            (linux::READLINKAT, _) if CStr::from_ptr(second as *const _) == c"/proc/self/exe" => {
+                Some(copy(SANITIZER_PROGRAM.as_bytes(), third, fourth) as i64)
             }
             (linux::READ, DESCRIPTOR) => {
                 let length = copy(UNREAD.get(), second, third);
@@ -69,10 +71,9 @@ pub(super) unsafe fn answer(number: i64, arguments: &[u64; 6]) -> Option<i64> {
 
 /// Makes AddressSanitizer forget the variables on a stack whose functions will never return.
 pub(super) fn forget_stack(top: u64) {
-    const SHADOW_START: u64 = 0x7fff_8000;
     const MADV_DONTNEED: u64 = 4;
     if SANITIZERS.get() == Sanitizers::ADDRESS {
-        let shadow = (top - STACK_LIMIT) / 8 + SHADOW_START;
+        let shadow = (top - STACK_LIMIT) / 8 + processor::SHADOW_START;
         // SAFETY: this zeroes the bytes that describe the stack; each stands for 8 bytes of memory.
         unsafe { system_call(linux::MADVISE, [shadow, STACK_LIMIT / 8, MADV_DONTNEED]) };
     }

@@ -5,7 +5,8 @@ use core::ffi::c_char;
 use super::baton::{self, with_mailbox};
 use super::linux::{self, system_call};
 use super::{
-    counters, debugging, forward, openssl, queries, real_clocks, sanitizer, threads, trap, user_program,
+    counters, debugging, forward, openssl, pages, processor, queries, real_clocks, sanitizer, threads, trap,
+    user_program,
 };
 use crate::channel::{CHANNEL_DESCRIPTOR, LOADER_VARIABLES, STACK_LIMIT, request};
 
@@ -21,6 +22,7 @@ static CONSTRUCTOR: unsafe extern "C" fn(i32, *const *const c_char, *const *cons
 /// # Safety
 /// Only the dynamic loader may call this, with the arguments of `main`.
 pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environment: *const *const c_char) {
+    const AT_PAGESZ: u64 = 6;
     const AT_ENTRY: u64 = 9;
     const AT_RANDOM: u64 = 25;
     const AT_SYSINFO_EHDR: u64 = 33;
@@ -32,8 +34,9 @@ pub unsafe extern "C" fn start(_: i32, arguments: *const *const c_char, environm
     unsafe { restart_with_usual_stack_limit(arguments, environment) };
     baton::connect();
     // SAFETY: the environment is the one on the initial stack.
-    let [entry_point, vdso, path] =
-        [AT_ENTRY, AT_SYSINFO_EHDR, AT_EXECFN].map(|key| unsafe { auxiliary_value(environment, key) });
+    let [entry_point, vdso, path, page_size] = [AT_ENTRY, AT_SYSINFO_EHDR, AT_EXECFN, AT_PAGESZ]
+        .map(|key| unsafe { auxiliary_value(environment, key) });
+    pages::set_size(page_size);
     queries::set_entry_point(entry_point);
     if with_mailbox(|mailbox| mailbox.setup.saves_counts != 0) {
         counters::prepare_to_save();
@@ -106,25 +109,20 @@ unsafe fn restart_with_usual_stack_limit(arguments: *const *const c_char, enviro
     }
 }
 
-/// Replaces the values that differ from run to run in the main thread's control block: they appear in crash reports.
+/// Replaces the values that differ from run to run in the C library: they appear in crash reports.
 fn replace_real_thread_state() {
-    const CANARY_OFFSET: u64 = 0x28;
-    const POINTER_GUARD_OFFSET: u64 = 0x30;
-    const THREAD_ID_OFFSET: u64 = 0x2d0;
     unsafe extern "C" {
         static environ: *const *const c_char;
     }
-    let block = threads::storage();
-    // SAFETY: the offsets lie in glibc's control block. The ID is replaced only if it is found there. The two secrets
+    // SAFETY: the address lies in glibc's control block. The ID is replaced only if it is found there. The two secrets
     // are replaced only if the C library has not been initialised, so that nothing has used them yet.
     unsafe {
-        let id = (block + THREAD_ID_OFFSET) as *mut u32;
+        let id = processor::thread_id_address();
         if i64::from(*id) == system_call(linux::GETPID, []) {
             *id = with_mailbox(|mailbox| mailbox.process_id) as u32;
         }
         if environ.is_null() {
-            *((block + CANARY_OFFSET) as *mut u64) = 0x5ca1_ab1e_c0ff_ee00;
-            *((block + POINTER_GUARD_OFFSET) as *mut u64) = 0x0ddb_a115_0dec_ade5;
+            processor::set_secrets([0x5ca1_ab1e_c0ff_ee00, 0x0ddb_a115_0dec_ade5]);
         }
     }
 }

@@ -39,10 +39,14 @@ pub(super) unsafe fn fork(number: i64, arguments: &[u64; 6], context: *mut Conte
     // SAFETY: the caller vouches for the arguments. The frames of a thread's callers, and its storage or the process's
     // arguments above them, are larger than a `Frame`.
     unsafe {
-        let id =
-            trap::finish_clone(forward::call(linux::CLONE, arguments, Interruption::NONE), &arguments, 0);
-        if id == 0 && arguments[1] != 0 {
-            let address = core::mem::replace(&mut (*context).registers[Context::RSP], arguments[1]);
+        let id = trap::finish_clone(
+            forward::call(linux::CLONE, arguments, Interruption::NONE),
+            &arguments,
+            context,
+        );
+        // On arm64, `vfork` passes the stack that it is on.
+        if id == 0 && ![0, (*context).registers[Context::STACK_POINTER]].contains(&arguments[1]) {
+            let address = core::mem::replace(&mut (*context).registers[Context::STACK_POINTER], arguments[1]);
             PARENT_FRAME.set(Some((address, (address as *const Frame).read_unaligned())));
         }
         while id > 0 && forward::request(request::AWAIT_EXEC, id as u64) == -linux::EINTR {}

@@ -2,9 +2,8 @@
 //!
 //! The C library still creates the stack and the thread-local storage of each thread; only `clone` is replaced.
 
-use core::arch::{asm, naked_asm};
-
-use super::linux::{self, system_call};
+use super::linux::{self, Context, system_call};
+use super::processor::{self, storage, switch_stack};
 use super::{Global, memory, user_program};
 use crate::channel::{STACK_LIMIT, THREADS};
 
@@ -62,22 +61,18 @@ pub(super) fn current() -> usize {
     CURRENT.get()
 }
 
-/// The base of the current thread-local storage.
-pub(super) fn storage() -> u64 {
-    let base;
-    // SAFETY: the ABI puts a pointer to the storage into its first word.
-    unsafe { asm!("mov {}, fs:0", out(reg) base, options(nostack, readonly)) };
-    base
-}
-
-/// Registers a thread that will continue at `entry`, as the child does after `clone`.
+/// Registers a thread that will continue after the call of `clone`.
 ///
 /// # Safety
-/// The arguments must be valid for `clone`, and `entry` must be the instruction after that call.
-pub(super) unsafe fn create(index: usize, &[_, stack, _, id_address, storage, _]: &[u64; 6], entry: u64) {
+/// The arguments must be valid for `clone`, and the context must be that of its signal.
+pub(super) unsafe fn create(
+    index: usize,
+    &[_, stack, _, id_address, storage, _]: &[u64; 6],
+    context: &Context,
+) {
     let thread = &TABLE[index];
     // SAFETY: the stack belongs to the new thread.
-    thread.stack_pointer.set(unsafe { prepare_stack(stack, entry) });
+    thread.stack_pointer.set(unsafe { processor::prepare_thread(stack, context) });
     thread.storage.set(storage);
     thread.id_address.set(id_address);
     if user_program::is_running() {
@@ -107,38 +102,9 @@ pub(super) fn switch_to(index: usize) {
 }
 
 pub(super) fn use_storage_of(index: usize) {
-    const ARCH_SET_FS: u64 = 0x1002;
     let base = TABLE[index].storage.get();
     if base != storage() {
         // SAFETY: the C library has prepared this storage, and the library itself has no thread-local variables.
-        unsafe { system_call(linux::ARCH_PRCTL, [ARCH_SET_FS, base]) };
+        unsafe { processor::set_storage(base) };
     }
-}
-
-/// Returns a stack pointer with which [`switch_stack`] jumps to `entry`, with `top` in rsp and 0 in rax.
-///
-/// # Safety
-/// The memory below `top` must be an unused stack.
-pub(super) unsafe fn prepare_stack(top: u64, entry: u64) -> u64 {
-    let frame = [0, 0, 0, 0, 0, 0, entry];
-    let address = top - size_of_val(&frame) as u64;
-    // SAFETY: the caller vouches for the memory.
-    unsafe { (address as *mut [u64; 7]).write(frame) };
-    address
-}
-
-/// Saves the registers that a function must preserve, and restores those of another stack.
-///
-/// # Safety
-/// `target` must come from [`prepare_stack`] or from an earlier `saved`, and may be used only once.
-#[unsafe(naked)]
-pub(super) unsafe extern "C" fn switch_stack(saved: *mut u64, target: u64) {
-    naked_asm!(
-        "push rbp; push rbx; push r12; push r13; push r14; push r15",
-        "mov [rdi], rsp",
-        "mov rsp, rsi",
-        "pop r15; pop r14; pop r13; pop r12; pop rbx; pop rbp",
-        "xor eax, eax",
-        "ret",
-    )
 }

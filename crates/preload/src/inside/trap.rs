@@ -2,11 +2,9 @@
 //!
 //! The server's own signal handlers and masks exist only in the driver, so it cannot block or replace these handlers.
 
-use core::ptr::null_mut;
-
-use super::baton;
 use super::forward::{self, Interruption};
 use super::linux::{self, Context, SignalInfo, system_call};
+use super::{baton, processor};
 use super::{clock, counters, hang, memory, queries, real_clocks, subprocesses, threads, user_program};
 use crate::channel::{CHANNEL_DESCRIPTOR, HANG_SIGNAL, request};
 
@@ -32,23 +30,16 @@ pub(super) fn install() {
     install_filter();
 }
 
-/// Uses the C library, whose signal frames unwinders and debuggers know.
 fn set_handler(signal: i32, handler: extern "C" fn(i32, *mut SignalInfo, *mut Context)) {
-    /// `sigaction`: the handler, 16 words of mask, the flags, and the restorer.
-    type Action = [u64; 19];
-    unsafe extern "C" {
-        // Sanitizers replace `sigaction`, and are not ready yet.
-        fn __sigaction(signal: i32, action: *const Action, old: *mut Action) -> i32;
-    }
     const SA_SIGINFO: u64 = 4;
     // Handlers nest, and switch to other threads.
     const SA_NODEFER: u64 = 0x4000_0000;
     // Only the threads of a user's program have a stack for signals.
     const SA_ONSTACK: u64 = 0x800_0000;
-    let mut action = [0; _];
-    (action[0], action[17]) = (handler as *const () as u64, SA_SIGINFO | SA_NODEFER | SA_ONSTACK);
-    // SAFETY: the action is valid.
-    unsafe { __sigaction(signal, &raw const action, null_mut()) };
+    // SAFETY: the handler has the signature that SA_SIGINFO asks for.
+    unsafe {
+        processor::set_handler(signal, handler as *const () as u64, SA_SIGINFO | SA_NODEFER | SA_ONSTACK)
+    };
 }
 
 /// An instruction of a classic BPF program: the operation, two relative jumps, and a constant.
@@ -71,7 +62,7 @@ type ArgumentTest = (u32, u16, u64);
 /// its variables; then a call such as `kill` or `unlink` must not reach the machine.
 const OWN_CALLS: [(i64, Option<ArgumentTest>); 9] = [
     (linux::FUTEX, None),
-    (linux::ARCH_PRCTL, None),
+    (processor::OWN_CALL, None),
     (linux::SIGALTSTACK, None),
     (linux::GETPPID, None),
     (linux::EXIT_GROUP, None),
@@ -95,7 +86,6 @@ fn filter_program() -> ([Instruction; 96], usize) {
     const ARCHITECTURE: u32 = 4;
     const ADDRESS: u32 = 8;
     const ARGUMENTS: u32 = 16;
-    const X86_64: u32 = 0xc000_003e;
 
     let (mut program, mut length) = ([KILL; _], 0);
     let mut append = |instructions: &[Instruction]| {
@@ -107,7 +97,7 @@ fn filter_program() -> ([Instruction; 96], usize) {
         [load(offset), Instruction(test, 1, 0, value), otherwise]
     };
     // Under `int 0x80` the numbers of the harmless calls mean `unlink` and `execve`.
-    append(&require(ARCHITECTURE, JUMP_IF_EQUAL, X86_64, KILL));
+    append(&require(ARCHITECTURE, JUMP_IF_EQUAL, processor::AUDIT_ARCHITECTURE, KILL));
     append(&[load(NUMBER)]);
     if user_program::is_running() {
         // A copy needs all memory. So MADV_DONTFORK is ignored, and MADV_WIPEONFORK is unknown, as before Linux 4.14.
@@ -161,9 +151,7 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
     // SAFETY: while the mailbox is lent, only a sanitizer makes system calls, for its fatal report.
     unsafe { baton::reclaim_mailbox() };
     // SAFETY: Linux passes a valid context.
-    let registers = unsafe { (*context).registers };
-    let number = registers[Context::RAX] as i64;
-    let arguments = Context::ARGUMENTS.map(|index| registers[index]);
+    let (number, arguments) = unsafe { (*context).system_call() };
     // SAFETY: the server has made this call with these arguments.
     let forward = || unsafe { forward::call(number, arguments, Interruption { info, context }) };
     let result = match number {
@@ -175,7 +163,7 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
             subprocesses::fork(number, &arguments, context)
         },
         // SAFETY: as above.
-        linux::CLONE => unsafe { finish_clone(forward(), &arguments, registers[Context::RIP]) },
+        linux::CLONE => unsafe { finish_clone(forward(), &arguments, context) },
         linux::EXIT => {
             threads::clear_id();
             forward()
@@ -187,14 +175,14 @@ extern "C" fn on_system_call(_: i32, info: *mut SignalInfo, context: *mut Contex
         _ => forward(),
     };
     // SAFETY: Linux passes a valid context.
-    unsafe { (*context).registers[Context::RAX] = result as u64 };
+    unsafe { (*context).registers[Context::RESULT] = result as u64 };
 }
 
 /// Creates the thread or the process that the driver has granted.
 ///
 /// # Safety
-/// The arguments must be valid for `clone`, and `entry` must be the instruction after that call.
-pub(super) unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64) -> i64 {
+/// The arguments must be valid for `clone`, and the context must be that of its signal.
+pub(super) unsafe fn finish_clone(result: i64, arguments: &[u64; 6], context: *const Context) -> i64 {
     const CLONE_THREAD: u64 = 0x1_0000;
     const CLONE_CHILD_SETTID: u64 = 0x100_0000;
     if result < 0 {
@@ -203,7 +191,7 @@ pub(super) unsafe fn finish_clone(result: i64, arguments: &[u64; 6], entry: u64)
     let (place, id) = ((result >> 32) as usize, result as u32);
     if arguments[0] & CLONE_THREAD != 0 {
         // SAFETY: the caller vouches for the arguments.
-        unsafe { threads::create(place, arguments, entry) };
+        unsafe { threads::create(place, arguments, &*context) };
     } else if baton::fork(place) {
         if arguments[0] & CLONE_CHILD_SETTID != 0 {
             // SAFETY: as above.
@@ -220,7 +208,8 @@ extern "C" fn on_fault(signal: i32, info: *mut SignalInfo, context: *mut Context
     // SAFETY: while the mailbox is lent, this is an invalid pointer, or a step of a hung process.
     unsafe { baton::reclaim_mailbox() };
     // SAFETY: Linux passes valid pointers.
-    if unsafe { hang::handle_step(signal, &*context) || real_clocks::handle_fault(&*info, &mut *context) } {
+    if unsafe { hang::handle_step(signal, &mut *context) || real_clocks::handle_fault(&*info, &mut *context) }
+    {
         return;
     }
     if queries::is_running() {

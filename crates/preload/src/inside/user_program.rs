@@ -3,7 +3,7 @@
 use super::forward::{self, Interruption, SEND_VECTORS};
 use super::linux::{self, pad, system_call};
 use super::unix_messages::{self, Message};
-use super::{Global, memory, subprocesses, threads};
+use super::{Global, memory, pages, subprocesses, threads};
 use crate::channel::{CHANNEL_DESCRIPTOR, FILE_WINDOW};
 
 static IS_RUNNING: Global<bool> = Global::new(false);
@@ -14,8 +14,8 @@ pub(super) fn begin() {
     // With a page in the way of `brk`, whose address is random in a container, `malloc` uses mappings that we place.
     // SAFETY: nothing lies just above the heap.
     unsafe {
-        let end = (system_call(linux::BRK, []) as u64).next_multiple_of(4096);
-        memory::map([end, 4096, 0, PRIVATE_AND_FIXED | memory::MAP_ANONYMOUS, u64::MAX, 0]);
+        let end = (system_call(linux::BRK, []) as u64).next_multiple_of(pages::size());
+        memory::map([end, pages::size(), 0, PRIVATE_AND_FIXED | memory::MAP_ANONYMOUS, u64::MAX, 0]);
     }
 }
 
@@ -147,7 +147,6 @@ unsafe fn for_each_vector(arguments: &[u64; 6], transfer: &dyn Fn(u64, u64, u64)
 /// The arguments must be valid for `mmap`.
 unsafe fn map_file([address, length, access, flags, file, offset]: [u64; 6]) -> i64 {
     const READ_AND_WRITE: u64 = 3;
-    const PAGE: u64 = 4096;
     /// A part that stays in the processor's cache while it is copied.
     const PART: u64 = 256 << 10;
     // SAFETY: the caller vouches for the address, and the other calls stay inside the new mapping.
@@ -156,7 +155,7 @@ unsafe fn map_file([address, length, access, flags, file, offset]: [u64; 6]) -> 
         if base < 0 {
             return base;
         }
-        let (mut done, length) = (0, length.next_multiple_of(PAGE));
+        let (mut done, length) = (0, length.next_multiple_of(pages::size()));
         while done < length {
             let arguments = pad([file, base as u64 + done, PART.min(length - done), offset + done]);
             match forward::call(linux::PREAD, arguments, Interruption::NONE) {

@@ -7,6 +7,7 @@ use super::call::{Blocker, field};
 use super::descriptors::{Handle, Object};
 use super::polling::members;
 use super::scheduler::Thread;
+use crate::linux::processor::abi;
 
 impl Kernel {
     pub(in crate::linux) fn awaited(&self) -> Awaited {
@@ -34,18 +35,18 @@ impl Kernel {
                 libc::SYS_read | libc::SYS_recvfrom | libc::SYS_write | libc::SYS_sendto | libc::SYS_connect,
                 _,
             ) => Vec::from_iter(first),
-            (libc::SYS_poll | libc::SYS_ppoll, _) => input
+            (abi::SYS_poll | libc::SYS_ppoll, _) => input
                 .chunks(size_of::<libc::pollfd>())
                 .filter_map(|entry| handle(i32::from_ne_bytes(field(entry, 0))))
                 .collect(),
-            (libc::SYS_select | libc::SYS_pselect6, _) => {
+            (abi::SYS_select | libc::SYS_pselect6, _) => {
                 let (reading, writing) = input.split_at(input.len() / 2);
                 members(reading)
                     .chain(members(writing))
                     .filter_map(|descriptor| handle(descriptor as i32))
                     .collect()
             }
-            (libc::SYS_epoll_wait | libc::SYS_epoll_pwait, Some(Object::Poller(poller))) => {
+            (abi::SYS_epoll_wait | libc::SYS_epoll_pwait, Some(Object::Poller(poller))) => {
                 poller.watched().map(|(_, handle)| handle).collect()
             }
             _ => Vec::new(),

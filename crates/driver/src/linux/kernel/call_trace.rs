@@ -3,10 +3,9 @@
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
 
-use libc::*;
-
 use super::Kernel;
 use super::call::{Call, Outcome, SECOND_NS, Stop};
+use crate::linux::processor::abi::*;
 
 impl Kernel {
     pub(in crate::linux) fn start_call_trace(&mut self) {

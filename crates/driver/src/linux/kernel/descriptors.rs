@@ -14,6 +14,7 @@ use super::polling::Poller;
 use super::pseudo_files::PseudoFile;
 use super::sockets::Socket;
 use super::unix::UnixSocket;
+use crate::linux::processor::LARGE_FILE;
 
 /// The limit on descriptors with which a server starts.
 pub(super) const DESCRIPTOR_LIMIT: u64 = 1 << 20;
@@ -93,8 +94,6 @@ impl OpenFile {
     }
 
     fn status_flags(&self) -> i32 {
-        /// O_LARGEFILE, which Linux sets on every file, and the C library defines as 0.
-        const LARGE_FILE: i32 = 0o100_000;
         let only_if = |condition: bool, flag: i32| if condition { flag } else { 0 };
         self.access
             | only_if(self.is_nonblocking, libc::O_NONBLOCK)

@@ -3,7 +3,6 @@
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
 
-use libc::*;
 use rcsim_binary::{BinaryError, LoopStep};
 use rcsim_preload::channel::{LARGEST_TRANSFER, Order, request};
 
@@ -11,6 +10,7 @@ use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, fail, timespec_ns, timeval_ns};
 use super::descriptors::{Object, OpenFile};
 use super::polling::{Poller, milliseconds};
+use crate::linux::processor::abi::*;
 
 /// The time that `sched_yield` lets pass, so that other threads run.
 const YIELD_NS: u64 = 10_000;
@@ -76,6 +76,7 @@ impl Kernel {
             SYS_epoll_create1 => self.open_object(Object::Poller(Poller::default()), call.int(0)),
             SYS_epoll_ctl => self.epoll_ctl(call),
             SYS_epoll_wait => self.epoll_wait(call),
+            SYS_epoll_pwait if call.arguments[4] == 0 => self.epoll_wait(call),
             SYS_poll => self.poll(first, input, milliseconds(call.int(2))),
             SYS_ppoll if fourth == 0 => self.poll(first, input, timespec_ns(second_input)),
             SYS_select => self.select(call, timeval_ns(second_input)),
@@ -172,6 +173,7 @@ impl Kernel {
             SYS_flock => self.flock(call),
             SYS_fadvise64 | SYS_sync_file_range => self.handle(descriptor).map(|_| 0),
             SYS_chmod => self.chmod(input, second as u32),
+            SYS_fchmodat if descriptor == AT_FDCWD => self.chmod(input, third as u32),
             SYS_fchmod => self.fchmod(descriptor, second as u32),
             SYS_truncate => self.truncate_path(input, second),
             SYS_fstat => self.fstat(descriptor, second),
@@ -182,6 +184,7 @@ impl Kernel {
             SYS_stat | SYS_lstat => self.stat(AT_FDCWD, input, second),
             // A server checks its own file in this way before it restarts itself, and would report that the file is missing.
             SYS_access if call.int(1) == X_OK => Err(refuse(SYS_execve)),
+            SYS_faccessat if call.int(2) == X_OK => Err(refuse(SYS_execve)),
             SYS_access => self.stat(AT_FDCWD, input, 0),
             SYS_faccessat => self.stat(descriptor, input, 0),
             SYS_rename => self.rename([AT_FDCWD; 2], call.inputs),

@@ -14,6 +14,7 @@ use super::machine::USER_ID;
 use super::pseudo_files::PseudoFile;
 use super::scheduler::Answer;
 use crate::linux::overlay::File;
+use crate::linux::processor;
 
 /// The disk keeps files in memory and has no holes, so a garbage offset or length would exhaust the machine's memory.
 const FARTHEST_POSITION: u64 = 1 << 30;
@@ -459,17 +460,9 @@ pub(super) fn store_status(
         u64::from(file_type | permissions.unwrap_or(if file_type == libc::S_IFDIR { 0o755 } else { 0o644 }));
     let time = |ns: i64| [ns.div_euclid(SECOND_NS as i64) as u64, ns.rem_euclid(SECOND_NS as i64) as u64];
     let mut words = [0; size_of::<libc::stat>() / 8];
-    words[..9].copy_from_slice(&[
-        device,
-        number,
-        links,
-        owner << 32 | mode,
-        owner,
-        0,
-        length,
-        BLOCK_SIZE,
-        length.div_ceil(512),
-    ]);
+    words[..2].copy_from_slice(&[device, number]);
+    words[2..6].copy_from_slice(&processor::status_words(links, mode, owner));
+    words[6..9].copy_from_slice(&[length, BLOCK_SIZE, length.div_ceil(512)]);
     words[9..15].copy_from_slice(
         [accessed_ns.unwrap_or(modified_ns), modified_ns, modified_ns].map(time).as_flattened(),
     );

@@ -7,6 +7,7 @@ use rcsim_preload::channel::{LARGEST_TRANSFER, STACK_LIMIT};
 
 use super::call::{Call, Outcome, Stores, fail};
 use super::descriptors::DESCRIPTOR_LIMIT;
+use crate::linux::processor::abi;
 
 pub(super) const MEMORY: u64 = rcsim_preload::channel::MEMORY;
 pub(super) const USER_ID: i64 = 1000;
@@ -63,9 +64,9 @@ impl Machine {
             | libc::SYS_setpriority
             | libc::SYS_set_robust_list
             | libc::SYS_fchmodat
-            | libc::SYS_chown => {}
+            | abi::SYS_chown => {}
             // There are no symbolic links.
-            libc::SYS_readlink | libc::SYS_readlinkat | libc::SYS_statfs => return Some(fail(libc::ENOENT)),
+            abi::SYS_readlink | libc::SYS_readlinkat | libc::SYS_statfs => return Some(fail(libc::ENOENT)),
             // The C library falls back to older calls.
             libc::SYS_clone3 | libc::SYS_statx | libc::SYS_faccessat2 => return Some(fail(libc::ENOSYS)),
             // A new thread must not fail to register, but its area is never updated.
@@ -79,7 +80,7 @@ impl Machine {
     fn system_names(&self) -> Vec<u8> {
         const FIELD: usize = 65;
         let pad = |name: &str| name.bytes().take(FIELD - 1).chain([0; FIELD]).take(FIELD).collect::<Vec<_>>();
-        ["Linux", &self.host_name, "6.1.0-rcsim", "#1", "x86_64", "(none)"].map(pad).concat()
+        ["Linux", &self.host_name, "6.1.0-rcsim", "#1", std::env::consts::ARCH, "(none)"].map(pad).concat()
     }
 }
 

@@ -3,7 +3,6 @@
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
 
-use libc::*;
 use rcsim_preload::channel::STACK_LIMIT;
 
 use super::Kernel;
@@ -12,6 +11,8 @@ use super::call_trace::path_argument;
 use super::descriptors::Object;
 use super::pseudo_files::PseudoFile;
 use crate::linux::overlay::File;
+use crate::linux::processor::abi::*;
+use crate::linux::system::page_size;
 
 impl Kernel {
     /// `None` if the disk answers the call.
@@ -80,7 +81,7 @@ impl Kernel {
             "/proc/self/cmdline" => [image.arguments.join(&0), vec![0]].concat(),
             // The C library finds the main thread's stack here.
             "/proc/self/maps" => {
-                let top = (image.stack | 0xfff).saturating_add(1);
+                let top = (image.stack | (page_size() - 1)).saturating_add(1);
                 format!("{:x}-{top:x} rw-p 00000000 00:00 0 [stack]\n", top.saturating_sub(STACK_LIMIT))
                     .into()
             }

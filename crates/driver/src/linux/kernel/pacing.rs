@@ -11,6 +11,7 @@ use super::Kernel;
 use super::call::Call;
 use super::call_trace::path_argument;
 use super::descriptors::Object;
+use crate::linux::processor::abi;
 
 /// One in this many counted calls ends the time slice of its thread. With a fixed count, a loop could always be stopped
 /// while it holds the same lock.
@@ -117,7 +118,7 @@ impl Kernel {
     /// Whether the other threads run before a call. An event loop polls until the garbage collector's have done their part.
     pub(super) fn yields_before(&self, call: &Call<'_>) -> bool {
         self.is_user_program()
-            && matches!(call.number, libc::SYS_epoll_wait | libc::SYS_epoll_pwait)
+            && matches!(call.number, abi::SYS_epoll_wait | libc::SYS_epoll_pwait)
             && call.int(3) == 0
     }
 

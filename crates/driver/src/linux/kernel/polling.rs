@@ -10,6 +10,8 @@ use super::call::{Blocker, Call, Outcome, Stop, fail, field};
 use super::descriptors::{Handle, Object};
 use watches::Watches;
 
+const EVENT_DATA: usize = std::mem::offset_of!(libc::epoll_event, u64);
+
 /// A loop that polls with a timeout of 0 would stop virtual time, as a script does after the busy threshold. After this
 /// many such polls in a row, each further one waits [`BUSY_POLL_STEP_NS`] longer than the one before.
 const FREE_BUSY_POLLS: u64 = 16;
@@ -152,7 +154,7 @@ impl Kernel {
             descriptor,
             handle,
             events: i32::from_ne_bytes(field(event, 0)),
-            data: field(event, 4),
+            data: field(event, EVENT_DATA),
             reported_at: None,
         };
         if matches!(self.open_files[handle].object, Object::File(_)) {
@@ -209,7 +211,7 @@ impl Kernel {
         for (index, (_, watch)) in self.event_loop.reported.iter().enumerate() {
             let mut event = [0; size_of::<libc::epoll_event>()];
             event[..4].copy_from_slice(&watch.events.to_ne_bytes());
-            event[4..].copy_from_slice(&watch.data);
+            event[EVENT_DATA..].copy_from_slice(&watch.data);
             self.stores.put(call.arguments[1].wrapping_add((index * event.len()) as u64), &event);
         }
         if is_main {

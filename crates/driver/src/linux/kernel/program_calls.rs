@@ -3,7 +3,6 @@
 // The constants of `libc` have the names of the calls.
 #![allow(non_upper_case_globals)]
 
-use libc::*;
 use rcsim_binary::{BinaryError, Note, Output};
 use rcsim_preload::channel::request;
 
@@ -11,6 +10,7 @@ use super::Kernel;
 use super::call::{Blocker, Call, Outcome, Stop, fail, timespec_ns, word};
 use super::exec::Command;
 use super::timers::{Notification, Setting, TimerName};
+use crate::linux::processor::abi::*;
 
 impl Kernel {
     pub(super) fn note(&mut self, note: Note) {

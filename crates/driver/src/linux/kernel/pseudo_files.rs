@@ -8,6 +8,7 @@ use super::Kernel;
 use super::call::{Outcome, Stores, fail};
 use super::descriptors::Object;
 use super::machine::Machine;
+use crate::linux::processor::SERVER_FILES;
 
 const TEXTS: &[(&str, &str)] = &[
     // Without the flag `constant_tsc`, servers ask the kernel for the time instead of the processor.
@@ -82,6 +83,7 @@ impl Kernel {
     pub(super) fn open_pseudo_file(&self, path: &str) -> Outcome<Object> {
         let text = |bytes: &[u8]| PseudoFile::Text { bytes: bytes.to_vec(), offset: 0 };
         let path = path.replace(&format!("/proc/{}/", self.process().id), "/proc/self/");
+        let further = if self.is_user_program() { &[] } else { SERVER_FILES };
         let slot = self.threads.current().slot;
         let mut threads = self.threads.iter().filter(|thread| thread.slot == slot);
         Ok(Object::Pseudo(match path.as_str() {
@@ -101,7 +103,8 @@ impl Kernel {
                     // Servers accept the two masks only if another line follows.
                     let mask = thread.signals.mask();
                     text(format!("SigBlk:\t{mask:016x}\nSigIgn:\t{:016x}\nSeccomp:\t0\n", 0).as_bytes())
-                } else if let Some((_, content)) = TEXTS.iter().find(|(name, _)| *name == path) {
+                } else if let Some((_, content)) = TEXTS.iter().chain(further).find(|(name, _)| *name == path)
+                {
                     text(content.as_bytes())
                 } else {
                     return fail(libc::ENOENT);

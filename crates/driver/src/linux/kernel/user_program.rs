@@ -10,7 +10,6 @@ mod output;
 mod record_locks;
 mod system_files;
 
-use libc::*;
 use rcsim_binary::{FilesRead, Launch};
 use rcsim_preload::channel::request;
 
@@ -20,6 +19,7 @@ use super::descriptors::Object;
 use super::machine::{MEMORY, USER_ID};
 use crate::linux::launcher::Surroundings;
 use crate::linux::overlay::Overlay;
+use crate::linux::processor::abi::*;
 pub(in crate::linux) use system_files::{TEMPORARY_DIRECTORY, USER_NAME};
 
 /// The unit of `times`, in ns.
@@ -94,7 +94,6 @@ impl Kernel {
         Some(match call.number {
             SYS_recvfrom => self.receive(call),
             SYS_sendto => self.send(call),
-            SYS_epoll_pwait if call.arguments[4] == 0 => self.epoll_wait(call),
             SYS_socket => return self.create_other_socket(call),
             SYS_connect => return self.check_destination(call).err().map(Err),
             SYS_shutdown if call.int(1) != SHUT_RDWR => self.shut_down_one_direction(call),

@@ -101,6 +101,7 @@ pub(in crate::linux) fn has_capabilities(file: &File) -> bool {
 }
 
 fn start_parent_thread() -> io::Result<Sender<Job>> {
+    super::abilities::warn_of_real_counter();
     let mut library = create_file(c"rcsim-preload")?;
     library.write_all(rcsim_preload::LIBRARY)?;
     let library = duplicate(&library)?;

@@ -17,11 +17,18 @@ use crate::linux::executable::Executable;
 use crate::linux::server::Server;
 
 const HEADERS: &str = "arpa/inet.h errno.h fcntl.h netdb.h poll.h pthread.h signal.h stdio.h stdlib.h string.h \
-                       sys/epoll.h sys/random.h sys/sysinfo.h sys/utsname.h sys/wait.h time.h unistd.h";
+                       sys/epoll.h sys/random.h sys/syscall.h sys/sysinfo.h sys/utsname.h sys/wait.h time.h unistd.h";
 
 /// Helpers for all programs.
 const PRELUDE: &str = r#"
 long ms(void) { struct timespec t; clock_gettime(CLOCK_MONOTONIC, &t); return t.tv_sec * 1000 + t.tv_nsec / 1000000; }
+#ifdef __aarch64__
+long counter(void) { long ticks; __asm__ volatile("mrs %0, cntvct_el0" : "=r"(ticks)); return ticks; }
+#define RAW_CALL(number) __asm__ volatile("mov x8, %0; svc 0" : : "i"(number) : "x0", "x8")
+#else
+#define counter __builtin_ia32_rdtsc
+#define RAW_CALL(number) __asm__ volatile("mov %0, %%eax; syscall" : : "i"(number) : "rax", "rcx", "r11")
+#endif
 int serve(void) {
     struct sockaddr_in address = { AF_INET, htons(6379) };
     int listener = socket(AF_INET, SOCK_STREAM, 0);
@@ -116,12 +123,12 @@ fn allowed_cores() -> String {
 
 #[test]
 fn a_call_that_is_not_simulated_is_an_error_with_its_name() {
-    let raw_call = r#"long number = 253; __asm__ volatile("syscall" : "+a"(number) : : "rcx", "r11");"#;
+    let raw_call = "RAW_CALL(SYS_inotify_init1);";
     let block_signals =
         "sigset_t all; sigfillset(&all); sigprocmask(SIG_BLOCK, &all, 0); signal(SIGSYS, SIG_IGN);";
     let mut hosts = start_with(&compile("", &format!("{block_signals}{raw_call}"), &[]).0, launch(0, ""));
     let id = hosts.all[0].process.real_process_id();
-    assert_eq!(hosts.run_for(0), Err(BinaryError::UnsimulatedCall("inotify_init".to_owned())));
+    assert_eq!(hosts.run_for(0), Err(BinaryError::UnsimulatedCall("inotify_init1".to_owned())));
     assert!(!is_running(id));
 }
 
@@ -141,7 +148,7 @@ fn the_timestamp_counter_is_virtual_for_a_program_that_first_reads_it_late() {
         struct epoll_event event;
         int poller = epoll_create1(0);
         for (int i = 0; i < 1000; i++) epoll_wait(poller, &event, 1, 1);
-        printf("%lld\n", __builtin_ia32_rdtsc());"#;
+        printf("%lld\n", counter());"#;
     assert_eq!(finish(start("", body)), succeeded("1000000000\n"));
 }
 
@@ -207,7 +214,7 @@ fn the_watchdog_ends_a_deadlock_but_no_long_wait() {
 fn a_futex_wait_of_a_busy_thread_gets_its_wake_up() {
     let definitions = r#"
         volatile int go, word;
-        void futex(volatile int *at, int wakes) { syscall(202, at, wakes, wakes, 0); }
+        void futex(volatile int *at, int wakes) { syscall(SYS_futex, at, wakes, wakes, 0); }
         void *work(void *calls) {
             usleep(1000);
             go = 1, futex(&go, 1);
@@ -450,7 +457,7 @@ fn nothing_of_the_machine_reaches_a_program_and_randomness_follows_the_seed() {
         long random, now = time(0);
         uname(&names);
         usleep(5);
-        printf("%s %d %ld %lld %p %s", names.nodename, get_nprocs(), sysconf(_SC_PHYS_PAGES), __builtin_ia32_rdtsc(),
+        printf("%s %d %ld %lld %p %s", names.nodename, get_nprocs(), sysconf(_SC_PHYS_PAGES) * getpagesize() >> 30, counter(),
                malloc(1 << 20), ctime(&now));
         getentropy(&random, sizeof random);
         mkstemp(temporary);
@@ -458,7 +465,8 @@ fn nothing_of_the_machine_reaches_a_program_and_randomness_follows_the_seed() {
     let program = compile("", body, &[]);
     let [first, again, other] =
         [1, 1, 2].map(|seed| finish(start_with(&program.0, Launch { seed, ..launch(0, "") })).0);
-    assert!(first.starts_with("n0 1 4194304 5000 0x200000800010 Tue Nov 14 22:13:20 2023\n"), "{first}");
+    let block = if cfg!(target_arch = "aarch64") { "0x210000800010" } else { "0x200000800010" };
+    assert!(first.starts_with(&format!("n0 1 16 5000 {block} Tue Nov 14 22:13:20 2023\n")), "{first}");
     assert_eq!(first, again);
     let (first, other) = (first.lines().nth(1).unwrap(), other.lines().nth(1).unwrap());
     assert!(first.split(' ').zip(other.split(' ')).all(|(left, right)| left != right), "{first}, {other}");

@@ -25,15 +25,15 @@ fn other_programs_are_refused_with_the_reason() {
     assert_refused(&program.0, "prints \"redis-cli 7.0.15\"");
 
     let original = fs::read(&program.0).unwrap();
-    let mut for_arm = original.clone();
-    for_arm[18] = elf::abi::EM_AARCH64 as u8;
+    let mut foreign = original.clone();
+    foreign[18] = elf::abi::EM_RISCV as u8;
     let library = original.windows(9).position(|name| name == b"libc.so.6").unwrap();
     let mut without_library = original.clone();
     without_library[library + 3] = b'?';
     for (bytes, mode, reason) in [
         (&original[..], 0o644, "chmod +x"),
         (&original, 0o4755, "setuid"),
-        (&for_arm, 0o755, "another architecture"),
+        (&foreign, 0o755, "another architecture"),
         (&without_library, 0o755, "lib?.so.6"),
         (&original[..20], 0o755, "not a Linux executable"),
         (b"#!/bin/sh\nexec redis-server", 0o755, "it is a script"),

@@ -10,8 +10,8 @@ use super::record_locks::LockRequest;
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::call::{Blocker, Call, Outcome, Stop, fail, word};
 use crate::linux::kernel::descriptors::Object;
+use crate::linux::system::page_size;
 
-const PAGE: u64 = 4096;
 /// `sendfile` reads this many bytes at a time.
 const PART: u64 = 64 << 10;
 
@@ -48,7 +48,7 @@ impl Kernel {
                 Ok(self.wake_shared(first, call.int(2) as usize))
             }
             // A shared mapping is the file.
-            SYS_msync if first.is_multiple_of(PAGE) => Ok(0),
+            SYS_msync if first.is_multiple_of(page_size()) => Ok(0),
             SYS_msync => fail(EINVAL),
             SYS_sendfile => self.send_file(&Transfer {
                 to: call.int(0),
@@ -65,7 +65,7 @@ impl Kernel {
     fn map_shared(&mut self, &Mapping { descriptor, offset, length, writes }: &Mapping) -> Outcome {
         let open = &self.open_files[self.handle(descriptor)?];
         let file = match &open.object {
-            _ if length == 0 || !offset.is_multiple_of(PAGE) => return fail(EINVAL),
+            _ if length == 0 || !offset.is_multiple_of(page_size()) => return fail(EINVAL),
             _ if offset.saturating_add(length) > FILE_WINDOW => return fail(ENOMEM),
             _ if !open.is_readable() || writes && !open.is_writable() => return fail(EACCES),
             Object::File(file) => file.id,
@@ -79,7 +79,7 @@ impl Kernel {
         let words = BTreeSet::from_iter(self.threads.iter().filter_map(|thread| {
             let (Blocker::Futex(at, _), _) = thread.blocker()? else { return None };
             let is_shared = thread.blocked_call()?.int(1) & FUTEX_PRIVATE_FLAG == 0;
-            (is_shared && at % PAGE == address % PAGE).then_some((thread.slot, at))
+            (is_shared && at % page_size() == address % page_size()).then_some((thread.slot, at))
         }));
         words.into_iter().map(|(slot, at)| self.threads.wake_futex(slot, at, limit)).sum::<usize>().min(limit)
             as i64

@@ -1,11 +1,10 @@
 //! Links and file attributes, which only the disk of a user's program has.
 
-use libc::*;
-
 use crate::linux::kernel::Kernel;
 use crate::linux::kernel::call::{Call, Outcome, SECOND_NS, Stop, fail, word};
 use crate::linux::kernel::files::store_status;
 use crate::linux::overlay::File;
+use crate::linux::processor::abi::*;
 
 impl Kernel {
     pub(super) fn link_call(&mut self, call: &Call<'_>) -> Option<Outcome> {
