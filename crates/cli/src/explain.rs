@@ -100,7 +100,8 @@ fn answer<'a>(
         let expected = rcsim_runner::expectation_of_finding(scenario, finding);
         let event = expected.and_then(|expected| event_of(expected, finding, run));
         if event.is_some() {
-            terminal.note(&format!("an expectation was not met ({}): {}", finding.id, finding.text));
+            let text = Secrets::of(run).masked(&finding.text);
+            terminal.note(&format!("an expectation was not met ({}): {text}", finding.id));
         }
         let is_about_state =
             matches!(expected, Some(Expectation::Eventually { .. } | Expectation::Now { .. }));

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{BinaryReport, FindingKind, Summary, Verdict};
+use rcsim_report::secrets::Secrets;
 use rcsim_report::verdict::{Warning, WarningKind};
 use rcsim_runner::{Excuse, Options, excuse};
 use rcsim_scenario::Scenario;
@@ -102,7 +103,7 @@ impl SeedResult {
                 kind: finding.kind,
                 times: 0,
                 at_ns: finding.at_ns,
-                example: finding.text.clone(),
+                example: Secrets::of(run).masked(&finding.text),
             });
             group.times += 1;
         }

@@ -28,7 +28,6 @@
 //! | [`client_failure`] | failed operations of clients, by reason |
 //! | [`application`] | the user's own programs and hosts: whether they met a fault, and what they wait for |
 //! | [`request`] | the record of their requests |
-//! | [`secrets`] | masks the values that they inherit |
 //! | [`program_failure`] | the failed tests, exceptions and panics in their output |
 //! | [`consistency`] | the result of checking the client history |
 //! | [`loss`] | lost acknowledged writes, and their causes |
@@ -65,7 +64,6 @@ pub mod reason;
 pub mod reconfiguration;
 pub mod record;
 pub mod request;
-pub mod secrets;
 pub mod snapshot;
 pub mod summary;
 pub mod wire;

@@ -20,15 +20,6 @@ pub(crate) fn is_foreground(entry: &PlannedEntry) -> bool {
     matches!(entry.action, PlannedAction::Extension(Extension::Exec { is_background: false, .. }))
 }
 
-/// The names of the variables whose values the programs inherit.
-pub(crate) fn inherited_variables(world: &World) -> Vec<String> {
-    let variables = world.plan().iter().flat_map(|entry| match &entry.action {
-        PlannedAction::Extension(Extension::Exec { variables, .. }) => &variables[..],
-        _ => &[],
-    });
-    variables.filter(|it| it.value.is_none()).map(|it| it.name.clone()).collect()
-}
-
 /// Whether such a program still runs, or has yet to start.
 pub(crate) fn is_unfinished(world: &World) -> bool {
     let last_run = |entry: &PlannedEntry| world.programs().iter().rfind(|run| run.id == entry.id);

@@ -4,14 +4,13 @@
 
 use rcsim_observe::Application;
 use rcsim_observe::program_failure::ProgramFailure;
-use rcsim_observe::secrets::Secrets;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_scenario::{ActionKind, PlannedEntry, ProgramSpec};
 use rcsim_world::ProgramFacts;
 
 use super::programs::printed;
 use super::{ExpectationResults, Miss, MissedExpectation, REPLY_ID, RunEnd, readable};
-use crate::applications::{PATIENCE, inherited_variables, is_foreground};
+use crate::applications::{PATIENCE, is_foreground};
 
 /// The number of a hanging program's waits that are named.
 const WAITS_NAMED: usize = 2;
@@ -42,7 +41,7 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
             Ok(seen) => all.add_held(text, seen),
             Err(failure) => add_failure(entry, application, text, failure, all),
         };
-        let wrong = runs.iter().filter(|run| has_exited(run)).find_map(|run| wrong_status(run, wanted, end));
+        let wrong = runs.iter().filter(|run| has_exited(run)).find_map(|run| wrong_status(run, wanted));
         let result = match (wrong, runs.last()) {
             (Some(failure), _) => Err(failure),
             (_, None) => Err(unjudged(Miss::Unseen, "it never began".to_owned(), end)),
@@ -102,11 +101,9 @@ fn add_failure(
     all.add_missed(text, seen, miss, found);
 }
 
-fn wrong_status(run: &ProgramRun, wanted: u8, end: &RunEnd<'_>) -> Option<Failure> {
+fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {
     let ended = run.ended.filter(|ended| ended.status != i32::from(wanted))?;
-    // The part of a value that is left in a quote would not be recognised.
-    let output = Secrets::of_variables(&inherited_variables(end.world)).masked(&run.shown());
-    let status = format!("it exited with {}", ended.status);
+    let (status, output) = (format!("it exited with {}", ended.status), run.shown());
     let failure = ProgramFailure::all_in(&output).into_iter().next().unwrap_or_default();
     let line = &failure.line;
     let quote: String = line.chars().take(LONGEST_QUOTE).collect();

@@ -6,11 +6,10 @@ use rcsim_check::{OperationLog, Scope, history, invariants, stale_reads};
 use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
-use rcsim_observe::secrets::Secrets;
 use rcsim_observe::summary::{Names, Summary, Verdict};
 use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Record};
 use rcsim_protocol::SharedSort;
-use rcsim_scenario::{Expectation, Scenario};
+use rcsim_scenario::{Expectation, Extension, PlannedAction, Scenario};
 use rcsim_world::World;
 
 use super::JudgedRun;
@@ -128,13 +127,7 @@ impl Collected {
         }
         let (mut facts, mut entries) =
             (JudgedFacts { unchecked: unjudged.clone(), ..judge.facts() }, Vec::new());
-        // These texts quote output and keys, and sweeps store them.
-        let secrets = Secrets::of_variables(&applications::inherited_variables(world));
-        results.iter_mut().for_each(|result| result.seen = secrets.masked(&result.seen));
-        for mut missed in missed {
-            for text in [&mut missed.finding.text, &mut missed.facts.case] {
-                *text = secrets.masked(text);
-            }
+        for missed in missed {
             entries.extend(missed.facts.entry.clone().map(|entry| (missed.finding.text.clone(), entry)));
             facts.findings.push(missed.facts);
             findings.push(missed.finding);
@@ -199,13 +192,14 @@ impl Collected {
 }
 
 fn circumstances_of_plan(world: &World) -> Circumstances {
-    let mut all = Circumstances {
-        inherited_variables: applications::inherited_variables(world),
-        ..Circumstances::default()
-    };
+    let mut all = Circumstances::default();
     for entry in world.plan().iter() {
         let awaited = entry.request.iter().map(|(filter, nth)| (entry.id.clone(), filter.to_string(), *nth));
         all.awaited_requests.extend(awaited);
+        if let PlannedAction::Extension(Extension::Exec { variables, .. }) = &entry.action {
+            all.inherited_variables
+                .extend(variables.iter().filter(|it| it.value.is_none()).map(|it| it.name.clone()));
+        }
     }
     all
 }
