@@ -67,7 +67,9 @@ impl Secrets {
         while !rest.is_empty() {
             let matches = self.0.iter().filter_map(|value| {
                 let length = value.iter().zip(rest).take_while(|(one, other)| one == other).count();
-                (length >= value.len().clamp(DISTINCTIVE_LENGTH, 3 * DISTINCTIVE_LENGTH)).then_some(length)
+                let is_cut = length >= SHORTEST_MASKED && rest[length..].starts_with(CUT_MARK.as_bytes());
+                (is_cut || length >= value.len().clamp(DISTINCTIVE_LENGTH, 3 * DISTINCTIVE_LENGTH))
+                    .then_some(length)
             });
             let (part, length) = matches.max().map_or((&rest[..1], 1), |length| (MASK.as_bytes(), length));
             shown.extend(part);
@@ -167,6 +169,12 @@ fn password_of_url(value: &[u8]) -> Option<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_beginning_of_a_value_is_masked_where_a_quote_is_cut() {
+        let secrets = Secrets::new(vec!["open sesame".into()]);
+        assert_eq!(secrets.masked("open season, open ses…"), "open season, ***…");
+    }
 
     #[test]
     fn a_short_value_is_hidden_only_as_a_whole_string() {

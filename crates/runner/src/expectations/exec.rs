@@ -106,7 +106,9 @@ fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {
     let (status, output) = (format!("it exited with {}", ended.status), run.shown());
     let failure = ProgramFailure::all_in(&output).into_iter().next().unwrap_or_default();
     let line = &failure.line;
-    let quote: String = line.chars().take(LONGEST_QUOTE).collect();
+    let mut quote: String = line.chars().take(LONGEST_QUOTE).collect();
+    // By this mark a report finds the beginning of a secret.
+    quote.extend((quote.len() < line.len()).then_some(rcsim_observe::request::CUT_MARK));
     Some(Failure {
         miss: Miss::Broken,
         at_ns: ended.at_ns,
