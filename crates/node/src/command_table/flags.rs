@@ -61,14 +61,14 @@ const GROUPS: &[&str] = &[
 ];
 
 /// Pairs of a flag and the ACL category that it implies.
-const IMPLIED: &[(&str, &str)] = &[
-    ("write", "@write"),
-    ("readonly", "@read"),
-    ("admin", "@admin"),
-    ("admin", "@dangerous"),
-    ("pubsub", "@pubsub"),
-    ("fast", "@fast"),
-    ("blocking", "@blocking"),
+const IMPLIED: &[(Flags, Flags)] = &[
+    (Flags::of("write"), Flags::of("@write")),
+    (Flags::of("readonly"), Flags::of("@read")),
+    (Flags::of("admin"), Flags::of("@admin")),
+    (Flags::of("admin"), Flags::of("@dangerous")),
+    (Flags::of("pubsub"), Flags::of("@pubsub")),
+    (Flags::of("fast"), Flags::of("@fast")),
+    (Flags::of("blocking"), Flags::of("@blocking")),
 ];
 
 impl Flags {
@@ -139,7 +139,7 @@ impl Flags {
 
     /// The words of the flags, as COMMAND INFO shows them.
     pub(crate) fn words(self) -> impl Iterator<Item = &'static str> {
-        SHOWN.iter().copied().filter(move |word| self.any(Flags::of(word)))
+        self.words_among(SHOWN, 0)
     }
 
     /// The command's ACL categories, as COMMAND INFO shows them.
@@ -147,15 +147,23 @@ impl Flags {
         let mut all = self;
         for (flag, group) in IMPLIED {
             // Read-only script commands have the flag `readonly`, but are not in `@read`.
-            let is_script = *flag == "readonly" && self.any(Flags::of("@scripting"));
-            if self.any(Flags::of(flag)) && !is_script {
-                all = all.and(Flags::of(group));
+            let is_script = flag.any(Flags::READONLY) && self.any(const { Flags::of("@scripting") });
+            if self.any(*flag) && !is_script {
+                all = all.and(*group);
             }
         }
-        if !self.any(Flags::of("fast")) {
-            all = all.and(Flags::of("@slow"));
+        if !self.any(Flags::FAST) {
+            all = all.and(const { Flags::of("@slow") });
         }
-        GROUPS.iter().copied().filter(move |group| all.any(Flags::of(group)))
+        all.words_among(GROUPS, SHOWN.len() + HIDDEN.len())
+    }
+
+    fn words_among(
+        self,
+        list: &'static [&'static str],
+        first_bit: usize,
+    ) -> impl Iterator<Item = &'static str> {
+        list.iter().zip(first_bit..).filter(move |(_, bit)| self.any(Flags(1 << bit))).map(|(word, _)| *word)
     }
 }
 
