@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Measures what `rcsim test` saves by branches and by ending a run with its test.
 
-    measure-search.py RCSIM              suites of 10 and 100 tests; needs pytest and redis-py
-    measure-search.py RCSIM --real-time  the suite of 10 tests, also through real ports
-    measure-search.py RCSIM COMMAND...   each quoted command with and without branches, whose reports must agree
+measure-search.py RCSIM              suites of 10 and 100 tests; needs pytest and redis-py
+measure-search.py RCSIM --real-time  the suite of 10 tests, also through real ports
+measure-search.py RCSIM COMMAND...   each quoted command with and without branches, whose reports must agree
 """
 
 import json
@@ -32,12 +32,16 @@ def test_{0}(redis):
 
 
 class Cost(NamedTuple):
+    """The time of a command with all its processes, and its JSON."""
+
     processor_s: float
     wall_s: float
     report: dict[str, Any]
 
 
 def measure(words: list[str], folder: str = ".") -> Cost:
+    """Runs rcsim, which must reach a verdict."""
+
     def used() -> float:
         return sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2])
 
@@ -49,6 +53,7 @@ def measure(words: list[str], folder: str = ".") -> Cost:
 
 
 def compare_branches(search: list[str], commands: list[str]) -> None:
+    """Searches each command both ways, in turn."""
     forked_s = anew_s = 0.0
     for command in commands:
         words = ["--", *shlex.split(command)]
@@ -68,6 +73,7 @@ def write_suite(folder: str, tests: int) -> list[str]:
 
 
 def compare_suites(search: list[str], folder: str) -> None:
+    """Shows how a search grows with its tests."""
     small, large = (measure([*search, *write_suite(folder, tests)], folder) for tests in (10, 100))
     Path(folder, "quiet.json").write_text('{"name": "quiet", "end": "timeline"}')
     plain = measure([search[0], "run", "quiet.json", "--format", "json", *write_suite(folder, 100)], folder)
@@ -79,22 +85,23 @@ def compare_suites(search: list[str], folder: str) -> None:
 
 
 def compare_real_time(search: list[str], folder: str) -> None:
+    """Compares wall time, because outages take no processor time."""
     inside, real = (measure([*search, *mode, *write_suite(folder, 10)], folder) for mode in ([], ["--real-time"]))
     print(f"wall time: {inside.wall_s:.1f} s against {real.wall_s:.1f} s, {inside.wall_s / real.wall_s:.3f}")
 
 
 def main() -> None:
+    """Makes the comparison that the arguments select."""
     if len(sys.argv) < 2:
         sys.exit(__doc__)
     search = [str(Path(sys.argv[1]).resolve()), "test", "--jobs", "1", "--budget", "60min", "--format", "json"]
     with tempfile.TemporaryDirectory() as folder:
-        match sys.argv[2:]:
-            case []:
-                compare_suites(search, folder)
-            case ["--real-time"]:
-                compare_real_time(search, folder)
-            case commands:
-                compare_branches(search, commands)
+        if sys.argv[2:] == ["--real-time"]:
+            compare_real_time(search, folder)
+        elif sys.argv[2:]:
+            compare_branches(search, sys.argv[2:])
+        else:
+            compare_suites(search, folder)
 
 
 if __name__ == "__main__":

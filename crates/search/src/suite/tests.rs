@@ -1,3 +1,5 @@
+//! Where a run ends, for the output of each runner.
+
 use super::*;
 
 /// A `|` separates writes, which are this many ms apart.
