@@ -122,7 +122,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     drop(spinner);
     if ends_runs_early(arguments) && !search.knows_tests() && results.len() > stored {
         terminal.note(&format!(
-            "{} took {:.1} s; each went to the command's end, because its output shows no single tests",
+            "{} took {:.1} s; each went to the command's end, because rcsim cannot end it after a test",
             counted(results.len() - stored, "run"),
             stopwatch.millis() / 1000.0
         ));
