@@ -3,17 +3,20 @@
 //! Only the socket is replaced: the handshake, the parser, the timeouts, the routing and the retries are the crate's own.
 //! Write the code under test for any `ConnectionLike`, and call these functions from a host.
 
-use std::io;
+use std::future::poll_fn;
+use std::net::SocketAddr;
 use std::ops::{Deref, DerefMut};
+use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
+use std::task::Poll;
 
 use redis::aio::{ConnectionLike, MultiplexedConnection, PubSub};
 use redis::cluster::ClusterClient;
 use redis::cluster_async::Connect;
+use redis::io::AsyncDNSResolver;
 use redis::{
-    AsyncConnectionConfig, Cmd, ConnectionAddr, ConnectionInfo, ErrorKind, IntoConnectionInfo, Pipeline,
-    RedisFuture, RedisResult, Value,
+    AsyncConnectionConfig, Client, Cmd, ConnectionAddr, ConnectionInfo, ErrorKind, IntoConnectionInfo,
+    Pipeline, RedisError, RedisFuture, RedisResult, Value,
 };
 use tokio::task::JoinSet;
 
@@ -54,11 +57,16 @@ pub async fn node_with(
     url: impl IntoConnectionInfo,
     config: AsyncConnectionConfig,
 ) -> RedisResult<Connection> {
-    let (info, limit) = (url.into_connection_info()?, connection_timeout(&config)?);
-    let connect = async {
+    let info = url.into_connection_info()?;
+    let mut timeout = pin!(connection_timeout(config.clone()));
+    let mut connect = pin!(async {
         MultiplexedConnection::new_with_config(info.redis_settings(), open(&info).await?, config).await
-    };
-    let (inner, driver) = tokio::time::timeout(limit, connect).await.map_err(io::Error::from)??;
+    });
+    let (inner, driver) = poll_fn(|cx| match connect.as_mut().poll(cx) {
+        Poll::Pending => timeout.as_mut().poll(cx).map(Err),
+        ready => ready,
+    })
+    .await?;
     let mut tasks = JoinSet::new();
     tasks.spawn(driver);
     Ok(Connection { inner, _driver: Arc::new(tasks) })
@@ -144,20 +152,24 @@ async fn open(info: &ConnectionInfo) -> RedisResult<TcpStream> {
     Ok(TcpStream::connect(node, *port).await?)
 }
 
-/// The crate leaves this timeout to whoever opens the stream, but reveals it only through `Debug`.
-fn connection_timeout(config: &AsyncConnectionConfig) -> RedisResult<Duration> {
-    let text = format!("{config:?}");
-    let limit = text.split_once(" connection_timeout: ").and_then(|(_, rest)| {
-        let Some(rest) = rest.strip_prefix("Some(") else {
-            return rest.starts_with("None").then_some(Duration::MAX);
-        };
-        let (value, _) = rest.split_once(')')?;
-        let units = [("ns", 1e-9), ("µs", 1e-6), ("ms", 1e-3), ("s", 1.0)];
-        let seconds = units
-            .iter()
-            .find_map(|(unit, scale)| Some(value.strip_suffix(unit)?.parse::<f64>().ok()? * scale))?;
-        Some(Duration::try_from_secs_f64(seconds).unwrap_or(Duration::MAX))
-    });
-    let unknown = "rcsim-tokio cannot read the connection timeout of this release of redis; use redis 1.8";
-    limit.ok_or_else(|| (ErrorKind::InvalidClientConfig, unknown).into())
+/// Returns the crate's own error once the connection timeout has passed.
+///
+/// The configuration has no getter, and the crate applies the timeout only to sockets of its own. So it is given a name
+/// whose lookup never ends.
+async fn connection_timeout(config: AsyncConnectionConfig) -> RedisError {
+    struct Silent;
+
+    impl AsyncDNSResolver for Silent {
+        fn resolve<'a, 'b: 'a>(
+            &'a self,
+            _: &'b str,
+            _: u16,
+        ) -> RedisFuture<'a, Box<dyn Iterator<Item = SocketAddr> + Send + 'a>> {
+            Box::pin(std::future::pending())
+        }
+    }
+
+    let config = config.set_dns_resolver(Silent);
+    let client = Client::open("redis://timeout.invalid").expect("the URL is valid");
+    client.get_multiplexed_async_connection_with_config(&config).await.expect_err("the name has no address")
 }
