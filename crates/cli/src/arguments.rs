@@ -31,7 +31,7 @@ pub(crate) use model_check::ModelCheckArguments;
 pub(crate) use programs::ProgramArguments;
 pub(crate) use questions::{
     DiffArguments, ExplainArguments, GradeArguments, GradeFormat, LabArguments, LearnArguments, LessonFormat,
-    ServeArguments, ServeFormat, StartDate,
+    Question, ServeArguments, ServeFormat, StartDate,
 };
 pub(crate) use servers::{BuildArguments, ServerArguments, ServerChoice};
 pub(crate) use sweeps::{
@@ -364,7 +364,7 @@ Examples:
 pub(crate) struct NewArguments {
     /// The question [default: list them]
     #[arg(value_enum)]
-    pub(crate) question: Option<crate::new::Question>,
+    pub(crate) question: Option<Question>,
     /// The new file, or `-` for standard output. An existing file is never overwritten [default: QUESTION.json]
     pub(crate) file: Option<PathBuf>,
     /// The same as FILE

@@ -9,7 +9,6 @@ use rcsim_report::shell;
 use rcsim_scenario::Diagnostics;
 
 use crate::arguments::{CliCommand, ComposeFileArguments, ImportKind, listed_values};
-use crate::source::ScenarioSource;
 use crate::used_files;
 
 /// Maximum size of a file that a project names or mounts, in MiB.
@@ -86,14 +85,15 @@ fn has_file_variable() -> bool {
 
 /// Imports the project of a file or a folder, with the files of `-f`.
 pub(crate) fn import(
-    source: &ScenarioSource,
+    name: &String,
+    text: &str,
     arguments: &ComposeFileArguments,
 ) -> (Option<Imported>, Diagnostics) {
-    let named = Path::new(&source.name);
+    let named = Path::new(name);
     let absolute = |path: &Path| std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let folder = if named.is_dir() { named } else { named.parent().unwrap_or(named) };
     let folder = absolute(&folder.join("."));
-    let first = Some(&source.name).filter(|name| !named.is_dir() && arguments.files.first() != Some(name));
+    let first = Some(name).filter(|name| !named.is_dir() && arguments.files.first() != Some(name));
     let files = first.into_iter().chain(&arguments.files);
     let project = if !arguments.files.is_empty() {
         let files = files.clone();
@@ -103,7 +103,7 @@ pub(crate) fn import(
     } else if named.is_dir() {
         ComposeProject::default()
     } else {
-        ComposeProject::of_file(&with_slashes(named), &source.text)
+        ComposeProject::of_file(&with_slashes(named), text)
     };
     let options = ComposeOptions {
         profiles: arguments.profile.clone(),

@@ -7,8 +7,8 @@ use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, Layout, ShownRepairs, re
 use crate::arguments::{DoctorArguments, NodesArguments};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
+use crate::source;
 use crate::terminal::Terminal;
-use crate::{layout, source};
 
 /// The most nodes that a scenario can start from their own files.
 const MOST_NODES: usize = 1_000;
@@ -23,7 +23,7 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
         clusters(&arguments.files)?.into_iter().map(ClusterState::named_by_id).collect();
     let number = usize::from(arguments.repair.unwrap_or(1));
     let repairs = if arguments.all { ShownRepairs::All } else { ShownRepairs::Only(number) };
-    let (text, count) = report_with(&clusters, Layout { width: layout::screen_width(terminal), repairs });
+    let (text, count) = report_with(&clusters, Layout { width: terminal.screen_width(), repairs });
     if arguments.repair.is_some() && number > count {
         return Err(CommandError::Message(format!(
             "there is no repair {number}: doctor has {} for this input; leave out --repair",

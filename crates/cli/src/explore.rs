@@ -190,7 +190,7 @@ fn prepare(
         let (_, stored) = Folder::open_to_read(path).map_err(because)?;
         check_same_binaries(path, &stored, &binaries)?;
         if stored.scenario.runs_programs() && !arguments.program.allow_exec {
-            return Err(programs::not_allowed(&format!("the sweep in {}", path.display())));
+            return Err(crate::source::exec_not_allowed(&format!("the sweep in {}", path.display())));
         }
         let builds = binaries.builds_for(&stored.scenario)?;
         return reopen(path, builds, terminal);

@@ -2,16 +2,8 @@
 
 use rcsim_report::wrap;
 
-use crate::terminal::Terminal;
-
 /// A text begins below its name if it would have fewer characters beside it.
 const NARROWEST_TEXT: usize = 36;
-
-/// The width of the terminal, or that of COLUMNS; `None` if the result goes to a program.
-pub(crate) fn screen_width(terminal: &Terminal) -> Option<usize> {
-    let is_known = terminal.size().is_some() || std::env::var_os("COLUMNS").is_some();
-    is_known.then(|| terminal.report_width())
-}
 
 /// Names with their texts beside them, or below them if there is no room.
 pub(crate) fn two_columns(rows: &[(String, String)], indent: &str, width: usize) -> String {

@@ -11,7 +11,7 @@ use rcsim_scenario::action_aliases;
 use crate::arguments::{Catalogue, ListArguments};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
-use crate::{evidence, faults, layout, library, lookup};
+use crate::{evidence, faults, library, lookup};
 
 /// One line of a list, with its details.
 pub(crate) struct ListEntry {
@@ -51,7 +51,7 @@ pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exi
     let text = match (&arguments.explain, terminal.size()) {
         (Some(id), _) => lookup::wrapped(
             &explain(&entries, singular(what), id)?,
-            layout::screen_width(terminal).unwrap_or(usize::MAX),
+            terminal.screen_width().unwrap_or(usize::MAX),
         ),
         (None, Some(_)) => screen::list(what, &entries, arguments.all || arguments.word.is_some(), width),
         (None, None) => overview(&entries),

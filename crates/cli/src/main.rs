@@ -18,7 +18,7 @@
 //! | [`unused_options`] | warnings about options that have no effect |
 //! | [`input_line`] | lines of standard input |
 //! | [`interrupt`] | Ctrl-C, SIGTERM and SIGHUP |
-//! | [`exit`] | exit codes, and the handling of panics |
+//! | [`exit`], [`failure`] | exit codes; the printing of errors and panics |
 //! | [`progress`] | the progress of a sweep |
 //! | [`stopwatch`] | measures real time |
 
@@ -50,6 +50,7 @@ mod exhaustive;
 mod exit;
 mod explain;
 mod explore;
+mod failure;
 mod faults;
 mod file_limit;
 mod first_run;
@@ -99,12 +100,12 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 fn main() -> ExitCode {
     #[cfg(target_os = "linux")]
     interrupt::die_with_launcher();
-    let (mut arguments, typed) = arguments::parse().unwrap_or_else(|error| exit::refused(&error));
+    let (mut arguments, typed) = arguments::parse().unwrap_or_else(|error| failure::refused(&error));
     arguments.command.iter_mut().for_each(compose::complete);
     let terminal = Terminal::new(&arguments);
     interrupt::listen(&terminal);
     unused_options::warn(&arguments, &typed, &terminal);
-    exit::guarded(&terminal, || start(&arguments, &terminal)).into()
+    failure::guarded(&terminal, || start(&arguments, &terminal)).into()
 }
 
 fn start(arguments: &Arguments, terminal: &Terminal) -> Result<Exit, CommandError> {

@@ -8,7 +8,7 @@ use clap::ValueEnum;
 use rcsim_report::long_line::command_lines;
 use rcsim_report::shell;
 
-use crate::arguments::NewArguments;
+use crate::arguments::{NewArguments, Question};
 use crate::destination::cannot_write;
 use crate::exit::{CommandError, Exit};
 use crate::layout;
@@ -16,30 +16,6 @@ use crate::terminal::Terminal;
 
 /// Stands for the name of the file in a template.
 const FILE: &str = "FILE";
-
-/// The questions that have a template.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Question {
-    /// How long is the cluster down when a master dies, and what is lost?
-    Failover,
-    /// In which order should the nodes restart?
-    #[value(alias = "rolling-restart")]
-    Rollout,
-    /// Does the cluster survive the loss of a zone?
-    #[value(aliases = ["zones", "zone-loss"])]
-    Zone,
-    /// Which cluster-node-timeout should I choose?
-    #[value(aliases = ["timeout", "node timeout", "node_timeout", "cluster-node-timeout"])]
-    NodeTimeout,
-    /// Can I upgrade without an outage?
-    Upgrade,
-    /// How large must my backlog and output buffers be?
-    #[value(alias = "backlog")]
-    Buffers,
-    /// How long will the reshard take?
-    #[value(alias = "rebalance")]
-    Reshard,
-}
 
 impl Question {
     /// The scenario. The first command in its comments answers the question.

@@ -110,21 +110,13 @@ pub(crate) fn variant(
         source::with_programs(source, &common, &rcsim_runner::vocabulary(), shown, terminal)?;
     let count = scenario.timeline.iter().filter(|entry| entry.action.kind() == ActionKind::Exec).count();
     if !program.allow_exec && (has_foreign_variables || count > usize::from(!program.words.is_empty())) {
-        return Err(not_allowed(&source.name));
+        return Err(source::exec_not_allowed(&source.name));
     }
     local_cluster::publish_ports(&mut scenario, source);
     if let Some(port) = program.port {
         local_cluster::move_to_localhost(&mut scenario, port, source)?;
     }
     Ok((scenario, seed))
-}
-
-/// The error for a file or a folder whose scenario has `exec`.
-pub(crate) fn not_allowed(name: &str) -> CommandError {
-    CommandError::Message(format!(
-        "{name} has \"exec\" entries, which run programs of this machine; if you trust them, give --allow-exec to \
-         `rcsim run`, `explore`, `shrink`, `compare` or `explain`"
-    ))
 }
 
 /// The id and the variables of the first `exec` that a file has for the program's host, as one that rcsim has saved does.

@@ -1,5 +1,7 @@
 //! Finds scenarios: files, standard input, or embedded scenarios.
 
+mod conversion;
+
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -13,7 +15,8 @@ use rcsim_scenario::{
 use crate::arguments::{ComposeFileArguments, ScenarioArguments};
 use crate::exit::CommandError;
 use crate::terminal::Terminal;
-use crate::{compose, import, library, programs, unused_options, used_files};
+use crate::{compose, library, used_files};
+pub(crate) use conversion::{has_services, of_compose_file, of_fuzzer_file};
 
 /// The seed for scenarios without one.
 const DEFAULT_SEED: u64 = 1;
@@ -159,6 +162,14 @@ fn text_of(path: &Path) -> Result<String, String> {
     rcsim_scenario::decode(&bytes).map_err(|error| error.to_string())
 }
 
+/// The error for a file or a folder whose scenario has `exec`.
+pub(crate) fn exec_not_allowed(name: &str) -> CommandError {
+    CommandError::Message(format!(
+        "{name} has \"exec\" entries, which run programs of this machine; if you trust them, give --allow-exec to \
+         `rcsim run`, `explore`, `shrink`, `compare` or `explain`"
+    ))
+}
+
 /// Like [`rcsim_scenario::decode`], but replaces the bytes that are not text.
 pub(crate) fn lossy_text(bytes: &[u8]) -> String {
     rcsim_scenario::decode(bytes)
@@ -223,7 +234,7 @@ fn without_programs(
     terminal: &Terminal,
 ) -> Result<(Scenario, u64), CommandError> {
     let (scenario, seed) = with_programs(source, arguments, vocabulary, &mut ShownWarnings::new(), terminal)?;
-    if scenario.runs_programs() { Err(programs::not_allowed(&source.name)) } else { Ok((scenario, seed)) }
+    if scenario.runs_programs() { Err(exec_not_allowed(&source.name)) } else { Ok((scenario, seed)) }
 }
 
 /// Like [`for_many_seeds`], but the scenario may have `exec`. The caller must check that the user allows it.
@@ -318,10 +329,10 @@ pub(crate) fn readable(
         return Ok(ScenarioSource { text: scenario.to_json(), ..source });
     }
     let source = match source.imported {
-        None => import::converted(&source, arguments, terminal).unwrap_or(Ok(source))?,
+        None => conversion::converted(&source, arguments, terminal).unwrap_or(Ok(source))?,
         Some(_) => source,
     };
-    unused_options::warn_of_compose_options(&source, arguments, terminal);
+    conversion::warn_of_compose_options(&source, arguments, terminal);
     Ok(source)
 }
 

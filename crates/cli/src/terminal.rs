@@ -87,6 +87,11 @@ impl Terminal {
         Some((width.0.into(), height.0.into())).filter(|(width, height)| *width > 0 && *height > 0)
     }
 
+    /// The width of the terminal, or that of COLUMNS; `None` if the result goes to a program.
+    pub(crate) fn screen_width(&self) -> Option<usize> {
+        (self.size().is_some() || std::env::var_os("COLUMNS").is_some()).then(|| self.report_width())
+    }
+
     /// The width at which reports are wrapped: COLUMNS, or that of the terminal, or [`PIPE_WIDTH`]. Scripts read the
     /// output of `--quiet`, so that is wrapped only at a terminal.
     pub(crate) fn report_width(&self) -> usize {

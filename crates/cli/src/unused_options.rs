@@ -3,10 +3,7 @@
 //!
 //! clap's `requires` does not cover them all: it is waived if the required option conflicts with one that was typed.
 
-use crate::arguments::{
-    AblateFormat, Arguments, CliCommand, ComposeFileArguments, LessonFormat, TestClientFormat,
-};
-use crate::source::ScenarioSource;
+use crate::arguments::{AblateFormat, Arguments, CliCommand, LessonFormat, TestClientFormat};
 use crate::terminal::Terminal;
 
 /// Warns of each option without effect. `typed` has the long names of those on the command line.
@@ -15,29 +12,6 @@ pub(crate) fn warn(arguments: &Arguments, typed: &[String], terminal: &Terminal)
         if let Some(why) = arguments.command.as_ref().and_then(|command| why_unused(command, option)) {
             terminal.warning(&format!("--{option} has no effect {why}"));
         }
-    }
-}
-
-/// Warns of options for compose files if the source is none.
-pub(crate) fn warn_of_compose_options(
-    source: &ScenarioSource,
-    arguments: &ComposeFileArguments,
-    terminal: &Terminal,
-) {
-    if source.imported.as_ref().is_some_and(|file| file.is_compose) {
-        return;
-    }
-    let options = [
-        ("file", arguments.files.iter().any(|file| *file != source.name)),
-        ("profile", !arguments.profile.is_empty()),
-        ("create", arguments.create),
-        ("cluster", arguments.cluster.is_some()),
-        // The passwords of a valkey-fuzzer file are replaced too.
-        ("keep-passwords", arguments.keeps_passwords && source.imported.is_none()),
-    ];
-    for (option, _) in options.iter().filter(|(_, is_given)| *is_given) {
-        terminal
-            .warning(&format!("--{option} has no effect on {}, which is not a compose file", source.name));
     }
 }
 

@@ -1,4 +1,4 @@
-//! Arguments of the commands `learn`, `serve`, `explain` and `diff`.
+//! Arguments of the commands `new`, `learn`, `serve`, `explain` and `diff`.
 
 use std::net::IpAddr;
 use std::path::PathBuf;
@@ -244,4 +244,28 @@ pub(crate) struct DiffArguments {
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: TableFormat,
+}
+
+/// The questions that have a template.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum Question {
+    /// How long is the cluster down when a master dies, and what is lost?
+    Failover,
+    /// In which order should the nodes restart?
+    #[value(alias = "rolling-restart")]
+    Rollout,
+    /// Does the cluster survive the loss of a zone?
+    #[value(aliases = ["zones", "zone-loss"])]
+    Zone,
+    /// Which cluster-node-timeout should I choose?
+    #[value(aliases = ["timeout", "node timeout", "node_timeout", "cluster-node-timeout"])]
+    NodeTimeout,
+    /// Can I upgrade without an outage?
+    Upgrade,
+    /// How large must my backlog and output buffers be?
+    #[value(alias = "backlog")]
+    Buffers,
+    /// How long will the reshard take?
+    #[value(alias = "rebalance")]
+    Reshard,
 }

@@ -7,7 +7,7 @@ use std::path::Path;
 use rcsim_import::fuzzer::is_fuzzer_file;
 use serde_json::Value;
 
-use crate::{import, source};
+use crate::source;
 
 /// An old trace may have gigabytes.
 const INSPECTED_BYTES: u64 = 256 * 1024;
@@ -25,7 +25,7 @@ pub(super) fn is_scenario(path: &Path) -> bool {
         Some(fields) => begins_with_scenario_key(fields) || has_main_key(&text),
         // A page contains its scenario.
         None if text.starts_with("<!doctype html>") => false,
-        None => import::has_services(&text) || is_fuzzer_file(&text) || has_main_key(&text),
+        None => source::has_services(&text) || is_fuzzer_file(&text) || has_main_key(&text),
     }
 }
 
