@@ -44,15 +44,17 @@ pub(crate) fn options(
 }
 
 fn end(scenario: &Scenario, until: Option<Span>) -> String {
-    let then = match scenario.end() {
-        _ if until.is_some() => "",
-        RunEnd::Until => "",
-        RunEnd::Judged => ", then until every invariant is judged",
-        RunEnd::Timeline => " or the end of the timeline, then until every invariant is judged",
+    if let Some(until) = until {
+        return format!("{until} of virtual time");
+    }
+    let limit = format!("{} of virtual time", scenario.until);
+    let end = match (scenario.end() == RunEnd::Timeline, scenario.runs_programs()) {
+        (true, true) => format!("{limit} or the end of the timeline (later if a program still runs)"),
+        (true, false) => format!("{limit} or the end of the timeline"),
+        (false, true) => format!("{limit}, or longer if a program still runs"),
+        (false, false) => limit,
     };
-    let programs =
-        if until.is_none() && scenario.runs_programs() { ", or longer if a program still runs" } else { "" };
-    format!("{} of virtual time{programs}{then}", until.unwrap_or(scenario.until))
+    if scenario.end() == RunEnd::Until { end } else { end + ", then until every invariant is judged" }
 }
 
 /// Names the server binaries that ran, in place of the scenario's version if all nodes ran one.

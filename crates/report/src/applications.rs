@@ -185,8 +185,8 @@ fn programs<'a>(run: &'a Summary, application: &'a Application) -> impl Iterator
     })
 }
 
-/// The notes of an application and the lines of its programs, each after the time of its start in ns. Unless `is_whole`,
-/// the lines that a failure sums up are left out.
+/// The notes of an application and the lines of its programs, each after the time of its last text in ns. Unless
+/// `is_whole`, the lines that a failure sums up are left out.
 pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(u64, String)> {
     let mut all = application.notes.clone();
     for program in programs(run, application) {
@@ -195,7 +195,9 @@ pub fn output(run: &Summary, application: &Application, is_whole: bool) -> Vec<(
             for piece in said.text.split_inclusive('\n') {
                 let text = piece.trim_end_matches(['\r', '\n']);
                 match lines.last_mut().filter(|_| is_line_open) {
-                    Some((_, line)) => line.push_str(text),
+                    Some(_) if text.trim().is_empty() && piece.ends_with('\n') => {}
+                    // A test runner begins a line before a test, and adds the result afterwards.
+                    Some((at_ns, line)) => (*at_ns, *line) = (said.at_ns, std::mem::take(line) + text),
                     None => lines.push((said.at_ns, text.to_owned())),
                 }
                 is_line_open = !piece.ends_with('\n');

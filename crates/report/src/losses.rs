@@ -39,11 +39,19 @@ fn group_lines(
     let by = by.map_or("an unknown node".to_owned(), |place| names.place(place));
     let (from, to) = (stamp(first.acknowledged_ns, digits), stamp(last.acknowledged_ns, digits));
     let when = if losses.len() == 1 { format!("it at {from}") } else { format!("them from {from} to {to}") };
-    let fate = if last.is_removal { "was undone" } else { "is missing" };
+    let owner = names.place(last.owner);
+    let fate = match last.is_removal {
+        true => format!("was undone on {owner}"),
+        // An application may have written the key again since.
+        false if run.judgement().application(last.client).is_some() => {
+            format!("was missing on {owner} at {}", stamp(last.noticed_ns.max(last.acknowledged_ns), digits))
+        }
+        false => format!("is missing on {owner}"),
+    };
     let mut lines = vec![
         format!("{} lost: {by} acknowledged {when}", counted_with_commas(losses.len() as u64, "write")),
         format!("    cause: {} ({})", cause.sentence(), cause.word()),
-        format!("    example: {} {fate} on {}", described(last, run), names.place(last.owner)),
+        format!("    example: {} {fate}", described(last, run)),
     ];
     lines.extend(wait_replies(losses).map(|line| format!("    {line}")));
     lines

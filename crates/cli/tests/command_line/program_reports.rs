@@ -56,6 +56,26 @@ fn a_report_has_the_assertion_then_the_requests_then_the_cluster() {
 
 #[test]
 #[ignore = "slow"]
+fn a_line_comes_after_the_requests_that_were_sent_while_it_was_printed() {
+    let code = "print('a.py ', end='', flush=True); ask('INCR b'); print('F'); assert not ask('GET b')";
+    assert_in_order(&run("report-line", LOST_REPLY, code, "app run", 1), &["RAN TWICE", "> a.py F", "GET b"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lost_write_that_was_repeated_is_not_said_to_be_missing_still() {
+    let (timeline, code) = (
+        r#"{ "when": { "command": "SET" }, "lose-write": true, "for": "1s" }"#,
+        "ask('SET b 1'); time.sleep(0.5); ask('SET b 1', b'n4')",
+    );
+    assert_in_order(
+        &run("report-repeated", timeline, code, "app run", 0),
+        &["(SET) was missing on n4 at T+"],
+    );
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_lost_write_is_marked_and_retries_are_folded() {
     let code = "idle = socket.create_connection((b'n1', 6379)); ask('SET b 1')\nfor i in range(9): ask('GET b', b'n2')\nassert b'$1' in ask('GET b', b'n4')";
     let timeline = r#"{ "when": { "command": "SET" }, "lose-write": true }"#;
