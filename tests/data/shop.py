@@ -43,6 +43,33 @@ def sets():
     assert ask("GET", "b") == "1", "the value is gone"
 
 
+def cleans_up():
+    start = time.time()
+    ask("SET", "b", "1")
+    ask("GET", "{b}:other")
+    count = ask("DEL", "b")
+    assert count == "1" if "counting" in sys.argv else time.time() < start + 0.1, "no"
+
+
+def tears_down():
+    import atexit
+    import select
+
+    link = socket.create_connection((b"n1", 6379))
+    atexit.register(lambda: link.close() or print("closed"))
+    link.sendall(b"GET b\r\n")
+    is_answered = select.select([link], [], [], 0.5)[0]
+    link.close() if "first" in sys.argv else None
+    assert is_answered, "not yet"
+
+
+def waits():
+    link = socket.create_connection((b"n1", 6379))
+    for command in ("SET b 1", f"WAIT {sys.argv[2]} 3000"):
+        link.sendall(f"{command}\r\n".encode())
+        link.recv(999)
+
+
 def gives_up():
     ask("GET", "b", tries=3)
 

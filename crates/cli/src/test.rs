@@ -15,7 +15,7 @@ use rcsim_explore::injections::{self, Extent, SearchFolder};
 use rcsim_protocol::phrases::counted;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{ActionKind, Scenario};
-use rcsim_search::{Abilities, Ending, Observed, Results, Search};
+use rcsim_search::{Abilities, CommandKind, Ending, Observed, Results, Search};
 use serde_json::json;
 
 use crate::arguments::{MergeArguments, TestArguments};
@@ -50,10 +50,10 @@ trait Venue: Sync {
 }
 
 pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let (given, mut arguments) = (arguments.program.words.len(), arguments.clone());
+    let (mut kind, mut arguments) = (CommandKind::Other, arguments.clone());
     if ends_runs_early(&arguments) {
         let program = &mut arguments.program;
-        program.words = rcsim_search::with_runner_options(
+        (program.words, kind) = rcsim_search::with_runner_options(
             &program.words,
             &program.variables,
             is_script(&program.words[0]),
@@ -79,7 +79,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let files = (arguments.expect.as_deref(), arguments.write_expected.as_deref(), arguments.html.as_deref());
     let output = Output::open(arguments.format, files, folder)?;
     let (spinner, interrupted) = (Spinner::new("running without faults", terminal), interrupt::flag());
-    let planned = plan(&*venue, arguments, arguments.program.words.len() > given);
+    let planned = plan(&*venue, arguments, kind);
     if interrupted.load(Ordering::Relaxed) {
         terminal.interrupted("no fault was tried");
         return Ok(Exit::Interrupted);
@@ -155,11 +155,7 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     output.write((&outline, &results, outline.injection_count()), &repeat, terminal)
 }
 
-fn plan(
-    venue: &dyn Venue,
-    arguments: &TestArguments,
-    has_added_options: bool,
-) -> Result<Search, CommandError> {
+fn plan(venue: &dyn Venue, arguments: &TestArguments, kind: CommandKind) -> Result<Search, CommandError> {
     let calm = venue
         .run_part(venue.base(), Extent::Needed(None))
         .map_err(|error| CommandError::from_lines(&error))?;
@@ -187,7 +183,7 @@ fn plan(
         with_output(format!("the command got no request served, so no fault was tried; {help}"))
     })?;
     if ends_runs_early(arguments) {
-        search.end_runs_early(&calm.summary, has_added_options);
+        search.end_runs_early(&calm.summary, kind);
     }
     Ok(search)
 }

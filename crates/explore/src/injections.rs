@@ -34,9 +34,9 @@ pub fn run(
 ) {
     let (timer, goes_on) = (SweepTimer::start(), || !control.interrupted.load(Ordering::Relaxed));
     let is_in_budget = || goes_on() && control.budget.is_none_or(|budget| timer.elapsed() < budget);
-    let judge = |index: usize, extent| {
-        let scenario = search.scenario(index);
-        run(&scenario, extent).map(|observed| (search.judge(index, &scenario, &observed), observed))
+    let judge = |index: usize, extent: Extent| {
+        let (scenario, mut rerun) = (search.scenario(index), |other| run(&other, extent.clone()).ok());
+        run(&scenario, extent.clone()).map(|it| (search.judge(index, &scenario, &it, &mut rerun), it))
     };
     let finish =
         |judged: Result<_, _>| goes_on().then(|| judged.map_or_else(InjectionResult::Error, |(it, _)| it));

@@ -18,6 +18,8 @@ pub struct RequestLog {
     requests: Arc<VecDeque<LoggedRequest>>,
     forgotten: u64,
     given_up_until_ns: Option<u64>,
+    /// When a request was abandoned, in ns, and the bytes that the program had printed by then; only where those change.
+    printed_at_closes: Vec<(u64, usize)>,
 }
 
 /// One attempt at a command, or something else that happened on a connection.
@@ -155,6 +157,20 @@ impl RequestLog {
     /// Makes [`RequestLog::was_given_up`] true of the requests that were abandoned up to this time.
     pub fn give_up_until(&mut self, ns: u64) {
         self.given_up_until_ns = Some(ns);
+    }
+
+    /// For an abandoned request, the bytes that its program had printed when it closed the connection.
+    pub fn printed_before_close(&self, request: &LoggedRequest) -> Option<usize> {
+        let ended_ns = request.ended_ns.filter(|_| request.end == RequestEnd::Abandoned)?;
+        let count = self.printed_at_closes.partition_point(|(ns, _)| *ns <= ended_ns);
+        Some(self.printed_at_closes[..count].last().map_or(0, |(_, bytes)| *bytes))
+    }
+
+    /// Notes the value of [`RequestLog::printed_before_close`]. Of several closes in one instant, the first counts.
+    pub fn note_close(&mut self, ns: u64, printed: usize) {
+        if self.printed_at_closes.last().is_none_or(|last| last.0 < ns && last.1 != printed) {
+            self.printed_at_closes.push((ns, printed));
+        }
     }
 
     /// Appends a request that waits, and returns it. At most `limit` are kept.

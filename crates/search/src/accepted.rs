@@ -43,5 +43,24 @@ impl Accepted {
 }
 
 fn accepts(line: &str, id: &str) -> bool {
-    line.strip_suffix('*').map_or(line == id, |beginning| id.starts_with(beginning))
+    let matches = |id: &str| line.strip_suffix('*').map_or(line == id, |beginning| id.starts_with(beginning));
+    // Whether pytest names the exception of a bare `assert` depends on its option `--tb`.
+    let (named, bare) = (": AssertionError: assert ", ": assert ");
+    matches(id) || matches(&id.replacen(named, bare, 1)) || matches(&id.replacen(bare, named, 1))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_line_holds_for_either_traceback_of_pytest() {
+        let ids = ["assert # == #", "AssertionError: assert # == #"]
+            .map(|it| format!("wrong result: test_a: {it}"));
+        for line in &ids {
+            let accepted = Accepted::parse(line).unwrap();
+            assert!(ids.iter().all(|id| accepted.covers(id)), "{line}");
+            assert!(!accepted.covers("wrong result: test_a: AssertionError: assert # < #"), "{line}");
+        }
+    }
 }

@@ -12,13 +12,16 @@
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //!
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
+//! A clean-up sees nothing: if only deletions and listings have seen the keys, a second run decides (`clean_up`).
 //! *Only delayed* means that none failed for good or was given up, and that there was no scan, subscription or WATCH. If a
 //! write ran twice, only the first two rows apply. Each row has a twin in `tests` that stays a bug.
 
+mod clean_up;
+mod dependence;
 mod evidence;
 mod losses;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::{Application, Summary};
@@ -29,14 +32,19 @@ use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
 
 use crate::errors::TIMEOUT_WORDS;
 use crate::fault::{COLUMNS, Fault};
-use crate::kinds::Call;
 use crate::result::{Failure, InjectionResult, Outcome};
 use crate::{Search, pattern};
+use dependence::{Dependence, evidence_line};
 use evidence::Evidence;
 
 const REQUEST_LINES: usize = 6;
 /// In characters.
 const LONGEST_LINE: usize = 200;
+/// The wire cannot tell a timeout from a `finally` block that closes the client.
+const GIVEN_UP: &str = "was given up before the failure; unless a teardown did that, a timeout was swallowed";
+
+/// Makes a further run of the user's code; `None` if it could not be judged.
+pub type Rerun<'a> = &'a mut dyn FnMut(Scenario) -> Option<Observed>;
 
 /// A finished run.
 #[derive(Clone, Debug)]
@@ -94,6 +102,15 @@ impl Observed {
             && self.summary.judgement().applications().iter().any(|it| it.has_met_fault)
     }
 
+    /// Its output and the failures in it; `None` if it has passed.
+    fn failures(&self) -> Option<(&str, Vec<ProgramFailure>)> {
+        match &self.ending {
+            Ending::Passed => None,
+            Ending::Hangs => Some(("", vec![hang(&self.summary)])),
+            Ending::Failed(output) => Some((output, ProgramFailure::all_in(output))),
+        }
+    }
+
     /// Takes the lost writes from the summary.
     pub fn new(summary: Summary, ending: Ending) -> Observed {
         let own = summary.losses.iter().filter(|loss| summary.judgement().application(loss.client).is_some());
@@ -110,32 +127,48 @@ impl Ending {
 }
 
 impl Search {
-    /// Judges the run of [`Search::scenario`].
-    pub fn judge(&self, index: usize, scenario: &Scenario, run: &Observed) -> InjectionResult {
+    /// Judges the run of [`Search::scenario`]. Few failures need a `rerun`.
+    pub fn judge(
+        &self,
+        index: usize,
+        scenario: &Scenario,
+        run: &Observed,
+        rerun: Rerun<'_>,
+    ) -> InjectionResult {
         let faults = Vec::from_iter(self.outline().injections[index].iter().map(|(fault, _)| *fault));
-        judge(&faults, &self.applications, scenario, run)
+        judge(&faults, &self.applications, scenario, run, rerun)
     }
 }
 
 /// `calm` has the applications of the run without faults.
-fn judge(faults: &[Fault], calm: &[Application], scenario: &Scenario, run: &Observed) -> InjectionResult {
+fn judge(
+    faults: &[Fault],
+    calm: &[Application],
+    scenario: &Scenario,
+    run: &Observed,
+    rerun: Rerun<'_>,
+) -> InjectionResult {
     let summary = &run.summary;
-    let (failures, output) = match &run.ending {
-        Ending::Passed if run.has_met_faults() => return InjectionResult::Passed,
-        Ending::Passed => return InjectionResult::NotMet,
-        Ending::Hangs => (vec![hang(summary)], ""),
-        Ending::Failed(output) => (ProgramFailure::all_in(output), &**output),
+    let Some((output, failures)) = run.failures() else {
+        return if run.has_met_faults() { InjectionResult::Passed } else { InjectionResult::NotMet };
     };
     let started = faults.iter().copied().filter(|fault| has_come(*fault, summary)).collect();
-    let Some(evidence) = Evidence::of(summary.judgement().applications(), calm, started) else {
+    let mut failure = failures.first().cloned().unwrap_or_default();
+    let applications = summary.judgement().applications();
+    let Some(evidence) = Evidence::of(applications, calm, started, (output, failure.clone())) else {
         return InjectionResult::Error("it failed before any fault".to_owned());
     };
     let hangs = run.ending == Ending::Hangs;
-    let trouble = |failure: &ProgramFailure| evidence.fatal_trouble(failure, output).filter(|_| !hangs);
-    let mut failure = failures.first().cloned().unwrap_or_default();
+    let trouble = |failure: &ProgramFailure| evidence.fatal_trouble(failure).filter(|_| !hangs);
     let is_unexplained = |it: &&ProgramFailure| trouble(it).is_none() && !names_timeout(it);
-    let fatal = trouble(&failure);
-    let dependence = Dependence::of(run, &evidence, &failure).filter(|_| fatal.is_none());
+    let (fatal, mut clean_up) = (trouble(&failure), None);
+    let mut has_mattered = |reach: &_| {
+        let found = evidence.harmless_clean_up(reach, (scenario, run), rerun);
+        clean_up = clean_up.or(found);
+        found.is_none()
+    };
+    let dependence =
+        fatal.is_none().then(|| Dependence::of(run, &evidence, &failure, &mut has_mattered)).flatten();
     let (outcome, mut occasion) = match (fatal, &dependence) {
         (Some(trouble), _) => (Outcome::GaveUp, trouble.occasion(evidence.is_node_down())),
         (_, Some(dependence)) => (Outcome::Depends, dependence.occasion.to_owned()),
@@ -170,7 +203,12 @@ fn judge(faults: &[Fault], calm: &[Application], scenario: &Scenario, run: &Obse
     }
     let id = Vec::from_iter(id.join(": ").trim_end_matches('*').split_whitespace()).join(" ");
     let mut requests = rcsim_report::requests::around_fault(summary, REQUEST_LINES);
-    requests.extend(dependence.map(|it| it.line(&Secrets::of(summary))));
+    let remarks = [
+        dependence.map(|it| (it.witness, it.evidence)),
+        clean_up.map(|call| (Some(call), "missed a key, but the failure stays if the key is put back")),
+        evidence.given_up().filter(|_| outcome == Outcome::WrongResult).map(|call| (Some(call), GIVEN_UP)),
+    ];
+    requests.extend(remarks.into_iter().flatten().next().map(|it| evidence_line(it, &Secrets::of(summary))));
     InjectionResult::Failed(Box::new(Failure {
         group: group.unwrap_or_else(|| id.clone()),
         id: in_line(&id).into_owned(),
@@ -183,60 +221,6 @@ fn judge(faults: &[Fault], calm: &[Application], scenario: &Scenario, run: &Obse
         scenario: scenario.to_json(),
         repeats: None,
     }))
-}
-
-/// What a failure depends on.
-struct Dependence<'a> {
-    /// The words after "depends".
-    occasion: &'static str,
-    /// The request that shows it, which is the subject of `evidence`.
-    witness: Option<&'a Call<'a>>,
-    evidence: &'static str,
-}
-
-impl<'a> Dependence<'a> {
-    /// That of a failure which does not name the error of a request.
-    fn of(run: &Observed, evidence: &'a Evidence<'a>, failure: &ProgramFailure) -> Option<Dependence<'a>> {
-        let (lost, timing) = ("on a write that Redis may lose", "on timing");
-        let found = |occasion, witness, evidence| Some(Dependence { occasion, witness, evidence });
-        if let Some(keys) = evidence.lost_keys(run) {
-            if let Some(call) = evidence.first_to_see(&keys) {
-                return found(lost, Some(call), "came to a master that lacks an acknowledged write");
-            }
-            if evidence.has_unrecorded_reader(&run.summary) {
-                return found(
-                    lost,
-                    None,
-                    "a write was lost, and the scenario's own commands or checks may have missed it",
-                );
-            }
-        }
-        if evidence.has_run_twice() {
-            None
-        } else if let Some(call) = evidence.missed_message() {
-            found("on a message that Redis may lose", Some(call), "ran while a subscriber was reconnecting")
-        } else if let Some(call) = evidence.use_of_expired_key(failure) {
-            found("on a key that may expire", Some(call), "came after the key's TTL had ended")
-        } else if run.ending == Ending::Hangs || names_timeout(failure) || !evidence.is_only_delayed() {
-            None
-        } else if let Some(call) = evidence.still_waiting() {
-            found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed")
-        } else {
-            found(timing, None, "the replies were late, but the same as without faults")
-                .filter(|_| evidence.has_calm_results())
-        }
-    }
-
-    fn line(&self, secrets: &Secrets) -> String {
-        let words = self
-            .witness
-            .into_iter()
-            .flat_map(|call| [call.command.name()].into_iter().chain(call.keys().next()));
-        let subject = String::from_iter(
-            words.map(|it| format!("{} ", String::from_utf8_lossy(&secrets.masked_word(it)))),
-        );
-        format!("evidence: {}{}", in_line(&subject), self.evidence)
-    }
 }
 
 /// The second fault of a pair may never get its request.

@@ -90,6 +90,14 @@ impl<'a> Call<'a> {
         self.is_any(&["SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE"])
     }
 
+    /// Whether its reply may depend on any key of its node.
+    pub(crate) fn reads_all_keys(&self) -> bool {
+        self.is_any(&["SCAN", "KEYS", "DBSIZE", "RANDOMKEY", "WAIT", "WAITAOF"])
+            || self.is_any(&["CLUSTER"])
+                && ["COUNTKEYSINSLOT", "GETKEYSINSLOT"].iter().any(|it| self.command.is(1, it))
+            || self.is_any(&["INFO"]) && self.command.is(1, "KEYSPACE")
+    }
+
     /// The TTL that it has set, in ms. On a server binary, that of a script is unknown.
     pub(crate) fn ttl_ms(&self) -> Option<u64> {
         match self.request.has_changed_data {

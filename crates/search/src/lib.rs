@@ -26,8 +26,8 @@ mod result;
 mod suite;
 
 pub use accepted::Accepted;
-pub use judge::{Ending, Observed};
+pub use judge::{Ending, Observed, Rerun};
 pub use plan::{Abilities, Outline, Search, node_timeout_ms};
 pub use report::{Finding, Report};
 pub use result::{Failure, InjectionResult, Outcome, Results};
-pub use suite::{Watch, with_runner_options};
+pub use suite::{CommandKind, Watch, with_runner_options};

@@ -48,7 +48,7 @@ pub struct Failure {
     /// The application's own message.
     pub line: String,
     pub(crate) place: Option<String>,
-    /// The requests around the fault, as lines. If it depends on something, the last line is the evidence.
+    /// The requests around the fault, as lines. The last may be the evidence for the outcome.
     pub(crate) requests: Vec<String>,
     /// The text of the scenario that repeats it.
     pub scenario: String,

@@ -19,7 +19,7 @@ use rcsim_observe::Summary;
 use rcsim_observe::summary::Said;
 use rcsim_scenario::{ActionKind, Scenario};
 
-pub use options::with_runner_options;
+pub use options::{CommandKind, with_runner_options};
 pub use watch::Watch;
 
 /// The tests as they have passed without faults.
@@ -29,6 +29,8 @@ pub(crate) struct Suite {
     /// In the order of their results.
     tests: Vec<Test>,
     output: String,
+    /// Whether a failed test fails the command. A script may try it again, as in `pytest || pytest --lf`.
+    is_failure_final: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,16 +55,17 @@ struct Test {
 
 impl Suite {
     /// `None` unless the verdict depends on nothing but the tests of one program.
-    pub(crate) fn of(base: &Scenario, calm: &Summary) -> Option<Suite> {
-        let of_kind = |kind| base.timeline.iter().filter(move |entry| entry.action.kind() == kind);
+    pub(crate) fn of(base: &Scenario, calm: &Summary, kind: CommandKind) -> Option<Suite> {
+        let of_kind =
+            |kind: ActionKind| base.timeline.iter().filter(move |entry| entry.action.kind() == kind);
         let [entry] = Vec::from_iter(of_kind(ActionKind::Exec))[..] else { return None };
         let run = calm.programs.last().filter(|run| run.id == entry.id)?;
         let is_alone = base.expect.is_empty() && of_kind(ActionKind::Check).next().is_none();
         let command = entry.action.program()?.title;
-        (is_alone && run.ended?.status == 0).then(|| Suite::read(&command, &run.output))?
+        (is_alone && run.ended?.status == 0).then(|| Suite::read(&command, kind, &run.output))?
     }
 
-    fn read(command: &str, printed: &[Said]) -> Option<Suite> {
+    fn read(command: &str, kind: CommandKind, printed: &[Said]) -> Option<Suite> {
         let output = String::from_iter(printed.iter().map(|said| &*said.text));
         // These hold back the results of tests that run side by side.
         let signs = ["--test-concurrency", " workers [", "bringing up nodes"];
@@ -70,7 +73,7 @@ impl Suite {
             return None;
         }
         let (runner, tests) = progress::read(&output, printed)?;
-        Some(Suite { runner, tests, output })
+        Some(Suite { runner, tests, output, is_failure_final: kind != CommandKind::Other })
     }
 
     /// The number of results after which all tests that can have begun by this time have ended; `None` if that takes all.
@@ -85,10 +88,10 @@ impl Suite {
 
     /// Whether the next test has begun when a failure ends the run.
     pub(crate) fn prints_late(&self) -> bool {
-        self.runner == Runner::Node
+        self.is_failure_final && self.runner == Runner::Node
     }
 
-    /// Ends a run after this many results, or when it has reported a failure.
+    /// Ends a run after this many results, or when it has reported a failure that is final.
     pub(crate) fn watch(self: &Arc<Self>, results: Option<usize>) -> Watch {
         Watch::new(Arc::clone(self), results)
     }

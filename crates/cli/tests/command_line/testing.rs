@@ -36,6 +36,11 @@ fn findings(report: &Value) -> Vec<String> {
     report["findings"].as_array().unwrap().iter().map(describe).collect()
 }
 
+/// The outcome of the first run with this fault.
+fn outcome<'a>(report: &'a Value, fault: &str) -> &'a Value {
+    &report["runs"].as_array().unwrap().iter().find(|run| run["faults"][0]["fault"] == fault).unwrap()["outcome"]
+}
+
 /// Each milder outcome has a neighbour with the same fault that stays a wrong result.
 #[test]
 #[ignore = "slow"]
@@ -79,11 +84,7 @@ fn the_outcomes_are_kept_apart() {
         let report = search(&folder, "", application, code);
         assert_eq!(findings(&report).join("; "), expected, "{application}");
         if application == "swallows" {
-            let is_crash = |run: &&Value| run["faults"][0]["fault"] == "node-dies";
-            assert_eq!(
-                report["runs"].as_array().unwrap().iter().find(is_crash).unwrap()["outcome"],
-                "wrong-result"
-            );
+            assert_eq!(outcome(&report, "node-dies"), "wrong-result");
         }
     }
 }
@@ -92,12 +93,46 @@ fn the_outcomes_are_kept_apart() {
 #[ignore = "slow"]
 fn a_missed_message_is_excused_only_if_the_subscriber_comes_back() {
     let folder = workplace("test-messages");
-    for (application, code, outcome) in [("listens", 5, "depends"), ("listens forgetful", 1, "wrong-result")]
+    for (application, code, expected) in [("listens", 5, "depends"), ("listens forgetful", 1, "wrong-result")]
     {
-        let report = search(&folder, "", application, code);
-        let is_reset = |run: &&Value| run["faults"][0]["fault"] == "subscriber-reset";
-        assert_eq!(report["runs"].as_array().unwrap().iter().find(is_reset).unwrap()["outcome"], outcome);
+        assert_eq!(outcome(&search(&folder, "", application, code), "subscriber-reset"), expected);
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_deletion_excuses_a_failure_only_if_its_count_is_checked() {
+    let folder = workplace("test-clean-up");
+    assert_eq!(outcome(&search(&folder, "", "cleans_up", 1), "write-lost"), "wrong-result");
+    assert_eq!(outcome(&search(&folder, "", "cleans_up counting", 1), "write-lost"), "depends");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_connection_that_is_closed_after_the_failure_is_no_swallowed_timeout() {
+    let folder = workplace("test-teardown");
+    assert_eq!(outcome(&search(&folder, "", "tears_down", 5), "node-frozen"), "depends");
+    assert_eq!(outcome(&search(&folder, "", "tears_down first", 1), "node-frozen"), "wrong-result");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_run_goes_on_after_its_program_while_the_scenario_has_a_check() {
+    let folder = workplace("test-later-check");
+    let check =
+        r#"{ "at": "4s", "command": { "node": "master-of:{b}", "argv": ["GET", "b"] }, "reply": "1" }"#;
+    let options = format!("lost.json --shard 1/99 --set 'timeline=[{check}]'");
+    assert_eq!(outcome(&search(&folder, &options, "counts lenient", 1), "reply-lost"), "wrong-result");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_lagging_replica_is_met_by_a_wait_for_it() {
+    let folder = workplace("test-wait");
+    let lag = r#"--set 'timeline=[{ "when": { "command": "SET" }, "lag-replicas": "it", "by": "1s", "for": "2s" }]'"#;
+    bash(&folder, &format!("rcsim run lost.json {lag} -- {SHOP} waits 1"), 0);
+    // With one replica, this WAIT takes its whole timeout anyway.
+    bash(&folder, &format!("rcsim run lost.json {lag} -- {SHOP} waits 2"), 5);
 }
 
 #[test]

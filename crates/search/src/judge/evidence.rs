@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::program_failure::ProgramFailure;
+use rcsim_observe::program_failure::{ProgramFailure, without_colours};
 use rcsim_observe::request::Resend;
 use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestLog, RequestSubject};
 use rcsim_protocol::SharedSort;
@@ -23,6 +23,9 @@ pub(super) struct Evidence<'a> {
     pub(super) calm: Vec<Call<'a>>,
     /// When the first request that has triggered a fault was sent.
     pub(super) start_ns: u64,
+    /// The program's output, and the first failure in it.
+    output: &'a str,
+    failure: ProgramFailure,
 }
 
 impl<'a> Evidence<'a> {
@@ -31,11 +34,13 @@ impl<'a> Evidence<'a> {
         applications: &'a [Application],
         calm: &'a [Application],
         faults: Vec<Fault>,
+        (output, failure): (&'a str, ProgramFailure),
     ) -> Option<Evidence<'a>> {
         let (calls, calm) = (work_of(applications), work_of(calm));
         let hit = calls.iter().find(|call| call.request.fault.is_some()).map(|call| call.request.sent_ns);
         let may_be_forgotten = applications.iter().any(|it| it.requests.forgotten() > 0);
-        Some(Evidence { applications, faults, calls, calm, start_ns: hit.or(may_be_forgotten.then_some(0))? })
+        let start_ns = hit.or(may_be_forgotten.then_some(0))?;
+        Some(Evidence { applications, faults, calls, calm, start_ns, output, failure })
     }
 
     pub(super) fn is_node_down(&self) -> bool {
@@ -43,9 +48,9 @@ impl<'a> Evidence<'a> {
     }
 
     /// An exception may wrap the error, but a check has to quote it. Errors that were only logged do not count.
-    pub(super) fn fatal_trouble(&self, failure: &ProgramFailure, output: &str) -> Option<Trouble> {
-        let trace =
-            output.lines().take(failure.span.end).skip(failure.span.start).filter(|_| !failure.is_assertion);
+    pub(super) fn fatal_trouble(&self, failure: &ProgramFailure) -> Option<Trouble> {
+        let trace = self.output.lines().take(failure.span.end).skip(failure.span.start);
+        let trace = trace.filter(|_| !failure.is_assertion);
         // What looks like a retry may be the first request of the next test.
         let attempts =
             self.attempts().filter(|(.., next)| *next != Some(Resend::Direct) || failure.test.is_some());
@@ -108,15 +113,27 @@ impl<'a> Evidence<'a> {
     }
 
     pub(super) fn has_failed_request(&self) -> bool {
+        self.failed_requests().next().is_some()
+    }
+
+    /// The first failed request, if all have failed only in that their sender has stopped waiting.
+    pub(super) fn given_up(&self) -> Option<&Call<'a>> {
+        let first = self.failed_requests().next().filter(|_| self.failed_requests().all(is_unanswered))?;
+        self.calls.iter().find(|call| std::ptr::eq(call.request, first))
+    }
+
+    fn failed_requests(&self) -> impl Iterator<Item = &'a LoggedRequest> {
         let is_work = |request: &LoggedRequest| {
             request.keys().next().is_some() || request.command().is_some_and(|it| it.is(0, "EXEC"))
         };
-        self.attempts().any(|(log, request, next)| {
-            next.is_none()
+        self.attempts().filter_map(move |(log, request, next)| {
+            let has_failed = next.is_none()
                 && is_work(request)
                 && Trouble::of(request).is_some()
                 && !self.has_waited_to_the_end(log, request)
-                && !self.is_script_resent(request)
+                && !self.is_closed_after_failure(log, request)
+                && !self.is_script_resent(request);
+            has_failed.then_some(request)
         })
     }
 
@@ -156,6 +173,20 @@ impl<'a> Evidence<'a> {
                 || self.calls.iter().rev().any(is_concurrent))
     }
 
+    /// Whether the failure was printed first, so that it is a teardown and no timeout that has closed the connection.
+    fn is_closed_after_failure(&self, log: &RequestLog, request: &LoggedRequest) -> bool {
+        let printed = log.printed_before_close(request).and_then(|bytes| self.output.get(..bytes));
+        let printed = without_colours(printed.unwrap_or_default());
+        // pytest and unittest mark a failed test at once, and print its traceback at the end.
+        let is_mark = |word: &str| {
+            ["FAILED", "FAIL"].contains(&word)
+                || word.ends_with('F') && word.bytes().all(|it| b".sxXF".contains(&it))
+        };
+        let last_word = printed.split_whitespace().rfind(|word| *word != "[" && !word.ends_with("%]"));
+        self.failure.test.is_some() && last_word.is_some_and(is_mark)
+            || !self.failure.span.is_empty() && printed.lines().count() > self.failure.span.start
+    }
+
     /// Whether it got NOSCRIPT, and the client then sent the script itself.
     fn is_script_resent(&self, request: &LoggedRequest) -> bool {
         let later = &self.calls[self.calls.partition_point(|it| it.request.sent_ns <= request.sent_ns)..];
@@ -170,18 +201,10 @@ pub(super) fn is_unanswered(request: &LoggedRequest) -> bool {
     matches!(request.end, RequestEnd::Abandoned | RequestEnd::Waiting)
 }
 
-/// Whether its reply may depend on any key of its node.
-pub(super) fn reads_all_keys(call: &Call<'_>) -> bool {
-    call.is_any(&["SCAN", "KEYS", "DBSIZE", "RANDOMKEY", "WAIT", "WAITAOF"])
-        || call.is_any(&["CLUSTER"])
-            && ["COUNTKEYSINSLOT", "GETKEYSINSLOT"].iter().any(|it| call.command.is(1, it))
-        || call.is_any(&["INFO"]) && call.command.is(1, "KEYSPACE")
-}
-
-fn work_of(applications: &[Application]) -> Vec<Call<'_>> {
+pub(super) fn work_of(applications: &[Application]) -> Vec<Call<'_>> {
     let all = applications.iter().flat_map(|it| calls(&it.requests));
     let mut work =
-        Vec::from_iter(all.filter(|call| reads_all_keys(call) || call.kind(&Secrets::default()).is_some()));
+        Vec::from_iter(all.filter(|call| call.reads_all_keys() || call.kind(&Secrets::default()).is_some()));
     work.shared_sort_by_key(|call| call.request.sent_ns);
     work
 }

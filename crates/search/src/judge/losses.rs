@@ -13,7 +13,7 @@ use rcsim_report::secrets::Secrets;
 use rcsim_scenario::ActionKind;
 
 use super::Observed;
-use super::evidence::{Evidence, is_unanswered, reads_all_keys};
+use super::evidence::{Evidence, is_unanswered};
 use crate::fault::Fault;
 use crate::kinds::Call;
 
@@ -29,9 +29,31 @@ pub(super) struct Reach {
     open_slots: BTreeSet<Option<Slot>>,
     /// A time in ns during each lost write.
     written_ns: BTreeSet<u64>,
+    /// Whether a loss follows only from the time of a failover, as on a server binary.
+    is_inferred: bool,
 }
 
 impl Reach {
+    /// The keys, if all are known by their exact names.
+    pub(super) fn names(&self) -> Option<&BTreeSet<String>> {
+        let is_exact = |key: &String| !key.contains(char::REPLACEMENT_CHARACTER) && !key.ends_with(CUT_MARK);
+        Some(&self.keys).filter(|keys| self.open_slots.is_empty() && keys.iter().all(is_exact))
+    }
+
+    /// Whether the call is known to use a key that is known to have changed.
+    pub(super) fn is_certain_for(&self, call: &Call<'_>) -> bool {
+        !self.is_inferred && self.has_key_of(call)
+    }
+
+    fn has_key_of(&self, call: &Call<'_>) -> bool {
+        call.keys().any(|key| self.keys.contains(&*String::from_utf8_lossy(key)))
+    }
+
+    /// Whether the call has got a reply that may depend on these keys.
+    pub(super) fn affects(&self, call: &Call<'_>) -> bool {
+        has_reached_data(call) && self.covers(call)
+    }
+
     fn add(&mut self, key: &[u8]) {
         self.keys.insert(String::from_utf8_lossy(key).into_owned());
         self.slots.insert(key_slot(key));
@@ -46,8 +68,8 @@ impl Reach {
     }
 
     fn covers(&self, call: &Call<'_>) -> bool {
-        reads_all_keys(call)
-            || call.keys().any(|key| self.keys.contains(&*String::from_utf8_lossy(key)))
+        call.reads_all_keys()
+            || self.has_key_of(call)
             || [None, slot_of(call)].iter().any(|slot| self.open_slots.contains(slot))
             || has_unnamed_keys(call) && slot_of(call).is_none_or(|slot| self.slots.contains(&slot))
     }
@@ -85,25 +107,26 @@ impl<'a> Evidence<'a> {
                     && call.request.received().and(call.request.ended_ns).is_some_and(is_lost)
                 {
                     reach.add_write(call);
+                    reach.is_inferred |= !loses_writes;
                 }
             }
         }
         (!reach.written_ns.is_empty()).then_some(reach)
     }
 
-    /// The first request that may have read these keys, once the replies about them differ from those without faults.
-    pub(super) fn first_to_see(&self, reach: &Reach) -> Option<&Call<'a>> {
-        let counts = |call: &&Call<'a>| has_reached_data(call) && reach.covers(call);
+    /// The requests that may have read these keys, once the replies about them differ from those without faults.
+    pub(super) fn witnesses(&self, reach: &Reach) -> Vec<&Call<'a>> {
+        let counts = |call: &&Call<'a>| reach.affects(call);
         let result = |call: &Call<'a>| (call.command.name(), call.keys().next(), call.request.received());
         let mut calm = self.calm.iter().filter(counts).map(result);
         let is_as_before = |call: &&Call<'a>| {
             calm.next() == Some(result(call)) && !call.request.received().is_some_and(is_cut)
         };
-        self.calls.iter().filter(counts).skip_while(is_as_before).find(|call| {
+        Vec::from_iter(self.calls.iter().filter(counts).skip_while(is_as_before).filter(|call| {
             call.request.ended_ns.is_none_or(|ns| ns > self.start_ns)
                 && !reach.is_cause(call)
                 && !only_overwrites(call.command)
-        })
+        }))
     }
 
     /// Whether commands of the scenario or of a Rust test have run since the fault, or only an expectation has failed.
@@ -147,7 +170,8 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    pub(super) fn use_of_expired_key(&self, failure: &ProgramFailure) -> Option<&Call<'a>> {
+    /// The first request after the end of its key's TTL. With it come the expired keys, unless the failure names the expiry.
+    pub(super) fn use_of_expired_key(&self, failure: &ProgramFailure) -> Option<(&Call<'a>, Option<Reach>)> {
         let is_paused = self.faults.iter().any(|fault| fault.is_pause());
         if !is_paused && !self.faults.iter().any(|fault| fault.is_outage()) {
             return None;
@@ -178,7 +202,8 @@ impl<'a> Evidence<'a> {
                 call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
             ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call)))));
         }
-        first_use.filter(|_| has_noticed || self.first_to_see(&expired).is_some())
+        let first_use = first_use.filter(|_| has_noticed || !self.witnesses(&expired).is_empty())?;
+        Some((first_use, (!has_noticed).then_some(expired)))
     }
 }
 

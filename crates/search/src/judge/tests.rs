@@ -22,6 +22,7 @@ const TIMING: &str = "depends on timing";
 
 fn application(record: &str) -> Application {
     let mut application = Application::default();
+    application.name = "app".to_owned();
     for (second, line) in (1..).zip(record.split("; ")) {
         let (words, marks) = line.split_once(" = ").unwrap();
         let (command, marks) = (Command::new(words.split(' ')), Vec::from_iter(marks.split(' ')));
@@ -49,7 +50,8 @@ fn application(record: &str) -> Application {
         };
         request.ended_ns = (marks[0] != "waits").then_some(sent_ns + 1000);
         request.key_words = key_words_of(&command);
-        request.has_changed_data = Some(request.has_run() && may_change_keys(&command));
+        let has_found_nothing = command.is(0, "DEL") && marks[0] == "0";
+        request.has_changed_data = Some(request.has_run() && may_change_keys(&command) && !has_found_nothing);
         request.ttl_ms = command.is(0, "PSETEX").then_some(500);
         (request.fault, request.is_lost) = (marks.contains(&"hit").then_some(0), marks.contains(&"lost"));
         for (mark, resend) in
@@ -65,7 +67,7 @@ fn application(record: &str) -> Application {
 }
 
 /// Only the first fault starts. Without an output the program hangs.
-fn observed(faults: &[Fault], record: &str, output: &str) -> Observed {
+pub(crate) fn observed(faults: &[Fault], record: &str, output: &str) -> Observed {
     let application = application(record);
     let lost = application.requests.all().iter().filter(|it| it.is_lost);
     let lost_writes = lost.map(|it| (it.keys().next().unwrap().to_vec(), it.ended_ns.unwrap())).collect();
@@ -112,7 +114,11 @@ fn observed(faults: &[Fault], record: &str, output: &str) -> Observed {
 }
 
 fn failure(faults: &[Fault], calm: &str, run: &Observed) -> Failure {
-    judge(faults, &[application(calm)], &Scenario::named("x"), run).failure().unwrap().clone()
+    with_rerun(faults, calm, run, &mut |_| None)
+}
+
+fn with_rerun(faults: &[Fault], calm: &str, run: &Observed, rerun: Rerun<'_>) -> Failure {
+    judge(faults, &[application(calm)], &Scenario::named("x"), run, rerun).failure().unwrap().clone()
 }
 
 /// Each case has a record, an output and its outcome.
@@ -157,6 +163,60 @@ fn a_lost_write_excuses_only_a_program_that_has_seen_it() {
     let long = "SET a 1 = OK hit; GET a = long… @1";
     let lines = failure(&[WriteLost], long, &observed(&[WriteLost], long, CHECK)).requests;
     assert!(lines.last().unwrap().starts_with("evidence: GET a came to a master"), "{lines:?}");
+}
+
+#[test]
+fn a_clean_up_excuses_nothing_if_the_failure_stays_with_the_keys_put_back() {
+    let (other, expired) = ("AssertionError: something else", "depends on a key that may expire");
+    for (fault, write, excuse) in
+        [(WriteLost, "SET a 1 = OK", LOST), (PausedAfter, "PSETEX a 500 1 = OK", expired)]
+    {
+        for (requests, control, output, expected) in [
+            ("DEL a = 0", "DEL a = 1", CHECK, WRONG),
+            ("KEYS * = none; DEL a = 0", "KEYS * = a; DEL a = 1", CHECK, WRONG),
+            ("DEL a = 0", "DEL a = 1", other, excuse),
+            ("DEL a = 0", "DEL a = 0", CHECK, excuse),
+            ("DEL a = 0", "KEYS * = a; GET a = 0; DEL a = 1", CHECK, excuse),
+            ("GET a = nil; DEL a = 0", "GET a = nil; DEL a = 1", CHECK, excuse),
+        ] {
+            let run = |requests: &str, output| {
+                observed(&[fault], &format!("{write} hit; {} @1", requests.replace(';', " @1;")), output)
+            };
+            let mut rerun = |scenario: Scenario| {
+                assert!(scenario.to_json().contains("put-back"));
+                Some(run(control, output))
+            };
+            let found =
+                with_rerun(&[fault], &format!("{write}; DEL a = 1"), &run(requests, CHECK), &mut rerun);
+            assert_eq!(
+                found.outcome.title(&found.occasion),
+                expected,
+                "{fault:?}: {requests}, then {control}"
+            );
+        }
+    }
+}
+
+#[test]
+fn an_inferred_loss_is_not_worded_as_certain() {
+    let record = "SET a 1 = OK hit; EVALSHA f 1 {a}b = 0 @1";
+    let lines = failure(&[WriteLost], "SET a 1 = OK", &observed(&[WriteLost], record, CHECK)).requests;
+    assert_eq!(lines.last().unwrap(), "evidence: EVALSHA {a}b may have missed an acknowledged write");
+}
+
+#[test]
+fn a_request_that_is_closed_after_the_mark_of_a_failed_test_was_not_given_up() {
+    for (printed, expected) in
+        [("t.py .F  [ 50%]\n", TIMING), ("test_a ... FAIL\n", TIMING), ("t.py .\n", WRONG)]
+    {
+        let output = printed.to_owned() + &in_test(1, CHECK);
+        let mut run = observed(&[Freeze], "GET a = given-up hit", &output);
+        let mut application = application("GET a = given-up hit");
+        application.requests.note_close(0, printed.len());
+        run.summary.names.judgement = Some(Judgement::default().of_applications(vec![application]).into());
+        let found = failure(&[Freeze], "GET a = 1", &run);
+        assert_eq!(found.outcome.title(&found.occasion), expected, "{printed}");
+    }
 }
 
 #[test]

@@ -8,14 +8,13 @@ use rcsim_observe::{RequestLog, Summary};
 use super::{AimedFault, Search};
 use crate::fault::Fault;
 use crate::kinds::calls;
-use crate::suite::{Suite, Watch};
+use crate::suite::{CommandKind, Suite, Watch};
 use crate::{InjectionResult, Observed, Outcome};
 
 impl Search {
     /// Lets runs end with the last test that uses a key of their request.
-    /// `has_added_options` tells that [`with_runner_options`](crate::with_runner_options) has changed the command.
-    pub fn end_runs_early(&mut self, calm: &Summary, has_added_options: bool) {
-        self.suite = Suite::of(&self.base, calm).and_then(|suite| {
+    pub fn end_runs_early(&mut self, calm: &Summary, command: CommandKind) {
+        self.suite = Suite::of(&self.base, calm, command).and_then(|suite| {
             let [application] = &self.applications[..] else { return None };
             let (last_uses, mut seen) = (last_uses(&application.requests), BTreeSet::new());
             let needed = |injection: &Vec<AimedFault>| {
@@ -32,7 +31,9 @@ impl Search {
         let ends_early = |index: usize| self.early_end(index).is_some_and(|(_, count)| count.is_some());
         let test = match (0..self.injections.len()).any(ends_early) {
             true => "the test with the fault",
-            false if has_added_options || self.knows_tests() => "a failed test",
+            false if command == CommandKind::RunnerWithAddedOptions || self.cuts_into_next_test() => {
+                "a failed test"
+            }
             false => return,
         };
         self.outline.not_tried.insert(0, format!("what follows {test} (--whole-runs tries it)"));
@@ -104,7 +105,8 @@ fn last_uses(log: &RequestLog) -> BTreeMap<u64, u64> {
         let uses = nodes.entry(call.request.node).or_default();
         if call.is_any(&["FLUSHALL", "FLUSHDB"]) {
             uses.clear();
-        } else if call.is_any(&["SCAN", "KEYS", "DBSIZE"]) {
+        // WAIT depends only on the writes of its own connection.
+        } else if call.reads_all_keys() && !call.is_any(&["WAIT", "WAITAOF"]) {
             uses.entry(None).or_insert(ended_ns);
         } else if call.is_any(&["DEL", "UNLINK"]) {
             nodes.values_mut().for_each(|uses| uses.extend(call.keys().map(|key| (Some(key), ended_ns))));
@@ -114,4 +116,40 @@ fn last_uses(log: &RequestLog) -> BTreeMap<u64, u64> {
         }
     }
     of_requests
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::judge::tests::observed;
+
+    #[test]
+    fn a_key_is_used_until_its_last_reader_or_its_deletion() {
+        for (later, second) in [
+            ("GET b = 1; GET b = 1", 1),
+            ("GET b = 1; GET a = 1", 3),
+            ("DEL a = 1; GET a = nil", 2),
+            ("FLUSHALL = OK; DBSIZE = 0", 1),
+            ("GET b = 1; RANDOMKEY = a", 3),
+            ("GET b = 1; INFO KEYSPACE = 1", 3),
+            ("GET b = 1; WAIT 1 0 = 1", 1),
+        ] {
+            let run = observed(&[], &format!("SET a 1 = OK; {later}"), "");
+            let last_ns = last_uses(&run.summary.judgement().applications()[0].requests)[&0];
+            assert_eq!(last_ns / 1_000_000_000, second, "{later}");
+        }
+    }
+
+    #[test]
+    fn a_pass_needs_the_whole_run_unless_the_request_with_the_fault_got_a_result() {
+        for (record, is_needed) in [
+            ("GET a = 1 hit", false),
+            ("GET a = reset hit; GET a = 1", false),
+            ("GET a = 1; GET a = reset hit; GET b = 1", true),
+            ("GET a = CLUSTERDOWN hit", true),
+            ("INCR a = unseen hit", true),
+        ] {
+            assert_eq!(has_unserved_hit(&observed(&[], record, "")), is_needed, "{record}");
+        }
+    }
 }

@@ -9,7 +9,8 @@ fn suite(output: &str, gap_ms: u64) -> Option<Arc<Suite>> {
         is_error: false,
         text: text.to_owned(),
     };
-    Suite::read("tests", &Vec::from_iter(output.split('|').zip(0..).map(said))).map(Arc::new)
+    Suite::read("tests", CommandKind::Runner, &Vec::from_iter(output.split('|').zip(0..).map(said)))
+        .map(Arc::new)
 }
 
 /// The number of writes after which a run ends that has its fault in the second of these seconds, and its status.
@@ -42,6 +43,18 @@ fn a_run_passes_with_the_test_of_its_request_but_not_if_that_fails() {
         assert_eq!(end(&calm, &calm), Some((3, 0)), "{calm}");
         assert_eq!(end(&calm, &calm.replace(pass, failure)), failed_end, "{calm}");
         assert_eq!(end(&calm, &calm.replace(pass, "|unreadable")), None, "{calm}");
+    }
+}
+
+#[test]
+fn a_script_goes_on_after_a_failed_test() {
+    for (calm, failed) in [
+        ("t.py |.|.|.|.\n4 passed in 4.00s\n".to_owned(), "t.py .F\n1 failed, 1 passed in 2.00s\n"),
+        (four(TAP), "not ok 1 - a\n  ---\n  ...\n"),
+    ] {
+        let direct = suite(&calm, 1_000).unwrap();
+        let script = Arc::new(Suite { is_failure_final: false, ..(*direct).clone() });
+        assert_eq!([direct, script].map(|it| it.watch(Some(3)).read(0, failed.as_bytes())), [Some(1), None]);
     }
 }
 
@@ -91,7 +104,9 @@ fn a_runner_gets_only_the_options_that_it_lacks() {
         ("npm run pytest", "npm run pytest"),
     ] {
         assert_eq!(
-            with_runner_options(&Vec::from_iter(command.split(' ').map(str::to_owned)), &[], false).join(" "),
+            with_runner_options(&Vec::from_iter(command.split(' ').map(str::to_owned)), &[], false)
+                .0
+                .join(" "),
             expected
         );
     }

@@ -64,6 +64,7 @@ impl Watch {
             {
                 self.passed += 1;
             }
+            (Some(Mark::Failed), _) if !self.suite.is_failure_final => self.needed = None,
             (Some(Mark::Failed), Runner::Pytest) => (self.needed, self.status) = (None, Some(1)),
             (Some(Mark::Failed), Runner::Node) => {
                 self.needed = None;

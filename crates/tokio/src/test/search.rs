@@ -110,12 +110,19 @@ impl Test {
             _ => None,
         });
         scenario.until = delays.fold(calm.scenario.until, Span::max);
-        let trial = self.run_case(Case { scenario, seed: calm.seed }, PanicLog::new(false), body)?;
+        let (scenario, observed) = self.observe(Case { scenario, seed: calm.seed }, body)?;
+        let mut rerun = |scenario| Some(self.observe(Case { scenario, seed: calm.seed }, body).ok()?.1);
+        Ok(search.judge(index, &scenario, &observed, &mut rerun))
+    }
+
+    /// Returns the scenario as it has run, too.
+    fn observe(&self, case: Case, body: Body<'_>) -> Result<(Scenario, Observed)> {
+        let trial = self.run_case(case, PanicLog::new(false), body)?;
         let observed = match trial.result {
             Ok(summary) => Observed::new(summary, Ending::Passed),
             Err(problem) => Observed::new(trial.cluster.summary(), problem.ending().ok_or(problem)?),
         };
-        Ok(search.judge(index, &trial.case.scenario, &observed))
+        Ok((trial.case.scenario, observed))
     }
 }
 

@@ -32,6 +32,8 @@ pub(super) struct Sender {
     troubled_ns: Option<u64>,
     /// When it last abandoned a request, unless a process has ended since.
     abandoned_ns: Option<u64>,
+    /// The bytes that its present program has printed.
+    printed: usize,
     notices: Vec<RequestNotice>,
 }
 
@@ -48,6 +50,7 @@ impl Sender {
             late_ns,
             troubled_ns,
             abandoned_ns: None,
+            printed: 0,
             notices,
         }
     }
@@ -176,8 +179,16 @@ impl Sender {
 
     /// Notes that the host has read a reply.
     pub(super) fn note_answer(&mut self, asked: &Asked<Sent>, reply: &Reply, now_ns: u64) {
-        if matches!(reply, Reply::Integer(0)) && asked.command.is(0, "WAIT") {
-            self.note_trouble(now_ns);
+        if let Reply::Integer(replicas) = *reply
+            && asked.command.is(0, "WAIT")
+        {
+            let wanted = asked.command.word(1).and_then(|it| str::from_utf8(it).ok()?.parse().ok());
+            if replicas == 0 {
+                self.note_trouble(now_ns);
+            // Asking for more replicas than there are takes the whole timeout without any fault.
+            } else if Some(replicas) >= wanted {
+                self.note_wait(Some(asked.note.at_ns), now_ns);
+            }
         }
         let number = asked.note.number;
         let is_retry =
@@ -204,15 +215,22 @@ impl Sender {
         now_ns: u64,
     ) {
         self.end(number, end, now_ns);
-        self.abandoned_ns = self.abandoned_ns.max((end == RequestEnd::Abandoned).then_some(now_ns));
+        if end == RequestEnd::Abandoned {
+            self.abandoned_ns = Some(now_ns);
+            self.log.note_close(now_ns, self.printed);
+        }
         self.resends.add_failed(number, request);
     }
 
     pub(super) fn note_output(&mut self, output: &Output) {
-        match (output, self.abandoned_ns) {
-            (Output::Log(_) | Output::ErrorLog(_), Some(ns)) => self.log.give_up_until(ns),
+        match output {
+            Output::Log(bytes) | Output::ErrorLog(bytes) => {
+                self.printed += bytes.len();
+                self.abandoned_ns.into_iter().for_each(|ns| self.log.give_up_until(ns));
+            }
             // What is printed next comes from a test runner or a shell.
-            (Output::ChildFailed(_), _) => self.abandoned_ns = None,
+            Output::ChildFailed(_) => self.abandoned_ns = None,
+            Output::Exit(_) => self.printed = 0,
             _ => {}
         }
     }

@@ -1,0 +1,72 @@
+//! What a failure depends on, if that is something that Redis does not guarantee.
+
+use rcsim_observe::program_failure::ProgramFailure;
+use rcsim_report::escape::in_line;
+use rcsim_report::secrets::Secrets;
+
+use super::evidence::Evidence;
+use super::losses::Reach;
+use super::{Ending, Observed, names_timeout};
+use crate::kinds::Call;
+
+pub(super) struct Dependence<'a> {
+    /// The words after "depends".
+    pub(super) occasion: &'static str,
+    /// The request that shows it, which is the subject of `evidence`.
+    pub(super) witness: Option<&'a Call<'a>>,
+    pub(super) evidence: &'static str,
+}
+
+impl<'a> Dependence<'a> {
+    /// That of a failure which does not name the error of a request. `has_mattered` is asked about keys that were seen.
+    pub(super) fn of(
+        run: &Observed,
+        evidence: &'a Evidence<'a>,
+        failure: &ProgramFailure,
+        has_mattered: &mut dyn FnMut(&Reach) -> bool,
+    ) -> Option<Dependence<'a>> {
+        let (lost, timing) = ("on a write that Redis may lose", "on timing");
+        let found = |occasion, witness, evidence| Some(Dependence { occasion, witness, evidence });
+        if let Some(keys) = evidence.lost_keys(run) {
+            if let Some(call) = evidence.witnesses(&keys).first().copied().filter(|_| has_mattered(&keys)) {
+                let words = match keys.is_certain_for(call) {
+                    true => "came to a master that lacks an acknowledged write",
+                    false => "may have missed an acknowledged write",
+                };
+                return found(lost, Some(call), words);
+            }
+            if evidence.has_unrecorded_reader(&run.summary) {
+                return found(
+                    lost,
+                    None,
+                    "a write was lost, and the scenario's own commands or checks may have missed it",
+                );
+            }
+        }
+        if evidence.has_run_twice() {
+            None
+        } else if let Some(call) = evidence.missed_message() {
+            found("on a message that Redis may lose", Some(call), "ran while a subscriber was reconnecting")
+        } else if let Some((call, keys)) = evidence.use_of_expired_key(failure)
+            && keys.as_ref().is_none_or(has_mattered)
+        {
+            found("on a key that may expire", Some(call), "came after the key's TTL had ended")
+        } else if run.ending == Ending::Hangs || names_timeout(failure) || !evidence.is_only_delayed() {
+            None
+        } else if let Some(call) = evidence.still_waiting() {
+            found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed")
+        } else {
+            found(timing, None, "the replies were late, but the same as without faults")
+                .filter(|_| evidence.has_calm_results())
+        }
+    }
+}
+
+/// The last line of a finding: the request's name and first key, and what it shows.
+pub(super) fn evidence_line((witness, evidence): (Option<&Call<'_>>, &str), secrets: &Secrets) -> String {
+    let words =
+        witness.into_iter().flat_map(|call| [call.command.name()].into_iter().chain(call.keys().next()));
+    let subject =
+        String::from_iter(words.map(|it| format!("{} ", String::from_utf8_lossy(&secrets.masked_word(it)))));
+    format!("evidence: {}{evidence}", in_line(&subject))
+}
