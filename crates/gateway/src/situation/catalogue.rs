@@ -1,4 +1,4 @@
-//! The situations. `docs/test-client.md` lists them.
+//! The situations. `rcsim test-client --list` prints them.
 
 mod addresses;
 mod connections;

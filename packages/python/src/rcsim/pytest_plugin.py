@@ -14,7 +14,7 @@ from .errors import Error
 _USED = pytest.StashKey[Cluster]()
 
 _MARKER = (
-    "redis_cluster(scenario=None, *, masters, replicas, version, settings, set, seed, speed, date): "
+    "redis_cluster(scenario=None, *, masters, replicas, version, settings, set, seed, speed, date, port): "
     "this test needs a cluster of its own; the arguments are those of rcsim.Cluster"
 )
 
