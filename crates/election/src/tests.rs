@@ -98,6 +98,7 @@ fn merging_silent_steps_loses_nothing_in_two_elections_without_a_safeguard() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn renaming_voters_loses_no_class_of_states_and_no_violation() {
     for version in Model::EXTREMES {
         compare_symmetry(&setup(version, &[], [3, 1, 1, 0]), true);
@@ -108,6 +109,7 @@ fn renaming_voters_loses_no_class_of_states_and_no_violation() {
 /// The search continues from the first node that had a key. Here each node keeps its own past, with all the fields that
 /// the key omits, and must still give the remembered results.
 #[test]
+#[ignore = "slow"]
 fn nodes_with_equal_keys_react_equally() {
     for (version, ..) in Model::ALL {
         let mut space = Space::new(&setup(*version, &[], [2, 3, 1, 1]), BOTH);

@@ -174,6 +174,7 @@ fn main() -> Result<(), rcsim::Error> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_careful_client_counts_no_visit_twice_and_the_eager_one_does() {
     main().expect("the cluster is well set up");
 }

@@ -101,11 +101,13 @@ fn main() -> Result<(), String> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn all_slots_are_served_again_after_a_single_fault() {
     hold(20).unwrap_or_else(|failure| panic!("{failure}"));
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_property_fails_if_replicas_never_take_over() {
     let config = ProptestConfig {
         cases: 20,

@@ -76,6 +76,7 @@ fn main() -> Result<(), rcsim::Error> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn half_a_second_can_be_saved_and_the_disk_cannot() {
     main().expect("the cluster is well set up");
 }

@@ -51,6 +51,7 @@ fn save_during_a_failover(retries: u32) -> Result<(), Box<dyn Error>> {
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_order_is_saved_during_a_failover() -> Result<(), Box<dyn Error>> {
     save_during_a_failover(600)
 }

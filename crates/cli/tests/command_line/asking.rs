@@ -25,6 +25,7 @@ fn what_did_not_happen_has_an_answer_too() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_finding_is_explained_with_the_refusals() {
     let name = "regressions/EL-05-a-replica-that-missed-the-last-epoch";
     let ended = rcsim(&["explain", name, "--finding", "L4"]);

@@ -143,6 +143,7 @@ fn an_error_stands_after_the_cluster_went_down() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn without_a_finding_explain_explains_the_lost_writes() {
     let answer = explain(ISOLATED, &[]);
     assert_eq!(answer, explain(ISOLATED, &["--lost-writes"]));

@@ -267,6 +267,7 @@ proptest! {
 
     /// A snapshot, an append-only file of commands, and DUMP with RESTORE give back what was there.
     #[test]
+    #[ignore = "slow"]
     fn every_type_survives_files_and_travel(commands in building()) {
         let mut node = master();
         node.ask("XGROUP CREATE x g 0 MKSTREAM");

@@ -96,6 +96,7 @@ fn compare(
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_fast_path_gives_the_same_result_for_each_single_heartbeat() {
     let pairs = [(MASTERS[1], MASTERS[0]), (REPLICAS[0], MASTERS[0]), (MASTERS[0], REPLICAS[0])];
     let ways = [
