@@ -1,5 +1,6 @@
 //! The file of accepted findings, which keeps CI green until something new appears.
 
+use crate::judge::LONGEST_ID_MESSAGE;
 use crate::{Finding, Outcome};
 
 /// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment.
@@ -43,10 +44,18 @@ impl Accepted {
 }
 
 fn accepts(line: &str, id: &str) -> bool {
-    let matches = |id: &str| line.strip_suffix('*').map_or(line == id, |beginning| id.starts_with(beginning));
     // Whether pytest names the exception of a bare `assert` depends on its option `--tb`.
-    let (named, bare) = (": AssertionError: assert ", ": assert ");
-    matches(id) || matches(&id.replacen(named, bare, 1)) || matches(&id.replacen(bare, named, 1))
+    let bare = |text: &str| {
+        let text = text.replacen(": AssertionError: assert ", ": assert ", 1);
+        // The name has taken a part of the room for the message.
+        let (head, message) = text.split_at(text.find(": assert ").map_or(text.len(), |at| at + 2));
+        let message = String::from_iter(message.chars().take(LONGEST_ID_MESSAGE - "AssertionError: ".len()));
+        format!("{head}{}", message.trim_end())
+    };
+    match line.strip_suffix('*') {
+        Some(beginning) => id.starts_with(beginning) || bare(id).starts_with(&bare(beginning)),
+        None => bare(line) == bare(id),
+    }
 }
 
 #[cfg(test)]
@@ -57,6 +66,10 @@ mod tests {
     fn a_line_holds_for_either_traceback_of_pytest() {
         let ids = ["assert # == #", "AssertionError: assert # == #"]
             .map(|it| format!("wrong result: test_a: {it}"));
+        let long = ids
+            .clone()
+            .map(|id| (id + &" or x".repeat(30))[.."wrong result: test_a: ".len() + 100].to_owned());
+        assert!(accepts(&long[0], &long[1]) && accepts(&long[1], &long[0]));
         for line in &ids {
             let accepted = Accepted::parse(line).unwrap();
             assert!(ids.iter().all(|id| accepted.covers(id)), "{line}");

@@ -40,6 +40,7 @@ use evidence::Evidence;
 const REQUEST_LINES: usize = 6;
 /// In characters.
 const LONGEST_LINE: usize = 200;
+pub(crate) const LONGEST_ID_MESSAGE: usize = 100;
 /// The wire cannot tell a timeout from a `finally` block that closes the client.
 const GIVEN_UP: &str = "was given up before the failure; unless a teardown did that, a timeout was swallowed";
 
@@ -196,7 +197,7 @@ fn judge(
             outcome.is_bug() && test.is_some() && !evidence.has_run_twice() && evidence.has_failed_request();
         let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
         group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
-        id.push(pattern::of_message(&line).chars().take(100).collect());
+        id.push(pattern::of_message(&line).chars().take(LONGEST_ID_MESSAGE).collect());
         // A line number does not survive an edit, so only a failure without a message has it.
         let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
         id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
@@ -205,7 +206,8 @@ fn judge(
     let mut requests = rcsim_report::requests::around_fault(summary, REQUEST_LINES);
     let remarks = [
         dependence.map(|it| (it.witness, it.evidence)),
-        clean_up.map(|call| (Some(call), "missed a key, but the failure stays if the key is put back")),
+        clean_up
+            .map(|call| (Some(call), "did not find a key, but the failure stays if that key is put back")),
         evidence.given_up().filter(|_| outcome == Outcome::WrongResult).map(|call| (Some(call), GIVEN_UP)),
     ];
     requests.extend(remarks.into_iter().flatten().next().map(|it| evidence_line(it, &Secrets::of(summary))));

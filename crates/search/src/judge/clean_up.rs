@@ -3,16 +3,27 @@
 //! Both send DEL, KEYS or SCAN, and the wire does not show whether the program minds the reply. So the run is repeated with
 //! the keys put back just before that request. Their values do not matter to these commands.
 
-use rcsim_protocol::{Reply, key_slot};
+use std::collections::{BTreeMap, BTreeSet};
+
+use rcsim_protocol::{Reply, SharedSort, key_slot};
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{RequestMoment, Scenario, Span, Vocabulary};
 use serde_json::json;
 
 use super::evidence::{Evidence, work_of};
-use super::losses::Reach;
+use super::losses::{Reach, is_cut};
 use super::{Observed, Rerun};
 use crate::kinds::Call;
 use crate::pattern;
+
+type Keys<'a> = BTreeSet<&'a [u8]>;
+
+/// What deletions and listings have found.
+#[derive(PartialEq)]
+struct Found {
+    deleted: usize,
+    listed: Vec<Vec<u8>>,
+}
 
 impl<'a> Evidence<'a> {
     /// The first request that has seen the keys, if the same failure occurs when they exist.
@@ -26,9 +37,30 @@ impl<'a> Evidence<'a> {
         let first = *witnesses.first().filter(|_| witnesses.iter().all(|it| ignores_values(it)))?;
         let control = rerun(self.with_keys_put_back(scenario, reach, first)?)?;
         let calls = work_of(control.summary.judgement().applications());
-        let is_same = |ignoring| replies(&calls, reach, ignoring) == replies(&self.calls, reach, ignoring);
-        // The keys must have come back, and nothing may have read their invented values.
-        (!is_same(true) && is_same(false) && first_failure(&control) == first_failure(run)).then_some(first)
+        let is_harmless = first_failure(&control) == first_failure(run)
+            // Nothing may have read an invented value.
+            && other_replies(&calls, reach) == other_replies(&self.calls, reach)
+            && self.finds_the_calm_keys(&calls);
+        is_harmless.then_some(first)
+    }
+
+    /// Whether the deletions and listings find what they do without faults, apart from the keys that the failure has kept
+    /// the program from writing. Putting keys back does not undo every loss, such as that of a RENAME.
+    fn finds_the_calm_keys(&self, calls: &[Call<'_>]) -> bool {
+        let unwritten = &written_keys(&self.calm) - &written_keys(calls);
+        let calm = by_command(&self.calm);
+        by_command(calls).iter().all(|(words, own)| {
+            // A client asks the masters in any order, so only the sum of equal commands counts.
+            let expected = match calm.get(words) {
+                Some(calm) => calm.get(..own.len()).and_then(|calm| Found::by(calm, &unwritten)),
+                // It deletes what a listing has returned.
+                None => {
+                    Some(Found { deleted: own.iter().flat_map(|it| it.keys()).count(), listed: Vec::new() })
+                        .filter(|it| it.deleted > 0)
+                }
+            };
+            expected.is_some() && expected == Found::by(own, &Keys::new())
+        })
     }
 
     fn with_keys_put_back(&self, scenario: &Scenario, reach: &Reach, before: &Call<'_>) -> Option<Scenario> {
@@ -54,13 +86,56 @@ impl<'a> Evidence<'a> {
     }
 }
 
-fn ignores_values(call: &Call<'_>) -> bool {
-    call.commands().all(|it| it.is_any(&["DEL", "UNLINK", "KEYS", "SCAN", "EXEC"]))
+impl Found {
+    /// Without the `unwritten` keys; `None` if the record has only a part of a reply.
+    fn by(calls: &[&Call<'_>], unwritten: &Keys<'_>) -> Option<Found> {
+        let mut found = Found { deleted: 0, listed: Vec::new() };
+        for call in calls {
+            let reply = call.request.received().filter(|reply| !is_cut(reply))?;
+            match reply {
+                Reply::Integer(count) => {
+                    let surplus = call.keys().filter(|key| unwritten.contains(key)).count();
+                    found.deleted += usize::try_from(*count).ok()?.saturating_sub(surplus);
+                }
+                Reply::Array(items) => {
+                    let names = if let [_cursor, Reply::Array(names)] = &items[..] { names } else { items };
+                    for name in names {
+                        let Reply::Bulk(name) = name else { return None };
+                        found.listed.extend((!unwritten.contains(&name[..])).then(|| name.clone()));
+                    }
+                }
+                _ => return None,
+            }
+        }
+        found.listed.shared_sort();
+        Some(found)
+    }
 }
 
-/// The replies about the keys, to the requests that ignore values or to all others.
-fn replies<'a>(calls: &[Call<'a>], reach: &Reach, ignoring: bool) -> Vec<Option<&'a Reply>> {
-    let selected = calls.iter().filter(|call| reach.affects(call) && ignores_values(call) == ignoring);
+fn ignores_values(call: &Call<'_>) -> bool {
+    let has_type = || (2..call.command.len()).any(|at| call.command.is(at, "TYPE"));
+    call.is_any(&["DEL", "UNLINK", "KEYS"]) || call.is_any(&["SCAN"]) && !has_type()
+}
+
+/// The deletions and listings that have got a result, by their words.
+fn by_command<'a, 'b>(calls: &'b [Call<'a>]) -> BTreeMap<Vec<&'a [u8]>, Vec<&'b Call<'a>>> {
+    let mut groups = BTreeMap::<_, Vec<_>>::new();
+    for call in
+        calls.iter().filter(|it| ignores_values(it) && it.has_result() && it.request.received().is_some())
+    {
+        groups.entry(call.command.words().collect()).or_default().push(call);
+    }
+    groups
+}
+
+fn written_keys<'a>(calls: &[Call<'a>]) -> Keys<'a> {
+    let writes = calls.iter().filter(|it| it.is_write() && !ignores_values(it));
+    writes.flat_map(Call::keys).collect()
+}
+
+/// The replies about the keys, except to deletions and listings.
+fn other_replies<'a>(calls: &[Call<'a>], reach: &Reach) -> Vec<Option<&'a Reply>> {
+    let selected = calls.iter().filter(|call| reach.affects(call) && !ignores_values(call));
     selected.map(|call| call.request.received()).collect()
 }
 

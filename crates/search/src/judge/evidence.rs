@@ -177,13 +177,7 @@ impl<'a> Evidence<'a> {
     fn is_closed_after_failure(&self, log: &RequestLog, request: &LoggedRequest) -> bool {
         let printed = log.printed_before_close(request).and_then(|bytes| self.output.get(..bytes));
         let printed = without_colours(printed.unwrap_or_default());
-        // pytest and unittest mark a failed test at once, and print its traceback at the end.
-        let is_mark = |word: &str| {
-            ["FAILED", "FAIL"].contains(&word)
-                || word.ends_with('F') && word.bytes().all(|it| b".sxXF".contains(&it))
-        };
-        let last_word = printed.split_whitespace().rfind(|word| *word != "[" && !word.ends_with("%]"));
-        self.failure.test.is_some() && last_word.is_some_and(is_mark)
+        self.failure.test.is_some() && printed.trim_end().lines().last().is_some_and(marks_failed_test)
             || !self.failure.span.is_empty() && printed.lines().count() > self.failure.span.start
     }
 
@@ -199,6 +193,15 @@ impl<'a> Evidence<'a> {
 
 pub(super) fn is_unanswered(request: &LoggedRequest) -> bool {
     matches!(request.end, RequestEnd::Abandoned | RequestEnd::Waiting)
+}
+
+/// pytest and unittest mark a failed test at once, and print its traceback at the end.
+fn marks_failed_test(line: &str) -> bool {
+    let line = line.rsplit_once(" [").filter(|_| line.ends_with("%]")).map_or(line, |it| it.0).trim_end();
+    let letters = line.rsplit_once(".py ").map_or(line, |it| it.1);
+    letters.ends_with('F') && letters.bytes().all(|letter| b".sxXF".contains(&letter))
+        || line.contains(".py::") && line.ends_with(" FAILED")
+        || line.ends_with(" ... FAIL")
 }
 
 pub(super) fn work_of(applications: &[Application]) -> Vec<Call<'_>> {

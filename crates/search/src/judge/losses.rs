@@ -253,7 +253,7 @@ fn is_cut_word(word: &[u8]) -> bool {
     word.ends_with(CUT_MARK.as_bytes())
 }
 
-fn is_cut(reply: &Reply) -> bool {
+pub(super) fn is_cut(reply: &Reply) -> bool {
     match reply {
         Reply::Bulk(bytes) => is_cut_word(bytes),
         Reply::Simple(text) | Reply::Error(text) | Reply::Verbatim(text) => text.ends_with(CUT_MARK),

@@ -46,6 +46,13 @@ fn application(record: &str) -> Application {
             "NOSCRIPT" | "CLUSTERDOWN" => {
                 (RequestEnd::Answered, Some(Reply::error(format!("{} for now", marks[0]))))
             }
+            reply if command.is(0, "DEL") => {
+                (RequestEnd::Answered, Some(Reply::Integer(reply.parse().unwrap())))
+            }
+            names if command.is(0, "KEYS") => {
+                let names = names.split_terminator(',').map(|name| Reply::Bulk(name.into()));
+                (RequestEnd::Answered, Some(Reply::Array(names.collect())))
+            }
             reply => (RequestEnd::Answered, Some(Reply::Bulk(reply.into()))),
         };
         request.ended_ns = (marks[0] != "waits").then_some(sent_ns + 1000);
@@ -171,13 +178,26 @@ fn a_clean_up_excuses_nothing_if_the_failure_stays_with_the_keys_put_back() {
     for (fault, write, excuse) in
         [(WriteLost, "SET a 1 = OK", LOST), (PausedAfter, "PSETEX a 500 1 = OK", expired)]
     {
-        for (requests, control, output, expected) in [
-            ("DEL a = 0", "DEL a = 1", CHECK, WRONG),
-            ("KEYS * = none; DEL a = 0", "KEYS * = a; DEL a = 1", CHECK, WRONG),
-            ("DEL a = 0", "DEL a = 1", other, excuse),
-            ("DEL a = 0", "DEL a = 0", CHECK, excuse),
-            ("DEL a = 0", "KEYS * = a; GET a = 0; DEL a = 1", CHECK, excuse),
-            ("GET a = nil; DEL a = 0", "GET a = nil; DEL a = 1", CHECK, excuse),
+        for ([calm, requests, control], output, expected) in [
+            (["DEL a = 1", "DEL a = 0", "DEL a = 1"], CHECK, WRONG),
+            (["DEL a = 1", "DEL a = 0", "DEL a = 1"], other, excuse),
+            (["DEL a = 1", "DEL a = 0", "DEL a = 0"], CHECK, excuse),
+            (["SET b 1 = OK; DEL a b = 2", "DEL a b = 0", "DEL a b = 1"], CHECK, WRONG),
+            (
+                ["SET b 1 = OK; KEYS * = b,a; DEL b a = 2", "KEYS * = ; DEL a = 0", "KEYS * = a; DEL a = 1"],
+                CHECK,
+                WRONG,
+            ),
+            (["DEL a = 1; KEYS * = b", "DEL a = 0; KEYS * = ", "DEL a = 1; KEYS * = "], CHECK, excuse),
+            (["DEL a = 1; DEL b = 1", "DEL a = 0", "DEL a = 1; DEL b = 0"], CHECK, excuse),
+            (["KEYS * = a; DEL a = 1", "KEYS * = b; DEL a = 0", "KEYS * = a,b; DEL a = 1"], CHECK, excuse),
+            (
+                ["DEL a = 1", "SCAN 0 TYPE hash = 0; DEL a = 0", "SCAN 0 TYPE hash = 0; DEL a = 1"],
+                CHECK,
+                excuse,
+            ),
+            (["DEL a = 1", "DEL a = 0", "GET a = 0; DEL a = 1"], CHECK, excuse),
+            (["DEL a = 1", "GET a = nil; DEL a = 0", "GET a = nil; DEL a = 1"], CHECK, excuse),
         ] {
             let run = |requests: &str, output| {
                 observed(&[fault], &format!("{write} hit; {} @1", requests.replace(';', " @1;")), output)
@@ -186,8 +206,7 @@ fn a_clean_up_excuses_nothing_if_the_failure_stays_with_the_keys_put_back() {
                 assert!(scenario.to_json().contains("put-back"));
                 Some(run(control, output))
             };
-            let found =
-                with_rerun(&[fault], &format!("{write}; DEL a = 1"), &run(requests, CHECK), &mut rerun);
+            let found = with_rerun(&[fault], &format!("{write}; {calm}"), &run(requests, CHECK), &mut rerun);
             assert_eq!(
                 found.outcome.title(&found.occasion),
                 expected,
@@ -206,9 +225,12 @@ fn an_inferred_loss_is_not_worded_as_certain() {
 
 #[test]
 fn a_request_that_is_closed_after_the_mark_of_a_failed_test_was_not_given_up() {
-    for (printed, expected) in
-        [("t.py .F  [ 50%]\n", TIMING), ("test_a ... FAIL\n", TIMING), ("t.py .\n", WRONG)]
-    {
+    for (printed, expected) in [
+        ("t.py .F  [ 50%]\n", TIMING),
+        ("test_a ... FAIL\n", TIMING),
+        ("t.py .\n", WRONG),
+        ("login: FAILED\n", WRONG),
+    ] {
         let output = printed.to_owned() + &in_test(1, CHECK);
         let mut run = observed(&[Freeze], "GET a = given-up hit", &output);
         let mut application = application("GET a = given-up hit");
