@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds rcsim for Windows with MinGW, unoptimised, and tests it under Wine with the Windows builds of Python, Node.js
+# Builds rcsim for Windows with MinGW, and tests it under Wine with the Windows builds of Python, Node.js
 # and PowerShell. It also type-checks the seeding of rcsim-tokio for macOS and for Microsoft's toolchain.
 #
 #   scripts/test-windows.sh             all steps
@@ -15,7 +15,7 @@ work=$root/target/windows
 rust=${RCSIM_CROSS_RUST:-$work/rust}
 rust_packages=(rust{,-src,-std-aarch64-apple-darwin,-std-x86_64-pc-windows-msvc}'=1.96')
 target=x86_64-pc-windows-gnu
-built=$work/$target/debug
+built=$work/$target/release
 prng=$work/wine/drive_c/windows/system32/bcryptprimitives.dll
 export WINEPREFIX=$work/wine WINEDEBUG=-all WINEPATH="Z:$built;Z:$work/runtimes;Z:$work/powershell/powershell"
 unset RCSIM_BINARY
@@ -57,7 +57,7 @@ with_cross_rust() {
   PATH=$rust/bin:$PATH RUSTC_BOOTSTRAP=1 CARGO_TARGET_DIR=$work "$@"
 }
 
-# conda-forge has no standard library for MinGW, so it is built too. Assertions would make the runs several times slower.
+# conda-forge has no standard library for MinGW, so it is built too. Unoptimised, the fingerprints would take hours.
 build() {
   local rustlib=$rust/lib/rustlib object
   mkdir -p "$rustlib/$target/lib"
@@ -66,7 +66,7 @@ build() {
       "$rustlib/src/rust/library/rtstartup/$object.rs"
   done
   with_cross_rust cargo build --locked --target $target -Zbuild-std=std,panic_unwind \
-    --config profile.dev.debug-assertions=false -p rcsim-cli -p rcsim-tokio --bin rcsim --test suite \
+    --release -p rcsim-cli -p rcsim-tokio --bin rcsim --test suite \
     --message-format json-render-diagnostics >"$work/build.json"
 }
 

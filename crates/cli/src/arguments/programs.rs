@@ -8,8 +8,8 @@ pub(crate) struct ProgramArguments {
     /// Let the scenario run the programs of its `exec` entries. Read the file first: this is no sandbox
     #[arg(long)]
     pub(crate) allow_exec: bool,
-    /// Pass this environment variable on to PROGRAM; repeatable. Its value is not stored, and is masked in a run's
-    /// report, requests, page and traces; JSON and sweeps show what PROGRAM prints
+    /// Pass this environment variable on to PROGRAM; repeatable. Its value is not stored, and is masked in all
+    /// output if it has 8 bytes or more
     #[arg(long = "env", value_name = "NAME", value_parser = variable_name, requires = "words")]
     pub(crate) variables: Vec<String>,
     /// Put the nodes on 127.0.0.1, from this port on, where a project expects its local cluster
@@ -19,7 +19,7 @@ pub(crate) struct ProgramArguments {
     #[arg(long, requires = "words")]
     pub(crate) default_faults: bool,
     /// Your application with its arguments, to run in virtual time on the host `app`; it must exit with 0. It finds the
-    /// nodes as n1:6379 and in RCSIM_NODES. Needs Linux
+    /// nodes as n1:6379 and in RCSIM_NODES. Virtual time needs Linux
     #[arg(last = true, value_name = "PROGRAM")]
     pub(crate) words: Vec<String>,
 }

@@ -240,10 +240,10 @@ impl ExploreArguments {
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct MergeArguments {
-    /// The results to merge: the --out folders of `rcsim explore`, or the --out files of `rcsim compare`
+    /// The results to merge: the --out folders of `rcsim explore` or `rcsim test`, or the --out files of `rcsim compare`
     #[arg(required = true, value_name = "PATH")]
     pub(crate) parts: Vec<PathBuf>,
-    /// The destination of the merged results: a folder for `explore`, a file for `compare`
+    /// The destination of the merged results: a folder for `explore` and `test`, a file for `compare`
     #[arg(long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
     /// Also write the merged sweep to this file as a web page with plots

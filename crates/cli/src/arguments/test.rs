@@ -26,7 +26,8 @@ faults or sends no request; 4 a wrong result did not repeat; 5 it only gave up, 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("words", |it| it.required(true)))]
 pub(crate) struct TestArguments {
-    /// A scenario or compose file without faults [default: three masters with a replica each, node timeout 2s]
+    /// A scenario or compose file without faults, or with --real-time a saved finding
+    /// [default: three masters with a replica each, node timeout 2s]
     pub(crate) scenario: Option<String>,
     #[command(flatten)]
     pub(crate) common: ScenarioArguments,
