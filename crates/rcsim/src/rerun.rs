@@ -126,9 +126,10 @@ fn command_for(case: Option<(&Scenario, Inputs)>, file_suffix: &str) -> Result<S
     }
     let mut variables = Vec::new();
     if let Some((case, inputs @ (Inputs::Case | Inputs::Random))) = case {
-        let path =
-            save(case, &own_folder(&binary), &[test.as_deref().unwrap_or("case"), file_suffix].concat())
-                .map_err(|why| format!("the case could not be written: {why}"))?;
+        // Not `test`: in a stripped binary no test has a known name, and all would share one file.
+        let name = [std::thread::current().name().unwrap_or("case"), file_suffix].concat();
+        let path = save(case, &own_folder(&binary), &name)
+            .map_err(|why| format!("the case could not be written: {why}"))?;
         if inputs == Inputs::Random {
             return Err(format!(
                 "no command repeats a test without a seed; set PROPTEST_RNG_SEED to get one. If the case is the \

@@ -95,6 +95,16 @@ fn a_case_that_does_not_hold_leaves_a_report_and_a_file_that_repeats_it() {
     assert!(command.ends_with(".json --seed 5"), "the line is the command and nothing else: {message}");
 }
 
+/// A thread of the user's stands for a test in a stripped binary: neither shows the harness on its stack.
+#[test]
+fn tests_that_are_not_recognised_do_not_share_a_saved_case() {
+    let save_in = |name: &str| {
+        let save = || strategies::save_case(&Scenario::named("x"), "finding").expect("it is saved");
+        std::thread::Builder::new().name(name.to_owned()).spawn(save).unwrap().join().unwrap()
+    };
+    assert_ne!(save_in("orders"), save_in("locks"));
+}
+
 #[test]
 fn tests_of_one_name_each_get_a_command_for_their_own_run() {
     let fail_in = |module: &'static str| {
