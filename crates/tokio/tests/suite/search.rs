@@ -62,6 +62,20 @@ fn a_client_that_returns_its_errors_only_gives_up() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn a_clean_up_excuses_no_failure() {
+    let work = || async {
+        let mut redis = rcsim_tokio::redis::cluster().await?;
+        cmd("SET").arg("b").arg(1).exec_async(&mut redis).await?;
+        cmd("DEL").arg("b").exec_async(&mut redis).await?;
+        assert!(node("redis://n1").await.is_ok(), "n1 is gone");
+        Ok(())
+    };
+    let found = quick_failovers().search(|sim| sim.block_on("app", work()));
+    assert_fails(found, &["wrong result: n1 is gone", "evidence: DEL b did not find a key"]);
+}
+
+#[test]
 fn a_search_that_cannot_begin_says_why() {
     assert_fails(calm().search(|_| Err("no luck".into())), &["no luck", "even without faults"]);
     assert_fails(calm().search(|sim| sim.block_on("app", async { Ok(()) })), &["no node served"]);
