@@ -20,6 +20,7 @@ pub struct RequestLog {
     given_up_until_ns: Option<u64>,
     /// When a request was abandoned, in ns, and the bytes that the program had printed by then; only where those change.
     printed_at_closes: Vec<(u64, usize)>,
+    last_close_ns: Option<u64>,
 }
 
 /// One attempt at a command, or something else that happened on a connection.
@@ -168,7 +169,8 @@ impl RequestLog {
 
     /// Notes the value of [`RequestLog::printed_before_close`]. Of several closes in one instant, the first counts.
     pub fn note_close(&mut self, ns: u64, printed: usize) {
-        if self.printed_at_closes.last().is_none_or(|last| last.0 < ns && last.1 != printed) {
+        let is_first = self.last_close_ns.replace(ns) != Some(ns);
+        if is_first && self.printed_at_closes.last().is_none_or(|(_, bytes)| *bytes != printed) {
             self.printed_at_closes.push((ns, printed));
         }
     }

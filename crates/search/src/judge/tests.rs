@@ -242,6 +242,17 @@ fn a_request_that_is_closed_after_the_mark_of_a_failed_test_was_not_given_up() {
 }
 
 #[test]
+fn a_teardown_does_not_cover_a_timeout_in_the_same_instant() {
+    let mut log = application("GET a = given-up hit").requests;
+    let ended_ns = log.all()[0].ended_ns.unwrap();
+    // An earlier timeout, the last one, and the teardown after the mark of the failed test.
+    for (ns, printed) in [(1, 5), (ended_ns, 5), (ended_ns, 6)] {
+        log.note_close(ns, printed);
+    }
+    assert_eq!(log.printed_before_close(&log.all()[0]), Some(5));
+}
+
+#[test]
 fn a_lost_write_needs_a_change_of_master() {
     for (faults, outcome) in [
         (&[BriefCrash][..], LOST),
