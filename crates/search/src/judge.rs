@@ -186,23 +186,17 @@ fn judge(
     }
     let shown = |text: &str| String::from_iter(Secrets::of(summary).masked(text).chars().take(LONGEST_LINE));
     let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
-    let mut group = None;
-    let mut id = vec![outcome.title(&occasion)];
-    if hangs {
-        id.push(COLUMNS[faults[0].column()].replace("- ", ""));
+    let (title, texts) = (outcome.title(&occasion), (test.as_deref(), &*line));
+    let (id, group) = if hangs {
+        (format!("{title}: {}", COLUMNS[faults[0].column()].replace("- ", "")), None)
     } else if outcome != Outcome::GaveUp || later.is_some() {
-        // The cases of a parametrised test are one test.
-        id.extend(test.as_ref().and_then(|test| test.split('[').next()).map(str::to_owned));
         let has_ignored_error =
             outcome.is_bug() && test.is_some() && !evidence.has_run_twice() && evidence.has_failed_request();
-        let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
-        group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
-        id.push(pattern::of_message(&line).chars().take(LONGEST_ID_MESSAGE).collect());
-        // A line number does not survive an edit, so only a failure without a message has it.
-        let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
-        id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
-    }
-    let id = Vec::from_iter(id.join(": ").trim_end_matches('*').split_whitespace()).join(" ");
+        id_and_group(title, texts, &failure, has_ignored_error)
+    } else {
+        (title, None)
+    };
+    let id = Vec::from_iter(id.trim_end_matches('*').split_whitespace()).join(" ");
     let mut requests = rcsim_report::requests::around_fault(summary, REQUEST_LINES);
     let remarks = [
         dependence.map(|it| (it.witness, it.evidence)),
@@ -223,6 +217,25 @@ fn judge(
         scenario: scenario.to_json(),
         repeats: None,
     }))
+}
+
+/// Those of a failure that its own words identify. `test` and `line` are masked.
+fn id_and_group(
+    title: String,
+    (test, line): (Option<&str>, &str),
+    failure: &ProgramFailure,
+    has_ignored_error: bool,
+) -> (String, Option<String>) {
+    let mut id = vec![title];
+    // The cases of a parametrised test are one test.
+    id.extend(test.and_then(|test| test.split('[').next()).map(str::to_owned));
+    let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
+    let group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
+    id.push(pattern::of_message(line).chars().take(LONGEST_ID_MESSAGE).collect());
+    // A line number does not survive an edit, so only a failure without a message has it.
+    let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
+    id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
+    (id.join(": "), group)
 }
 
 /// The second fault of a pair may never get its request.

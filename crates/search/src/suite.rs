@@ -20,6 +20,7 @@ use rcsim_observe::summary::Said;
 use rcsim_scenario::{ActionKind, Scenario};
 
 pub use options::{CommandKind, with_runner_options};
+pub(crate) use progress::marks_failed_test;
 pub use watch::Watch;
 
 /// The tests as they have passed without faults.

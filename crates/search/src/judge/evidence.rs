@@ -12,6 +12,7 @@ use rcsim_report::secrets::Secrets;
 use crate::errors::Trouble;
 use crate::fault::Fault;
 use crate::kinds::{Call, calls};
+use crate::suite::marks_failed_test;
 
 /// The requests of all applications in a run.
 pub(super) struct Evidence<'a> {
@@ -193,15 +194,6 @@ impl<'a> Evidence<'a> {
 
 pub(super) fn is_unanswered(request: &LoggedRequest) -> bool {
     matches!(request.end, RequestEnd::Abandoned | RequestEnd::Waiting)
-}
-
-/// pytest and unittest mark a failed test at once, and print its traceback at the end.
-fn marks_failed_test(line: &str) -> bool {
-    let line = line.rsplit_once(" [").filter(|_| line.ends_with("%]")).map_or(line, |it| it.0).trim_end();
-    let letters = line.rsplit_once(".py ").map_or(line, |it| it.1);
-    letters.ends_with('F') && letters.bytes().all(|letter| b".sxXF".contains(&letter))
-        || line.contains(".py::") && line.ends_with(" FAILED")
-        || line.ends_with(" ... FAIL")
 }
 
 pub(super) fn work_of(applications: &[Application]) -> Vec<Call<'_>> {

@@ -122,9 +122,7 @@ impl Transcript {
             let totals = pytest_totals(text).unwrap_or_default();
             let ran = totals.iter().filter(|(_, what)| ["passed", "xfailed", "xpassed"].contains(what));
             total += ran.map(|(count, _)| count).sum::<usize>();
-            let text =
-                text.rsplit_once(" [").filter(|_| text.ends_with("%]")).map_or(&**text, |it| it.0).trim_end();
-            let letters = text.rsplit_once(".py ").map_or(text, |it| it.1);
+            let (text, letters) = pytest_progress(text);
             if letters.bytes().all(|letter| b".sxX".contains(&letter)) {
                 let first = start + text.len() - letters.len() + 1;
                 ends.extend(letters.match_indices(['.', 'x', 'X']).map(|(at, _)| first + at));
@@ -205,6 +203,20 @@ impl Transcript {
         }
         Some(tests)
     }
+}
+
+/// pytest and unittest mark a failed test at once, and print its traceback at the end.
+pub(crate) fn marks_failed_test(line: &str) -> bool {
+    let (line, letters) = pytest_progress(line);
+    letters.ends_with('F') && letters.bytes().all(|letter| b".sxXF".contains(&letter))
+        || line.contains(".py::") && line.ends_with(" FAILED")
+        || line.ends_with(" ... FAIL")
+}
+
+/// A line such as `a.py .F [ 50%]` without its percentage, and the part of it after the file's name.
+fn pytest_progress(line: &str) -> (&str, &str) {
+    let line = line.rsplit_once(" [").filter(|_| line.ends_with("%]")).map_or(line, |it| it.0).trim_end();
+    (line, line.rsplit_once(".py ").map_or(line, |it| it.1))
 }
 
 /// The parts of `=== 1 failed, 2 passed in 0.12s ===`.
