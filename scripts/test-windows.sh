@@ -57,7 +57,7 @@ with_cross_rust() {
   PATH=$rust/bin:$PATH RUSTC_BOOTSTRAP=1 CARGO_TARGET_DIR=$work "$@"
 }
 
-# conda-forge has no standard library for MinGW, so it is built too. Unoptimised, the fingerprints would take hours.
+# conda-forge has no standard library for MinGW, so it is built too. Unoptimised, the fingerprints are too slow.
 build() {
   local rustlib=$rust/lib/rustlib object
   mkdir -p "$rustlib/$target/lib"
