@@ -291,7 +291,7 @@ impl Trial<'_> {
         let only_subscribes = self.test.workload.subscribes() && self.test.workload != Workload::Mixed;
         if node != master && is_calm && only_subscribes && !self.test.is_baseline() {
             self.session.log.tell(format!("{node}, on which the client has subscribed, becomes master"));
-            self.session.give(&[format!("failover {node}"), "until replicas-attached".to_owned()])?;
+            self.session.give(&cluster::promotion(&node))?;
         }
         Ok(())
     }

@@ -29,6 +29,12 @@ pub fn default_cluster() -> Scenario {
     scenario
 }
 
+/// The orders that let a replica swap roles with its master.
+pub(super) fn promotion(replica: &str) -> [String; 3] {
+    // Until the old master hears of the failover it is no replica, so all replicas count as attached.
+    [format!("failover {replica}"), "until converged".to_owned(), "until replicas-attached".to_owned()]
+}
+
 /// A cluster with the stored keys. Errors are lines that say why the trial cannot go on.
 pub(super) struct Cluster {
     gateway: Gateway,
@@ -219,5 +225,22 @@ impl Cluster {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_promoted_replica_has_a_replica_without_any_time_in_between() {
+        let open: OpenCluster<'_> = &|scenario, address, pace| {
+            Gateway::open_at(scenario, 1, address, pace).map_err(|it| it.to_string())
+        };
+        let mut cluster = Cluster::open(&default_cluster(), open, Workload::PubSub).expect("a cluster");
+        for order in promotion("n4") {
+            cluster.order(&order).expect("it is carried out");
+        }
+        assert_eq!(cluster.shard_of("n1"), "n4");
     }
 }
