@@ -45,10 +45,17 @@ def sets():
 
 def cleans_up():
     start = time.time()
-    ask("SET", "b", "1")
-    ask("GET", "{b}:other")
+    ask("SET", "b", "1", *(["PX", "900"] if "expiring" in sys.argv else []))
+    ask("GET", "b")
     count = ask("DEL", "b")
     assert count == "1" if "counting" in sys.argv else time.time() < start + 0.1, "no"
+
+
+def logs_out():
+    ask("SET", "{b}:1", "1", "PX", "900")
+    ask("SET", "{b}:2", "1", "PX", "900")
+    ask("DEL", "{b}:1")
+    assert ask("KEYS", "*") == "{b}:2", "the other session is gone"
 
 
 def tears_down():

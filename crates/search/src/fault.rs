@@ -136,4 +136,32 @@ impl Fault {
             Fault::PausedAfter | Fault::PausedBefore => json!({ "pause": "host-of:it", "for": length }),
         }]
     }
+
+    /// The entries of a control run in which it loses no write, each with its moment. `None` for the faults that give
+    /// the replica time for all writes anyway. `senders` selects the applications.
+    pub(crate) fn actions_keeping_writes(
+        self,
+        length: Span,
+        senders: &Value,
+        can_elect: bool,
+    ) -> Option<[(RequestMoment, Value); 2]> {
+        match self {
+            Fault::WriteLost => {
+                // The write leaves with its reply, and arrives during the election or the delay.
+                let crash = json!({ "crash": "it", "after": "1us", "for": "1s" });
+                let failover = match can_elect {
+                    true => json!({ "failover": "it", "mode": "force" }),
+                    false => json!({ "failover": "it", "mode": "takeover", "after": "50ms" }),
+                };
+                Some([(RequestMoment::BeforeReply, crash), (RequestMoment::After, failover)])
+            }
+            Fault::Freeze => {
+                // The master wakes up and learns that it was replaced, before any request reaches it.
+                let longer = length.saturating_add(Span::from_secs(1)).to_string();
+                let cut = json!({ "cut": { "from": senders, "to": "it" }, "for": longer });
+                Some([self.actions(length).pop()?, cut].map(|entry| (self.moment(), entry)))
+            }
+            _ => None,
+        }
+    }
 }

@@ -12,37 +12,32 @@
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //!
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
-//! A clean-up sees nothing: if only deletions and listings have seen the keys, a second run decides (`clean_up`).
+//! The program may ignore what it sees, so a lost write or an expiry is then checked by further runs (`control`).
 //! *Only delayed* means that none failed for good or was given up, and that there was no scan, subscription or WATCH. If a
 //! write ran twice, only the first two rows apply. Each row has a twin in `tests` that stays a bug.
 
-mod clean_up;
+mod control;
 mod dependence;
 mod evidence;
 mod losses;
+mod reading;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::SharedSort;
-use rcsim_report::escape::in_line;
-use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
 
+use crate::Search;
 use crate::errors::TIMEOUT_WORDS;
-use crate::fault::{COLUMNS, Fault};
-use crate::result::{Failure, InjectionResult, Outcome};
-use crate::{Search, pattern};
-use dependence::{Dependence, evidence_line};
+use crate::fault::Fault;
+use crate::result::InjectionResult;
 use evidence::Evidence;
+use reading::{Expiry, Reading};
 
-const REQUEST_LINES: usize = 6;
 /// In characters.
-const LONGEST_LINE: usize = 200;
 pub(crate) const LONGEST_ID_MESSAGE: usize = 100;
-/// The wire cannot tell a timeout from a `finally` block that closes the client.
-const GIVEN_UP: &str = "was given up before the failure; unless a teardown did that, a timeout was swallowed";
 
 /// Makes a further run of the user's code; `None` if it could not be judged.
 pub type Rerun<'a> = &'a mut dyn FnMut(Scenario) -> Option<Observed>;
@@ -128,7 +123,7 @@ impl Ending {
 }
 
 impl Search {
-    /// Judges the run of [`Search::scenario`]. Few failures need a `rerun`.
+    /// Judges the run of [`Search::scenario`]. A failure that seems to depend on a loss needs a `rerun` or more.
     pub fn judge(
         &self,
         index: usize,
@@ -136,106 +131,48 @@ impl Search {
         run: &Observed,
         rerun: Rerun<'_>,
     ) -> InjectionResult {
-        let faults = Vec::from_iter(self.outline().injections[index].iter().map(|(fault, _)| *fault));
-        judge(&faults, &self.applications, scenario, run, rerun)
+        let judge = Judge {
+            faults: self.outline().injections[index].iter().map(|(fault, _)| *fault).collect(),
+            calm: &self.applications,
+            without_faults: &self.base,
+            // The caller may have changed its length.
+            keeping_writes: self.keeping_writes(index).map(|it| Scenario { until: scenario.until, ..it }),
+        };
+        judge.result(scenario, run, rerun)
     }
 }
 
-/// `calm` has the applications of the run without faults.
-fn judge(
-    faults: &[Fault],
-    calm: &[Application],
-    scenario: &Scenario,
-    run: &Observed,
-    rerun: Rerun<'_>,
-) -> InjectionResult {
-    let summary = &run.summary;
-    let Some((output, failures)) = run.failures() else {
-        return if run.has_met_faults() { InjectionResult::Passed } else { InjectionResult::NotMet };
-    };
-    let started = faults.iter().copied().filter(|fault| has_come(*fault, summary)).collect();
-    let mut failure = failures.first().cloned().unwrap_or_default();
-    let applications = summary.judgement().applications();
-    let Some(evidence) = Evidence::of(applications, calm, started, (output, failure.clone())) else {
-        return InjectionResult::Error("it failed before any fault".to_owned());
-    };
-    let hangs = run.ending == Ending::Hangs;
-    let trouble = |failure: &ProgramFailure| evidence.fatal_trouble(failure).filter(|_| !hangs);
-    let is_unexplained = |it: &&ProgramFailure| trouble(it).is_none() && !names_timeout(it);
-    let (fatal, mut clean_up) = (trouble(&failure), None);
-    let mut has_mattered = |reach: &_| {
-        let found = evidence.harmless_clean_up(reach, (scenario, run), rerun);
-        clean_up = clean_up.or(found);
-        found.is_none()
-    };
-    let dependence =
-        fatal.is_none().then(|| Dependence::of(run, &evidence, &failure, &mut has_mattered)).flatten();
-    let (outcome, mut occasion) = match (fatal, &dependence) {
-        (Some(trouble), _) => (Outcome::GaveUp, trouble.occasion(evidence.is_node_down())),
-        (_, Some(dependence)) => (Outcome::Depends, dependence.occasion.to_owned()),
-        _ if hangs => (Outcome::NeverRecovers, String::new()),
-        _ if names_timeout(&failure) && evidence.is_only_delayed() && !evidence.has_run_twice() => {
-            (Outcome::GaveUp, "on a late reply".to_owned())
+/// What is known of an injection before its run.
+struct Judge<'a> {
+    faults: Vec<Fault>,
+    /// The applications of the run without faults.
+    calm: &'a [Application],
+    without_faults: &'a Scenario,
+    /// The same fault, without its loss of writes.
+    keeping_writes: Option<Scenario>,
+}
+
+impl Judge<'_> {
+    fn result(&self, scenario: &Scenario, run: &Observed, rerun: Rerun<'_>) -> InjectionResult {
+        if run.ending == Ending::Passed {
+            return if run.has_met_faults() { InjectionResult::Passed } else { InjectionResult::NotMet };
         }
-        _ => (Outcome::WrongResult, String::new()),
-    };
-    // A later failure may only follow from what the first has left behind, but it must not hide behind it.
-    let later = failures.iter().skip(1).find(is_unexplained).filter(|_| outcome == Outcome::GaveUp);
-    if let Some(later) = later {
-        (failure, occasion) = (later.clone(), "in one test, and then another failed".to_owned());
+        let Some(seen) = self.read(run, Expiry::Excuses) else {
+            return InjectionResult::Error("it failed before any fault".to_owned());
+        };
+        let found =
+            self.despite_kept_writes(&seen, rerun).or_else(|| self.despite_kept_keys(&seen, scenario, rerun));
+        InjectionResult::Failed(Box::new(found.unwrap_or_else(|| seen.failure(scenario))))
     }
-    let shown = |text: &str| String::from_iter(Secrets::of(summary).masked(text).chars().take(LONGEST_LINE));
-    let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
-    let (title, texts) = (outcome.title(&occasion), (test.as_deref(), &*line));
-    let (id, group) = if hangs {
-        (format!("{title}: {}", COLUMNS[faults[0].column()].replace("- ", "")), None)
-    } else if outcome != Outcome::GaveUp || later.is_some() {
-        let has_ignored_error =
-            outcome.is_bug() && test.is_some() && !evidence.has_run_twice() && evidence.has_failed_request();
-        id_and_group(title, texts, &failure, has_ignored_error)
-    } else {
-        (title, None)
-    };
-    let id = Vec::from_iter(id.trim_end_matches('*').split_whitespace()).join(" ");
-    let mut requests = rcsim_report::requests::around_fault(summary, REQUEST_LINES);
-    let remarks = [
-        dependence.map(|it| (it.witness, it.evidence)),
-        clean_up
-            .map(|call| (Some(call), "did not find a key, but the failure stays if that key is put back")),
-        evidence.given_up().filter(|_| outcome == Outcome::WrongResult).map(|call| (Some(call), GIVEN_UP)),
-    ];
-    requests.extend(remarks.into_iter().flatten().next().map(|it| evidence_line(it, &Secrets::of(summary))));
-    InjectionResult::Failed(Box::new(Failure {
-        group: group.unwrap_or_else(|| id.clone()),
-        id: in_line(&id).into_owned(),
-        outcome,
-        occasion,
-        test,
-        line,
-        place: failure.place,
-        requests,
-        scenario: scenario.to_json(),
-        repeats: None,
-    }))
-}
 
-/// Those of a failure that its own words identify. `test` and `line` are masked.
-fn id_and_group(
-    title: String,
-    (test, line): (Option<&str>, &str),
-    failure: &ProgramFailure,
-    has_ignored_error: bool,
-) -> (String, Option<String>) {
-    let mut id = vec![title];
-    // The cases of a parametrised test are one test.
-    id.extend(test.and_then(|test| test.split('[').next()).map(str::to_owned));
-    let cause = if has_ignored_error { Some("") } else { failure.place.as_deref() };
-    let group = cause.map(|cause| format!("{}: {cause}", id.join(": ")));
-    id.push(pattern::of_message(line).chars().take(LONGEST_ID_MESSAGE).collect());
-    // A line number does not survive an edit, so only a failure without a message has it.
-    let place = failure.place.as_ref().filter(|_| failure.exception() == Some(&failure.line));
-    id.extend(place.and_then(|it| it.rsplit('/').next()).map(str::to_owned));
-    (id.join(": "), group)
+    /// `None` if it has passed, or has failed before any fault.
+    fn read<'a>(&'a self, run: &'a Observed, expiry: Expiry) -> Option<Reading<'a>> {
+        let (summary, (output, failures)) = (&run.summary, run.failures()?);
+        let started = self.faults.iter().copied().filter(|fault| has_come(*fault, summary)).collect();
+        let first = failures.first().cloned().unwrap_or_default();
+        let evidence = Evidence::of(summary.judgement().applications(), self.calm, started, (output, first))?;
+        Some(Reading::new((run, self.faults[0]), evidence, &failures, expiry))
+    }
 }
 
 /// The second fault of a pair may never get its request.

@@ -92,7 +92,12 @@ impl<'a> Call<'a> {
 
     /// Whether its reply may depend on any key of its node.
     pub(crate) fn reads_all_keys(&self) -> bool {
-        self.is_any(&["SCAN", "KEYS", "DBSIZE", "RANDOMKEY", "WAIT", "WAITAOF"])
+        self.lists_keys() || self.is_any(&["WAIT", "WAITAOF"])
+    }
+
+    /// Whether its reply names or counts keys that it does not name itself.
+    pub(crate) fn lists_keys(&self) -> bool {
+        self.is_any(&["SCAN", "KEYS", "DBSIZE", "RANDOMKEY"])
             || self.is_any(&["CLUSTER"])
                 && ["COUNTKEYSINSLOT", "GETKEYSINSLOT"].iter().any(|it| self.command.is(1, it))
             || self.is_any(&["INFO"]) && self.command.is(1, "KEYSPACE")

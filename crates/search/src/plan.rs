@@ -5,12 +5,13 @@ mod early_ends;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use rcsim_observe::summary::NodeSummary;
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::key_hash::mix;
 use rcsim_protocol::phrases::with_commas;
 use rcsim_protocol::{Settings, SharedSort};
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{RunEnd, Scenario, Span, Vocabulary};
+use rcsim_scenario::{RequestMoment, RunEnd, Scenario, Span, Vocabulary};
 use serde_json::{Value, json};
 
 use crate::fault::Fault;
@@ -37,7 +38,9 @@ pub struct Abilities {
 /// The runs of a search, each of which is an *injection*: one or two faults, each at a request.
 #[derive(Clone, Debug)]
 pub struct Search {
-    base: Scenario,
+    pub(crate) base: Scenario,
+    /// Whether the other masters are a majority if one dies.
+    can_elect: bool,
     /// As they were in the run without faults.
     pub(crate) applications: Vec<Application>,
     /// Each with the index of its application.
@@ -121,7 +124,8 @@ impl Search {
         let end_ns = calm.programs.iter().filter_map(|it| Some(it.ended?.at_ns)).fold(last_ns, u64::max);
         let until = Span::from_secs(end_ns.div_ceil(1_000_000_000)).saturating_add(MARGIN).max(base.until);
         let base = Scenario { until, seed: Some(calm.seed), ..base.clone() };
-        Some(Search { base, applications: applications.to_vec(), kinds, injections, outline, suite: None })
+        let (applications, can_elect) = (applications.to_vec(), masters(calm).count() > 2);
+        Some(Search { base, can_elect, applications, kinds, injections, outline, suite: None })
     }
 
     /// What a report needs to know of it.
@@ -133,18 +137,11 @@ impl Search {
     pub fn scenario(&self, index: usize) -> Scenario {
         let mut scenario = Scenario { name: self.outline.describe(index), ..self.base.clone() };
         for (position, aimed) in self.injections[index].iter().enumerate() {
-            let (application, kind) = &self.kinds[aimed.kind];
-            let (Application { name, requests, .. }, fault) = (&self.applications[*application], aimed.fault);
-            let mut when = kind.trigger(requests, aimed.request, fault.moment(), fault == Fault::WriteLost);
-            if self.applications.len() > 1 {
-                when["host"] = name.clone().into();
-            }
-            for mut entry in fault.actions(aimed.length) {
-                (entry["when"], entry["must-fire"]) = (when.clone(), (position == 0).into());
-                entry["id"] = format!("{}-{}", fault.word(), scenario.timeline.len()).into();
-                // These entries name no node, so any cluster can read them.
-                let added = Scenario::named("any").addition_at(Span::ZERO, entry, &Vocabulary::default());
-                scenario.timeline.extend(added.expect("the entries of a search are valid").entries);
+            for mut entry in aimed.fault.actions(aimed.length) {
+                entry["when"] = self.trigger(aimed, aimed.fault.moment(), aimed.fault == Fault::WriteLost);
+                entry["must-fire"] = (position == 0).into();
+                append_entry(&mut scenario, aimed.fault.word(), entry)
+                    .expect("the entries of a search are valid");
             }
             scenario.until = scenario.until.saturating_add(aimed.length);
         }
@@ -153,6 +150,47 @@ impl Search {
         }
         scenario
     }
+
+    /// The scenario of an injection whose fault can lose writes, changed so that it does not.
+    pub(crate) fn keeping_writes(&self, index: usize) -> Option<Scenario> {
+        let [aimed] = &self.injections[index][..] else { return None };
+        let name = format!("a failover at {} that loses no write", self.outline.kinds[aimed.kind]);
+        let mut scenario = Scenario { name, timeline: self.base.timeline.clone(), ..self.scenario(index) };
+        let senders = match &self.applications[..] {
+            [_] => json!("host-of:it"),
+            all => {
+                all.iter().for_each(|it| scenario.add_host(&it.name));
+                all.iter().map(|it| it.name.clone()).collect()
+            }
+        };
+        let entries = aimed.fault.actions_keeping_writes(aimed.length, &senders, self.can_elect)?;
+        for (moment, mut entry) in entries {
+            entry["when"] = self.trigger(aimed, moment, false);
+            append_entry(&mut scenario, aimed.fault.word(), entry)?;
+        }
+        Some(scenario)
+    }
+
+    fn trigger(&self, aimed: &AimedFault, moment: RequestMoment, counts_only_writes: bool) -> Value {
+        let (application, kind) = &self.kinds[aimed.kind];
+        let Application { name, requests, .. } = &self.applications[*application];
+        let mut when = kind.trigger(requests, aimed.request, moment, counts_only_writes);
+        if self.applications.len() > 1 {
+            when["host"] = name.clone().into();
+        }
+        when
+    }
+}
+
+/// Adds an entry whose ID begins with `word`; `None` if it is invalid.
+pub(crate) fn append_entry(scenario: &mut Scenario, word: &str, mut entry: Value) -> Option<()> {
+    entry["id"] = format!("{word}-{}", scenario.timeline.len()).into();
+    // These entries name no node, so any cluster can read them.
+    let mut any = Scenario::named("any");
+    scenario.hosts().iter().for_each(|host| any.add_host(host));
+    let added = any.addition_at(Span::ZERO, entry, &Vocabulary::default()).ok()?;
+    scenario.timeline.extend(added.entries);
+    Some(())
 }
 
 impl Surroundings<'_> {
@@ -174,7 +212,7 @@ impl Surroundings<'_> {
         let (nodes, request) = (&self.calm.nodes, call.request);
         let node = nodes.get(request.node?.index())?;
         let has_replica = nodes.iter().any(|it| it.master.as_ref() == Some(&node.name));
-        let masters = nodes.iter().filter(|it| it.master.is_none() && !it.slots.is_empty()).count();
+        let masters = masters(self.calm).count();
         let past = |ns: u64| Span::from_millis((ns + ns / 10) / 1_000_000 + 100);
         let fits = match fault {
             Fault::ReplyLost => call.is_write() || call.is_any(&["PUBLISH", "SPUBLISH"]),
@@ -257,14 +295,17 @@ fn pairs(singles: &[AimedFault], count: usize, seed: u64) -> Vec<Vec<AimedFault>
     BTreeSet::from_iter(drawn).into_iter().map(pair).collect()
 }
 
+fn masters(calm: &Summary) -> impl Iterator<Item = &NodeSummary> {
+    calm.nodes.iter().filter(|it| it.master.is_none() && !it.slots.is_empty())
+}
+
 fn not_tried(calm: &Summary, has_long_ttl: bool) -> Vec<String> {
-    let masters = || calm.nodes.iter().filter(|it| it.master.is_none() && !it.slots.is_empty());
     let lacks_replica =
-        masters().any(|master| calm.nodes.iter().all(|it| it.master.as_ref() != Some(&master.name)));
+        masters(calm).any(|master| calm.nodes.iter().all(|it| it.master.as_ref() != Some(&master.name)));
     let forgotten: u64 = calm.judgement().applications().iter().map(|it| it.requests.forgotten()).sum();
     let all = [
         (
-            lacks_replica || masters().count() < 3,
+            lacks_replica || masters(calm).count() < 3,
             "the death of a master that no replica can replace".to_owned(),
         ),
         (has_long_ttl, format!("pauses past a TTL of over {LONGEST_PAUSE}")),

@@ -101,10 +101,25 @@ fn a_missed_message_is_excused_only_if_the_subscriber_comes_back() {
 
 #[test]
 #[ignore = "slow"]
-fn a_deletion_excuses_a_failure_only_if_its_count_is_checked() {
+fn a_loss_excuses_a_failure_only_if_the_program_minds_it() {
     let folder = workplace("test-clean-up");
-    assert_eq!(outcome(&search(&folder, "", "cleans_up", 1), "write-lost"), "wrong-result");
-    assert_eq!(outcome(&search(&folder, "", "cleans_up counting", 1), "write-lost"), "depends");
+    for (application, fault, expected) in [
+        ("cleans_up", "write-lost", "wrong-result"),
+        ("cleans_up counting", "write-lost", "depends"),
+        ("cleans_up expiring", "app-paused", "wrong-result"),
+        ("cleans_up expiring counting", "app-paused", "depends"),
+    ] {
+        let report = search(&folder, "", application, 1);
+        assert_eq!(outcome(&report, fault), expected, "{application}");
+        // A frozen master loses the SET too.
+        let blames_lost_write = findings(&report).iter().any(|it| it.contains("may lose"));
+        assert_eq!(blames_lost_write, application.ends_with("counting"), "{application}");
+    }
+    // Only the listing misses the second key.
+    let report = search(&folder, "", "logs_out", 1);
+    let paused =
+        report["runs"].as_array().unwrap().iter().filter(|it| it["faults"][0]["fault"] == "app-paused");
+    assert_eq!(Vec::from_iter(paused.map(|it| &it["outcome"]).take(2)), ["passed", "depends"]);
 }
 
 #[test]

@@ -5,7 +5,8 @@ use rcsim_report::escape::in_line;
 use rcsim_report::secrets::Secrets;
 
 use super::evidence::Evidence;
-use super::losses::Reach;
+use super::losses::Loss;
+use super::reading::Expiry;
 use super::{Ending, Observed, names_timeout};
 use crate::kinds::Call;
 
@@ -13,50 +14,56 @@ pub(super) struct Dependence<'a> {
     /// The words after "depends".
     pub(super) occasion: &'static str,
     /// The request that shows it, which is the subject of `evidence`.
-    pub(super) witness: Option<&'a Call<'a>>,
+    pub(super) witness: Option<Call<'a>>,
     pub(super) evidence: &'static str,
+    /// What a control run could prevent.
+    pub(super) loss: Option<Loss<'a>>,
 }
 
 impl<'a> Dependence<'a> {
-    /// That of a failure which does not name the error of a request. `has_mattered` is asked about keys that were seen.
+    /// That of a failure which does not name the error of a request.
     pub(super) fn of(
         run: &Observed,
-        evidence: &'a Evidence<'a>,
+        evidence: &Evidence<'a>,
         failure: &ProgramFailure,
-        has_mattered: &mut dyn FnMut(&Reach) -> bool,
+        expiry: Expiry,
     ) -> Option<Dependence<'a>> {
         let (lost, timing) = ("on a write that Redis may lose", "on timing");
-        let found = |occasion, witness, evidence| Some(Dependence { occasion, witness, evidence });
+        let found = |occasion, witness: Option<&Call<'a>>, evidence, loss| {
+            Some(Dependence { occasion, witness: witness.cloned(), evidence, loss })
+        };
         if let Some(keys) = evidence.lost_keys(run) {
-            if let Some(call) = evidence.witnesses(&keys).first().copied().filter(|_| has_mattered(&keys)) {
+            if let Some(call) = evidence.first_witness(&keys) {
                 let words = match keys.is_certain_for(call) {
                     true => "came to a master that lacks an acknowledged write",
                     false => "may have missed an acknowledged write",
                 };
-                return found(lost, Some(call), words);
+                return found(lost, Some(call), words, Some(Loss::Writes(keys)));
             }
             if evidence.has_unrecorded_reader(&run.summary) {
-                return found(
-                    lost,
-                    None,
-                    "a write was lost, and the scenario's own commands or checks may have missed it",
-                );
+                let words = "a write was lost, and the scenario's own commands or checks may have missed it";
+                return found(lost, None, words, Some(Loss::Writes(keys)));
             }
         }
         if evidence.has_run_twice() {
             None
         } else if let Some(call) = evidence.missed_message() {
-            found("on a message that Redis may lose", Some(call), "ran while a subscriber was reconnecting")
-        } else if let Some((call, keys)) = evidence.use_of_expired_key(failure)
-            && keys.as_ref().is_none_or(has_mattered)
+            found(
+                "on a message that Redis may lose",
+                Some(call),
+                "ran while a subscriber was reconnecting",
+                None,
+            )
+        } else if expiry == Expiry::Excuses
+            && let Some((call, loss)) = evidence.use_of_expired_key(failure)
         {
-            found("on a key that may expire", Some(call), "came after the key's TTL had ended")
+            found("on a key that may expire", Some(&call), "came after the key's TTL had ended", loss)
         } else if run.ending == Ending::Hangs || names_timeout(failure) || !evidence.is_only_delayed() {
             None
         } else if let Some(call) = evidence.still_waiting() {
-            found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed")
+            found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed", None)
         } else {
-            found(timing, None, "the replies were late, but the same as without faults")
+            found(timing, None, "the replies were late, but the same as without faults", None)
                 .filter(|_| evidence.has_calm_results())
         }
     }

@@ -19,6 +19,19 @@ use crate::kinds::Call;
 
 const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
 
+/// With the keys that it has changed.
+pub(super) enum Loss<'a> {
+    Writes(Reach),
+    Expiry(Reach, Vec<Expired<'a>>),
+}
+
+/// A key whose TTL has ended between the fault and the last request.
+pub(super) struct Expired<'a> {
+    pub(super) key: &'a [u8],
+    /// The request that has set the TTL.
+    pub(super) setter: Call<'a>,
+}
+
 /// The keys that a loss has changed.
 #[derive(Default)]
 pub(super) struct Reach {
@@ -34,10 +47,10 @@ pub(super) struct Reach {
 }
 
 impl Reach {
-    /// The keys, if all are known by their exact names.
-    pub(super) fn names(&self) -> Option<&BTreeSet<String>> {
-        let is_exact = |key: &String| !key.contains(char::REPLACEMENT_CHARACTER) && !key.ends_with(CUT_MARK);
-        Some(&self.keys).filter(|keys| self.open_slots.is_empty() && keys.iter().all(is_exact))
+    /// Whether two runs have got different replies about these keys, as far as both go.
+    pub(super) fn have_other_replies<'a>(&self, one: &[Call<'a>], other: &[Call<'a>]) -> bool {
+        let [one, other] = [one, other].map(|calls| calls.iter().filter(|call| self.affects(call)));
+        one.zip(other).any(|(one, other)| one.request.received() != other.request.received())
     }
 
     /// Whether the call is known to use a key that is known to have changed.
@@ -50,7 +63,7 @@ impl Reach {
     }
 
     /// Whether the call has got a reply that may depend on these keys.
-    pub(super) fn affects(&self, call: &Call<'_>) -> bool {
+    fn affects(&self, call: &Call<'_>) -> bool {
         has_reached_data(call) && self.covers(call)
     }
 
@@ -114,19 +127,19 @@ impl<'a> Evidence<'a> {
         (!reach.written_ns.is_empty()).then_some(reach)
     }
 
-    /// The requests that may have read these keys, once the replies about them differ from those without faults.
-    pub(super) fn witnesses(&self, reach: &Reach) -> Vec<&Call<'a>> {
+    /// The first request that may have read these keys, once the replies about them differ from those without faults.
+    pub(super) fn first_witness(&self, reach: &Reach) -> Option<&Call<'a>> {
         let counts = |call: &&Call<'a>| reach.affects(call);
         let result = |call: &Call<'a>| (call.command.name(), call.keys().next(), call.request.received());
         let mut calm = self.calm.iter().filter(counts).map(result);
         let is_as_before = |call: &&Call<'a>| {
             calm.next() == Some(result(call)) && !call.request.received().is_some_and(is_cut)
         };
-        Vec::from_iter(self.calls.iter().filter(counts).skip_while(is_as_before).filter(|call| {
+        self.calls.iter().filter(counts).skip_while(is_as_before).find(|call| {
             call.request.ended_ns.is_none_or(|ns| ns > self.start_ns)
                 && !reach.is_cause(call)
                 && !only_overwrites(call.command)
-        }))
+        })
     }
 
     /// Whether commands of the scenario or of a Rust test have run since the fault, or only an expectation has failed.
@@ -170,22 +183,33 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// The first request after the end of its key's TTL. With it come the expired keys, unless the failure names the expiry.
-    pub(super) fn use_of_expired_key(&self, failure: &ProgramFailure) -> Option<(&Call<'a>, Option<Reach>)> {
+    /// The first request after the end of its key's TTL. With it comes the loss, unless the failure names the expiry.
+    pub(super) fn use_of_expired_key(
+        &self,
+        failure: &ProgramFailure,
+    ) -> Option<(Call<'a>, Option<Loss<'a>>)> {
         let is_paused = self.faults.iter().any(|fault| fault.is_pause());
         if !is_paused && !self.faults.iter().any(|fault| fault.is_outage()) {
             return None;
         }
         let has_noticed = failure.exception().is_some_and(|name| name.contains("Expired"));
-        // For each key, the end of its TTL in ns and the call that has set it.
-        let mut ttls = BTreeMap::<&[u8], (u64, &Call<'_>)>::new();
-        let (mut expired, mut first_use, mut rewritten) = (Reach::default(), None, None);
+        // For each key: the end of its TTL in ns, the call that has set it, and whether it is in `expired`.
+        let mut ttls = BTreeMap::<&[u8], (u64, &Call<'a>, bool)>::new();
+        let (mut reach, mut expired, mut rewritten) = (Reach::default(), Vec::new(), None);
+        let mut first_use = None;
         for call in self.calls.iter().filter(|call| call.request.has_run()) {
-            let is_over =
-                |(end_ns, _): &&(u64, _)| self.start_ns < *end_ns && Some(*end_ns) < call.request.ended_ns;
-            let setter = call.keys().find_map(|key| ttls.get(key).filter(is_over)).map(|(_, setter)| *setter);
-            first_use = first_use.or(setter.map(|_| call));
-            call.keys().filter(|_| setter.is_some()).for_each(|key| expired.add(key));
+            let mut setter = None;
+            for key in call.keys() {
+                let Some((end_ns, own, is_noted)) = ttls.get_mut(key) else { continue };
+                if self.start_ns < *end_ns && Some(*end_ns) < call.request.ended_ns {
+                    setter = setter.or(Some(*own));
+                    if !std::mem::replace(is_noted, true) {
+                        expired.push(Expired { key, setter: own.clone() });
+                    }
+                }
+            }
+            call.keys().filter(|_| setter.is_some()).for_each(|key| reach.add(key));
+            first_use = first_use.or(setter.and(Some(call)));
             rewritten = rewritten.or(setter.filter(|_| call.is_write()));
             if is_paused
                 && !has_noticed
@@ -195,15 +219,41 @@ impl<'a> Evidence<'a> {
             {
                 return None;
             }
-            if call.is_write() && call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) {
+            let ends_ttl =
+                call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) || only_overwrites(call.command);
+            if call.is_write() && ends_ttl {
                 call.keys().for_each(|key| _ = ttls.remove(key));
             }
             let end_ns =
                 call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
-            ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call)))));
+            ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call, false)))));
         }
-        let first_use = first_use.filter(|_| has_noticed || !self.witnesses(&expired).is_empty())?;
-        Some((first_use, (!has_noticed).then_some(expired)))
+        // A listing or a script can miss a key without naming it.
+        let listing = self.calls.iter().rfind(|it| it.lists_keys() && it.has_result());
+        let (last_ns, flushes) = (self.last_reply_ns(), self.flushes_ns());
+        for (key, (end_ns, setter, is_noted)) in ttls {
+            let is_flushed = flushes.range(setter.request.sent_ns..end_ns).next().is_some();
+            if !is_noted && !is_flushed && self.start_ns < end_ns && end_ns < last_ns {
+                expired.push(Expired { key, setter: setter.clone() });
+                if let Some(listing) = listing.filter(|it| Some(end_ns) < it.request.ended_ns) {
+                    reach.add(key);
+                    first_use = first_use.or(Some(listing));
+                }
+            }
+        }
+        let first_use = first_use.filter(|_| has_noticed || self.first_witness(&reach).is_some())?;
+        Some((first_use.clone(), (!has_noticed).then_some(Loss::Expiry(reach, expired))))
+    }
+
+    fn flushes_ns(&self) -> BTreeSet<u64> {
+        let all = self.applications.iter().flat_map(|it| it.requests.all());
+        let flushes = all
+            .filter(|it| it.has_run() && it.command().is_some_and(|it| it.is_any(&["FLUSHALL", "FLUSHDB"])));
+        flushes.map(|it| it.sent_ns).collect()
+    }
+
+    pub(super) fn last_reply_ns(&self) -> u64 {
+        self.calls.iter().filter_map(|it| it.request.ended_ns).fold(self.start_ns, u64::max)
     }
 }
 
@@ -253,7 +303,7 @@ fn is_cut_word(word: &[u8]) -> bool {
     word.ends_with(CUT_MARK.as_bytes())
 }
 
-pub(super) fn is_cut(reply: &Reply) -> bool {
+fn is_cut(reply: &Reply) -> bool {
     match reply {
         Reply::Bulk(bytes) => is_cut_word(bytes),
         Reply::Simple(text) | Reply::Error(text) | Reply::Verbatim(text) => text.ends_with(CUT_MARK),

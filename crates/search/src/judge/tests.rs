@@ -11,9 +11,12 @@ use rcsim_observe::{Judgement, Place, RequestEnd, RequestSubject, Verdict};
 use rcsim_protocol::{Command, Reply};
 
 use super::*;
+use crate::result::{Failure, Outcome};
 use Fault::*;
 
 const CHECK: &str = "AssertionError: no";
+const OTHER_CHECK: &str = "AssertionError: something else";
+const PASSES: &str = "passed";
 const TIMEOUT: &str = "TimeoutError: no";
 const RESET: &str = "ConnectionError: reset";
 const WRONG: &str = "wrong result";
@@ -46,20 +49,12 @@ fn application(record: &str) -> Application {
             "NOSCRIPT" | "CLUSTERDOWN" => {
                 (RequestEnd::Answered, Some(Reply::error(format!("{} for now", marks[0]))))
             }
-            reply if command.is(0, "DEL") => {
-                (RequestEnd::Answered, Some(Reply::Integer(reply.parse().unwrap())))
-            }
-            names if command.is(0, "KEYS") => {
-                let names = names.split_terminator(',').map(|name| Reply::Bulk(name.into()));
-                (RequestEnd::Answered, Some(Reply::Array(names.collect())))
-            }
             reply => (RequestEnd::Answered, Some(Reply::Bulk(reply.into()))),
         };
         request.ended_ns = (marks[0] != "waits").then_some(sent_ns + 1000);
         request.key_words = key_words_of(&command);
-        let has_found_nothing = command.is(0, "DEL") && marks[0] == "0";
-        request.has_changed_data = Some(request.has_run() && may_change_keys(&command) && !has_found_nothing);
-        request.ttl_ms = command.is(0, "PSETEX").then_some(500);
+        request.has_changed_data = Some(request.has_run() && may_change_keys(&command));
+        request.ttl_ms = words.strip_prefix("PSETEX a ").and_then(|it| it.split(' ').next()?.parse().ok());
         (request.fault, request.is_lost) = (marks.contains(&"hit").then_some(0), marks.contains(&"lost"));
         for (mark, resend) in
             [("direct", Resend::Direct), ("later", Resend::AfterOtherWork), ("overdue", Resend::WhileWaiting)]
@@ -113,19 +108,34 @@ pub(crate) fn observed(faults: &[Fault], record: &str, output: &str) -> Observed
         operations: Vec::new(),
         names: Names { judgement, places: vec!["n1".to_owned(), "n2".to_owned()], ..Names::default() },
     };
-    Observed {
-        summary,
-        ending: if output.is_empty() { Ending::Hangs } else { Ending::Failed(output.to_owned()) },
-        lost_writes,
-    }
+    let ending = match output {
+        "" => Ending::Hangs,
+        PASSES => Ending::Passed,
+        _ => Ending::Failed(output.to_owned()),
+    };
+    Observed { summary, ending, lost_writes }
+}
+
+fn on_binary(mut run: Observed) -> Observed {
+    let impact = Impact { why_losses_are_unknown: Some("a binary".to_owned()), ..Impact::default() };
+    run.summary.names.judgement = Some(impact.attach_to(run.summary.judgement().clone()).into());
+    run
 }
 
 fn failure(faults: &[Fault], calm: &str, run: &Observed) -> Failure {
-    with_rerun(faults, calm, run, &mut |_| None)
+    with_controls(faults, calm, run, Vec::new())
 }
 
-fn with_rerun(faults: &[Fault], calm: &str, run: &Observed, rerun: Rerun<'_>) -> Failure {
-    judge(faults, &[application(calm)], &Scenario::named("x"), run, rerun).failure().unwrap().clone()
+/// The further runs are the `controls`, in turn.
+fn with_controls(faults: &[Fault], calm: &str, run: &Observed, controls: Vec<Observed>) -> Failure {
+    let (scenario, mut controls) = (Scenario::named("x"), controls.into_iter());
+    let judge = Judge {
+        faults: faults.to_vec(),
+        calm: &[application(calm)],
+        without_faults: &scenario,
+        keeping_writes: Some(Scenario::named("kept")),
+    };
+    judge.result(&scenario, run, &mut |_| controls.next()).failure().unwrap().clone()
 }
 
 /// Each case has a record, an output and its outcome.
@@ -173,46 +183,50 @@ fn a_lost_write_excuses_only_a_program_that_has_seen_it() {
 }
 
 #[test]
-fn a_clean_up_excuses_nothing_if_the_failure_stays_with_the_keys_put_back() {
-    let (other, expired) = ("AssertionError: something else", "depends on a key that may expire");
-    for (fault, write, excuse) in
-        [(WriteLost, "SET a 1 = OK", LOST), (PausedAfter, "PSETEX a 500 1 = OK", expired)]
+fn a_lost_write_excuses_no_failure_that_stays_if_it_is_kept() {
+    let (calm, kept) = ("SET a 1 = OK; GET a = 1", "SET a 1 = OK hit; GET a = 1 @1");
+    let run = observed(&[WriteLost], "SET a 1 = OK hit; GET a = nil @1", CHECK);
+    for (control, output, expected, scenario) in [
+        (kept, CHECK, WRONG, "kept"),
+        (kept, PASSES, LOST, "x"),
+        (kept, OTHER_CHECK, LOST, "x"),
+        ("SET a 1 = OK hit lost; GET a = nil @1", CHECK, LOST, "x"),
+    ] {
+        // Its entries have another kind than `lose-write`.
+        let found = with_controls(&[WriteLost], calm, &run, vec![observed(&[Failover], control, output)]);
+        assert_eq!(found.outcome.title(&found.occasion), expected, "{control}: {output}");
+        assert_eq!(found.scenario, Scenario::named(scenario).to_json());
+    }
+}
+
+#[test]
+fn on_a_binary_only_the_replies_show_that_a_write_was_kept() {
+    let (calm, lost) = ("SET a 1 = OK; GET a = 1", "SET a 1 = OK hit; GET a = nil @1");
+    for (control, expected) in
+        [("SET a 1 = OK hit; GET a = 1 @1", Outcome::WrongResult), (lost, Outcome::Depends)]
     {
-        for ([calm, requests, control], output, expected) in [
-            (["DEL a = 1", "DEL a = 0", "DEL a = 1"], CHECK, WRONG),
-            (["DEL a = 1", "DEL a = 0", "DEL a = 1"], other, excuse),
-            (["DEL a = 1", "DEL a = 0", "DEL a = 0"], CHECK, excuse),
-            (["SET b 1 = OK; DEL a b = 2", "DEL a b = 0", "DEL a b = 1"], CHECK, WRONG),
-            (
-                ["SET b 1 = OK; KEYS * = b,a; DEL b a = 2", "KEYS * = ; DEL a = 0", "KEYS * = a; DEL a = 1"],
-                CHECK,
-                WRONG,
-            ),
-            (["DEL a = 1; KEYS * = b", "DEL a = 0; KEYS * = ", "DEL a = 1; KEYS * = "], CHECK, excuse),
-            (["DEL a = 1; DEL b = 1", "DEL a = 0", "DEL a = 1; DEL b = 0"], CHECK, excuse),
-            (["KEYS * = a; DEL a = 1", "KEYS * = b; DEL a = 0", "KEYS * = a,b; DEL a = 1"], CHECK, excuse),
-            (
-                ["DEL a = 1", "SCAN 0 TYPE hash = 0; DEL a = 0", "SCAN 0 TYPE hash = 0; DEL a = 1"],
-                CHECK,
-                excuse,
-            ),
-            (["DEL a = 1", "DEL a = 0", "GET a = 0; DEL a = 1"], CHECK, excuse),
-            (["DEL a = 1", "GET a = nil; DEL a = 0", "GET a = nil; DEL a = 1"], CHECK, excuse),
-        ] {
-            let run = |requests: &str, output| {
-                observed(&[fault], &format!("{write} hit; {} @1", requests.replace(';', " @1;")), output)
-            };
-            let mut rerun = |scenario: Scenario| {
-                assert!(scenario.to_json().contains("put-back"));
-                Some(run(control, output))
-            };
-            let found = with_rerun(&[fault], &format!("{write}; {calm}"), &run(requests, CHECK), &mut rerun);
-            assert_eq!(
-                found.outcome.title(&found.occasion),
-                expected,
-                "{fault:?}: {requests}, then {control}"
-            );
-        }
+        let (run, control) =
+            (observed(&[WriteLost], lost, CHECK), on_binary(observed(&[Failover], control, CHECK)));
+        assert_eq!(with_controls(&[WriteLost], calm, &on_binary(run), vec![control]).outcome, expected);
+    }
+}
+
+#[test]
+fn an_expiry_is_no_excuse_if_it_is_neither_enough_nor_needed() {
+    let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
+    let run = |(record, output)| observed(&[PausedAfter], record, output);
+    let expired = "depends on a key that may expire";
+    for (deleted, longer, expected) in [
+        ((gone, PASSES), (there, CHECK), WRONG),
+        ((gone, CHECK), (there, CHECK), expired),
+        ((there, PASSES), (there, CHECK), expired),
+        ((gone, PASSES), (there, PASSES), expired),
+        ((gone, PASSES), (there, OTHER_CHECK), expired),
+        ((gone, PASSES), (gone, CHECK), expired),
+    ] {
+        let found =
+            with_controls(&[PausedAfter], there, &run((gone, CHECK)), vec![run(deleted), run(longer)]);
+        assert_eq!(found.outcome.title(&found.occasion), expected, "{deleted:?}, then {longer:?}");
     }
 }
 
@@ -276,9 +290,7 @@ fn a_frozen_binary_loses_only_what_it_acknowledges_after_it_was_replaced() {
         ("SET a 1 = OK hit; GET a = nil", None, Outcome::WrongResult),
         ("SET a 1 = given-up hit; GET a = nil @1", Some(1_000_000_000), Outcome::WrongResult),
     ] {
-        let mut run = observed(&[Freeze], record, CHECK);
-        let impact = Impact { why_losses_are_unknown: Some("a binary".to_owned()), ..Impact::default() };
-        run.summary.names.judgement = Some(impact.attach_to(run.summary.judgement().clone()).into());
+        let mut run = on_binary(observed(&[Freeze], record, CHECK));
         let (master, promoted_ms) = ("n1".to_owned(), promoted_ns.map(Millis::from_ns));
         run.summary.failovers.push(summary::Failover { master, promoted_ms, ..Default::default() });
         assert_eq!(failure(&[Freeze], "SET a 1 = OK; GET a = 1", &run).outcome, outcome, "{record}");
@@ -327,6 +339,21 @@ fn an_expiry_counts_only_if_it_has_changed_a_reply() {
             ("PSETEX a 500 1 = OK hit; GET b = nil", CHECK, WRONG),
         ],
     );
+    assert_outcomes(
+        &[PausedAfter],
+        "PSETEX a 500 1 = OK; KEYS * = a",
+        &[
+            ("PSETEX a 500 1 = OK hit; KEYS * = none", CHECK, "depends on a key that may expire"),
+            ("PSETEX a 500 1 = OK hit; KEYS * = a", CHECK, WRONG),
+            ("PSETEX a 500 1 = OK hit; WAIT 1 0 = 0", CHECK, WRONG),
+        ],
+    );
+    for (between, expected) in
+        [("GET b", "depends on a key that may expire"), ("SET a 2", WRONG), ("FLUSHALL", WRONG)]
+    {
+        let record = |keys| format!("PSETEX a 1500 1 = OK hit; {between} = OK; KEYS * = {keys}");
+        assert_outcomes(&[PausedAfter], &record("some"), &[(&record("others"), CHECK, expected)]);
+    }
     assert_outcomes(&[PausedAfter], run, &[(run, CHECK, WRONG)]);
     assert_outcomes(&[Reset, PausedAfter], calm, &[(run, CHECK, WRONG)]);
 }

@@ -105,8 +105,7 @@ fn last_uses(log: &RequestLog) -> BTreeMap<u64, u64> {
         let uses = nodes.entry(call.request.node).or_default();
         if call.is_any(&["FLUSHALL", "FLUSHDB"]) {
             uses.clear();
-        // WAIT depends only on the writes of its own connection.
-        } else if call.reads_all_keys() && !call.is_any(&["WAIT", "WAITAOF"]) {
+        } else if call.lists_keys() {
             uses.entry(None).or_insert(ended_ns);
         } else if call.is_any(&["DEL", "UNLINK"]) {
             nodes.values_mut().for_each(|uses| uses.extend(call.keys().map(|key| (Some(key), ended_ns))));

@@ -63,16 +63,16 @@ fn a_client_that_returns_its_errors_only_gives_up() {
 
 #[test]
 #[ignore = "slow"]
-fn a_clean_up_excuses_no_failure() {
+fn an_ignored_reply_about_a_lost_write_excuses_no_failure() {
     let work = || async {
         let mut redis = rcsim_tokio::redis::cluster().await?;
         cmd("SET").arg("b").arg(1).exec_async(&mut redis).await?;
-        cmd("DEL").arg("b").exec_async(&mut redis).await?;
+        cmd("GET").arg("b").exec_async(&mut redis).await?;
         assert!(node("redis://n1").await.is_ok(), "n1 is gone");
         Ok(())
     };
     let found = quick_failovers().search(|sim| sim.block_on("app", work()));
-    assert_fails(found, &["wrong result: n1 is gone", "evidence: DEL b did not find a key"]);
+    assert_fails(found, &["wrong result: n1 is gone", "it also fails if no write is lost"]);
 }
 
 #[test]
