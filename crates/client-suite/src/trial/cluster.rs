@@ -234,13 +234,16 @@ mod tests {
 
     #[test]
     fn a_promoted_replica_has_a_replica_without_any_time_in_between() {
-        let open: OpenCluster<'_> = &|scenario, address, pace| {
-            Gateway::open_at(scenario, 1, address, pace).map_err(|it| it.to_string())
-        };
-        let mut cluster = Cluster::open(&default_cluster(), open, Workload::PubSub).expect("a cluster");
-        for order in promotion("n4") {
-            cluster.order(&order).expect("it is carried out");
+        // Whether the old master has heard of it at the moment of the promotion depends on the latencies.
+        for seed in 1..=30 {
+            let open: OpenCluster<'_> = &|scenario, address, pace| {
+                Gateway::open_at(scenario, seed, address, pace).map_err(|it| it.to_string())
+            };
+            let mut cluster = Cluster::open(&default_cluster(), open, Workload::PubSub).expect("a cluster");
+            for order in promotion("n4") {
+                cluster.order(&order).expect("it is carried out");
+            }
+            assert_eq!(cluster.shard_of("n1"), "n4", "seed {seed}");
         }
-        assert_eq!(cluster.shard_of("n1"), "n4");
     }
 }
