@@ -58,6 +58,14 @@ def logs_out():
     assert ask("KEYS", "*") == "{b}:2", "the other session is gone"
 
 
+def stays_logged_in():
+    ask("SET", "b", "1", "PX", "8000")
+    ask("GET", "{b}:other")
+    ask("SET", "b", "1", "PX", "8000", "NX")
+    seen = [time.sleep(seconds) or ask("EXISTS", "b") for seconds in (6, 3)]
+    assert seen == ["1", "0"]
+
+
 def tears_down():
     import atexit
     import select

@@ -115,6 +115,9 @@ fn a_loss_excuses_a_failure_only_if_the_program_minds_it() {
         let blames_lost_write = findings(&report).iter().any(|it| it.contains("may lose"));
         assert_eq!(blames_lost_write, application.ends_with("counting"), "{application}");
     }
+    // With a longer TTL it fails too, because the key has to end.
+    let found = findings(&search(&folder, "", "stays_logged_in", 5));
+    assert!(found.iter().any(|it| it.contains("a key that may expire")), "{found:?}");
     // Only the listing misses the second key.
     let report = search(&folder, "", "logs_out", 1);
     let paused =

@@ -24,12 +24,12 @@ const GIVEN_UP: &str = "was given up before the failure; unless a teardown did t
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Expiry {
     Excuses,
-    /// By a control run, behind the application's back.
-    WasPostponed,
+    /// A control run has postponed it, or has not confirmed it as the cause.
+    IsIgnored,
 }
 
 pub(super) struct Reading<'a> {
-    run: &'a Observed,
+    pub(super) run: &'a Observed,
     /// The first of the injection.
     fault: Fault,
     pub(super) evidence: Evidence<'a>,
@@ -85,6 +85,16 @@ impl<'a> Reading<'a> {
         let [own, other] =
             [&self.first, &other.first].map(|it| (&it.test, &it.place, pattern::of_message(&it.line)));
         own == other
+    }
+
+    /// Whether another run fails at its place, or may. A failure elsewhere is that of a later check.
+    pub(super) fn may_recur_in(&self, run: &Observed) -> bool {
+        run.failures().is_some_and(|(_, all)| {
+            all.is_empty()
+                || all.iter().any(|it| {
+                    it.place.is_none() || self.first.place.is_none() || it.place == self.first.place
+                })
+        })
     }
 
     /// The requests around the fault.

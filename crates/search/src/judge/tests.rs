@@ -200,6 +200,14 @@ fn a_lost_write_excuses_no_failure_that_stays_if_it_is_kept() {
 }
 
 #[test]
+fn a_key_that_expires_in_the_control_run_leaves_the_lost_write_as_the_cause() {
+    let record = "PSETEX a 500 1 = OK hit; GET a = nil @1";
+    let (run, control) = (observed(&[WriteLost], record, CHECK), observed(&[Failover], record, CHECK));
+    let found = with_controls(&[WriteLost], "PSETEX a 500 1 = OK; GET a = 1", &run, vec![control]);
+    assert_eq!(found.outcome.title(&found.occasion), LOST);
+}
+
+#[test]
 fn on_a_binary_only_the_replies_show_that_a_write_was_kept() {
     let (calm, lost) = ("SET a 1 = OK; GET a = 1", "SET a 1 = OK hit; GET a = nil @1");
     for (control, expected) in
@@ -225,9 +233,45 @@ fn an_expiry_is_no_excuse_if_it_is_neither_enough_nor_needed() {
         ((gone, PASSES), (gone, CHECK), expired),
     ] {
         let found =
-            with_controls(&[PausedAfter], there, &run((gone, CHECK)), vec![run(deleted), run(longer)]);
+            with_controls(&[PausedAfter], there, &run((gone, CHECK)), vec![run(longer), run(deleted)]);
         assert_eq!(found.outcome.title(&found.occasion), expected, "{deleted:?}, then {longer:?}");
     }
+}
+
+#[test]
+fn a_later_check_of_an_expired_key_does_not_excuse_an_earlier_failure() {
+    let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
+    let run = |record, line, error| observed(&[PausedAfter], record, &in_test(line, error));
+    for (line, expected) in [(2, Outcome::WrongResult), (1, Outcome::Depends)] {
+        let controls = vec![run(there, 1, "AssertionError: 2"), run(gone, line, OTHER_CHECK)];
+        let found = with_controls(&[PausedAfter], there, &run(gone, 1, "AssertionError: 1"), controls);
+        assert_eq!((found.outcome, &*found.line), (expected, "AssertionError: 1"));
+    }
+}
+
+#[test]
+fn an_expiry_during_a_back_off_counts_only_if_a_longer_ttl_helps() {
+    let (there, gone) = ("PSETEX a 500 1 = OK; GET a = 1 hit", "PSETEX a 500 1 = OK hit; GET a = nil");
+    for (fault, longer, expected) in [
+        (Reset, PASSES, Outcome::Depends),
+        (Reset, OTHER_CHECK, Outcome::WrongResult),
+        (Killed, PASSES, Outcome::WrongResult),
+    ] {
+        let mut control = observed(&[fault], there, longer);
+        let mut application = application(there);
+        (application.has_met_fault, control.summary.faults[0].must_fire) = (true, false);
+        control.summary.names.judgement =
+            Some(Judgement::default().of_applications(vec![application]).into());
+        let found = with_controls(&[fault], there, &observed(&[fault], gone, CHECK), vec![control]);
+        assert_eq!(found.outcome, expected, "{fault:?}: {longer}");
+    }
+}
+
+#[test]
+fn an_expiry_without_a_control_run_is_not_worded_as_checked() {
+    let run = observed(&[PausedAfter], "PSETEX a 500 1 = OK hit; GET a = nil", CHECK);
+    let lines = failure(&[PausedAfter], "PSETEX a 500 1 = OK; GET a = 1", &run).requests;
+    assert!(lines.last().unwrap().ends_with("could not show whether that matters"), "{lines:?}");
 }
 
 #[test]
