@@ -14,7 +14,7 @@ use super::script::Script;
 use super::{Needs, Seeds, Situation, Symptom};
 use crate::gateway::CLIENTS_NAME;
 use crate::order::FailoverMode;
-use crate::situation::orders::{advance_s, entry, heal};
+use crate::situation::orders::{advance_s, entry, heal, until_replicas_are_listed};
 
 type Written = Result<(), String>;
 
@@ -153,10 +153,9 @@ fn idle(script: &mut Script) -> Written {
     Ok(())
 }
 
-/// CLUSTER SLOTS lists a replica only once gossip has spread its offset.
 fn replica_seed(script: &mut Script) -> Written {
     let says = format!("{} is a replica of {}", script.replica()?, script.master);
-    script.step(Seamless, says, &[advance_s(12)]);
+    script.step(Seamless, says, &[until_replicas_are_listed()]);
     healthy(script)
 }
 

@@ -82,6 +82,12 @@ pub(super) fn until_whole() -> Orders {
     [advance_s(3), states.concat(), advance_s(2)].concat()
 }
 
+/// CLUSTER SLOTS omits a replica whose offset is 0. Its master's first ping raises that within 10 s, but another node
+/// learns it only from the replica itself, and pings choose their peers at random.
+pub(super) fn until_replicas_are_listed() -> Orders {
+    advance_s(40)
+}
+
 /// Kills a node, and starts it at a new address.
 pub(super) fn move_node(node: &str) -> Orders {
     [act(ActionKind::Crash, node), start_elsewhere(node)].concat()

@@ -9,7 +9,7 @@ use crate::situation::Service::{Full, Partial, Seamless};
 use crate::situation::Symptom;
 use crate::situation::orders::{
     Orders, act, add_replica_of, advance_ms, advance_s, entry, heal, kill_connections, reboot, remove_node,
-    until_whole,
+    until_replicas_are_listed, until_whole,
 };
 use crate::situation::script::Script;
 
@@ -155,8 +155,7 @@ pub(super) fn no_replicas(script: &mut Script) -> Written {
 /// In the end two of the shard's three nodes are dead, but CLUSTER SHARDS and CLUSTER NODES still list them.
 pub(super) fn two_replicas(script: &mut Script) -> Written {
     let (master, old, new) = (script.master.clone(), script.replica()?, script.new_node.clone());
-    // CLUSTER SLOTS lists a replica only once gossip has spread its offset.
-    let orders = [add_replica_of(&master), until_whole(), advance_s(12)];
+    let orders = [add_replica_of(&master), until_whole(), until_replicas_are_listed()];
     script.step(Seamless, format!("{new} joins as another replica of {master}"), &orders);
     let says = format!("the replica {old} is killed, and marked as failed");
     script.step(Full, says, &[act(Crash, &old), script.until_failed()]);

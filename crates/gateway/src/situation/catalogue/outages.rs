@@ -11,7 +11,7 @@ use crate::situation::Service::{Full, None as NoService, Partial};
 use crate::situation::Symptom;
 use crate::situation::orders::{
     ALL_NODES, Orders, act, act_on_all, advance_ms, advance_s, change, cut_client_from, heal, inject,
-    kill_connections, until_whole,
+    kill_connections, until_replicas_are_listed, until_whole,
 };
 use crate::situation::script::Script;
 
@@ -31,8 +31,11 @@ pub(super) fn starts_in_outage(script: &mut Script) -> Written {
     let (all, refusal) = (script.all(), change(Change::DropConnections { nodes: replicas, after: 0 }));
     script.step(NoService, "all nodes are killed".to_owned(), &[act_on_all(Crash, &all)]);
     let says = "all nodes start again, but the replicas close new connections".to_owned();
-    // CLUSTER SLOTS omits a replica whose offset is 0, so its master's first ping has to pass.
-    script.step(NoService, says, &[refusal, act_on_all(Restart, &all), until_whole(), advance_s(12)]);
+    script.step(
+        NoService,
+        says,
+        &[refusal, act_on_all(Restart, &all), until_whole(), until_replicas_are_listed()],
+    );
     script.step(Full, "new connections stay open".to_owned(), &[heal()]);
     Ok(())
 }
