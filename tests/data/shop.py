@@ -16,6 +16,9 @@ def ask(*words, tries=200):
             with socket.socket() as connection:
                 connection.settimeout(1)
                 connection.connect((node.split(":")[0].encode(), int(node.split(":")[1])))
+                if "login" in sys.argv:
+                    connection.sendall(b'AUTH "it\'s me"\r\n')
+                    connection.recv(999)
                 connection.sendall(f"{prefix}{' '.join(words)}\r\n".encode())
                 reply = connection.recv(999).decode().split()[bool(prefix) :]
             if not reply:
@@ -49,6 +52,14 @@ def cleans_up():
     ask("GET", "b")
     count = ask("DEL", "b")
     assert count == "1" if "counting" in sys.argv else time.time() < start + 0.1, "no"
+
+
+def sends_a_code():
+    """The TTL is shorter than the back-off."""
+    start, key = time.time(), {"binary": r'"{b}\xff\'"', "long": "{b}" + "x" * 300}.get(sys.argv[2], "b")
+    ask("SET", key, "1", "PX", "150")
+    code = ask("GET", key)
+    assert time.time() < start + 0.1 if "ignoring" in sys.argv else code == "1", "no code"
 
 
 def logs_out():

@@ -7,7 +7,7 @@
 //! | gave up | A request got an error or no reply, and the failure names that error. Outside of a test, it was not sent again with success. |
 //! | depends | An acknowledged write was lost, under a fault that can replace a master, and a later request *saw* its key. |
 //! | depends | A message was published on a channel whose subscriber was reconnecting. |
-//! | depends | A request saw a key whose TTL had ended during a pause or while a node was down; after another fault, only if it passes with a longer TTL. After a pause, not if the key was written again and other work followed, unless the exception is one for expiry. |
+//! | depends | A request saw a key whose TTL had ended since the fault. After a pause, not if the key was written again and other work followed, unless the exception is one for expiry. |
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //!
@@ -20,6 +20,7 @@ mod control;
 mod dependence;
 mod evidence;
 mod expiries;
+mod key_changes;
 mod losses;
 mod reading;
 #[cfg(test)]
@@ -132,10 +133,11 @@ impl Search {
         run: &Observed,
         rerun: Rerun<'_>,
     ) -> InjectionResult {
+        let (without_faults, calm) = self.without_faults();
         let judge = Judge {
             faults: self.outline().injections[index].iter().map(|(fault, _)| *fault).collect(),
-            calm: &self.applications,
-            without_faults: &self.base,
+            calm,
+            without_faults,
             // The caller may have changed its length.
             keeping_writes: self.keeping_writes(index).map(|it| Scenario { until: scenario.until, ..it }),
         };
@@ -161,10 +163,7 @@ impl Judge<'_> {
         let Some(seen) = self.read(run, Expiry::Excuses) else {
             return InjectionResult::Error("it failed before any fault".to_owned());
         };
-        let found = self.despite_kept_writes(&seen, rerun);
-        InjectionResult::Failed(Box::new(
-            found.unwrap_or_else(|| self.with_checked_expiry(&seen, scenario, rerun)),
-        ))
+        InjectionResult::Failed(Box::new(self.checked(&seen, scenario, rerun)))
     }
 
     /// `None` if it has passed, or has failed before any fault.

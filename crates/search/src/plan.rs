@@ -38,11 +38,11 @@ pub struct Abilities {
 /// The runs of a search, each of which is an *injection*: one or two faults, each at a request.
 #[derive(Clone, Debug)]
 pub struct Search {
-    pub(crate) base: Scenario,
+    base: Scenario,
     /// Whether the other masters are a majority if one dies.
     can_elect: bool,
     /// As they were in the run without faults.
-    pub(crate) applications: Vec<Application>,
+    applications: Vec<Application>,
     /// Each with the index of its application.
     kinds: Vec<(usize, Kind)>,
     injections: Vec<Vec<AimedFault>>,
@@ -151,10 +151,15 @@ impl Search {
         scenario
     }
 
+    /// The scenario of the run without faults, and its applications.
+    pub(crate) fn without_faults(&self) -> (&Scenario, &[Application]) {
+        (&self.base, &self.applications)
+    }
+
     /// The scenario of an injection whose fault can lose writes, changed so that it does not.
     pub(crate) fn keeping_writes(&self, index: usize) -> Option<Scenario> {
         let [aimed] = &self.injections[index][..] else { return None };
-        let name = format!("a failover at {} that loses no write", self.outline.kinds[aimed.kind]);
+        let name = self.outline.describe_keeping_writes(index);
         let mut scenario = Scenario { name, timeline: self.base.timeline.clone(), ..self.scenario(index) };
         let senders = match &self.applications[..] {
             [_] => json!("host-of:it"),
@@ -247,6 +252,11 @@ impl Outline {
             .iter()
             .map(|(fault, kind)| format!("{} {}", fault.clause(), self.kinds[*kind]));
         Vec::from_iter(clauses).join(", and ")
+    }
+
+    /// The same for its control run, in which no write is lost.
+    pub(crate) fn describe_keeping_writes(&self, index: usize) -> String {
+        format!("a failover at {} loses no write", self.kinds[self.injections[index][0].1])
     }
 
     /// As a results file has it.

@@ -185,7 +185,7 @@ fn file_name(outline: &Outline, index: usize, failure: &Failure) -> String {
     let words = label.split(|it: char| !it.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
     format!(
         "{}-{}-{:04x}.json",
-        fault.word(),
+        if failure.keeps_writes { "write-kept" } else { fault.word() },
         Vec::from_iter(words).join("-"),
         digest(failure.id.as_bytes()) as u16
     )

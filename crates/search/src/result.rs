@@ -52,6 +52,8 @@ pub struct Failure {
     pub(crate) requests: Vec<String>,
     /// The text of the scenario that repeats it.
     pub scenario: String,
+    /// Whether that is a control run, which differs from the injection in that it loses no write.
+    pub(crate) keeps_writes: bool,
     /// Whether a second run has failed in the same way; `None` if there was none.
     pub repeats: Option<bool>,
 }
@@ -109,6 +111,7 @@ impl InjectionResult {
                 json!({
                     "outcome": self.word(), "id": id, "occasion": occasion, "test": test, "message": line, "place": place,
                     "group": group, "requests": requests, "scenario": scenario, "repeats": repeats,
+                    "keeps_writes": failure.keeps_writes,
                 })
             }
             InjectionResult::Error(reason) => json!({ "outcome": self.word(), "message": reason }),
@@ -135,6 +138,7 @@ impl InjectionResult {
             place: text("place"),
             requests: texts(&json["requests"])?,
             scenario: text("scenario")?,
+            keeps_writes: json["keeps_writes"] == true,
             repeats: json["repeats"].as_bool(),
         })))
     }

@@ -127,6 +127,31 @@ fn a_loss_excuses_a_failure_only_if_the_program_minds_it() {
 
 #[test]
 #[ignore = "slow"]
+fn an_expiry_is_checked_with_any_bytes_in_its_key_and_with_a_password() {
+    let folder = workplace("test-keys");
+    let password =
+        r#"--set "cluster.settings.requirepass=it's me" --set "cluster.settings.masterauth=it's me""#;
+    for (options, application, expected, is_checked) in [
+        ("", "binary", "depends", true),
+        ("", "binary ignoring", "wrong-result", true),
+        (password, "login", "depends", true),
+        (password, "login ignoring", "wrong-result", true),
+        ("", "long", "depends", false),
+    ] {
+        let code = if expected == "depends" { 5 } else { 1 };
+        let report = search(&folder, options, &format!("sends_a_code {application}"), code);
+        let is_reset = |run: &&Value| {
+            run["faults"][0]["fault"] == "reset"
+                && run["faults"][0]["kind"].as_str().unwrap().starts_with("GET")
+        };
+        let run = report["runs"].as_array().unwrap().iter().find(is_reset).unwrap();
+        assert_eq!(run["outcome"], expected, "{application}");
+        assert_eq!(report.to_string().contains("had ended; no further run"), !is_checked, "{report}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_connection_that_is_closed_after_the_failure_is_no_swallowed_timeout() {
     let folder = workplace("test-teardown");
     assert_eq!(outcome(&search(&folder, "", "tears_down", 5), "node-frozen"), "depends");

@@ -33,7 +33,7 @@ impl<'a> Dependence<'a> {
             Some(Dependence { occasion, witness: witness.cloned(), evidence, loss })
         };
         if let Some(keys) = evidence.lost_keys(run) {
-            if let Some(call) = evidence.first_witness(&keys) {
+            if let Some(call) = evidence.first_witness(&keys, evidence.start_ns) {
                 let words = match keys.is_certain_for(call) {
                     true => "came to a master that lacks an acknowledged write",
                     false => "may have missed an acknowledged write",

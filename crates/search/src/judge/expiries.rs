@@ -8,14 +8,47 @@ use rcsim_report::secrets::Secrets;
 use super::evidence::Evidence;
 use super::losses::{Loss, Reach, only_overwrites};
 use crate::fault::Fault;
-use crate::kinds::Call;
+use crate::kinds::{Call, Kind};
 
 /// A key whose TTL has ended between the fault and the last request.
+#[derive(Clone)]
 pub(super) struct Expired<'a> {
     pub(super) key: &'a [u8],
     /// The request that has set the TTL.
     pub(super) setter: Call<'a>,
     pub(super) end_ns: u64,
+}
+
+/// Follows the TTLs through the requests of a run.
+#[derive(Default)]
+struct Ttls<'a> {
+    /// Each with whether it is in `expired`.
+    running: BTreeMap<&'a [u8], (Expired<'a>, bool)>,
+    expired: Vec<Expired<'a>>,
+}
+
+impl<'a> Ttls<'a> {
+    /// Returns the setter of a key of this call whose TTL has ended since `start_ns`.
+    fn follow(&mut self, call: &Call<'a>, start_ns: u64) -> Option<Call<'a>> {
+        let mut setter = None;
+        for key in call.keys() {
+            let Some((ttl, is_noted)) = self.running.get_mut(key) else { continue };
+            if start_ns < ttl.end_ns && Some(ttl.end_ns) < call.request.ended_ns {
+                setter.get_or_insert_with(|| ttl.setter.clone());
+                self.expired.extend((!std::mem::replace(is_noted, true)).then(|| ttl.clone()));
+            }
+        }
+        let ends_ttl = call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) || only_overwrites(call.command);
+        if call.is_write() && ends_ttl {
+            call.keys().for_each(|key| _ = self.running.remove(key));
+        }
+        if let Some(ms) = call.ttl_ms() {
+            let end_ns = call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000));
+            self.running
+                .extend(call.keys().map(|key| (key, (Expired { key, setter: call.clone(), end_ns }, false))));
+        }
+        setter
+    }
 }
 
 impl<'a> Evidence<'a> {
@@ -24,63 +57,50 @@ impl<'a> Evidence<'a> {
         &self,
         failure: &ProgramFailure,
     ) -> Option<(Call<'a>, Option<Loss<'a>>)> {
-        let is_paused = self.faults.iter().any(|fault| fault.is_pause());
         // A restarted program has to cope with what its first life has left, or has not.
         if !self.is_held_up() && self.faults.contains(&Fault::Killed) {
             return None;
         }
         let has_noticed =
             self.is_held_up() && failure.exception().is_some_and(|name| name.contains("Expired"));
-        // For each key: the end of its TTL in ns, the call that has set it, and whether it is in `expired`.
-        let mut ttls = BTreeMap::<&[u8], (u64, &Call<'a>, bool)>::new();
-        let (mut reach, mut expired, mut rewritten) = (Reach::default(), Vec::new(), None);
-        let mut first_use = None;
+        let must_stop_writing = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
+        let (mut ttls, mut reach) = (Ttls::default(), Reach::default());
+        let (mut first_use, mut rewritten) = (None, None);
         for call in self.calls.iter().filter(|call| call.request.has_run()) {
-            let mut setter = None;
-            for key in call.keys() {
-                let Some((end_ns, own, is_noted)) = ttls.get_mut(key) else { continue };
-                if self.start_ns < *end_ns && Some(*end_ns) < call.request.ended_ns {
-                    setter = setter.or(Some(*own));
-                    if !std::mem::replace(is_noted, true) {
-                        expired.push(Expired { key, setter: own.clone(), end_ns: *end_ns });
-                    }
-                }
+            if let Some(setter) = ttls.follow(call, self.start_ns) {
+                call.keys().for_each(|key| reach.add(key));
+                first_use = first_use.or(Some(call));
+                rewritten = rewritten.or(call.is_write().then(|| setter.kind(&Secrets::default())));
             }
-            call.keys().filter(|_| setter.is_some()).for_each(|key| reach.add(key));
-            first_use = first_use.or(setter.and(Some(call)));
-            rewritten = rewritten.or(setter.filter(|_| call.is_write()));
-            if is_paused
-                && !has_noticed
-                && call.is_write()
-                && rewritten
-                    .is_some_and(|setter| setter.kind(&Secrets::default()) != call.kind(&Secrets::default()))
-            {
+            let is_other_work = |kind: &Option<Kind>| *kind != call.kind(&Secrets::default());
+            if must_stop_writing && call.is_write() && rewritten.as_ref().is_some_and(is_other_work) {
                 return None;
             }
-            let ends_ttl =
-                call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) || only_overwrites(call.command);
-            if call.is_write() && ends_ttl {
-                call.keys().for_each(|key| _ = ttls.remove(key));
-            }
-            let end_ns =
-                call.ttl_ms().map(|ms| call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
-            ttls.extend(call.keys().filter_map(|key| Some((key, (end_ns?, call, false)))));
         }
+        let Ttls { running, mut expired } = ttls;
         // A listing or a script can miss a key without naming it.
         let listing = self.calls.iter().rfind(|it| it.lists_keys() && it.has_result());
-        let (last_ns, flushes) = (self.last_reply_ns(), self.flushes_ns());
-        for (key, (end_ns, setter, is_noted)) in ttls {
-            let is_flushed = flushes.range(setter.request.sent_ns..end_ns).next().is_some();
-            if !is_noted && !is_flushed && self.start_ns < end_ns && end_ns < last_ns {
-                expired.push(Expired { key, setter: setter.clone(), end_ns });
-                if let Some(listing) = listing.filter(|it| Some(end_ns) < it.request.ended_ns) {
-                    reach.add(key);
-                    first_use = first_use.or(Some(listing));
-                }
+        for ttl in self.ended_meanwhile(running.into_values().filter(|it| !it.1).map(|it| it.0).collect()) {
+            if let Some(listing) = listing.filter(|it| Some(ttl.end_ns) < it.request.ended_ns) {
+                reach.add(ttl.key);
+                first_use = first_use.or(Some(listing));
             }
+            expired.push(ttl);
         }
-        let first_use = first_use.filter(|_| has_noticed || self.first_witness(&reach).is_some())?;
+        let first_end_ns = expired.iter().map(|it| it.end_ns).min()?;
+        let first_use =
+            first_use.filter(|_| has_noticed || self.first_witness(&reach, first_end_ns).is_some())?;
         Some((first_use.clone(), (!has_noticed).then_some(Loss::Expiry(reach, expired))))
+    }
+
+    /// Those whose keys have lived to the end of their TTLs, between the fault and the last reply.
+    fn ended_meanwhile(&self, mut ttls: Vec<Expired<'a>>) -> Vec<Expired<'a>> {
+        let (last_ns, flushes) = (self.last_reply_ns(), self.flushes_ns());
+        ttls.retain(|Expired { setter, end_ns, .. }| {
+            let is_flushed = flushes.range(setter.request.sent_ns..*end_ns).next().is_some();
+            !is_flushed && self.start_ns < *end_ns && *end_ns < last_ns
+        });
+        ttls
     }
 
     /// Whether the fault itself takes time. After any other, only the client's own back-off can outlast a TTL.

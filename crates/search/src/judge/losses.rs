@@ -120,7 +120,8 @@ impl<'a> Evidence<'a> {
     }
 
     /// The first request that may have read these keys, once the replies about them differ from those without faults.
-    pub(super) fn first_witness(&self, reach: &Reach) -> Option<&Call<'a>> {
+    /// `lost_ns` is the earliest time at which they can have been lost.
+    pub(super) fn first_witness(&self, reach: &Reach, lost_ns: u64) -> Option<&Call<'a>> {
         let counts = |call: &&Call<'a>| reach.affects(call);
         let result = |call: &Call<'a>| (call.command.name(), call.keys().next(), call.request.received());
         let mut calm = self.calm.iter().filter(counts).map(result);
@@ -128,7 +129,7 @@ impl<'a> Evidence<'a> {
             calm.next() == Some(result(call)) && !call.request.received().is_some_and(is_cut)
         };
         self.calls.iter().filter(counts).skip_while(is_as_before).find(|call| {
-            call.request.ended_ns.is_none_or(|ns| ns > self.start_ns)
+            call.request.ended_ns.is_none_or(|ns| ns > lost_ns)
                 && !reach.is_cause(call)
                 && !only_overwrites(call.command)
         })

@@ -140,6 +140,7 @@ impl<'a> Reading<'a> {
             place: failure.place.clone(),
             requests: self.requests().into_iter().chain(self.remark()).collect(),
             scenario: scenario.to_json(),
+            keeps_writes: false,
             repeats: None,
         }
     }

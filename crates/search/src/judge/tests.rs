@@ -122,6 +122,17 @@ fn on_binary(mut run: Observed) -> Observed {
     run
 }
 
+fn with_fault_met(mut run: Observed) -> Observed {
+    let mut applications = run.summary.judgement().applications().to_vec();
+    (applications[0].has_met_fault, run.summary.faults[0].must_fire) = (true, false);
+    run.summary.names.judgement = Some(Judgement::default().of_applications(applications).into());
+    run
+}
+
+fn is_checked(failure: &Failure) -> bool {
+    !failure.requests.concat().contains("could show")
+}
+
 fn failure(faults: &[Fault], calm: &str, run: &Observed) -> Failure {
     with_controls(faults, calm, run, Vec::new())
 }
@@ -196,6 +207,9 @@ fn a_lost_write_excuses_no_failure_that_stays_if_it_is_kept() {
         let found = with_controls(&[WriteLost], calm, &run, vec![observed(&[Failover], control, output)]);
         assert_eq!(found.outcome.title(&found.occasion), expected, "{control}: {output}");
         assert_eq!(found.scenario, Scenario::named(scenario).to_json());
+        let result = InjectionResult::Failed(Box::new(found));
+        let stored = InjectionResult::from_json(&result.to_json()).unwrap();
+        assert_eq!(stored.failure().unwrap().keeps_writes, scenario == "kept");
     }
 }
 
@@ -250,35 +264,50 @@ fn a_later_check_of_an_expired_key_does_not_excuse_an_earlier_failure() {
 }
 
 #[test]
-fn an_expiry_during_a_back_off_counts_only_if_a_longer_ttl_helps() {
-    let (there, gone) = ("PSETEX a 500 1 = OK; GET a = 1 hit", "PSETEX a 500 1 = OK hit; GET a = nil");
-    for (fault, longer, expected) in [
-        (Reset, PASSES, Outcome::Depends),
-        (Reset, OTHER_CHECK, Outcome::WrongResult),
-        (Killed, PASSES, Outcome::WrongResult),
+fn an_expiry_during_a_back_off_counts_unless_further_runs_rule_it_out() {
+    let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
+    for (fault, controls, expected) in [
+        (Reset, &[(there, PASSES)][..], (Outcome::Depends, true)),
+        (Reset, &[(there, CHECK)], (Outcome::WrongResult, true)),
+        (Reset, &[(there, OTHER_CHECK), (gone, CHECK)], (Outcome::Depends, true)),
+        (Reset, &[(there, OTHER_CHECK), (gone, PASSES)], (Outcome::WrongResult, true)),
+        (Reset, &[(there, OTHER_CHECK), (there, PASSES)], (Outcome::WrongResult, true)),
+        (Reset, &[(there, OTHER_CHECK)], (Outcome::Depends, false)),
+        (Reset, &[(gone, CHECK)], (Outcome::Depends, false)),
+        (Reset, &[], (Outcome::Depends, false)),
+        (PausedAfter, &[], (Outcome::Depends, false)),
+        (Killed, &[(there, PASSES)], (Outcome::WrongResult, true)),
     ] {
-        let mut control = observed(&[fault], there, longer);
-        let mut application = application(there);
-        (application.has_met_fault, control.summary.faults[0].must_fire) = (true, false);
-        control.summary.names.judgement =
-            Some(Judgement::default().of_applications(vec![application]).into());
-        let found = with_controls(&[fault], there, &observed(&[fault], gone, CHECK), vec![control]);
-        assert_eq!(found.outcome, expected, "{fault:?}: {longer}");
+        let runs = controls.iter().map(|(record, output)| with_fault_met(observed(&[fault], record, output)));
+        let found = with_controls(&[fault], there, &observed(&[fault], gone, CHECK), runs.collect());
+        assert_eq!((found.outcome, is_checked(&found)), expected, "{fault:?}: {controls:?}");
     }
 }
 
 #[test]
-fn an_expiry_without_a_control_run_is_not_worded_as_checked() {
-    let run = observed(&[PausedAfter], "PSETEX a 500 1 = OK hit; GET a = nil", CHECK);
-    let lines = failure(&[PausedAfter], "PSETEX a 500 1 = OK; GET a = 1", &run).requests;
-    assert!(lines.last().unwrap().ends_with("could not show whether that matters"), "{lines:?}");
+fn a_reply_that_differs_before_an_expiry_is_not_excused_by_it() {
+    let record = |value, last| format!("PSETEX a 1500 1 = OK hit; GET a = {value}; {last}");
+    for (last, expected) in [("SET a 2 = OK", WRONG), ("GET a = nil", "depends on a key that may expire")] {
+        assert_outcomes(&[Reset], &record(1, "GET a = 1"), &[(&record(2, last), CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_lost_write_is_worded_as_checked_only_if_the_program_passes_without_the_loss() {
+    let run = observed(&[WriteLost], "SET a 1 = OK hit; GET a = nil @1", CHECK);
+    for (output, expected) in [(Some(PASSES), true), (Some(OTHER_CHECK), false), (None, false)] {
+        let control =
+            output.map(|it| with_fault_met(observed(&[Failover], "SET a 1 = OK hit; GET a = 1 @1", it)));
+        let found = with_controls(&[WriteLost], "SET a 1 = OK; GET a = 1", &run, Vec::from_iter(control));
+        assert_eq!((found.outcome, is_checked(&found)), (Outcome::Depends, expected), "{output:?}");
+    }
 }
 
 #[test]
 fn an_inferred_loss_is_not_worded_as_certain() {
     let record = "SET a 1 = OK hit; EVALSHA f 1 {a}b = 0 @1";
     let lines = failure(&[WriteLost], "SET a 1 = OK", &observed(&[WriteLost], record, CHECK)).requests;
-    assert_eq!(lines.last().unwrap(), "evidence: EVALSHA {a}b may have missed an acknowledged write");
+    assert!(lines.last().unwrap().starts_with("evidence: EVALSHA {a}b may have missed an"), "{lines:?}");
 }
 
 #[test]
@@ -399,7 +428,13 @@ fn an_expiry_counts_only_if_it_has_changed_a_reply() {
         assert_outcomes(&[PausedAfter], &record("some"), &[(&record("others"), CHECK, expected)]);
     }
     assert_outcomes(&[PausedAfter], run, &[(run, CHECK, WRONG)]);
-    assert_outcomes(&[Reset, PausedAfter], calm, &[(run, CHECK, WRONG)]);
+    // The pause has not come, so this is only a reset.
+    let pair = |record| observed(&[Reset, PausedAfter], record, CHECK);
+    let longer = pair("PSETEX a 500 1 = OK hit; GET a = 1");
+    assert_eq!(
+        with_controls(&[Reset, PausedAfter], calm, &pair(run), vec![longer]).outcome,
+        Outcome::WrongResult
+    );
 }
 
 #[test]

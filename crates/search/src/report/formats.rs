@@ -21,6 +21,7 @@ impl Report<'_> {
                 "id": failure.id, "outcome": failure.outcome.word(), "test": failure.test, "message": failure.line,
                 "place": failure.place, "run": finding.index, "runs": finding.runs, "requests": failure.requests,
                 "accepted": finding.is_accepted, "repeats": failure.repeats, "command": finding.command,
+                "keeps_writes": failure.keeps_writes,
             })
         };
         let run = |(index, faults): (usize, &Vec<(crate::fault::Fault, usize)>)| {

@@ -79,7 +79,11 @@ impl Report<'_> {
             others => format!(" (and in {})", counted(others, "other run")),
         };
         let test = String::from_iter(failure.test.iter().map(|test| format!("in {test}, ")));
-        let mut lines = vec![format!("{test}when {}{others}", self.outline.describe(finding.index))];
+        let when = match failure.keeps_writes {
+            true => self.outline.describe_keeping_writes(finding.index),
+            false => self.outline.describe(finding.index),
+        };
+        let mut lines = vec![format!("{test}when {when}{others}")];
         lines.extend(failure.requests.iter().filter(|_| has_requests).map(|line| format!("  {line}")));
         let has_only_evidence = !has_requests && failure.outcome == crate::Outcome::Depends;
         lines.extend(failure.requests.last().filter(|_| has_only_evidence).cloned());

@@ -72,7 +72,10 @@ fn an_ignored_reply_about_a_lost_write_excuses_no_failure() {
         Ok(())
     };
     let found = quick_failovers().search(|sim| sim.block_on("app", work()));
-    assert_fails(found, &["wrong result: n1 is gone", "it also fails if no write is lost"]);
+    assert_fails(
+        found,
+        &["wrong result: n1 is gone", "when a failover at SET b loses no write", "write-kept-set-b"],
+    );
 }
 
 #[test]
