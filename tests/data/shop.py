@@ -62,6 +62,21 @@ def sends_a_code():
     assert time.time() < start + 0.1 if "ignoring" in sys.argv else code == "1", "no code"
 
 
+def checks_its_ttl():
+    ask("SET", "b", "1", "PX", "150")
+    assert int(ask("PTTL", "b")) <= 150 and ask("GET", "b") == "1", "no code"
+
+
+def fills_a_cart():
+    ask("HSET", "b", "user", "1")
+    ask("PEXPIRE", "b", "150")
+    try:
+        ask("HSETNX", "b", "item", "1", tries=2)
+    except OSError:
+        time.sleep(0.2)
+    assert ask("HGET", "b", "item") == "1", "no item"
+
+
 def logs_out():
     ask("SET", "{b}:1", "1", "PX", "900")
     ask("SET", "{b}:2", "1", "PX", "900")

@@ -39,6 +39,8 @@ pub struct Finding<'a> {
     /// The command that repeats it, which the caller fills in.
     pub command: String,
     runs: usize,
+    /// How many of its other runs no control run has checked.
+    unchecked_others: usize,
     /// Those of all its failures.
     pub ids: BTreeSet<&'a str>,
 }
@@ -71,6 +73,7 @@ impl<'a> Report<'a> {
                 file_name,
                 command: String::new(),
                 runs: same.len(),
+                unchecked_others: same[1..].iter().filter(|(_, it)| it.is_unchecked).count(),
                 ids: same.iter().map(|(_, it)| &*it.id).collect(),
             }
         };

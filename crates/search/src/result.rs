@@ -54,6 +54,8 @@ pub struct Failure {
     pub scenario: String,
     /// Whether that is a control run, which differs from the injection in that it loses no write.
     pub(crate) keeps_writes: bool,
+    /// Whether it seems to depend on a loss, and no control run has shown that.
+    pub(crate) is_unchecked: bool,
     /// Whether a second run has failed in the same way; `None` if there was none.
     pub repeats: Option<bool>,
 }
@@ -111,7 +113,7 @@ impl InjectionResult {
                 json!({
                     "outcome": self.word(), "id": id, "occasion": occasion, "test": test, "message": line, "place": place,
                     "group": group, "requests": requests, "scenario": scenario, "repeats": repeats,
-                    "keeps_writes": failure.keeps_writes,
+                    "keeps_writes": failure.keeps_writes, "unchecked": failure.is_unchecked,
                 })
             }
             InjectionResult::Error(reason) => json!({ "outcome": self.word(), "message": reason }),
@@ -139,6 +141,7 @@ impl InjectionResult {
             requests: texts(&json["requests"])?,
             scenario: text("scenario")?,
             keeps_writes: json["keeps_writes"] == true,
+            is_unchecked: json["unchecked"] == true,
             repeats: json["repeats"].as_bool(),
         })))
     }

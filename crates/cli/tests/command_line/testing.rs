@@ -41,6 +41,11 @@ fn outcome<'a>(report: &'a Value, fault: &str) -> &'a Value {
     &report["runs"].as_array().unwrap().iter().find(|run| run["faults"][0]["fault"] == fault).unwrap()["outcome"]
 }
 
+fn outcome_of_reset<'a>(report: &'a Value, command: &str) -> &'a Value {
+    let is_wanted = |it: &Value| it["fault"] == "reset" && it["kind"].as_str().unwrap().starts_with(command);
+    &report["runs"].as_array().unwrap().iter().find(|run| is_wanted(&run["faults"][0])).unwrap()["outcome"]
+}
+
 /// Each milder outcome has a neighbour with the same fault that stays a wrong result.
 #[test]
 #[ignore = "slow"]
@@ -140,14 +145,25 @@ fn an_expiry_is_checked_with_any_bytes_in_its_key_and_with_a_password() {
     ] {
         let code = if expected == "depends" { 5 } else { 1 };
         let report = search(&folder, options, &format!("sends_a_code {application}"), code);
-        let is_reset = |run: &&Value| {
-            run["faults"][0]["fault"] == "reset"
-                && run["faults"][0]["kind"].as_str().unwrap().starts_with("GET")
-        };
-        let run = report["runs"].as_array().unwrap().iter().find(is_reset).unwrap();
-        assert_eq!(run["outcome"], expected, "{application}");
+        assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
         assert_eq!(report.to_string().contains("had ended; no further run"), !is_checked, "{report}");
     }
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failure_that_stays_with_a_longer_ttl_is_wrong_unless_that_ttl_causes_it() {
+    let folder = workplace("test-longer-ttl");
+    assert_eq!(outcome_of_reset(&search(&folder, "", "fills_a_cart", 1), "HSETNX"), "wrong-result");
+    assert_eq!(outcome_of_reset(&search(&folder, "", "checks_its_ttl", 5), "GET"), "depends");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_finding_counts_its_unchecked_runs() {
+    let folder = workplace("test-unchecked");
+    let long = bash(&folder, &format!("rcsim test -- {SHOP} sends_a_code long"), 5);
+    assert_says(&long, &["with an unchecked cause)"]);
 }
 
 #[test]

@@ -9,6 +9,7 @@ use rcsim_scenario::Scenario;
 use super::dependence::evidence_line;
 use super::evidence::work_of;
 use super::expiries::Expired;
+use super::key_changes::have_changed_keys;
 use super::losses::{Loss, Reach};
 use super::reading::{Expiry, Reading};
 use super::{Ending, Judge, Observed, Rerun};
@@ -39,7 +40,7 @@ impl Judge<'_> {
         found.unwrap_or_else(|| {
             let mut failure = seen.failure(scenario);
             failure.requests.last_mut().into_iter().for_each(|evidence| evidence.push_str(NOT_CHECKED));
-            failure
+            Failure { is_unchecked: true, ..failure }
         })
     }
 
@@ -76,25 +77,26 @@ impl Judge<'_> {
         rerun: Rerun<'_>,
     ) -> Option<ExpiryRole> {
         let evidence = &seen.evidence;
-        let longer = rerun(evidence.with_longer_ttls(scenario.clone(), expired)?)?;
+        let with_longer_ttls = evidence.with_longer_ttls(scenario.clone(), expired)?;
+        let longer = rerun(with_longer_ttls.clone())?;
         if has_withstood_faults(&longer) {
             return Some(ExpiryRole::Cause);
         }
         let control = self.read(&longer, Expiry::IsIgnored)?;
-        keys.have_other_replies(&control.evidence.calls, &evidence.calls).then_some(())?;
         let mut after_deletion = || {
             let calm = Scenario { timeline: self.without_faults.timeline.clone(), ..scenario.clone() };
             let run = rerun(evidence.with_keys_deleted(calm, expired)?)?;
             let calls = work_of(run.summary.judgement().applications());
             Some((keys.have_other_replies(&calls, &evidence.calm), seen.may_recur_in(&run)))
         };
-        let is_cause = match (evidence.is_held_up(), control.fails_like(seen)) {
-            (true, false) => true,
-            // A program that also looks at its clock fails in the same way if its keys live longer.
-            (true, true) => after_deletion().filter(|(is_missed, _)| *is_missed)?.1,
-            // A test that waits for the expiry fails with a longer TTL, before it reaches its other checks.
-            (false, false) => after_deletion()? == (true, true),
-            (false, true) => false,
+        // A longer TTL can itself fail a program, which may look at the TTL or its clock, or wait for the expiry.
+        let is_cause = if !keys.have_other_replies(&control.evidence.calls, &evidence.calls) {
+            let changes = &with_longer_ttls.timeline[scenario.timeline.len()..];
+            (have_changed_keys(changes, &longer.summary) && control.fails_like(seen)).then_some(false)?
+        } else if !evidence.is_held_up() {
+            after_deletion()? == (true, true)
+        } else {
+            !control.fails_like(seen) || after_deletion().filter(|(is_missed, _)| *is_missed)?.1
         };
         Some(match is_cause {
             true => ExpiryRole::Cause,

@@ -141,6 +141,7 @@ impl<'a> Reading<'a> {
             requests: self.requests().into_iter().chain(self.remark()).collect(),
             scenario: scenario.to_json(),
             keeps_writes: false,
+            is_unchecked: false,
             repeats: None,
         }
     }

@@ -130,7 +130,8 @@ fn with_fault_met(mut run: Observed) -> Observed {
 }
 
 fn is_checked(failure: &Failure) -> bool {
-    !failure.requests.concat().contains("could show")
+    assert_eq!(failure.is_unchecked, failure.requests.concat().contains("could show"));
+    !failure.is_unchecked
 }
 
 fn failure(faults: &[Fault], calm: &str, run: &Observed) -> Failure {
@@ -268,7 +269,8 @@ fn an_expiry_during_a_back_off_counts_unless_further_runs_rule_it_out() {
     let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
     for (fault, controls, expected) in [
         (Reset, &[(there, PASSES)][..], (Outcome::Depends, true)),
-        (Reset, &[(there, CHECK)], (Outcome::WrongResult, true)),
+        (Reset, &[(there, CHECK), (gone, PASSES)], (Outcome::WrongResult, true)),
+        (Reset, &[(there, CHECK), (gone, CHECK)], (Outcome::Depends, true)),
         (Reset, &[(there, OTHER_CHECK), (gone, CHECK)], (Outcome::Depends, true)),
         (Reset, &[(there, OTHER_CHECK), (gone, PASSES)], (Outcome::WrongResult, true)),
         (Reset, &[(there, OTHER_CHECK), (there, PASSES)], (Outcome::WrongResult, true)),
@@ -429,10 +431,10 @@ fn an_expiry_counts_only_if_it_has_changed_a_reply() {
     }
     assert_outcomes(&[PausedAfter], run, &[(run, CHECK, WRONG)]);
     // The pause has not come, so this is only a reset.
-    let pair = |record| observed(&[Reset, PausedAfter], record, CHECK);
-    let longer = pair("PSETEX a 500 1 = OK hit; GET a = 1");
+    let pair = |record, output| observed(&[Reset, PausedAfter], record, output);
+    let controls = vec![pair("PSETEX a 500 1 = OK hit; GET a = 1", OTHER_CHECK), pair(run, PASSES)];
     assert_eq!(
-        with_controls(&[Reset, PausedAfter], calm, &pair(run), vec![longer]).outcome,
+        with_controls(&[Reset, PausedAfter], calm, &pair(run, CHECK), controls).outcome,
         Outcome::WrongResult
     );
 }

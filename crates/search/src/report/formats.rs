@@ -22,6 +22,7 @@ impl Report<'_> {
                 "place": failure.place, "run": finding.index, "runs": finding.runs, "requests": failure.requests,
                 "accepted": finding.is_accepted, "repeats": failure.repeats, "command": finding.command,
                 "keeps_writes": failure.keeps_writes,
+                "unchecked_runs": finding.unchecked_others + usize::from(failure.is_unchecked),
             })
         };
         let run = |(index, faults): (usize, &Vec<(crate::fault::Fault, usize)>)| {

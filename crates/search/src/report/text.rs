@@ -74,9 +74,12 @@ impl Report<'_> {
 
     pub(super) fn details(&self, finding: &Finding<'_>, has_requests: bool) -> Vec<String> {
         let failure = finding.failure;
-        let others = match finding.runs - 1 {
-            0 => String::new(),
-            others => format!(" (and in {})", counted(others, "other run")),
+        let others = match (finding.runs - 1, finding.unchecked_others) {
+            (0, _) => String::new(),
+            (others, 0) => format!(" (and in {})", counted(others, "other run")),
+            (others, unchecked) => {
+                format!(" (and in {}, {unchecked} with an unchecked cause)", counted(others, "other run"))
+            }
         };
         let test = String::from_iter(failure.test.iter().map(|test| format!("in {test}, ")));
         let when = match failure.keeps_writes {

@@ -1,0 +1,105 @@
+//! The scenarios of the control runs for an expiry, in which a script deletes the keys or gives them longer TTLs.
+
+use rcsim_observe::impact::Impact;
+use rcsim_observe::request::CUT_MARK;
+use rcsim_observe::{Application, Summary};
+use rcsim_protocol::key_slot;
+use rcsim_report::secrets::Secrets;
+use rcsim_scenario::{ActionKind, Entry, RequestMoment, Scenario};
+use serde_json::json;
+
+use super::evidence::Evidence;
+use super::expiries::Expired;
+use crate::kinds::Call;
+use crate::plan::append_entry;
+
+/// Each is an entry that looks at every request.
+const MOST_EXPIRED_KEYS: usize = 500;
+
+impl Evidence<'_> {
+    /// Deletes each key after the last request that it has outlived.
+    pub(super) fn with_keys_deleted(
+        &self,
+        mut scenario: Scenario,
+        expired: &[Expired<'_>],
+    ) -> Option<Scenario> {
+        for Expired { key, setter, end_ns } in expired {
+            let is_in_life = |call: &&Call<'_>| {
+                call.request.sent_ns > setter.request.sent_ns
+                    && call.request.ended_ns.is_some_and(|ns| ns <= *end_ns)
+                    && call.has_result()
+                    && call.kind(&Secrets::default()).is_some()
+            };
+            let last = self.calls.iter().rfind(is_in_life).unwrap_or(setter);
+            self.add_change(&mut scenario, last, key, &script("DEL", key, &[])?)?;
+        }
+        Some(scenario)
+    }
+
+    /// Adds to each TTL the time from the fault to the last reply.
+    pub(super) fn with_longer_ttls(
+        &self,
+        mut scenario: Scenario,
+        expired: &[Expired<'_>],
+    ) -> Option<Scenario> {
+        (expired.len() <= MOST_EXPIRED_KEYS).then_some(())?;
+        let added_ms = (self.last_reply_ns() - self.start_ns).div_ceil(1_000_000);
+        for Expired { key, setter, .. } in expired {
+            let ttl_ms = (setter.ttl_ms()? + added_ms).to_string();
+            self.add_change(&mut scenario, setter, key, &script("PEXPIRE", key, &[&ttl_ms, "XX"])?)?;
+        }
+        Some(scenario)
+    }
+
+    /// The script runs on the master of the key, before the reply to `call`.
+    fn add_change(&self, scenario: &mut Scenario, call: &Call<'_>, key: &[u8], script: &str) -> Option<()> {
+        let number = call.request.number;
+        let sender = self
+            .applications
+            .iter()
+            .find(|it| it.requests.get(number).is_some_and(|it| std::ptr::eq(it, call.request)))?;
+        let kind = call.kind(&Secrets::default())?;
+        let mut when = kind.trigger(&sender.requests, number, RequestMoment::BeforeReply, false);
+        when["host"] = sender.name.clone().into();
+        let (mut entry, node) =
+            (json!({ "when": when, "must-fire": false }), format!("master-of:{}", key_slot(key)));
+        match login(sender) {
+            None => entry["command"] = json!({ "node": node, "argv": ["EVAL", script, "0"] }),
+            // Only a session can log in.
+            Some(login) => {
+                let commands = [login, format!("EVAL '{script}' 0")];
+                entry["session"] = json!({ "node": node, "name": "rcsim-control", "commands": commands });
+            }
+        }
+        append_entry(scenario, "control", entry)
+    }
+}
+
+/// Whether each of these entries is known to have changed its key. The replies to a session are not recorded.
+pub(super) fn have_changed_keys(entries: &[Entry], run: &Summary) -> bool {
+    let failed = &Impact::of(run).failed_operations;
+    entries.iter().all(|Entry { id, .. }| {
+        let ledger = run.faults.iter().find(|it| it.id == *id);
+        ledger.is_some_and(|it| it.action_kind() == Some(ActionKind::Command) && it.fired())
+            && failed.iter().all(|it| it.entry.as_ref() != Some(id))
+    })
+}
+
+/// A scenario has only text, but a string of Lua can spell any byte. `None` if the record has only a part of the key.
+fn script(command: &str, key: &[u8], arguments: &[&str]) -> Option<String> {
+    let name = String::from_iter(key.iter().map(|byte| format!("\\{byte}")));
+    let arguments = String::from_iter(arguments.iter().map(|word| format!(r#","{word}""#)));
+    (!key.ends_with(CUT_MARK.as_bytes())).then(|| {
+        format!(r#"local k="{name}" assert(redis.call("EXISTS",k)==1) redis.call("{command}",k{arguments})"#)
+    })
+}
+
+/// The application's own login, as a line of a session.
+fn login(application: &Application) -> Option<String> {
+    let accepted = application.requests.all().iter().filter(|it| it.has_run());
+    let command = accepted
+        .filter_map(|it| it.command())
+        .find(|it| it.is(0, "AUTH") || it.is(0, "HELLO") && (2..it.len()).any(|at| it.is(at, "AUTH")))?;
+    let quoted = |word| format!("'{}'", String::from_utf8_lossy(word).replace('\'', r"'\''"));
+    Some(Vec::from_iter(command.words().map(quoted)).join(" "))
+}
