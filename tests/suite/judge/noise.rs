@@ -141,10 +141,10 @@ fn push(list: &mut Value, item: Value) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 1, max_shrink_iters: 0, failure_persistence: None, ..ProptestConfig::default() })]
+    #![proptest_config(ProptestConfig { cases: 6, max_shrink_iters: 0, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    #[ignore = "slow"]
+    #[ignore = "long"]
     fn failing_runs_still_fail_with_noise(noise in noise()) {
         prop_assert!(FAILING_RUNS.len() >= 20, "{} failing runs", FAILING_RUNS.len());
         let passes = on_threads(2, &FAILING_RUNS, |run| unexplained(&noise.add_to(run), 1).is_empty().then_some(run.name));
