@@ -64,7 +64,8 @@ def sends_a_code():
 
 def checks_its_ttl():
     ask("SET", "b", "1", "PX", "150")
-    assert int(ask("PTTL", "b")) <= 150 and ask("GET", "b") == "1", "no code"
+    is_valid = int(ask("PTTL", "b")) <= 150 and ask("GET", "b") == "1"
+    assert is_valid, "no code"
 
 
 def fills_a_cart():
