@@ -180,6 +180,21 @@ fn a_slot_moves_and_a_master_fails_over_despite_a_password() {
 }
 
 #[test]
+fn a_slot_with_an_expired_key_moves_unless_its_master_keeps_the_key() {
+    for (setup, reply, verdict) in [
+        ("DEBUG SET-ACTIVE-EXPIRE 0", "-MOVED", Verdict::Passed),
+        ("CONFIG SET import-mode yes", "-ASK", Verdict::Vacuous),
+    ] {
+        let text = r#"{ "name": "x", "hosts": ["app"], "until": "9s",
+            "cluster": { "version": "valkey-9.1", "settings": { "enable-debug-command": "yes" } },
+            "timeline": [{ "when": { "command": "GET" }, "move-slot": true }] }"#;
+        let mut client = Client::of(&rcsim::parse(text).unwrap(), None);
+        assert_eq!(client.ask("n1", &format!("{setup}; SET {{b}}old 1 PX 1")), "OK OK");
+        assert_eq!((&*client.ask("n1", "GET b"), client.cluster.summary().verdict), (reply, verdict));
+    }
+}
+
+#[test]
 fn an_entry_without_its_request_or_its_replica_makes_the_run_inconclusive() {
     for timeline in [
         r#"{ "when": { "command": "INCRBY" }, "lose-reply": true }"#,

@@ -131,6 +131,18 @@ fn mg_2_words_that_make_no_sense() {
 }
 
 #[test]
+fn mg_2_an_expired_key_is_deleted() {
+    let mut node = with_keys();
+    node.ask("DEBUG SET-ACTIVE-EXPIRE 0");
+    node.tick_after(6000);
+    let before = node.node.observed().offset();
+    assert_eq!(node.ask("CLUSTER COUNTKEYSINSLOT 0"), Reply::Integer(3));
+    assert_eq!(node.ask("MIGRATE 10.0.0.2 6379 {06S}b 0 100"), Reply::simple("NOKEY"));
+    assert_eq!(node.ask("CLUSTER COUNTKEYSINSLOT 0"), Reply::Integer(2));
+    assert_eq!(node.node.observed().offset(), before.plus(Command::new(["DEL", "{06S}b"]).resp_len()));
+}
+
+#[test]
 fn mg_1_a_transaction_goes_on_when_the_other_node_has_answered() {
     let mut node = with_keys();
     let move_a = "MIGRATE 10.0.0.2 6379 {06S}a 0 100";

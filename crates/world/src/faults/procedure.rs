@@ -48,11 +48,13 @@ pub(super) struct Procedure {
     since: Option<Nanos>,
     /// A rule of the network that is needed until the fault is in place.
     rule: Option<RuleId>,
+    /// The keys of the last MIGRATE.
+    last_batch: Vec<Vec<u8>>,
 }
 
 impl Procedure {
     pub(super) fn new(entry: usize, steps: Vec<Step>, rule: Option<RuleId>) -> Procedure {
-        Procedure { entry, steps: steps.into(), since: None, rule }
+        Procedure { entry, steps: steps.into(), since: None, rule, last_batch: Vec::new() }
     }
 
     pub(super) fn entry(&self) -> usize {
@@ -149,8 +151,13 @@ impl Procedure {
             keys.into_iter().filter_map(|it| if let Reply::Bulk(key) = it { Some(key) } else { None }),
         );
         if !keys.is_empty() {
+            // No time passes between two batches that need no target, so this would never end (DV-131).
+            if keys == self.last_batch {
+                return Err(format!("slot {slot} has expired keys that its master does not delete"));
+            }
             self.steps.push_front(Step::MoveKeys(slot, from, to));
             self.steps.push_front(Step::Send(from, migrate(&keys, to, cx)));
+            self.last_batch = keys;
         } else if cx.hosts[from].node().is_some_and(|node| !node.is_binary() && node.key_count(slot) > 0) {
             return Err(format!("slot {slot} has keys outside of database 0"));
         }

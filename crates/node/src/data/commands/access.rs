@@ -132,6 +132,14 @@ impl KeyContext<'_> {
         self.execution.reads = false;
     }
 
+    /// Looks up a key that MIGRATE is about to read (MG-2).
+    pub(in crate::data) fn has_source(&mut self, key: &[u8]) -> bool {
+        self.begin_reading_sources();
+        let exists = self.look_up(key).is_some();
+        self.end_reading_sources();
+        exists
+    }
+
     #[inline]
     fn record_key_miss(&mut self, key: &[u8], has_expired: bool) {
         if self.execution.reads

@@ -43,10 +43,10 @@ pub(crate) fn smove(cx: &mut KeyContext<'_>, command: &Command) -> ReplyResult {
     if !has_source {
         return Ok(Reply::Integer(0));
     }
-    let is_live_key = cx.collection::<SetValue>(source)?.is_some_and(|set| set.contains(member));
+    let is_member = cx.collection::<SetValue>(source)?.is_some_and(|set| set.contains(member));
     cx.collection::<SetValue>(destination)?;
-    if !is_live_key || source == destination {
-        return Ok(Reply::Integer(is_live_key.into()));
+    if !is_member || source == destination {
+        return Ok(Reply::Integer(is_member.into()));
     }
     cx.edit(source, |set: &mut SetValue| usize::from(set.remove(member)));
     cx.edit(destination, |set: &mut SetValue| {

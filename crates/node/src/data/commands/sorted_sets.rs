@@ -88,13 +88,13 @@ fn add_scores(cx: &mut KeyContext<'_>, command: &Command, increments: bool) -> R
         pairs.push((score, word(command, index + 1)));
     }
     let (key, limits) = (word(command, 1), sorted_set_limits(cx.settings));
-    let is_live_key = cx.collection::<SortedSetValue>(key)?.is_some();
-    if !is_live_key && options.only_old {
+    let exists = cx.collection::<SortedSetValue>(key)?.is_some();
+    if !exists && options.only_old {
         return Ok(if options.increments { Reply::Null } else { Reply::Integer(0) });
     }
     let (mut added, mut updated, mut last) = (0, 0, Ok(None));
     cx.edit(key, |set: &mut SortedSetValue| {
-        if !is_live_key {
+        if !exists {
             *set = SortedSetValue::for_member(pairs[0].1, limits);
         }
         for (score, member) in pairs {
@@ -197,8 +197,8 @@ fn pop_scores(cx: &mut KeyContext<'_>, command: &Command, end: ScoreEnd) -> Repl
         return Err(syntax_error());
     }
     let (key, wanted) = (word(command, 1), count(command, 2)?);
-    let is_live_key = cx.collection::<SortedSetValue>(key)?.is_some();
-    let popped = if is_live_key { pop_members(cx, key, end, wanted.unwrap_or(1)) } else { Vec::new() };
+    let exists = cx.collection::<SortedSetValue>(key)?.is_some();
+    let popped = if exists { pop_members(cx, key, end, wanted.unwrap_or(1)) } else { Vec::new() };
     let is_nested = wanted.is_some();
     Ok(match is_nested {
         true => cx.pairs(popped.into_iter()),

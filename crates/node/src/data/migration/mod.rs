@@ -116,12 +116,8 @@ impl Data {
         cx: &mut Context<'_>,
     ) -> Result<(), Reply> {
         let request = MigrateRequest::read(command)?;
-        let keys: Vec<Bytes> = request
-            .keys
-            .iter()
-            .filter(|key| self.is_live_key(self.keyspace.id(), key, cx.clock))
-            .cloned()
-            .collect();
+        let mut keys = request.keys.clone();
+        keys.retain(|key| self.keys(cx.clock).has_source(key));
         if keys.is_empty() {
             return Err(Reply::simple("NOKEY"));
         }

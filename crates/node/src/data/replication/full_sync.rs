@@ -44,7 +44,7 @@ impl Data {
     /// is none, are disconnected.
     pub(in crate::data) fn continue_sync_after_bgsave(
         &mut self,
-        is_live_key: bool,
+        has_file: bool,
         host: &mut dyn DataHost,
         cx: &mut Context<'_>,
     ) {
@@ -52,7 +52,7 @@ impl Data {
             return;
         };
         sync.is_done = true;
-        if is_live_key {
+        if has_file {
             return self.reap_full_sync_child(cx.clock);
         }
         self.abandon_full_sync(host, cx);

@@ -42,8 +42,8 @@ impl Server {
             for name in names {
                 let known = found.iter().any(|(other, _)| other.eq_ignore_ascii_case(&name));
                 let directive = Settings::directive_in(Release::of_model(self.version()), &name);
-                let is_live_key = directive.is_some_and(|directive| !directive.is_only_in_files());
-                if let Some(value) = self.settings.get(&name).filter(|_| is_live_key && !known) {
+                let is_readable = directive.is_some_and(|directive| !directive.is_only_in_files());
+                if let Some(value) = self.settings.get(&name).filter(|_| is_readable && !known) {
                     found.push((name, value));
                 }
             }

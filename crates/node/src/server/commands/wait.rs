@@ -38,7 +38,7 @@ impl Acknowledged {
     pub(super) fn reply(&self) -> Reply {
         let replicas = Reply::Integer(self.replicas);
         match self.master {
-            Some(is_live_key) => Reply::Array(vec![Reply::Integer(i64::from(is_live_key)), replicas]),
+            Some(is_synced) => Reply::Array(vec![Reply::Integer(i64::from(is_synced)), replicas]),
             None => replicas,
         }
     }

@@ -81,8 +81,8 @@ impl KnownFunctions {
     }
 
     fn add(&mut self, name: &str, library: &Arc<KnownLibrary>) -> Result<(), Reply> {
-        let is_live_key = |function: &&String| self.places.contains_key(&function.to_ascii_lowercase());
-        if let Some(function) = library.functions.keys().find(is_live_key) {
+        let exists = |function: &&String| self.places.contains_key(&function.to_ascii_lowercase());
+        if let Some(function) = library.functions.keys().find(exists) {
             return Err(Reply::err(format_args!("Function {function} already exists")));
         }
         for function in library.functions.keys() {

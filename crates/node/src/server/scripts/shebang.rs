@@ -9,7 +9,7 @@ use crate::command_table::flags::Flags;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Shebang {
     /// The script has a shebang line. Without one it may do anything, and each command is checked when it runs.
-    is_live_key: bool,
+    is_declared: bool,
     no_writes: bool,
     allow_oom: bool,
     allow_stale: bool,
@@ -33,7 +33,7 @@ impl Shebang {
                 true => format!("Could not find scripting engine '{}'", &engine[2..]),
             }));
         }
-        let mut shebang = Shebang { is_live_key: true, ..Shebang::default() };
+        let mut shebang = Shebang { is_declared: true, ..Shebang::default() };
         for word in words {
             let Some(flags) = word.strip_prefix("flags=") else {
                 return Err(Reply::err(format_args!("Unknown lua shebang option: {word}")));
@@ -49,7 +49,7 @@ impl Shebang {
 
     /// The flags of a function, which gives them at registration instead of in a shebang line.
     pub(super) fn of_function() -> Shebang {
-        Shebang { is_live_key: true, ..Shebang::default() }
+        Shebang { is_declared: true, ..Shebang::default() }
     }
 
     /// Sets a flag by name; returns `false` for an unknown name.
@@ -80,13 +80,13 @@ impl Shebang {
 
     /// Strips the shebang line but keeps its newline, so that line numbers stay the same.
     pub(super) fn strip_shebang(self, script: &[u8]) -> &[u8] {
-        let end = if self.is_live_key { script.iter().position(|byte| *byte == b'\n') } else { None };
+        let end = if self.is_declared { script.iter().position(|byte| *byte == b'\n') } else { None };
         &script[end.unwrap_or(0)..]
     }
 
     /// Adjusts the command flags of EVAL or FCALL by the script's declared flags.
     pub(super) fn adjust_command_flags(self, of_command: Flags) -> Flags {
-        if !self.is_live_key {
+        if !self.is_declared {
             return of_command;
         }
         let writes = if self.no_writes { Flags::NONE } else { Flags::WRITE };
@@ -100,7 +100,7 @@ impl Shebang {
         if self.no_cluster {
             return Some(Reply::err("Can not run script on cluster, 'no-cluster' flag is set."));
         }
-        let lies = self.is_live_key && only_reads && !self.no_writes;
+        let lies = self.is_declared && only_reads && !self.no_writes;
         lies.then(|| Reply::err("Can not execute a script with write flag using *_ro command."))
     }
 
@@ -114,6 +114,6 @@ impl Shebang {
 
     /// Whether all keys of the script must be in one slot.
     pub(super) fn requires_single_slot(self) -> bool {
-        self.is_live_key && !self.allow_cross_slot_keys
+        self.is_declared && !self.allow_cross_slot_keys
     }
 }
