@@ -63,8 +63,18 @@ def sends_a_code():
 
 
 def checks_its_ttl():
+    """Its error path has requests that the run without faults lacks."""
     ask("SET", "b", "1", "PX", "150")
-    is_valid = int(ask("PTTL", "b")) <= 150 and ask("GET", "b") == "1"
+    is_short = "buggy" in sys.argv or int(ask("PTTL", "b")) <= 150
+    try:
+        ask("GET", "{b}:other", tries=2)
+        if "only_then" in sys.argv:
+            return
+    except OSError:
+        ask("GET", "{b}:fallback")
+        time.sleep(0.2)
+        assert "buggy" not in sys.argv or ask("GET", "b") == "2", "no code"
+    is_valid = is_short and ask("GET", "b") == "1"
     assert is_valid, "no code"
 
 

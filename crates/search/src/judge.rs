@@ -14,7 +14,7 @@
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
 //! The program may ignore what it sees, so a lost write or an expiry is then checked by further runs (`control`).
 //! *Only delayed* means that none failed for good or was given up, and that there was no scan, subscription or WATCH. If a
-//! write ran twice, only the first two rows apply. Each row has a twin in `tests` that stays a bug.
+//! write ran twice, no delay is an excuse, and a missed message only under two faults. Each row has a twin in `tests` that stays a bug.
 
 mod control;
 mod dependence;

@@ -155,7 +155,15 @@ fn an_expiry_is_checked_with_any_bytes_in_its_key_and_with_a_password() {
 fn a_failure_that_stays_with_a_longer_ttl_is_wrong_unless_that_ttl_causes_it() {
     let folder = workplace("test-longer-ttl");
     assert_eq!(outcome_of_reset(&search(&folder, "", "fills_a_cart", 1), "HSETNX"), "wrong-result");
-    assert_eq!(outcome_of_reset(&search(&folder, "", "checks_its_ttl", 5), "GET"), "depends");
+    for (application, code, expected, is_checked) in [
+        ("checks_its_ttl", 5, "depends", true),
+        ("checks_its_ttl only_then", 5, "depends", false),
+        ("checks_its_ttl buggy", 1, "wrong-result", true),
+    ] {
+        let report = search(&folder, "", application, code);
+        assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
+        assert_eq!(report.to_string().contains("had ended; no further run"), !is_checked, "{report}");
+    }
 }
 
 #[test]

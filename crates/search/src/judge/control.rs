@@ -9,7 +9,7 @@ use rcsim_scenario::Scenario;
 use super::dependence::evidence_line;
 use super::evidence::work_of;
 use super::expiries::Expired;
-use super::key_changes::have_changed_keys;
+use super::key_changes::{have_changed_keys, have_fired};
 use super::losses::{Loss, Reach};
 use super::reading::{Expiry, Reading};
 use super::{Ending, Judge, Observed, Rerun};
@@ -22,6 +22,17 @@ enum ExpiryRole {
     Cause,
     /// With the finding that remains.
     NoCause(Box<Failure>),
+}
+
+/// What has come of deleting the expired keys in the run without faults.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum AfterDeletion {
+    /// The program has failed at the same place.
+    Fails,
+    /// It has got other replies, and has not minded them there.
+    Copes,
+    /// The keys are gone, and no reply has changed.
+    Unnoticed,
 }
 
 impl Judge<'_> {
@@ -83,25 +94,52 @@ impl Judge<'_> {
             return Some(ExpiryRole::Cause);
         }
         let control = self.read(&longer, Expiry::IsIgnored)?;
-        let mut after_deletion = || {
-            let calm = Scenario { timeline: self.without_faults.timeline.clone(), ..scenario.clone() };
-            let run = rerun(evidence.with_keys_deleted(calm, expired)?)?;
-            let calls = work_of(run.summary.judgement().applications());
-            Some((keys.have_other_replies(&calls, &evidence.calm), seen.may_recur_in(&run)))
-        };
-        // A longer TTL can itself fail a program, which may look at the TTL or its clock, or wait for the expiry.
-        let is_cause = if !keys.have_other_replies(&control.evidence.calls, &evidence.calls) {
+        let calls = &control.evidence.calls;
+        let is_ttl_shown = keys.may_have_shown_new_ttl(calls, &evidence.calm);
+        let is_cause = if !keys.have_other_replies(calls, &evidence.calls) {
             let changes = &with_longer_ttls.timeline[scenario.timeline.len()..];
-            (have_changed_keys(changes, &longer.summary) && control.fails_like(seen)).then_some(false)?
-        } else if !evidence.is_held_up() {
-            after_deletion()? == (true, true)
+            let have_worked = if evidence.has_run_twice() { have_fired } else { have_changed_keys };
+            (have_worked(changes, &longer.summary) && control.fails_like(seen)).then_some(false)?
+        } else if evidence.is_held_up() && !control.fails_like(seen) {
+            true
+        } else if evidence.has_run_twice() && control.fails_like(seen) && !is_ttl_shown {
+            false
         } else {
-            !control.fails_like(seen) || after_deletion().filter(|(is_missed, _)| *is_missed)?.1
+            // A longer TTL can itself fail a program, which may look at the TTL or its clock, or wait for the expiry.
+            match self.after_deletion(seen, (keys, expired), scenario, rerun)? {
+                AfterDeletion::Fails => true,
+                AfterDeletion::Unnoticed if evidence.is_held_up() => return None,
+                _ if is_ttl_shown => return None,
+                AfterDeletion::Copes | AfterDeletion::Unnoticed => false,
+            }
         };
         Some(match is_cause {
             true => ExpiryRole::Cause,
             false => ExpiryRole::NoCause(Box::new(self.despite_expiry(seen, &control, scenario)?)),
         })
+    }
+
+    /// `None` if a key may not have been deleted.
+    fn after_deletion(
+        &self,
+        seen: &Reading<'_>,
+        (keys, expired): (&Reach, &[Expired<'_>]),
+        scenario: &Scenario,
+        rerun: Rerun<'_>,
+    ) -> Option<AfterDeletion> {
+        let calm = Scenario { timeline: self.without_faults.timeline.clone(), ..scenario.clone() };
+        let deleting = seen.evidence.with_keys_deleted(calm, expired)?;
+        let run = rerun(deleting.clone())?;
+        let deletions = &deleting.timeline[self.without_faults.timeline.len()..];
+        if seen.may_recur_in(&run) {
+            Some(AfterDeletion::Fails)
+        } else if keys
+            .have_other_replies(&work_of(run.summary.judgement().applications()), &seen.evidence.calm)
+        {
+            have_fired(deletions, &run.summary).then_some(AfterDeletion::Copes)
+        } else {
+            have_changed_keys(deletions, &run.summary).then_some(AfterDeletion::Unnoticed)
+        }
     }
 
     /// `control` is the run with longer TTLs.

@@ -45,9 +45,10 @@ impl<'a> Dependence<'a> {
                 return found(lost, None, words, Some(Loss::Writes(keys)));
             }
         }
-        if evidence.has_run_twice() {
-            None
-        } else if let Some(call) = evidence.missed_message() {
+        let has_run_twice = evidence.has_run_twice();
+        // What a lost reply does by itself shows in the run that has no other fault.
+        let may_miss_message = !has_run_twice || evidence.faults.len() > 1;
+        if let Some(call) = evidence.missed_message().filter(|_| may_miss_message) {
             found(
                 "on a message that Redis may lose",
                 Some(call),
@@ -56,9 +57,14 @@ impl<'a> Dependence<'a> {
             )
         } else if expiry == Expiry::Excuses
             && let Some((call, loss)) = evidence.use_of_expired_key(failure)
+            && (!has_run_twice || loss.is_some())
         {
             found("on a key that may expire", Some(&call), "came after the key's TTL had ended", loss)
-        } else if run.ending == Ending::Hangs || names_timeout(failure) || !evidence.is_only_delayed() {
+        } else if has_run_twice
+            || run.ending == Ending::Hangs
+            || names_timeout(failure)
+            || !evidence.is_only_delayed()
+        {
             None
         } else if let Some(call) = evidence.still_waiting() {
             found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed", None)

@@ -1,5 +1,7 @@
 //! The scenarios of the control runs for an expiry, in which a script deletes the keys or gives them longer TTLs.
 
+use std::collections::BTreeMap;
+
 use rcsim_observe::impact::Impact;
 use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::{Application, Summary};
@@ -10,27 +12,32 @@ use serde_json::json;
 
 use super::evidence::Evidence;
 use super::expiries::Expired;
-use crate::kinds::Call;
+use crate::kinds::{Call, Kind};
 use crate::plan::append_entry;
 
 /// Each is an entry that looks at every request.
 const MOST_EXPIRED_KEYS: usize = 500;
 
 impl Evidence<'_> {
-    /// Deletes each key after the last request that it has outlived.
+    /// Deletes each key after the last request that it has outlived, of those that the run without faults has too.
     pub(super) fn with_keys_deleted(
         &self,
         mut scenario: Scenario,
         expired: &[Expired<'_>],
     ) -> Option<Scenario> {
+        let kind = |call: &Call<'_>| call.kind(&Secrets::default()).filter(|_| call.has_result());
+        let mut left = BTreeMap::<Kind, usize>::new();
+        self.calm.iter().filter_map(kind).for_each(|kind| *left.entry(kind).or_default() += 1);
+        let common = Vec::from_iter(self.calls.iter().filter(|call| {
+            let left = kind(call).and_then(|kind| left.get_mut(&kind)).filter(|left| **left > 0);
+            left.map(|left| *left -= 1).is_some()
+        }));
         for Expired { key, setter, end_ns } in expired {
             let is_in_life = |call: &&Call<'_>| {
                 call.request.sent_ns > setter.request.sent_ns
                     && call.request.ended_ns.is_some_and(|ns| ns <= *end_ns)
-                    && call.has_result()
-                    && call.kind(&Secrets::default()).is_some()
             };
-            let last = self.calls.iter().rfind(is_in_life).unwrap_or(setter);
+            let last = common.iter().copied().rfind(is_in_life).unwrap_or(setter);
             self.add_change(&mut scenario, last, key, &script("DEL", key, &[])?)?;
         }
         Some(scenario)
@@ -73,6 +80,10 @@ impl Evidence<'_> {
         }
         append_entry(scenario, "control", entry)
     }
+}
+
+pub(super) fn have_fired(entries: &[Entry], run: &Summary) -> bool {
+    entries.iter().all(|entry| run.faults.iter().any(|it| it.id == entry.id && it.fired()))
 }
 
 /// Whether each of these entries is known to have changed its key. The replies to a session are not recorded.

@@ -17,6 +17,7 @@ use crate::fault::Fault;
 use crate::kinds::Call;
 
 const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
+const TTL_QUERIES: [&str; 4] = ["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"];
 
 /// With the keys that it has changed.
 pub(super) enum Loss<'a> {
@@ -43,6 +44,15 @@ impl Reach {
     pub(super) fn have_other_replies<'a>(&self, one: &[Call<'a>], other: &[Call<'a>]) -> bool {
         let [one, other] = [one, other].map(|calls| calls.iter().filter(|call| self.affects(call)));
         one.zip(other).any(|(one, other)| one.request.received() != other.request.received())
+    }
+
+    /// Whether a request that can read the TTL of these keys has got a reply that it never got without faults.
+    pub(super) fn may_have_shown_new_ttl<'a>(&self, calls: &[Call<'a>], calm: &[Call<'a>]) -> bool {
+        let reads_ttl = |call: &&Call<'a>| {
+            self.affects(call) && call.commands().any(|it| it.is_any(&TTL_QUERIES) || it.is_any(&SCRIPTS))
+        };
+        let usual = Vec::from_iter(calm.iter().filter(reads_ttl).map(|it| it.request.received()));
+        calls.iter().filter(reads_ttl).any(|it| !usual.contains(&it.request.received()))
     }
 
     /// Whether the call is known to use a key that is known to have changed.

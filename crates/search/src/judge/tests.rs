@@ -129,6 +129,21 @@ fn with_fault_met(mut run: Observed) -> Observed {
     run
 }
 
+/// Adds the entry that changes a key, unless the run has it.
+fn with_key_change(mut run: Observed, kind: ActionKind, has_fired: bool) -> Observed {
+    let entry = FaultLedger {
+        id: "control-0".to_owned(),
+        kind: kind.word().to_owned(),
+        must_fire: false,
+        effect: [("commands", u64::from(has_fired))].into(),
+        ..run.summary.faults[0].clone()
+    };
+    if run.summary.faults.iter().all(|it| it.id != entry.id) {
+        run.summary.faults.push(entry);
+    }
+    run
+}
+
 fn is_checked(failure: &Failure) -> bool {
     assert_eq!(failure.is_unchecked, failure.requests.concat().contains("could show"));
     !failure.is_unchecked
@@ -138,7 +153,7 @@ fn failure(faults: &[Fault], calm: &str, run: &Observed) -> Failure {
     with_controls(faults, calm, run, Vec::new())
 }
 
-/// The further runs are the `controls`, in turn.
+/// The further runs are the `controls`, in turn. By default a session has changed the key, whose replies are unknown.
 fn with_controls(faults: &[Fault], calm: &str, run: &Observed, controls: Vec<Observed>) -> Failure {
     let (scenario, mut controls) = (Scenario::named("x"), controls.into_iter());
     let judge = Judge {
@@ -147,7 +162,8 @@ fn with_controls(faults: &[Fault], calm: &str, run: &Observed, controls: Vec<Obs
         without_faults: &scenario,
         keeping_writes: Some(Scenario::named("kept")),
     };
-    judge.result(&scenario, run, &mut |_| controls.next()).failure().unwrap().clone()
+    let mut rerun = |_| controls.next().map(|run| with_key_change(run, ActionKind::Session, true));
+    judge.result(&scenario, run, &mut rerun).failure().unwrap().clone()
 }
 
 /// Each case has a record, an output and its outcome.
@@ -273,7 +289,6 @@ fn an_expiry_during_a_back_off_counts_unless_further_runs_rule_it_out() {
         (Reset, &[(there, CHECK), (gone, CHECK)], (Outcome::Depends, true)),
         (Reset, &[(there, OTHER_CHECK), (gone, CHECK)], (Outcome::Depends, true)),
         (Reset, &[(there, OTHER_CHECK), (gone, PASSES)], (Outcome::WrongResult, true)),
-        (Reset, &[(there, OTHER_CHECK), (there, PASSES)], (Outcome::WrongResult, true)),
         (Reset, &[(there, OTHER_CHECK)], (Outcome::Depends, false)),
         (Reset, &[(gone, CHECK)], (Outcome::Depends, false)),
         (Reset, &[], (Outcome::Depends, false)),
@@ -283,6 +298,68 @@ fn an_expiry_during_a_back_off_counts_unless_further_runs_rule_it_out() {
         let runs = controls.iter().map(|(record, output)| with_fault_met(observed(&[fault], record, output)));
         let found = with_controls(&[fault], there, &observed(&[fault], gone, CHECK), runs.collect());
         assert_eq!((found.outcome, is_checked(&found)), expected, "{fault:?}: {controls:?}");
+    }
+}
+
+#[test]
+fn a_deletion_shows_something_only_if_it_has_happened() {
+    let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
+    let run = |record, output| observed(&[Reset], record, output);
+    for (record, kind, has_fired, expected) in [
+        (there, ActionKind::Command, true, (Outcome::WrongResult, true)),
+        (there, ActionKind::Command, false, (Outcome::Depends, false)),
+        (there, ActionKind::Session, true, (Outcome::Depends, false)),
+        (gone, ActionKind::Session, false, (Outcome::Depends, false)),
+    ] {
+        let controls = vec![run(there, OTHER_CHECK), with_key_change(run(record, PASSES), kind, has_fired)];
+        let found = with_controls(&[Reset], there, &run(gone, CHECK), controls);
+        assert_eq!((found.outcome, is_checked(&found)), expected, "{record}, {kind:?}, {has_fired}");
+    }
+}
+
+#[test]
+fn a_program_that_has_seen_the_longer_ttl_is_not_accused_of_failing_with_it() {
+    for (query, longer, expected) in [
+        ("PTTL a", "900", Outcome::Depends),
+        ("EVALSHA f 1 a", "900", Outcome::Depends),
+        ("EVALSHA f 1 a", "499", Outcome::WrongResult),
+        ("GET a", "900", Outcome::WrongResult),
+    ] {
+        let record = |reply| format!("PSETEX a 500 1 = OK hit; {query} = {reply}");
+        let run = |reply, output| observed(&[Reset], &record(reply), output);
+        let controls = vec![run(longer, CHECK), run("-2", PASSES)];
+        let found = with_controls(&[Reset], &record("499"), &run("-2", CHECK), controls);
+        assert_eq!(found.outcome, expected, "{query} = {longer}");
+    }
+}
+
+#[test]
+fn a_write_that_ran_twice_is_not_blamed_for_an_expiry() {
+    let calm = "PSETEX a 1500 1 = OK; SADD s x = 1; GET a = 1";
+    let run = |value, output| {
+        let record =
+            format!("PSETEX a 1500 1 = OK; SADD s x = unseen hit; SADD s x = 0 direct; GET a = {value}");
+        with_fault_met(observed(&[ReplyLost], &record, output))
+    };
+    for (longer, expected) in [
+        (run("1", PASSES), Outcome::Depends),
+        (run("1", CHECK), Outcome::WrongResult),
+        (run("nil", CHECK), Outcome::WrongResult),
+    ] {
+        let found = with_controls(&[ReplyLost], calm, &run("nil", CHECK), vec![longer]);
+        assert_eq!((found.outcome, is_checked(&found)), (expected, true));
+    }
+}
+
+#[test]
+fn a_write_that_ran_twice_is_blamed_for_a_missed_message_only_as_the_single_fault() {
+    let record = "SUBSCRIBE a = 1; SADD s x = unseen hit; SADD s x = 0 direct; idle = reset; PUBLISH a x = 0 #1; \
+                  SUBSCRIBE a = 1 #2";
+    for (second_ns, expected) in [(vec![4_000_000_000], Outcome::Depends), (Vec::new(), Outcome::WrongResult)]
+    {
+        let mut run = observed(&[ReplyLost, BriefCrash], record, CHECK);
+        run.summary.faults[1].started_ns = second_ns;
+        assert_eq!(failure(&[ReplyLost, BriefCrash], "SUBSCRIBE a = 1", &run).outcome, expected);
     }
 }
 
