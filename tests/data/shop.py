@@ -88,6 +88,14 @@ def fills_a_cart():
     assert ask("HGET", "b", "item") == "1", "no item"
 
 
+def locks():
+    """The script also sets a TTL that no pause outlasts."""
+    script = "redis.call('SET',KEYS[2],1,'EX',9999)return(redis.call('SET',KEYS[1],ARGV[1],'NX','EX',9))"
+    holders = [name for name in "AB" if ask("EVAL", f'"{script}"', "2", "b", "{b}:last", name)]
+    ask("SADD", "{b}:holders", "none", *holders)
+    assert len(holders) <= 1, "two holders"
+
+
 def logs_out():
     ask("SET", "{b}:1", "1", "PX", "900")
     ask("SET", "{b}:2", "1", "PX", "900")

@@ -9,6 +9,9 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::record::Place;
 
+/// A key, cut like those of a command, and its new TTL in ms.
+pub type KeyTtl = (Arc<[u8]>, u32);
+
 /// Ends a word, a command or a list of which the record has only the beginning.
 pub const CUT_MARK: &str = "…";
 
@@ -49,6 +52,8 @@ pub struct LoggedRequest {
     pub has_changed_data: Option<bool>,
     /// The longest TTL that it has given a key, in ms. Only simulated nodes report it.
     pub ttl_ms: Option<u32>,
+    /// Behind a pointer, because most requests have none.
+    ttls: Option<Arc<Vec<KeyTtl>>>,
     /// Why it may repeat an earlier, equal command of its host, and how many requests earlier that is.
     resend: Option<Resend>,
     resend_distance: u32,
@@ -204,6 +209,7 @@ impl RequestLog {
             end: RequestEnd::Waiting,
             has_changed_data: Some(false),
             ttl_ms: None,
+            ttls: None,
             resend: None,
             resend_distance: 0,
             is_lost: false,
@@ -253,6 +259,17 @@ impl LoggedRequest {
     pub fn keys(&self) -> impl Iterator<Item = &[u8]> {
         let words = self.command().into_iter().flat_map(Command::words);
         (0..u32::BITS).zip(words).filter(|(index, _)| self.key_words >> index & 1 == 1).map(|(_, word)| word)
+    }
+
+    /// The TTLs that it has given keys, in order. Only simulated nodes report them.
+    pub fn ttls(&self) -> &[KeyTtl] {
+        self.ttls.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    /// Adds to [`LoggedRequest::ttls`].
+    pub fn note_ttl(&mut self, ttl: KeyTtl) {
+        self.ttl_ms = self.ttl_ms.max(Some(ttl.1));
+        Arc::make_mut(self.ttls.get_or_insert_with(|| Arc::new(Vec::with_capacity(1)))).push(ttl);
     }
 
     /// The reply, if it has reached the sender.

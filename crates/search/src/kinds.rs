@@ -4,15 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_node::matches_glob;
 use rcsim_observe::{Application, LoggedRequest, RequestLog};
-use rcsim_protocol::Command;
 use rcsim_protocol::conversation::is_queued;
 use rcsim_protocol::key_hash::digest;
+use rcsim_protocol::{Command, Reply};
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::RequestMoment;
 use serde_json::{Value, json};
 
 use crate::pattern;
 
+const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
 /// The commands whose first argument is a channel or a pattern.
 const WITH_CHANNEL: [&str; 3] = ["PUBLISH", "SUBSCRIBE", "PSUBSCRIBE"];
 /// The further commands without keys that an application depends on. All others are a library's own, or a test's clean-up.
@@ -103,12 +104,33 @@ impl<'a> Call<'a> {
             || self.is_any(&["INFO"]) && self.command.is(1, "KEYSPACE")
     }
 
-    /// The TTL that it has set, in ms. On a server binary, that of a script is unknown.
-    pub(crate) fn ttl_ms(&self) -> Option<u64> {
+    /// The last TTL that it has given each key, in ms. On a server binary, those of a script are unknown.
+    pub(crate) fn ttls_ms(&self) -> BTreeMap<&'a [u8], u64> {
+        let as_sent = |part: &'a LoggedRequest| part.keys().next().zip(ttl_in_arguments(part.command()?));
         match self.request.has_changed_data {
-            Some(_) => self.request.ttl_ms.map(u64::from),
-            None => self.parts().filter_map(|part| ttl_in_arguments(part.command()?)).max(),
+            Some(_) => self.request.ttls().iter().map(|(key, ms)| (&**key, u64::from(*ms))).collect(),
+            None => self.parts().filter_map(as_sent).collect(),
         }
+    }
+
+    /// The keys for which it names a time of expiry. The record has no TTL for a time in the past, or from a server binary.
+    pub(crate) fn keys_with_expiry_time(&self) -> impl Iterator<Item = &'a [u8]> {
+        let names_time = |it: &Command| {
+            let is_option = |at| it.is(at, "EXAT") || it.is(at, "PXAT");
+            it.is_any(&["EXPIREAT", "PEXPIREAT"])
+                || it.is_any(&["SET", "GETEX"]) && (2..it.len()).any(is_option)
+        };
+        let is_refused = matches!(self.request.reply, Some(Reply::Null | Reply::Integer(0)));
+        let parts = self.parts().filter(move |part| !is_refused && part.command().is_some_and(names_time));
+        parts.filter_map(|part| part.keys().next())
+    }
+
+    pub(crate) fn is_script(&self) -> bool {
+        self.commands().any(|it| it.is_any(&SCRIPTS))
+    }
+
+    pub(crate) fn asks_for_ttl(&self) -> bool {
+        self.commands().any(|it| it.is_any(&["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"]))
     }
 
     /// `None` if it is no work of the application.

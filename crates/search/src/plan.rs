@@ -118,8 +118,8 @@ impl Search {
         outline
             .injections
             .extend(injections.iter().map(|all| Vec::from_iter(all.iter().map(|it| (it.fault, it.kind)))));
-        let has_long_ttl =
-            abilities.can_pause && calls().any(|it| it.ttl_ms().is_some() && short_ttl_ns(it).is_none());
+        let mut ttls_ms = calls().flat_map(|it| it.ttls_ms().into_values());
+        let has_long_ttl = abilities.can_pause && ttls_ms.any(|ms| ms > LONGEST_PAUSE.as_millis());
         outline.not_tried = [abilities.not_tried.clone(), not_tried(calm, has_long_ttl)].concat();
         let end_ns = calm.programs.iter().filter_map(|it| Some(it.ended?.at_ns)).fold(last_ns, u64::max);
         let until = Span::from_secs(end_ns.div_ceil(1_000_000_000)).saturating_add(MARGIN).max(base.until);
@@ -348,8 +348,9 @@ pub fn node_timeout_ms(scenario: &Scenario) -> u64 {
     scenario.node_names().iter().map(of_node).max().unwrap_or(0).into()
 }
 
+/// The longest of its TTLs that a pause can outlast.
 fn short_ttl_ns(call: &Call<'_>) -> Option<u64> {
-    call.ttl_ms().filter(|ms| *ms <= LONGEST_PAUSE.as_millis()).map(|ms| ms * 1_000_000)
+    call.ttls_ms().into_values().filter(|ms| *ms <= LONGEST_PAUSE.as_millis()).max().map(|ms| ms * 1_000_000)
 }
 
 fn is_on_master(call: &Call<'_>, calm: &Summary) -> bool {

@@ -168,6 +168,14 @@ fn a_failure_that_stays_with_a_longer_ttl_is_wrong_unless_that_ttl_causes_it() {
 
 #[test]
 #[ignore = "slow"]
+fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
+    let report = search(&workplace("test-two-ttls"), "", "locks", 1);
+    assert_eq!(outcome(&report, "app-paused"), "wrong-result");
+    assert!(report["not_tried"].to_string().contains("pauses past a TTL"), "{report}");
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_finding_counts_its_unchecked_runs() {
     let folder = workplace("test-unchecked");
     let long = bash(&folder, &format!("rcsim test -- {SHOP} sends_a_code long"), 5);

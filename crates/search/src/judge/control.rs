@@ -96,7 +96,9 @@ impl Judge<'_> {
         let control = self.read(&longer, Expiry::IsIgnored)?;
         let calls = &control.evidence.calls;
         let is_ttl_shown = keys.may_have_shown_new_ttl(calls, &evidence.calm);
-        let is_cause = if !keys.have_other_replies(calls, &evidence.calls) {
+        // A request that came too late for its key, and was sent again, may now run twice and get the same reply.
+        let has_new_resend = control.evidence.has_run_twice() && !evidence.has_run_twice();
+        let is_cause = if !has_new_resend && !keys.have_other_replies(calls, &evidence.calls) {
             let changes = &with_longer_ttls.timeline[scenario.timeline.len()..];
             let have_worked = if evidence.has_run_twice() { have_fired } else { have_changed_keys };
             (have_worked(changes, &longer.summary) && control.fails_like(seen)).then_some(false)?

@@ -60,11 +60,11 @@ impl<'a> Dependence<'a> {
             && (!has_run_twice || loss.is_some())
         {
             found("on a key that may expire", Some(&call), "came after the key's TTL had ended", loss)
-        } else if has_run_twice
-            || run.ending == Ending::Hangs
-            || names_timeout(failure)
-            || !evidence.is_only_delayed()
-        {
+        } else if has_run_twice || run.ending == Ending::Hangs || names_timeout(failure) {
+            None
+        } else if let Some(call) = evidence.only_shorter_ttl().filter(|_| !evidence.has_failed_request()) {
+            found(timing, Some(call), "was late and found a shorter TTL; no other reply has changed", None)
+        } else if !evidence.is_only_delayed() {
             None
         } else if let Some(call) = evidence.still_waiting() {
             found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed", None)

@@ -3,12 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::program_failure::ProgramFailure;
+use rcsim_protocol::conversation::may_block;
+use rcsim_protocol::key_slot;
 use rcsim_report::secrets::Secrets;
 
 use super::evidence::Evidence;
-use super::losses::{Loss, Reach, only_overwrites};
+use super::losses::{Loss, Reach, only_overwrites, slot_of};
 use crate::fault::Fault;
-use crate::kinds::{Call, Kind};
+use crate::kinds::Call;
+
+/// The longest way of a request to its node if no fault delays it, in ns.
+const LATENCY_NS: u64 = 50_000_000;
+/// What a control run adds to a TTL of unknown length, in ms.
+const UNKNOWN_TTL_MARGIN_MS: u64 = 1_000;
 
 /// A key whose TTL has ended between the fault and the last request.
 #[derive(Clone)]
@@ -16,38 +23,64 @@ pub(super) struct Expired<'a> {
     pub(super) key: &'a [u8],
     /// The request that has set the TTL.
     pub(super) setter: Call<'a>,
+    pub(super) ttl_ms: u64,
     pub(super) end_ns: u64,
+}
+
+struct Running<'a> {
+    ttl: Expired<'a>,
+    /// Whether it is in `Ttls::expired`.
+    is_noted: bool,
+    /// When the key was first written after its end.
+    rewritten_ns: Option<u64>,
 }
 
 /// Follows the TTLs through the requests of a run.
 #[derive(Default)]
 struct Ttls<'a> {
-    /// Each with whether it is in `expired`.
-    running: BTreeMap<&'a [u8], (Expired<'a>, bool)>,
+    running: BTreeMap<&'a [u8], Running<'a>>,
     expired: Vec<Expired<'a>>,
+    /// The keys that were written again without a TTL, which the application has then seen.
+    lasting: BTreeSet<&'a [u8]>,
 }
 
 impl<'a> Ttls<'a> {
-    /// Returns the setter of a key of this call whose TTL has ended since `start_ns`.
-    fn follow(&mut self, call: &Call<'a>, start_ns: u64) -> Option<Call<'a>> {
-        let mut setter = None;
-        for key in call.keys() {
-            let Some((ttl, is_noted)) = self.running.get_mut(key) else { continue };
-            if start_ns < ttl.end_ns && Some(ttl.end_ns) < call.request.ended_ns {
-                setter.get_or_insert_with(|| ttl.setter.clone());
+    /// Returns the keys of this call whose TTLs have ended between `start_ns` and `ran_ns`.
+    fn follow(&mut self, call: &Call<'a>, start_ns: u64, ran_ns: Option<u64>) -> Vec<Expired<'a>> {
+        let (sent_ns, new_ttls, mut ended) = (call.request.sent_ns, call.ttls_ms(), Vec::new());
+        for key in BTreeSet::from_iter(call.keys().chain(new_ttls.keys().copied())) {
+            let Some(Running { ttl, is_noted, rewritten_ns }) = self.running.get_mut(key) else { continue };
+            if start_ns < ttl.end_ns && Some(ttl.end_ns) < ran_ns {
+                ended.push(ttl.clone());
                 self.expired.extend((!std::mem::replace(is_noted, true)).then(|| ttl.clone()));
+                if rewritten_ns
+                    .is_some_and(|ns| call.asks_for_ttl() || (sent_ns - ns) / 1_000_000 > ttl.ttl_ms)
+                {
+                    self.lasting.insert(key);
+                }
+                *rewritten_ns = rewritten_ns.or(call.is_write().then_some(sent_ns));
             }
         }
-        let ends_ttl = call.is_any(&["DEL", "UNLINK", "GETDEL", "PERSIST"]) || only_overwrites(call.command);
-        if call.is_write() && ends_ttl {
+        if call.is_write()
+            && (is_deletion(call) || call.is_any(&["PERSIST"]) || only_overwrites(call.command))
+        {
             call.keys().for_each(|key| _ = self.running.remove(key));
         }
-        if let Some(ms) = call.ttl_ms() {
-            let end_ns = call.request.sent_ns.saturating_add(ms.saturating_mul(1_000_000));
-            self.running
-                .extend(call.keys().map(|key| (key, (Expired { key, setter: call.clone(), end_ns }, false))));
+        // A TTL of unknown length may end as soon as the fault has begun.
+        let earliest_ns = sent_ns.max(start_ns) + 1;
+        for key in call.keys_with_expiry_time() {
+            self.start(key, call, (earliest_ns - sent_ns) / 1_000_000 + UNKNOWN_TTL_MARGIN_MS, earliest_ns);
         }
-        setter
+        for (key, ms) in new_ttls {
+            self.start(key, call, ms, sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
+        }
+        ended
+    }
+
+    fn start(&mut self, key: &'a [u8], setter: &Call<'a>, ttl_ms: u64, end_ns: u64) {
+        let ttl = Expired { key, setter: setter.clone(), ttl_ms, end_ns };
+        self.running.insert(key, Running { ttl, is_noted: false, rewritten_ns: None });
+        self.lasting.remove(key);
     }
 }
 
@@ -65,25 +98,32 @@ impl<'a> Evidence<'a> {
             self.is_held_up() && failure.exception().is_some_and(|name| name.contains("Expired"));
         let must_stop_writing = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
         let (mut ttls, mut reach) = (Ttls::default(), Reach::default());
-        let (mut first_use, mut rewritten) = (None, None);
+        let (mut first_use, mut rewritten) = (None, None::<Expired<'a>>);
         for call in self.calls.iter().filter(|call| call.request.has_run()) {
-            if let Some(setter) = ttls.follow(call, self.start_ns) {
-                call.keys().for_each(|key| reach.add(key));
-                first_use = first_use.or(Some(call));
-                rewritten = rewritten.or(call.is_write().then(|| setter.kind(&Secrets::default())));
-            }
-            let is_other_work = |kind: &Option<Kind>| *kind != call.kind(&Secrets::default());
-            if must_stop_writing && call.is_write() && rewritten.as_ref().is_some_and(is_other_work) {
+            if must_stop_writing && rewritten.as_ref().is_some_and(|it| is_other_work(call, it)) {
                 return None;
             }
+            for ttl in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
+                call.keys().chain([ttl.key]).for_each(|key| reach.add(key));
+                first_use = first_use.or(Some(call));
+                rewritten = rewritten.or(call.is_write().then_some(ttl));
+            }
         }
-        let Ttls { running, mut expired } = ttls;
+        let Ttls { running, mut expired, lasting } = ttls;
+        if must_stop_writing && !lasting.is_empty() {
+            return None;
+        }
         // A listing or a script can miss a key without naming it.
-        let listing = self.calls.iter().rfind(|it| it.lists_keys() && it.has_result());
-        for ttl in self.ended_meanwhile(running.into_values().filter(|it| !it.1).map(|it| it.0).collect()) {
-            if let Some(listing) = listing.filter(|it| Some(ttl.end_ns) < it.request.ended_ns) {
+        let answered = || self.calls.iter().filter(|it| it.has_result());
+        let listing = answered().rfind(|it| it.lists_keys());
+        let scripts = BTreeMap::from_iter(answered().filter(|it| it.is_script()).map(|it| (slot_of(it), it)));
+        for ttl in
+            self.ended_meanwhile(running.into_values().filter(|it| !it.is_noted).map(|it| it.ttl).collect())
+        {
+            let mut readers = listing.into_iter().chain(scripts.get(&Some(key_slot(ttl.key))).copied());
+            if let Some(reader) = readers.find(|it| Some(ttl.end_ns) < self.ran_by_ns(it)) {
                 reach.add(ttl.key);
-                first_use = first_use.or(Some(listing));
+                first_use = first_use.or(Some(reader));
             }
             expired.push(ttl);
         }
@@ -91,6 +131,12 @@ impl<'a> Evidence<'a> {
         let first_use =
             first_use.filter(|_| has_noticed || self.first_witness(&reach, first_end_ns).is_some())?;
         Some((first_use.clone(), (!has_noticed).then_some(Loss::Expiry(reach, expired))))
+    }
+
+    /// The latest time at which it can have run. A paused application reads its replies late.
+    fn ran_by_ns(&self, call: &Call<'_>) -> Option<u64> {
+        let is_prompt = self.faults == [Fault::PausedAfter] && !may_block(call.command);
+        call.request.ended_ns.map(|ns| if is_prompt { ns.min(call.request.sent_ns + LATENCY_NS) } else { ns })
     }
 
     /// Those whose keys have lived to the end of their TTLs, between the fault and the last reply.
@@ -118,4 +164,16 @@ impl<'a> Evidence<'a> {
     pub(super) fn last_reply_ns(&self) -> u64 {
         self.calls.iter().filter_map(|it| it.request.ended_ns).fold(self.start_ns, u64::max)
     }
+}
+
+/// Whether it is a write that goes beyond setting up this key again, as a rate limiter does for its next window.
+fn is_other_work(call: &Call<'_>, rewritten: &Expired<'_>) -> bool {
+    let kind = |call: &Call<'_>| call.kind(&Secrets::default());
+    // A lock is released by a deletion or a script.
+    let goes_beyond = is_deletion(call) || call.is_script() || call.keys().any(|key| key != rewritten.key);
+    call.is_write() && goes_beyond && kind(call) != kind(&rewritten.setter)
+}
+
+fn is_deletion(call: &Call<'_>) -> bool {
+    call.is_any(&["DEL", "UNLINK", "GETDEL"])
 }

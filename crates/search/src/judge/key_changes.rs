@@ -32,7 +32,7 @@ impl Evidence<'_> {
             let left = kind(call).and_then(|kind| left.get_mut(&kind)).filter(|left| **left > 0);
             left.map(|left| *left -= 1).is_some()
         }));
-        for Expired { key, setter, end_ns } in expired {
+        for Expired { key, setter, end_ns, .. } in expired {
             let is_in_life = |call: &&Call<'_>| {
                 call.request.sent_ns > setter.request.sent_ns
                     && call.request.ended_ns.is_some_and(|ns| ns <= *end_ns)
@@ -51,8 +51,8 @@ impl Evidence<'_> {
     ) -> Option<Scenario> {
         (expired.len() <= MOST_EXPIRED_KEYS).then_some(())?;
         let added_ms = (self.last_reply_ns() - self.start_ns).div_ceil(1_000_000);
-        for Expired { key, setter, .. } in expired {
-            let ttl_ms = (setter.ttl_ms()? + added_ms).to_string();
+        for Expired { key, setter, ttl_ms, .. } in expired {
+            let ttl_ms = (ttl_ms + added_ms).to_string();
             self.add_change(&mut scenario, setter, key, &script("PEXPIRE", key, &[&ttl_ms, "XX"])?)?;
         }
         Some(scenario)

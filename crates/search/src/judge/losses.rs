@@ -16,9 +16,6 @@ use super::expiries::Expired;
 use crate::fault::Fault;
 use crate::kinds::Call;
 
-const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
-const TTL_QUERIES: [&str; 4] = ["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"];
-
 /// With the keys that it has changed.
 pub(super) enum Loss<'a> {
     Writes(Reach),
@@ -48,9 +45,7 @@ impl Reach {
 
     /// Whether a request that can read the TTL of these keys has got a reply that it never got without faults.
     pub(super) fn may_have_shown_new_ttl<'a>(&self, calls: &[Call<'a>], calm: &[Call<'a>]) -> bool {
-        let reads_ttl = |call: &&Call<'a>| {
-            self.affects(call) && call.commands().any(|it| it.is_any(&TTL_QUERIES) || it.is_any(&SCRIPTS))
-        };
+        let reads_ttl = |call: &&Call<'a>| self.affects(call) && (call.asks_for_ttl() || call.is_script());
         let usual = Vec::from_iter(calm.iter().filter(reads_ttl).map(|it| it.request.received()));
         calls.iter().filter(reads_ttl).any(|it| !usual.contains(&it.request.received()))
     }
@@ -205,12 +200,11 @@ pub(super) fn only_overwrites(command: &Command) -> bool {
 /// Whether it may use keys that the record does not have in full.
 fn has_unnamed_keys(call: &Call<'_>) -> bool {
     call.keys().any(is_cut_word)
-        || call
-            .commands()
-            .any(|it| it.is_any(&SCRIPTS) || it.is_any(&["SORT", "SORT_RO"]) || it.is(it.len() - 1, CUT_MARK))
+        || call.is_script()
+        || call.commands().any(|it| it.is_any(&["SORT", "SORT_RO"]) || it.is(it.len() - 1, CUT_MARK))
 }
 
-fn slot_of(call: &Call<'_>) -> Option<Slot> {
+pub(super) fn slot_of(call: &Call<'_>) -> Option<Slot> {
     call.keys().find(|key| !is_cut_word(key)).map(key_slot)
 }
 
@@ -224,8 +218,7 @@ fn may_publish_to(subscription: &Command, call: &Call<'_>) -> bool {
         };
         let publishes = |it: &Command| it.is_any(&["PUBLISH", "SPUBLISH"]) && it.word(1).is_some_and(hears);
         // Any write may cause a keyspace notification.
-        call.commands().any(|it| it.is_any(&SCRIPTS) || publishes(it))
-            || own.starts_with(b"__key") && call.is_write()
+        call.is_script() || call.commands().any(publishes) || own.starts_with(b"__key") && call.is_write()
     })
 }
 

@@ -1,7 +1,8 @@
 //! Each excuse, and twins with another bug in the same place.
 //!
 //! A record is written as `COMMAND = END MARKS`, with semicolons between the requests, which are a second apart. The marks are
-//! `hit` by the fault, `lost`, `#` with a connection, `@` with a node, and `direct`, `later` or `overdue` for a resend.
+//! `hit` by the fault, `lost`, `#` with a connection, `@` with a node, `KEY:MS` for a new TTL, and `direct`, `later` or `overdue`
+//! for a resend.
 
 use rcsim_node::{key_words_of, may_change_keys};
 use rcsim_observe::impact::Impact;
@@ -21,6 +22,7 @@ const TIMEOUT: &str = "TimeoutError: no";
 const RESET: &str = "ConnectionError: reset";
 const WRONG: &str = "wrong result";
 const LOST: &str = "depends on a write that Redis may lose";
+const EXPIRED: &str = "depends on a key that may expire";
 const TIMING: &str = "depends on timing";
 
 fn application(record: &str) -> Application {
@@ -49,12 +51,18 @@ fn application(record: &str) -> Application {
             "NOSCRIPT" | "CLUSTERDOWN" => {
                 (RequestEnd::Answered, Some(Reply::error(format!("{} for now", marks[0]))))
             }
+            number if number.starts_with(':') => {
+                (RequestEnd::Answered, Some(Reply::Integer(number[1..].parse().unwrap())))
+            }
             reply => (RequestEnd::Answered, Some(Reply::Bulk(reply.into()))),
         };
         request.ended_ns = (marks[0] != "waits").then_some(sent_ns + 1000);
         request.key_words = key_words_of(&command);
         request.has_changed_data = Some(request.has_run() && may_change_keys(&command));
-        request.ttl_ms = words.strip_prefix("PSETEX a ").and_then(|it| it.split(' ').next()?.parse().ok());
+        let of_command = words.strip_prefix("PSETEX a ").and_then(|it| Some(("a", it.split(' ').next()?)));
+        for (key, ms) in of_command.into_iter().chain(marks[1..].iter().filter_map(|it| it.split_once(':'))) {
+            request.note_ttl((key.as_bytes().into(), ms.parse().unwrap()));
+        }
         (request.fault, request.is_lost) = (marks.contains(&"hit").then_some(0), marks.contains(&"lost"));
         for (mark, resend) in
             [("direct", Resend::Direct), ("later", Resend::AfterOtherWork), ("overdue", Resend::WhileWaiting)]
@@ -254,14 +262,13 @@ fn on_a_binary_only_the_replies_show_that_a_write_was_kept() {
 fn an_expiry_is_no_excuse_if_it_is_neither_enough_nor_needed() {
     let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
     let run = |(record, output)| observed(&[PausedAfter], record, output);
-    let expired = "depends on a key that may expire";
     for (deleted, longer, expected) in [
         ((gone, PASSES), (there, CHECK), WRONG),
-        ((gone, CHECK), (there, CHECK), expired),
-        ((there, PASSES), (there, CHECK), expired),
-        ((gone, PASSES), (there, PASSES), expired),
-        ((gone, PASSES), (there, OTHER_CHECK), expired),
-        ((gone, PASSES), (gone, CHECK), expired),
+        ((gone, CHECK), (there, CHECK), EXPIRED),
+        ((there, PASSES), (there, CHECK), EXPIRED),
+        ((gone, PASSES), (there, PASSES), EXPIRED),
+        ((gone, PASSES), (there, OTHER_CHECK), EXPIRED),
+        ((gone, PASSES), (gone, CHECK), EXPIRED),
     ] {
         let found =
             with_controls(&[PausedAfter], there, &run((gone, CHECK)), vec![run(longer), run(deleted)]);
@@ -364,9 +371,96 @@ fn a_write_that_ran_twice_is_blamed_for_a_missed_message_only_as_the_single_faul
 }
 
 #[test]
+fn each_key_of_a_script_has_its_own_ttl() {
+    let script = "EVALSHA f 2 {a}1 {a}2 = 1 hit {a}1:500 {a}2:90000 {a}3:500";
+    for (read, expected) in [
+        ("GET {a}1", EXPIRED),
+        ("GET {a}2", WRONG),
+        ("GET {a}3", EXPIRED),
+        ("EVALSHA g 1 {a}2", EXPIRED),
+        ("EVALSHA g 1 b", WRONG),
+    ] {
+        let record = |reply| format!("{script}; {read} = {reply}");
+        assert_outcomes(&[Crash], &record("1"), &[(&record("nil"), CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_time_of_expiry_may_have_passed_during_the_fault() {
+    for (write, expected) in [("SET a 1 EXAT 99", EXPIRED), ("PEXPIREAT a 99", EXPIRED), ("SET a 1", WRONG)] {
+        let record = |reply| format!("{write} = OK hit; GET a = {reply}");
+        assert_outcomes(&[Crash], &record("1"), &[(&record("nil"), CHECK, expected)]);
+    }
+}
+
+#[test]
+fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
+    for (after, expected) in [
+        ("INCR a = 1; PEXPIRE a 500 = 1 a:500", EXPIRED),
+        ("SET a 0 NX PX 9000 = OK a:9000; INCR a = 1", EXPIRED),
+        ("SET a 0 NX PX 9000 = OK a:9000; SADD b 1 = 1", WRONG),
+        ("SET a 0 NX PX 9000 = OK a:9000; DEL a = 1", WRONG),
+        ("SET a 0 NX PX 9000 = OK a:9000; EVALSHA f 1 a = 1", WRONG),
+        ("INCR a = 1; GET a = 1", EXPIRED),
+        ("INCR a = 1; GET b = 1; GET a = 1", WRONG),
+        ("INCR a = 1; TTL a = -1", WRONG),
+        ("INCR a = 1; TTL a = -1; PEXPIRE a 500 = 1 a:500", EXPIRED),
+    ] {
+        let record = format!("SET a 0 PX 1500 = OK hit a:1500; GET b = 1; {after}");
+        assert_outcomes(&[PausedAfter], "SET a 0 PX 1500 = OK", &[(&record, CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_refresh_before_a_pause_is_no_write_to_the_expired_key() {
+    let record = "PSETEX a 1500 1 = OK; PEXPIRE a 1500 = 1 hit a:1500; SADD b 1 = 1; GET a = nil";
+    let mut application = application(record);
+    application.requests.get_mut(1).unwrap().ended_ns = Some(2_900_000_000);
+    let mut run = observed(&[PausedAfter], record, CHECK);
+    run.summary.names.judgement = Some(Judgement::default().of_applications(vec![application]).into());
+    assert_eq!(failure(&[PausedAfter], &record.replace("nil", "1"), &run).outcome, Outcome::Depends);
+}
+
+#[test]
+fn a_resend_that_runs_twice_only_with_the_longer_ttl_does_not_rule_out_the_expiry() {
+    let record = |first| format!("PSETEX a 1500 1 = OK; DEL a = {first} hit; DEL a = 0 direct");
+    let run = |record: &str| observed(&[PausedBefore], record, CHECK);
+    let longer = with_key_change(run(&record("unseen")), ActionKind::Command, true);
+    let controls = vec![longer, run("PSETEX a 1500 1 = OK; DEL a = 0")];
+    let found =
+        with_controls(&[PausedBefore], "PSETEX a 1500 1 = OK; DEL a = 1", &run(&record("reset")), controls);
+    assert_eq!((found.outcome, is_checked(&found)), (Outcome::Depends, true));
+}
+
+#[test]
+fn a_shorter_ttl_excuses_no_other_reply() {
+    assert_outcomes(
+        &[Crash],
+        "TTL a = :60; GET b = 1",
+        &[
+            ("TTL a = :56 hit; GET b = 1", CHECK, TIMING),
+            ("TTL a = :56 hit; GET b = 2", CHECK, WRONG),
+            ("TTL a = :56 hit; GET b = CLUSTERDOWN", CHECK, WRONG),
+            ("TTL a = :-1 hit", CHECK, WRONG),
+            ("TTL a = :90 hit", CHECK, WRONG),
+        ],
+    );
+}
+
+#[test]
+fn a_lost_connection_is_no_late_reply() {
+    let record = "GET a = reset hit; GET a = 1 direct; GET b = ends";
+    let cases = [
+        (record, &*in_test(1, RESET), "gave up on a lost connection"),
+        (record, &in_test(1, TIMEOUT), "gave up on a late reply"),
+    ];
+    assert_outcomes(&[Reset], "GET a = 1", &cases);
+}
+
+#[test]
 fn a_reply_that_differs_before_an_expiry_is_not_excused_by_it() {
     let record = |value, last| format!("PSETEX a 1500 1 = OK hit; GET a = {value}; {last}");
-    for (last, expected) in [("SET a 2 = OK", WRONG), ("GET a = nil", "depends on a key that may expire")] {
+    for (last, expected) in [("SET a 2 = OK", WRONG), ("GET a = nil", EXPIRED)] {
         assert_outcomes(&[Reset], &record(1, "GET a = 1"), &[(&record(2, last), CHECK, expected)]);
     }
 }
@@ -486,23 +580,18 @@ fn an_expiry_counts_only_if_it_has_changed_a_reply() {
     assert_outcomes(
         &[PausedAfter],
         calm,
-        &[
-            (run, CHECK, "depends on a key that may expire"),
-            ("PSETEX a 500 1 = OK hit; GET b = nil", CHECK, WRONG),
-        ],
+        &[(run, CHECK, EXPIRED), ("PSETEX a 500 1 = OK hit; GET b = nil", CHECK, WRONG)],
     );
     assert_outcomes(
         &[PausedAfter],
         "PSETEX a 500 1 = OK; KEYS * = a",
         &[
-            ("PSETEX a 500 1 = OK hit; KEYS * = none", CHECK, "depends on a key that may expire"),
+            ("PSETEX a 500 1 = OK hit; KEYS * = none", CHECK, EXPIRED),
             ("PSETEX a 500 1 = OK hit; KEYS * = a", CHECK, WRONG),
             ("PSETEX a 500 1 = OK hit; WAIT 1 0 = 0", CHECK, WRONG),
         ],
     );
-    for (between, expected) in
-        [("GET b", "depends on a key that may expire"), ("SET a 2", WRONG), ("FLUSHALL", WRONG)]
-    {
+    for (between, expected) in [("GET b", EXPIRED), ("SET a 2", WRONG), ("FLUSHALL", WRONG)] {
         let record = |keys| format!("PSETEX a 1500 1 = OK hit; {between} = OK; KEYS * = {keys}");
         assert_outcomes(&[PausedAfter], &record("some"), &[(&record("others"), CHECK, expected)]);
     }

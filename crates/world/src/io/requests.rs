@@ -19,6 +19,7 @@ mod waiters;
 use std::collections::{BTreeMap, VecDeque};
 
 use rcsim_devices::{ConnId, Ended, HostIx, What};
+use rcsim_observe::request::KeyTtl;
 use rcsim_observe::{KeyWrite, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Conversation, Paired, Rejection, may_block};
 use rcsim_protocol::{Command, Reply};
@@ -69,8 +70,8 @@ struct Connection {
     unread: VecDeque<Paired<Sent>>,
     /// How many of those have reached the sender's host.
     arrived: usize,
-    /// The changes of keys whose reply has not left the node: the number of earlier replies, and a new TTL in ms.
-    changes: VecDeque<(u64, Option<u32>)>,
+    /// The changes of keys whose reply has not left the node: the number of earlier replies, and a new TTL.
+    changes: VecDeque<(u64, Option<KeyTtl>)>,
     /// The number of its first write without a reply. The changes of such a write look like those of the next command.
     silent_write: Option<u64>,
     /// Whether a fault has reset it. Nothing passes any more.
@@ -217,19 +218,19 @@ impl Requests {
     pub(crate) fn note_change(&mut self, conn: ConnId, write: &KeyWrite) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         let [before, after] = [write.before, write.after].map(|state| state.map(|it| it.expires_ms));
-        let ttl_ms = after
+        let ttl = after
             .filter(|_| before != after)
-            .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms)).ok());
+            .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms)).ok())
+            .map(|ms| (excerpt::of_key(&write.key), ms));
         // A node may make no reply for a sender that has left, so the commands are counted instead.
         if connection.is_closed && connection.silent_write.is_none() {
             let ahead = write.earlier_replies.saturating_sub(connection.conversation.reply_count());
             if let Some(asked) = connection.conversation.waiting().get(ahead as usize) {
-                self.senders[connection.sender].note_change(asked.note.number, ttl_ms);
+                self.senders[connection.sender].note_change(asked.note.number, ttl.clone());
             }
         }
-        match connection.changes.back_mut() {
-            Some((replies, longest)) if *replies == write.earlier_replies => *longest = ttl_ms.max(*longest),
-            _ => connection.changes.push_back((write.earlier_replies, ttl_ms)),
+        if ttl.is_some() || connection.changes.back().is_none_or(|last| last.0 != write.earlier_replies) {
+            connection.changes.push_back((write.earlier_replies, ttl));
         }
     }
 

@@ -1,5 +1,7 @@
 //! Shortens commands and replies, so that a request takes a few hundred bytes of the record, whatever its size.
 
+use std::sync::Arc;
+
 use rcsim_observe::request::CUT_MARK;
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
@@ -32,6 +34,10 @@ pub(super) fn of_command(command: &Command) -> (Command, u32) {
     let key_words = key_words & !(u32::MAX << kept.len());
     kept.extend((kept.len() < command.len()).then(|| CUT_MARK.into()));
     (Command::new(kept), key_words)
+}
+
+pub(super) fn of_key(key: &Arc<[u8]>) -> Arc<[u8]> {
+    if key.len() <= LONGEST_KEY { key.clone() } else { cut(key, LONGEST_KEY).into() }
 }
 
 pub(super) fn of_reply(reply: &Reply) -> Reply {

@@ -187,12 +187,11 @@ impl Requests {
         if let Some(asked) = completed(&meaning) {
             let (sender, number) = (&mut self.senders[connection.sender], asked.note.number);
             sender.note_reply(number, &reply);
-            while let Some(&(earlier_replies, ttl_ms)) = connection.changes.front()
-                && earlier_replies < connection.conversation.reply_count()
-            {
-                connection.changes.pop_front();
+            let replies = connection.conversation.reply_count();
+            while connection.changes.front().is_some_and(|(earlier_replies, _)| *earlier_replies < replies) {
+                let ttl = connection.changes.pop_front().and_then(|(_, ttl)| ttl);
                 if connection.silent_write.is_none_or(|first| number < first) {
-                    sender.note_change(number, ttl_ms);
+                    sender.note_change(number, ttl);
                 }
             }
             if !self.waiters.is_empty() && !connection.is_closed && !connection.is_reset {

@@ -5,6 +5,7 @@ use std::ops::Range;
 use rcsim_binary::Output;
 use rcsim_devices::HostIx;
 use rcsim_node::may_change_keys;
+use rcsim_observe::request::KeyTtl;
 use rcsim_observe::{LoggedRequest, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Rejection, is_queued, may_block};
 use rcsim_protocol::{Command, Reply};
@@ -156,9 +157,10 @@ impl Sender {
         may_write
     }
 
-    pub(super) fn note_change(&mut self, number: u64, ttl_ms: Option<u32>) {
+    pub(super) fn note_change(&mut self, number: u64, ttl: Option<KeyTtl>) {
         if let Some(logged) = self.log.get_mut(number) {
-            (logged.has_changed_data, logged.ttl_ms) = (Some(true), ttl_ms.max(logged.ttl_ms));
+            logged.has_changed_data = Some(true);
+            ttl.into_iter().for_each(|ttl| logged.note_ttl(ttl));
         }
     }
 
