@@ -65,10 +65,16 @@ impl<'a> Evidence<'a> {
             Some((next.is_some(), trouble, may_time_out))
         }));
         let named_in = |text: String| {
-            // A program that dies of a lost connection may leave another request without a reply.
-            let is_late = self.is_node_down() || TIMEOUT_WORDS.iter().any(|word| text.contains(word));
-            let named = troubles.iter().filter(|(_, it, may_time_out)| it.is_named_in(&text, *may_time_out));
-            named.min_by_key(|(_, it, _)| !is_late && *it == Trouble::NodeDown).map(|it| it.1.clone())
+            let (_, trouble, _) =
+                troubles.iter().find(|(_, it, may_time_out)| it.is_named_in(&text, *may_time_out))?;
+            // A program that dies of a reset may leave another request, or its retry, without a reply.
+            let is_reset = *trouble == Trouble::NodeDown
+                && self
+                    .faults
+                    .iter()
+                    .any(|it| matches!(it, Fault::ReplyLost | Fault::Reset | Fault::SubscriberReset))
+                && !TIMEOUT_WORDS.iter().any(|word| text.contains(word));
+            Some(if is_reset { Trouble::ConnectionLost } else { trouble.clone() })
         };
         let is_message =
             |line: &&str| line.contains("Error: ") || line.contains("Exception: ") || line.contains("code: ");

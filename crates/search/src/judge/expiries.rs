@@ -53,12 +53,12 @@ impl<'a> Ttls<'a> {
             if start_ns < ttl.end_ns && Some(ttl.end_ns) < ran_ns {
                 ended.push(ttl.clone());
                 self.expired.extend((!std::mem::replace(is_noted, true)).then(|| ttl.clone()));
-                if rewritten_ns
-                    .is_some_and(|ns| call.asks_for_ttl() || (sent_ns - ns) / 1_000_000 > ttl.ttl_ms)
-                {
+                if rewritten_ns.is_some_and(|ns| {
+                    call.asks_for_ttl() || sent_ns.saturating_sub(ns) / 1_000_000 > ttl.ttl_ms
+                }) {
                     self.lasting.insert(key);
                 }
-                *rewritten_ns = rewritten_ns.or(call.is_write().then_some(sent_ns));
+                *rewritten_ns = rewritten_ns.or(ran_ns.filter(|_| call.is_write()));
             }
         }
         if call.is_write()
@@ -98,7 +98,7 @@ impl<'a> Evidence<'a> {
             self.is_held_up() && failure.exception().is_some_and(|name| name.contains("Expired"));
         let must_stop_writing = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
         let (mut ttls, mut reach) = (Ttls::default(), Reach::default());
-        let (mut first_use, mut rewritten) = (None, None::<Expired<'a>>);
+        let (mut first_use, mut rewritten) = (None, None::<(&Call<'a>, Expired<'a>)>);
         for call in self.calls.iter().filter(|call| call.request.has_run()) {
             if must_stop_writing && rewritten.as_ref().is_some_and(|it| is_other_work(call, it)) {
                 return None;
@@ -106,7 +106,7 @@ impl<'a> Evidence<'a> {
             for ttl in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
                 call.keys().chain([ttl.key]).for_each(|key| reach.add(key));
                 first_use = first_use.or(Some(call));
-                rewritten = rewritten.or(call.is_write().then_some(ttl));
+                rewritten = rewritten.or(call.is_write().then_some((call, ttl)));
             }
         }
         let Ttls { running, mut expired, lasting } = ttls;
@@ -167,11 +167,11 @@ impl<'a> Evidence<'a> {
 }
 
 /// Whether it is a write that goes beyond setting up this key again, as a rate limiter does for its next window.
-fn is_other_work(call: &Call<'_>, rewritten: &Expired<'_>) -> bool {
+fn is_other_work(call: &Call<'_>, (rewrite, ttl): &(&Call<'_>, Expired<'_>)) -> bool {
     let kind = |call: &Call<'_>| call.kind(&Secrets::default());
     // A lock is released by a deletion or a script.
-    let goes_beyond = is_deletion(call) || call.is_script() || call.keys().any(|key| key != rewritten.key);
-    call.is_write() && goes_beyond && kind(call) != kind(&rewritten.setter)
+    let goes_beyond = is_deletion(call) || call.is_script() || call.keys().any(|key| key != ttl.key);
+    call.is_write() && goes_beyond && ![kind(&ttl.setter), kind(rewrite)].contains(&kind(call))
 }
 
 fn is_deletion(call: &Call<'_>) -> bool {

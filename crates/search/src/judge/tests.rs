@@ -402,6 +402,7 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
         ("SET a 0 NX PX 9000 = OK a:9000; DEL a = 1", WRONG),
         ("SET a 0 NX PX 9000 = OK a:9000; EVALSHA f 1 a = 1", WRONG),
         ("INCR a = 1; GET a = 1", EXPIRED),
+        ("EVALSHA f 1 a = unseen; EVALSHA f 1 a = 1 direct", EXPIRED),
         ("INCR a = 1; GET b = 1; GET a = 1", WRONG),
         ("INCR a = 1; TTL a = -1", WRONG),
         ("INCR a = 1; TTL a = -1; PEXPIRE a 500 = 1 a:500", EXPIRED),
@@ -412,13 +413,21 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
 }
 
 #[test]
-fn a_refresh_before_a_pause_is_no_write_to_the_expired_key() {
-    let record = "PSETEX a 1500 1 = OK; PEXPIRE a 1500 = 1 hit a:1500; SADD b 1 = 1; GET a = nil";
-    let mut application = application(record);
-    application.requests.get_mut(1).unwrap().ended_ns = Some(2_900_000_000);
-    let mut run = observed(&[PausedAfter], record, CHECK);
-    run.summary.names.judgement = Some(Judgement::default().of_applications(vec![application]).into());
-    assert_eq!(failure(&[PausedAfter], &record.replace("nil", "1"), &run).outcome, Outcome::Depends);
+fn the_request_at_a_pause_has_run_on_its_own_side_of_it() {
+    for (fault, record) in [
+        (PausedAfter, "PSETEX a 1500 1 = OK; PEXPIRE a 1500 = 1 hit a:1500; SADD b 1 = 1; GET a = nil"),
+        (PausedBefore, "PSETEX a 1500 1 = OK; HSET a x 1 = 1 hit; GET b = 1; HGET a y = nil"),
+    ] {
+        let mut application = application(record);
+        application.requests.get_mut(1).unwrap().ended_ns = Some(2_900_000_000);
+        let mut run = observed(&[fault], record, CHECK);
+        run.summary.names.judgement = Some(Judgement::default().of_applications(vec![application]).into());
+        assert_eq!(
+            failure(&[fault], &record.replace("nil", "1"), &run).outcome,
+            Outcome::Depends,
+            "{record}"
+        );
+    }
 }
 
 #[test]
@@ -449,11 +458,9 @@ fn a_shorter_ttl_excuses_no_other_reply() {
 
 #[test]
 fn a_lost_connection_is_no_late_reply() {
-    let record = "GET a = reset hit; GET a = 1 direct; GET b = ends";
-    let cases = [
-        (record, &*in_test(1, RESET), "gave up on a lost connection"),
-        (record, &in_test(1, TIMEOUT), "gave up on a late reply"),
-    ];
+    let record = "GET a = reset hit; GET a = ends direct";
+    let cases =
+        [(record, RESET, "gave up on a lost connection"), (record, TIMEOUT, "gave up on a late reply")];
     assert_outcomes(&[Reset], "GET a = 1", &cases);
 }
 
