@@ -9,7 +9,7 @@ use rcsim_protocol::{Command, Reply};
 
 use crate::record::Place;
 
-/// A key, cut like those of a command, and its new TTL in ms.
+/// A key, cut like those of a command, and its new TTL in ms; a longer one is `u32::MAX`.
 pub type KeyTtl = (Arc<[u8]>, u32);
 
 /// Ends a word, a command or a list of which the record has only the beginning.

@@ -24,6 +24,7 @@ mod expiries;
 mod key_changes;
 mod losses;
 mod reading;
+mod shorter_ttls;
 #[cfg(test)]
 pub(crate) mod tests;
 

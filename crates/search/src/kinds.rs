@@ -133,6 +133,15 @@ impl<'a> Call<'a> {
         self.commands().any(|it| it.is_any(&["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"]))
     }
 
+    /// The values in its reply, however they are nested.
+    pub(crate) fn reply_values(&self) -> Vec<&'a Reply> {
+        let (mut values, mut open) = (Vec::new(), Vec::from_iter(&self.request.reply));
+        while let Some(reply) = open.pop() {
+            if let Reply::Array(items) = reply { open.extend(items.iter().rev()) } else { values.push(reply) }
+        }
+        values
+    }
+
     /// `None` if it is no work of the application.
     pub(crate) fn kind(&self, secrets: &Secrets) -> Option<Kind> {
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();

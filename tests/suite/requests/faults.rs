@@ -110,6 +110,15 @@ fn the_record_marks_the_fault_the_second_execution_and_the_loss() {
 }
 
 #[test]
+fn the_record_has_the_ttl_of_each_key() {
+    let mut client = Client::new("", None);
+    client.ask("n1", "MULTI; SET b 1 PX 500; SET {b}2 1; SET {b}3 1 EX 7776000; EXEC");
+    let log = client.log();
+    let ttls = log.all().back().unwrap().ttls().iter().map(|(key, ms)| (&**key, *ms));
+    assert_eq!(Vec::from_iter(ttls), [(&b"b"[..], 500), (b"{b}3", u32::MAX)]);
+}
+
+#[test]
 fn a_command_that_runs_after_its_sender_has_left_is_recorded() {
     let mut client = Client::new(r#"{ "at": "50ms", "pause": "n1", "for": "200ms" }"#, None);
     let stream = client.connect("n1");

@@ -95,7 +95,7 @@ impl Judge<'_> {
         }
         let control = self.read(&longer, Expiry::IsIgnored)?;
         let calls = &control.evidence.calls;
-        let is_ttl_shown = keys.may_have_shown_new_ttl(calls, &evidence.calm);
+        let is_ttl_shown = keys.may_have_shown_new_ttl(calls, [&evidence.calm, &evidence.calls]);
         // A request that came too late for its key, and was sent again, may now run twice and get the same reply.
         let has_new_resend = control.evidence.has_run_twice() && !evidence.has_run_twice();
         let is_cause = if !has_new_resend && !keys.have_other_replies(calls, &evidence.calls) {
@@ -110,7 +110,9 @@ impl Judge<'_> {
             // A longer TTL can itself fail a program, which may look at the TTL or its clock, or wait for the expiry.
             match self.after_deletion(seen, (keys, expired), scenario, rerun)? {
                 AfterDeletion::Fails => true,
-                AfterDeletion::Unnoticed if evidence.is_held_up() => return None,
+                AfterDeletion::Unnoticed if evidence.is_held_up() && !evidence.has_failed_request() => {
+                    return None;
+                }
                 _ if is_ttl_shown => return None,
                 AfterDeletion::Copes | AfterDeletion::Unnoticed => false,
             }

@@ -5,16 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::program_failure::{ProgramFailure, without_colours};
 use rcsim_observe::request::Resend;
 use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestLog, RequestSubject};
+use rcsim_protocol::SharedSort;
 use rcsim_protocol::conversation::may_block;
-use rcsim_protocol::{Reply, SharedSort};
 use rcsim_report::secrets::Secrets;
 
 use crate::errors::{TIMEOUT_WORDS, Trouble};
 use crate::fault::Fault;
 use crate::kinds::{Call, calls};
 use crate::suite::marks_failed_test;
-
-const PTTL_MARGIN_MS: i64 = 10;
 
 /// The requests of all applications in a run.
 pub(super) struct Evidence<'a> {
@@ -119,25 +117,6 @@ impl<'a> Evidence<'a> {
             )
         };
         results(&self.calm).starts_with(&results(&self.calls))
-    }
-
-    /// The first request that has found a shorter TTL than without faults, if the replies differ in nothing else.
-    pub(super) fn only_shorter_ttl(&self) -> Option<&Call<'a>> {
-        let is_answered = |it: &&Call<'a>| it.has_result() && it.request.received().is_some();
-        let (mut calm, mut first) = (self.calm.iter().filter(is_answered), None);
-        for call in self.calls.iter().filter(is_answered) {
-            let usual = calm.next().filter(|it| it.keys().next() == call.keys().next())?;
-            match (&call.request.reply, &usual.request.reply) {
-                (reply, usual) if reply == usual => {}
-                (Some(Reply::Integer(ttl @ 0..)), Some(Reply::Integer(usual))) if call.asks_for_ttl() => {
-                    // PTTL varies with the latency.
-                    let margin = if call.is_any(&["PTTL"]) { PTTL_MARGIN_MS } else { 0 };
-                    first = first.or((ttl + margin < *usual).then_some(call));
-                }
-                _ => return None,
-            }
-        }
-        first
     }
 
     pub(super) fn has_failed_request(&self) -> bool {

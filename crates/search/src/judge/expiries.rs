@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_protocol::conversation::may_block;
-use rcsim_protocol::key_slot;
+use rcsim_protocol::{Reply, key_slot};
 use rcsim_report::secrets::Secrets;
 
 use super::evidence::Evidence;
@@ -45,20 +45,23 @@ struct Ttls<'a> {
 }
 
 impl<'a> Ttls<'a> {
-    /// Returns the keys of this call whose TTLs have ended between `start_ns` and `ran_ns`.
-    fn follow(&mut self, call: &Call<'a>, start_ns: u64, ran_ns: Option<u64>) -> Vec<Expired<'a>> {
+    /// Returns the keys of this call whose TTLs have ended between `start_ns` and `ran_ns`, each with whether it writes it.
+    fn follow(&mut self, call: &Call<'a>, start_ns: u64, ran_ns: Option<u64>) -> Vec<(Expired<'a>, bool)> {
         let (sent_ns, new_ttls, mut ended) = (call.request.sent_ns, call.ttls_ms(), Vec::new());
         for key in BTreeSet::from_iter(call.keys().chain(new_ttls.keys().copied())) {
             let Some(Running { ttl, is_noted, rewritten_ns }) = self.running.get_mut(key) else { continue };
             if start_ns < ttl.end_ns && Some(ttl.end_ns) < ran_ns {
-                ended.push(ttl.clone());
+                // The record does not say which of several keys a call has changed.
+                let writes_it =
+                    new_ttls.contains_key(key) || call.is_write() && call.keys().all(|it| it == key);
+                ended.push((ttl.clone(), writes_it));
                 self.expired.extend((!std::mem::replace(is_noted, true)).then(|| ttl.clone()));
-                if rewritten_ns.is_some_and(|ns| {
-                    call.asks_for_ttl() || sent_ns.saturating_sub(ns) / 1_000_000 > ttl.ttl_ms
-                }) {
+                let is_overdue =
+                    rewritten_ns.is_some_and(|ns| sent_ns.saturating_sub(ns) / 1_000_000 > ttl.ttl_ms);
+                if is_overdue || finds_no_ttl(call) {
                     self.lasting.insert(key);
                 }
-                *rewritten_ns = rewritten_ns.or(ran_ns.filter(|_| call.is_write()));
+                *rewritten_ns = rewritten_ns.or(ran_ns.filter(|_| writes_it));
             }
         }
         if call.is_write()
@@ -79,8 +82,10 @@ impl<'a> Ttls<'a> {
 
     fn start(&mut self, key: &'a [u8], setter: &Call<'a>, ttl_ms: u64, end_ns: u64) {
         let ttl = Expired { key, setter: setter.clone(), ttl_ms, end_ns };
-        self.running.insert(key, Running { ttl, is_noted: false, rewritten_ns: None });
-        self.lasting.remove(key);
+        // A program may mend a key that lacks its TTL. A key that was deleted or overwritten meanwhile is another.
+        if self.running.insert(key, Running { ttl, is_noted: false, rewritten_ns: None }).is_some() {
+            self.lasting.remove(key);
+        }
     }
 }
 
@@ -103,10 +108,10 @@ impl<'a> Evidence<'a> {
             if must_stop_writing && rewritten.as_ref().is_some_and(|it| is_other_work(call, it)) {
                 return None;
             }
-            for ttl in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
+            for (ttl, writes_it) in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
                 call.keys().chain([ttl.key]).for_each(|key| reach.add(key));
                 first_use = first_use.or(Some(call));
-                rewritten = rewritten.or(call.is_write().then_some((call, ttl)));
+                rewritten = rewritten.or(writes_it.then_some((call, ttl)));
             }
         }
         let Ttls { running, mut expired, lasting } = ttls;
@@ -172,6 +177,11 @@ fn is_other_work(call: &Call<'_>, (rewrite, ttl): &(&Call<'_>, Expired<'_>)) -> 
     // A lock is released by a deletion or a script.
     let goes_beyond = is_deletion(call) || call.is_script() || call.keys().any(|key| key != ttl.key);
     call.is_write() && goes_beyond && ![kind(&ttl.setter), kind(rewrite)].contains(&kind(call))
+}
+
+fn finds_no_ttl(call: &Call<'_>) -> bool {
+    (call.asks_for_ttl() || call.is_script() && call.is_write())
+        && call.reply_values().contains(&&Reply::Integer(-1))
 }
 
 fn is_deletion(call: &Call<'_>) -> bool {

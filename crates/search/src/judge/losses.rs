@@ -43,11 +43,14 @@ impl Reach {
         one.zip(other).any(|(one, other)| one.request.received() != other.request.received())
     }
 
-    /// Whether a request that can read the TTL of these keys has got a reply that it never got without faults.
-    pub(super) fn may_have_shown_new_ttl<'a>(&self, calls: &[Call<'a>], calm: &[Call<'a>]) -> bool {
-        let reads_ttl = |call: &&Call<'a>| self.affects(call) && (call.asks_for_ttl() || call.is_script());
-        let usual = Vec::from_iter(calm.iter().filter(reads_ttl).map(|it| it.request.received()));
-        calls.iter().filter(reads_ttl).any(|it| !usual.contains(&it.request.received()))
+    /// Whether a request that can read the TTL of these keys has got a reply that none got in the `other` runs.
+    pub(super) fn may_have_shown_new_ttl<'a>(&self, calls: &[Call<'a>], others: [&[Call<'a>]; 2]) -> bool {
+        let reply = |call: &Call<'a>| {
+            let reads_ttl = self.affects(call) && (call.asks_for_ttl() || call.is_script());
+            call.request.received().filter(|_| reads_ttl).map(Reply::to_string)
+        };
+        let known = BTreeSet::from_iter(others.into_iter().flatten().filter_map(reply));
+        calls.iter().filter_map(reply).any(|it| !known.contains(&it))
     }
 
     /// Whether the call is known to use a key that is known to have changed.

@@ -404,8 +404,11 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
         ("INCR a = 1; GET a = 1", EXPIRED),
         ("EVALSHA f 1 a = unseen; EVALSHA f 1 a = 1 direct", EXPIRED),
         ("INCR a = 1; GET b = 1; GET a = 1", WRONG),
-        ("INCR a = 1; TTL a = -1", WRONG),
-        ("INCR a = 1; TTL a = -1; PEXPIRE a 500 = 1 a:500", EXPIRED),
+        ("INCR a = 1; TTL a = :-1", WRONG),
+        ("EVALSHA f 1 a = :-1", WRONG),
+        ("EVALSHA f 2 a {a}b = 1; TTL a = :-2; SADD b 1 = 1", EXPIRED),
+        ("INCR a = 1; TTL a = :-1; SET a 0 PX 9000 = OK a:9000", WRONG),
+        ("INCR a = 1; TTL a = :-1; PEXPIRE a 500 = 1 a:500", EXPIRED),
     ] {
         let record = format!("SET a 0 PX 1500 = OK hit a:1500; GET b = 1; {after}");
         assert_outcomes(&[PausedAfter], "SET a 0 PX 1500 = OK", &[(&record, CHECK, expected)]);
@@ -454,6 +457,49 @@ fn a_shorter_ttl_excuses_no_other_reply() {
             ("TTL a = :90 hit", CHECK, WRONG),
         ],
     );
+}
+
+#[test]
+fn a_number_from_a_script_is_a_ttl_only_if_it_has_fallen_by_the_delay() {
+    let record =
+        |value| format!("{}EVALSHA f 1 a = :{value}", "EVALSHA f 1 a = CLUSTERDOWN hit direct; ".repeat(3));
+    for (value, expected) in [(59_997, TIMING), (57_000, TIMING), (59_999, WRONG), (58_000, WRONG)] {
+        assert_outcomes(
+            &[Crash],
+            "EVALSHA f 1 a = :60000",
+            &[(&format!("{} direct", record(value)), CHECK, expected)],
+        );
+    }
+}
+
+#[test]
+fn a_script_that_counts_twice_is_not_excused_by_an_expiry_in_its_slot() {
+    let record = |first, total, count| {
+        format!("PSETEX a 1500 1 = OK; {first}EVALSHA f 1 {{a}}b = {total} direct; DEL a = {count}")
+    };
+    let run = |count| observed(&[ReplyLost], &record("EVALSHA f 1 {a}b = unseen hit; ", 2, count), CHECK);
+    assert_eq!(
+        with_controls(&[ReplyLost], &record("", 1, 1), &run(0), vec![run(1)]).outcome,
+        Outcome::WrongResult
+    );
+}
+
+#[test]
+fn an_expiry_that_goes_unnoticed_excuses_no_swallowed_error() {
+    let run = |second, value, output| {
+        observed(
+            &[Crash],
+            &format!("PSETEX a 1500 1 = OK; SET a 2 XX = {second} hit; GET a = {value}"),
+            output,
+        )
+    };
+    let calm = "PSETEX a 1500 1 = OK; SET a 2 XX = OK; GET a = 2";
+    for (second, expected) in [("reset", Outcome::WrongResult), ("OK", Outcome::Depends)] {
+        let deleted = with_key_change(run("OK", "2", PASSES), ActionKind::Command, true);
+        let found =
+            with_controls(&[Crash], calm, &run(second, "nil", CHECK), vec![run(second, "1", CHECK), deleted]);
+        assert_eq!(found.outcome, expected);
+    }
 }
 
 #[test]

@@ -219,8 +219,8 @@ impl Requests {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         let [before, after] = [write.before, write.after].map(|state| state.map(|it| it.expires_ms));
         let ttl = after
-            .filter(|_| before != after)
-            .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms)).ok())
+            .filter(|end_ms| before != after && *end_ms != i64::MAX)
+            .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms).min(u32::MAX.into())).ok())
             .map(|ms| (excerpt::of_key(&write.key), ms));
         // A node may make no reply for a sender that has left, so the commands are counted instead.
         if connection.is_closed && connection.silent_write.is_none() {
