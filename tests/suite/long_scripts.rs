@@ -152,7 +152,7 @@ fn cm_39_after_a_write_only_shutdown_nosave_ends_a_script_and_the_replica_gets_n
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn cm_39_a_silent_script_causes_a_failover_and_a_busy_one_does_not() {
     for (threshold, promotions) in [("0ms", Some(&1)), ("100ms", None)] {
         let mut bench = Bench::new("redis-7.0", threshold);

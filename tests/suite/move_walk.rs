@@ -415,7 +415,7 @@ fn the_walk_meets_every_stage_of_a_move() {
 }
 
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn cl_23_what_a_dead_operator_leaves_fix_mends_without_a_loss() {
     for (at, stage, after) in &WALK[&Death::Operator] {
         assert!(after.mended && after.lost == 0 && after.stranded == 0, "{at} {stage:?}: {after:?}");

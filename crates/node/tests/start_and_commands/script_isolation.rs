@@ -224,7 +224,7 @@ fn cm_32_a_library_call_with_too_many_steps_ends_the_script_also_under_pcall() {
 
 /// Without this, a loop of such calls would never reach the limit for a script's time.
 #[test]
-#[ignore = "slow"]
+#[ignore = "long"]
 fn cm_32_the_work_of_library_functions_takes_virtual_time() {
     let values = "local text, list = ('ab '):rep(1e4), {} for i = 1, 2000 do list[i] = -i end";
     for (call, times) in [
