@@ -113,7 +113,7 @@ impl Judge<'_> {
                 AfterDeletion::Unnoticed if evidence.is_held_up() && !evidence.has_failed_request() => {
                     return None;
                 }
-                _ if is_ttl_shown => return None,
+                _ if is_ttl_shown || has_new_resend => return None,
                 AfterDeletion::Copes | AfterDeletion::Unnoticed => false,
             }
         };

@@ -437,11 +437,18 @@ fn the_request_at_a_pause_has_run_on_its_own_side_of_it() {
 fn a_resend_that_runs_twice_only_with_the_longer_ttl_does_not_rule_out_the_expiry() {
     let record = |first| format!("PSETEX a 1500 1 = OK; DEL a = {first} hit; DEL a = 0 direct");
     let run = |record: &str| observed(&[PausedBefore], record, CHECK);
-    let longer = with_key_change(run(&record("unseen")), ActionKind::Command, true);
-    let controls = vec![longer, run("PSETEX a 1500 1 = OK; DEL a = 0")];
-    let found =
-        with_controls(&[PausedBefore], "PSETEX a 1500 1 = OK; DEL a = 1", &run(&record("reset")), controls);
-    assert_eq!((found.outcome, is_checked(&found)), (Outcome::Depends, true));
+    for (after_deletion, expected) in [(CHECK, true), (PASSES, false)] {
+        let longer = with_key_change(run(&record("unseen")), ActionKind::Command, true);
+        let controls =
+            vec![longer, observed(&[PausedBefore], "PSETEX a 1500 1 = OK; DEL a = 0", after_deletion)];
+        let found = with_controls(
+            &[PausedBefore],
+            "PSETEX a 1500 1 = OK; DEL a = 1",
+            &run(&record("reset")),
+            controls,
+        );
+        assert_eq!((found.outcome, is_checked(&found)), (Outcome::Depends, expected));
+    }
 }
 
 #[test]
