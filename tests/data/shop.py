@@ -96,6 +96,22 @@ def locks():
     assert len(holders) <= 1, "two holders"
 
 
+def hides_its_ttl():
+    """The TTL is shorter than the back-off, and no arguments show it."""
+    start, how = time.time(), sys.argv[2]
+    if how == "script":
+        ask("EVAL", "\"return(redis.call('SET','b',1,'PX',150))\"", "1", "{b}:declared")
+    elif how == "refused":
+        ask("SET", "b", "1", "NX", "PX", "150")
+        ask("SET", "b", "2", "NX", "PX", "99000")
+    else:
+        ask("HSET", "b", "first", "1", "second", "1")
+        for field in ("first", "second"):
+            ask("HPEXPIRE", "b", "150", "FIELDS", "1", field)
+    value = ask("HGET", "b", "second") if how == "fields" else ask("GET", "b")
+    assert time.time() < start + 0.1 if "ignoring" in sys.argv else value == "1", "no value"
+
+
 def logs_out():
     ask("SET", "{b}:1", "1", "PX", "900")
     ask("SET", "{b}:2", "1", "PX", "900")

@@ -11,4 +11,5 @@ mod log_line;
 mod sanitizer_log;
 mod server;
 
+pub use data::{Expiries, Expiry, WriteCount};
 pub use server::{CommandKeys, InspectedServer, Start, Step};

@@ -2,6 +2,8 @@
 
 mod view;
 
+use std::sync::Arc;
+
 use rcsim_binary::{BinaryError, BinaryProcess, Clock, Exit, Input, Output, SocketId, Wait};
 use rcsim_observe::binaries::OmissionKind;
 use rcsim_observe::impact::{DownCause, Refusals};
@@ -12,7 +14,7 @@ use rcsim_protocol::{Command, Registry, Series, Settings};
 use crate::cluster::ClusterInspector;
 use crate::context::Context;
 use crate::crash_log::CrashLog;
-use crate::data::DataInspector;
+use crate::data::{DataInspector, Expiries, WriteCount};
 use crate::log_line::LineSplitter;
 
 /// The facts about a server that are known before it starts.
@@ -152,6 +154,19 @@ impl InspectedServer {
     /// The value of a key in the server's memory.
     pub fn stored_value(&self, key: &[u8]) -> Option<StoredValue> {
         self.inspectors.data.stored_value(self.process(), key)
+    }
+
+    /// Equal counts show that no write has changed a key in between. `None` if the server does not tell.
+    pub fn write_count(&self) -> Option<WriteCount> {
+        WriteCount::query(self.process())
+    }
+
+    /// When its keys expire. If some do and a key has changed, this takes a snapshot.
+    ///
+    /// # Errors
+    /// The reason why there is no snapshot, as a clause.
+    pub fn expiries(&self) -> Result<Arc<Expiries>, &'static str> {
+        self.inspectors.data.expiries(self.process())
     }
 
     /// The report that the server wrote when it crashed.

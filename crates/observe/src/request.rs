@@ -48,10 +48,12 @@ pub struct LoggedRequest {
     pub reply: Option<Reply>,
     /// What has reached the host.
     pub end: RequestEnd,
-    /// Whether it has changed a key; `None` if that is unknown, as on a server binary. A transaction's changes belong to its EXEC.
+    /// Whether it has changed a key; `None` if that is unknown, as for most writes on a server binary. A transaction's changes belong to its EXEC.
     pub has_changed_data: Option<bool>,
-    /// The longest TTL that it has given a key, in ms. Only simulated nodes report it.
+    /// The longest TTL that it has given a key, in ms. On a server binary it is recorded only in a search.
     pub ttl_ms: Option<u32>,
+    /// Whether one of its TTLs belongs to a field of a hash.
+    pub has_set_field_ttl: bool,
     /// Behind a pointer, because most requests have none.
     ttls: Option<Arc<Vec<KeyTtl>>>,
     /// Why it may repeat an earlier, equal command of its host, and how many requests earlier that is.
@@ -209,6 +211,7 @@ impl RequestLog {
             end: RequestEnd::Waiting,
             has_changed_data: Some(false),
             ttl_ms: None,
+            has_set_field_ttl: false,
             ttls: None,
             resend: None,
             resend_distance: 0,
@@ -261,7 +264,7 @@ impl LoggedRequest {
         (0..u32::BITS).zip(words).filter(|(index, _)| self.key_words >> index & 1 == 1).map(|(_, word)| word)
     }
 
-    /// The TTLs that it has given keys, in order. Only simulated nodes report them.
+    /// The TTLs that it has given keys, in order. On a server binary they are recorded only in a search.
     pub fn ttls(&self) -> &[KeyTtl] {
         self.ttls.as_deref().map_or(&[], Vec::as_slice)
     }

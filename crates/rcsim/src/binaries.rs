@@ -88,6 +88,13 @@ impl Servers {
         Servers { selection: self.selection.keeping_files(), ..self }
     }
 
+    /// For the search of `rcsim-tokio`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn recording_ttls(self) -> Servers {
+        Servers { selection: self.selection.recording_ttls(), ..self }
+    }
+
     fn add(
         mut self,
         option_prefix: &str,

@@ -14,6 +14,8 @@ use serde_json::{Value, json};
 use crate::pattern;
 
 const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
+const TTL_QUERIES: [&str; 8] =
+    ["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME"];
 /// The commands whose first argument is a channel or a pattern.
 const WITH_CHANNEL: [&str; 3] = ["PUBLISH", "SUBSCRIBE", "PSUBSCRIBE"];
 /// The further commands without keys that an application depends on. All others are a library's own, or a test's clean-up.
@@ -104,23 +106,20 @@ impl<'a> Call<'a> {
             || self.is_any(&["INFO"]) && self.command.is(1, "KEYSPACE")
     }
 
-    /// The last TTL that it has given each key, in ms. On a server binary, those of a script are unknown.
+    /// The last TTL that it has given each key, in ms.
     pub(crate) fn ttls_ms(&self) -> BTreeMap<&'a [u8], u64> {
-        let as_sent = |part: &'a LoggedRequest| part.keys().next().zip(ttl_in_arguments(part.command()?));
-        match self.request.has_changed_data {
-            Some(_) => self.request.ttls().iter().map(|(key, ms)| (&**key, u64::from(*ms))).collect(),
-            None => self.parts().filter_map(as_sent).collect(),
-        }
+        self.request.ttls().iter().map(|(key, ms)| (&**key, u64::from(*ms))).collect()
     }
 
-    /// The keys for which it names a time of expiry. The record has no TTL for a time in the past, or from a server binary.
+    /// The keys for which it names a time of expiry. The record has no TTL for a time in the past.
     pub(crate) fn keys_with_expiry_time(&self) -> impl Iterator<Item = &'a [u8]> {
         let names_time = |it: &Command| {
             let is_option = |at| it.is(at, "EXAT") || it.is(at, "PXAT");
             it.is_any(&["EXPIREAT", "PEXPIREAT"])
                 || it.is_any(&["SET", "GETEX"]) && (2..it.len()).any(is_option)
         };
-        let is_refused = matches!(self.request.reply, Some(Reply::Null | Reply::Integer(0)));
+        let is_refused =
+            matches!(self.request.reply, Some(Reply::Null | Reply::Integer(0) | Reply::Error(_)));
         let parts = self.parts().filter(move |part| !is_refused && part.command().is_some_and(names_time));
         parts.filter_map(|part| part.keys().next())
     }
@@ -130,7 +129,7 @@ impl<'a> Call<'a> {
     }
 
     pub(crate) fn asks_for_ttl(&self) -> bool {
-        self.commands().any(|it| it.is_any(&["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME"]))
+        self.commands().any(|it| it.is_any(&TTL_QUERIES))
     }
 
     /// The values in its reply, however they are nested.
@@ -219,15 +218,4 @@ impl Kind {
             && self.script().is_none_or(|script| call.command.word(1) == Some(script.as_bytes()))
             && self.key_pattern.as_ref().is_none_or(fits)
     }
-}
-
-fn ttl_in_arguments(command: &Command) -> Option<u64> {
-    let option =
-        |name| (3..command.len()).find(|at| command.is(0, "SET") && command.is(*at, name)).map(|at| at + 1);
-    let named = |names: [&str; 2]| names.iter().any(|name| command.is(0, name)).then_some(2);
-    let number = |at| std::str::from_utf8(command.word(at)?).ok()?.parse::<u64>().ok();
-    let seconds = named(["EXPIRE", "SETEX"]).or(option("EX")).and_then(number);
-    seconds
-        .map(|it| it.saturating_mul(1_000))
-        .or(named(["PEXPIRE", "PSETEX"]).or(option("PX")).and_then(number))
 }

@@ -42,7 +42,7 @@ impl<'a> Simulated<'a> {
         let (scenario, seed) = programs::scenario(&source, common, program, terminal)?;
         Ok(Simulated {
             arguments,
-            servers: binaries.servers_for(&scenario)?,
+            servers: binaries.servers_for(&scenario)?.recording_ttls(),
             branches: (!arguments.no_branches).then(|| program_inputs::launcher().with_branches()),
             base: Scenario { seed: Some(seed), ..scenario },
         })

@@ -175,6 +175,33 @@ fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
 }
 
 #[test]
+#[ignore = "needs server binaries"]
+fn the_ttls_that_count_on_a_binary_are_those_that_it_has_set() {
+    let (folder, server) = (workplace("test-binary-ttls"), r#"--server "${RCSIM_BINARIES%%:*}""#);
+    for (application, code, expected) in
+        [("script", 5, "depends"), ("script ignoring", 1, "wrong-result"), ("refused", 5, "depends")]
+    {
+        let report = search(&folder, server, &format!("hides_its_ttl {application}"), code);
+        assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
+        assert_eq!(outcome(&report, "app-paused"), expected, "{application}");
+        let runs = report["runs"].as_array().unwrap().iter();
+        assert_eq!(runs.filter(|it| it["faults"][0]["fault"] == "write-lost").count(), 1, "{application}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_fields_of_a_hash_expire_like_keys() {
+    let folder = workplace("test-field-ttls");
+    for (application, code, expected) in [("fields", 5, "depends"), ("fields ignoring", 1, "wrong-result")] {
+        let application = format!("hides_its_ttl {application}");
+        let report = search(&folder, "--set cluster.version=valkey-9.1", &application, code);
+        assert_eq!(outcome_of_reset(&report, "HGET"), expected, "{application}");
+        assert!(!report.to_string().contains("had ended; no further run"), "{report}");
+    }
+}
+
+#[test]
 #[ignore = "slow"]
 fn a_finding_counts_its_unchecked_runs() {
     let folder = workplace("test-unchecked");

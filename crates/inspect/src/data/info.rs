@@ -77,16 +77,20 @@ impl ReplicationInfo {
     }
 }
 
-/// The section `keyspace`, for the databases that drawn scenarios use.
+/// The section `keyspace`, for the first 16 databases.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct KeyTotals {
     pub(super) keys: u64,
     pub(super) keys_with_ttl: u64,
+    pub(super) keys_with_field_ttl: u64,
 }
 
 impl KeyTotals {
     pub(super) fn query(process: &dyn BinaryProcess) -> Option<KeyTotals> {
-        let names = ["db0", "db1"];
+        let names = [
+            "db0", "db1", "db2", "db3", "db4", "db5", "db6", "db7", "db8", "db9", "db10", "db11", "db12",
+            "db13", "db14", "db15",
+        ];
         let (info, mut totals) = (Info::query(process, "keyspace", &names)?, KeyTotals::default());
         // An empty database has no line.
         for line in names.into_iter().filter_map(|name| info.text(name)) {
@@ -94,6 +98,8 @@ impl KeyTotals {
                 |name: &str| line.split(',').find_map(|part| part.strip_prefix(name)?.parse::<u64>().ok());
             totals.keys += count("keys=")?;
             totals.keys_with_ttl += count("expires=")?;
+            totals.keys_with_field_ttl +=
+                count("subexpiry=").or(count("keys_with_volatile_items=")).unwrap_or(0);
         }
         Some(totals)
     }
@@ -101,7 +107,7 @@ impl KeyTotals {
 
 /// The number of changes to keys since the last save, with the number of saves. Each effective write changes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct WriteCount {
+pub struct WriteCount {
     changes: u64,
     saves: u64,
     /// A background save counts when it begins, and lowers `changes` when it ends.
@@ -109,7 +115,7 @@ pub(super) struct WriteCount {
 }
 
 impl WriteCount {
-    pub(super) fn query(process: &dyn BinaryProcess) -> Option<WriteCount> {
+    pub(crate) fn query(process: &dyn BinaryProcess) -> Option<WriteCount> {
         let fields = ["rdb_changes_since_last_save", "rdb_saves", "rdb_bgsave_in_progress"];
         let info = Info::query(process, "persistence", &fields)?;
         let [changes, saves, saving] = fields.map(|field| info.number(field));

@@ -2,7 +2,7 @@
 //!
 //! | file | content | source |
 //! |---|---|---|
-//! | `view`, `state`, `info`, `snapshots` | offsets, keys, pauses | queries |
+//! | `view`, `state`, `info`, `snapshots`, `expiries` | offsets, keys, TTLs, pauses | queries |
 //! | `master_link`, `replicas`, `sync_reply` | the two ends of a replication link | its bytes, INFO |
 //! | `marks` | the offsets at which digests are compared | the same bytes, INFO |
 //! | `files`, `startup`, `saving` | loading and saving | file requests, INFO |
@@ -16,6 +16,7 @@
 //! wrong verdict. If a source fails, [`DataInspector::blind_spots`] says so.
 
 mod eviction;
+mod expiries;
 mod files;
 mod info;
 mod key_changes;
@@ -43,7 +44,9 @@ use crate::Start;
 use crate::commands::{ClientConnections, Progress};
 use crate::context::Context;
 use crate::log_line::LogLine;
+pub use expiries::{Expiries, Expiry};
 use files::{FileFact, Files};
+pub use info::WriteCount;
 use keys::KeyInspectors;
 use marks::MarkSchedule;
 use master_link::MasterLink;

@@ -11,6 +11,7 @@ use rcsim_formats::rdb;
 use rcsim_formats::value::{Bytes, DatabaseId, KeyEntry, digest};
 use rcsim_protocol::{Slot, key_slot};
 
+use super::expiries::Expiries;
 use super::info::{KeyTotals, RemovalCounts, WriteCount, query_number};
 
 /// The reason why the keys of a server are unknown, as a clause for users.
@@ -34,6 +35,7 @@ pub(super) struct Keys {
     pub digest: u64,
     /// The part of `digest` that each slot with keys makes up.
     pub slot_digests: BTreeMap<Slot, u64>,
+    pub expiries: Arc<Expiries>,
 }
 
 #[derive(Clone, Debug)]
@@ -64,6 +66,15 @@ impl Snapshots {
                 None
             }
         }
+    }
+
+    /// Without TTLs, this takes no snapshot.
+    pub(super) fn expiries(&self, process: &dyn BinaryProcess) -> Result<Arc<Expiries>, Obstacle> {
+        if KeyTotals::query(process).is_some_and(|it| it.keys_with_ttl + it.keys_with_field_ttl == 0) {
+            return Ok(Arc::default());
+        }
+        let snapshot = self.current.get_or_init(|| self.take(process)).as_ref();
+        snapshot.map(|it| it.keys.expiries.clone()).map_err(|obstacle| *obstacle)
     }
 
     /// The reason why the keys were unknown when they were needed, if they ever were.
@@ -119,6 +130,7 @@ impl Snapshots {
         let bytes = process.query(Query::Snapshot).ok_or(NO_SNAPSHOT)?;
         let loaded = rdb::load_any(&bytes).map_err(|_| UNREADABLE)?;
         let mut keys = Keys { digest: loaded.functions.digest(), ..Keys::default() };
+        let mut expiries = Expiries::default();
         for record in loaded.records {
             let (key, entry) =
                 (record.key, KeyEntry { value: record.value, expires_at_ms: record.expires_at_ms });
@@ -129,10 +141,11 @@ impl Snapshots {
                 // An odd factor loses no bits, and makes the database's number matter.
                 *sum = sum.wrapping_add(of_key.wrapping_mul(2 * u64::from(record.database.0) + 1));
             }
+            expiries.add(record.database.0, &key, &entry);
             if record.database == DatabaseId::FIRST {
                 keys.entries.insert(key, entry);
             }
         }
-        Ok(Snapshot { keys: Arc::new(keys), counters })
+        Ok(Snapshot { keys: Arc::new(Keys { expiries: expiries.into(), ..keys }), counters })
     }
 }

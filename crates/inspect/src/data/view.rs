@@ -1,13 +1,15 @@
 //! The data half of the node's view. The methods have the meanings of those of `NodeView`.
 
+use std::sync::Arc;
+
 use rcsim_binary::{BinaryProcess, Query};
 use rcsim_formats::value::{KeyEntry, digest};
 use rcsim_observe::impact::{DownCause, Refusals};
 use rcsim_observe::{BlindSpot, DataDigest, DataPoint, EventKind, Fact, StoredValue};
 use rcsim_protocol::{Offset, ReplicationId, Slot, key_slot};
 
-use super::DataInspector;
 use super::info::{Info, RemovalCounts};
+use super::{DataInspector, Expiries};
 
 impl DataInspector {
     pub(crate) fn is_loading(&self, process: &dyn BinaryProcess) -> bool {
@@ -157,6 +159,11 @@ impl DataInspector {
     pub(crate) fn stored_value(&self, process: &dyn BinaryProcess, key: &[u8]) -> Option<StoredValue> {
         let keys = self.startup.is_none().then(|| self.state.keys(process))??;
         keys.entries.get(key).map(|entry| StoredValue::from(&entry.value))
+    }
+
+    pub(crate) fn expiries(&self, process: &dyn BinaryProcess) -> Result<Arc<Expiries>, &'static str> {
+        // A server that loads its data executes no write.
+        if self.is_loading(process) { Ok(Arc::default()) } else { self.state.snapshots.expiries(process) }
     }
 
     /// The events and facts that have been missed so far.

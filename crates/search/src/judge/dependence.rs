@@ -63,7 +63,11 @@ impl<'a> Dependence<'a> {
         } else if has_run_twice || run.ending == Ending::Hangs || names_timeout(failure) {
             None
         } else if let Some(call) = evidence.only_shorter_ttl().filter(|_| !evidence.has_failed_request()) {
-            found(timing, Some(call), "was late and found a shorter TTL; no other reply has changed", None)
+            let words = match call.is_any(&["TTL", "PTTL"]) {
+                true => "was late and found a shorter TTL; no other reply has changed",
+                false => "was late and may have found a shorter TTL; no other reply has changed",
+            };
+            found(timing, Some(call), words, None)
         } else if !evidence.is_only_delayed() {
             None
         } else if let Some(call) = evidence.still_waiting() {

@@ -8,7 +8,7 @@ use rcsim_protocol::{Reply, key_slot};
 use rcsim_report::secrets::Secrets;
 
 use super::evidence::Evidence;
-use super::losses::{Loss, Reach, only_overwrites, slot_of};
+use super::losses::{Loss, Reach, has_reached_data, only_overwrites, slot_of};
 use crate::fault::Fault;
 use crate::kinds::Call;
 
@@ -51,14 +51,15 @@ impl<'a> Ttls<'a> {
         for key in BTreeSet::from_iter(call.keys().chain(new_ttls.keys().copied())) {
             let Some(Running { ttl, is_noted, rewritten_ns }) = self.running.get_mut(key) else { continue };
             if start_ns < ttl.end_ns && Some(ttl.end_ns) < ran_ns {
-                // The record does not say which of several keys a call has changed.
-                let writes_it =
-                    new_ttls.contains_key(key) || call.is_write() && call.keys().all(|it| it == key);
+                // The record does not say which of several keys a call has changed, nor which field.
+                let is_key_gone = !ttl.setter.request.has_set_field_ttl;
+                let writes_it = is_key_gone
+                    && (new_ttls.contains_key(key) || call.is_write() && call.keys().all(|it| it == key));
                 ended.push((ttl.clone(), writes_it));
                 self.expired.extend((!std::mem::replace(is_noted, true)).then(|| ttl.clone()));
                 let is_overdue =
                     rewritten_ns.is_some_and(|ns| sent_ns.saturating_sub(ns) / 1_000_000 > ttl.ttl_ms);
-                if is_overdue || finds_no_ttl(call) {
+                if is_overdue || is_key_gone && finds_no_ttl(call) {
                     self.lasting.insert(key);
                 }
                 *rewritten_ns = rewritten_ns.or(ran_ns.filter(|_| writes_it));
@@ -71,16 +72,18 @@ impl<'a> Ttls<'a> {
         }
         // A TTL of unknown length may end as soon as the fault has begun.
         let earliest_ns = sent_ns.max(start_ns) + 1;
-        for key in call.keys_with_expiry_time() {
-            self.start(key, call, (earliest_ns - sent_ns) / 1_000_000 + UNKNOWN_TTL_MARGIN_MS, earliest_ns);
-        }
+        let unknown = ((earliest_ns - sent_ns) / 1_000_000 + UNKNOWN_TTL_MARGIN_MS, earliest_ns);
+        call.keys_with_expiry_time().for_each(|key| self.start(key, call, unknown));
         for (key, ms) in new_ttls {
-            self.start(key, call, ms, sent_ns.saturating_add(ms.saturating_mul(1_000_000)));
+            let end_ns = sent_ns.saturating_add(ms.saturating_mul(1_000_000));
+            // The record has only the first field that expires, and others may outlive it.
+            let may_have_others = call.request.has_set_field_ttl && end_ns <= start_ns;
+            self.start(key, call, if may_have_others { unknown } else { (ms, end_ns) });
         }
         ended
     }
 
-    fn start(&mut self, key: &'a [u8], setter: &Call<'a>, ttl_ms: u64, end_ns: u64) {
+    fn start(&mut self, key: &'a [u8], setter: &Call<'a>, (ttl_ms, end_ns): (u64, u64)) {
         let ttl = Expired { key, setter: setter.clone(), ttl_ms, end_ns };
         // A program may mend a key that lacks its TTL. A key that was deleted or overwritten meanwhile is another.
         if self.running.insert(key, Running { ttl, is_noted: false, rewritten_ns: None }).is_some() {
@@ -104,7 +107,10 @@ impl<'a> Evidence<'a> {
         let must_stop_writing = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
         let (mut ttls, mut reach) = (Ttls::default(), Reach::default());
         let (mut first_use, mut rewritten) = (None, None::<(&Call<'a>, Expired<'a>)>);
-        for call in self.calls.iter().filter(|call| call.request.has_run()) {
+        // A missing key can also cause an error, as in RENAME or XREADGROUP.
+        let has_seen_keys =
+            |it: &&Call<'a>| it.request.has_run() || it.request.reply.is_some() && has_reached_data(it);
+        for call in self.calls.iter().filter(has_seen_keys) {
             if must_stop_writing && rewritten.as_ref().is_some_and(|it| is_other_work(call, it)) {
                 return None;
             }

@@ -38,7 +38,9 @@ impl Evidence<'_> {
                     && call.request.ended_ns.is_some_and(|ns| ns <= *end_ns)
             };
             let last = common.iter().copied().rfind(is_in_life).unwrap_or(setter);
-            self.add_change(&mut scenario, last, key, &script("DEL", key, &[])?)?;
+            let deletion =
+                format!(r#"{} if n==0 then redis.call("DEL",k) end"#, expire_fields(setter, 0, "XX"));
+            self.add_change(&mut scenario, last, key, &script(key, &deletion)?)?;
         }
         Some(scenario)
     }
@@ -52,8 +54,10 @@ impl Evidence<'_> {
         (expired.len() <= MOST_EXPIRED_KEYS).then_some(())?;
         let added_ms = (self.last_reply_ns() - self.start_ns).div_ceil(1_000_000);
         for Expired { key, setter, ttl_ms, .. } in expired {
-            let ttl_ms = (ttl_ms + added_ms).to_string();
-            self.add_change(&mut scenario, setter, key, &script("PEXPIRE", key, &[&ttl_ms, "XX"])?)?;
+            let ms = ttl_ms + added_ms;
+            let extension =
+                format!(r#"{} redis.call("PEXPIRE",k,"{ms}","GT")"#, expire_fields(setter, ms, "GT"));
+            self.add_change(&mut scenario, setter, key, &script(key, &extension)?)?;
         }
         Some(scenario)
     }
@@ -97,12 +101,20 @@ pub(super) fn have_changed_keys(entries: &[Entry], run: &Summary) -> bool {
 }
 
 /// A scenario has only text, but a string of Lua can spell any byte. `None` if the record has only a part of the key.
-fn script(command: &str, key: &[u8], arguments: &[&str]) -> Option<String> {
+fn script(key: &[u8], change: &str) -> Option<String> {
     let name = String::from_iter(key.iter().map(|byte| format!("\\{byte}")));
-    let arguments = String::from_iter(arguments.iter().map(|word| format!(r#","{word}""#)));
-    (!key.ends_with(CUT_MARK.as_bytes())).then(|| {
-        format!(r#"local k="{name}" assert(redis.call("EXISTS",k)==1) redis.call("{command}",k{arguments})"#)
-    })
+    (!key.ends_with(CUT_MARK.as_bytes()))
+        .then(|| format!(r#"local k,n="{name}",0 assert(redis.call("EXISTS",k)==1) {change}"#))
+}
+
+/// Lua that changes the TTLs of the fields of `k`, if the setter has set any. `n` stays 0 if it changes none.
+fn expire_fields(setter: &Call<'_>, ms: u64, condition: &str) -> String {
+    let each = format!(r#"n=n+redis.call("HPEXPIRE",k,"{ms}","{condition}","FIELDS",1,f)[1]"#);
+    let all = format!(r#"for _,f in ipairs(redis.call("HKEYS",k)) do {each} end"#);
+    match setter.request.has_set_field_ttl {
+        true => format!(r#"if redis.call("TYPE",k).ok=="hash" then {all} end"#),
+        false => String::new(),
+    }
 }
 
 /// The application's own login, as a line of a session.

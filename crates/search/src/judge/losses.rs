@@ -186,7 +186,7 @@ impl<'a> Evidence<'a> {
 }
 
 /// Whether its sender has got a reply that the data has caused, or waits for data.
-fn has_reached_data(call: &Call<'_>) -> bool {
+pub(super) fn has_reached_data(call: &Call<'_>) -> bool {
     match call.request.received() {
         Some(Reply::Error(text)) if text.starts_with("NOSCRIPT") || text.starts_with("EXECABORT") => false,
         Some(reply) => Rejection::of(reply).is_none(),

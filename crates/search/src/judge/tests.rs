@@ -1,7 +1,7 @@
 //! Each excuse, and twins with another bug in the same place.
 //!
 //! A record is written as `COMMAND = END MARKS`, with semicolons between the requests, which are a second apart. The marks are
-//! `hit` by the fault, `lost`, `#` with a connection, `@` with a node, `KEY:MS` for a new TTL, and `direct`, `later` or `overdue`
+//! `hit` by the fault, `lost`, `#` with a connection, `@` with a node, `KEY:MS` for a new TTL, `field` if that is a field's, and `direct`, `later` or `overdue`
 //! for a resend.
 
 mod expiries;
@@ -50,7 +50,7 @@ fn application(record: &str) -> Application {
             "ends" | "given-up" => (RequestEnd::Abandoned, None),
             "reset" => (RequestEnd::Reset, None),
             "unseen" => (RequestEnd::Reset, Some(Reply::ok())),
-            "NOSCRIPT" | "CLUSTERDOWN" => {
+            "NOSCRIPT" | "CLUSTERDOWN" | "ERR" => {
                 (RequestEnd::Answered, Some(Reply::error(format!("{} for now", marks[0]))))
             }
             number if number.starts_with(':') => {
@@ -65,6 +65,7 @@ fn application(record: &str) -> Application {
         for (key, ms) in of_command.into_iter().chain(marks[1..].iter().filter_map(|it| it.split_once(':'))) {
             request.note_ttl((key.as_bytes().into(), ms.parse().unwrap()));
         }
+        request.has_set_field_ttl = marks.contains(&"field");
         (request.fault, request.is_lost) = (marks.contains(&"hit").then_some(0), marks.contains(&"lost"));
         for (mark, resend) in
             [("direct", Resend::Direct), ("later", Resend::AfterOtherWork), ("overdue", Resend::WhileWaiting)]

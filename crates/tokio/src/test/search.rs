@@ -25,7 +25,14 @@ impl Test {
     /// on what Redis does not guarantee, or *gave up* on the error that it got. Another error if the test fails without
     /// faults, gets no request served, or has faults of its own.
     pub fn search(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
-        if strategies::has_saved_case() { self.check_cases(&mut body) } else { self.run_search(&mut body) }
+        if strategies::has_saved_case() {
+            return self.check_cases(&mut body);
+        }
+        #[cfg(feature = "binaries")]
+        if let Some(servers) = &self.servers {
+            return self.clone().servers(&servers.clone().recording_ttls()).run_search(&mut body);
+        }
+        self.run_search(&mut body)
     }
 
     /// Findings that do not fail a [search](Test::search), one on each line, as in the file of `rcsim test --expect`. A line

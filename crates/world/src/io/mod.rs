@@ -65,8 +65,8 @@ pub(crate) use real_hosts::AnnouncedRole;
 use real_hosts::RealHosts;
 pub use real_hosts::RealServer;
 use replies::ReplyBatch;
-pub(crate) use requests::Hit;
 use requests::Requests;
+pub(crate) use requests::{Hit, NewTtl};
 pub(crate) use socket_use::SocketUse;
 
 /// The network, the name tables and the journal, which all parts of the world use.

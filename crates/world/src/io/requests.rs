@@ -17,9 +17,9 @@ mod sender;
 mod waiters;
 
 use std::collections::{BTreeMap, VecDeque};
+use std::sync::Arc;
 
 use rcsim_devices::{ConnId, Ended, HostIx, What};
-use rcsim_observe::request::KeyTtl;
 use rcsim_observe::{KeyWrite, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Conversation, Paired, Rejection, may_block};
 use rcsim_protocol::{Command, Reply};
@@ -35,6 +35,7 @@ use waiters::Waiters;
 const LATE_NS: u64 = 50_000_000;
 /// The closed connections that are kept because a node may still execute their commands.
 const MOST_CLOSED: usize = 10_000;
+const FIELD_TTL_SETTERS: [&str; 6] = ["hexpire", "hpexpire", "hexpireat", "hpexpireat", "hgetex", "hsetex"];
 
 /// The requests of all applications and served clients.
 #[derive(Clone, Debug, Default)]
@@ -71,12 +72,31 @@ struct Connection {
     /// How many of those have reached the sender's host.
     arrived: usize,
     /// The changes of keys whose reply has not left the node: the number of earlier replies, and a new TTL.
-    changes: VecDeque<(u64, Option<KeyTtl>)>,
+    changes: VecDeque<(u64, Option<NewTtl>)>,
+    /// Whether the writes that a binary answers now are known to have changed nothing.
+    is_unchanged: bool,
     /// The number of its first write without a reply. The changes of such a write look like those of the next command.
     silent_write: Option<u64>,
     /// Whether a fault has reset it. Nothing passes any more.
     is_reset: bool,
     is_closed: bool,
+}
+
+/// A TTL that a request has set.
+#[derive(Clone, Debug)]
+pub(crate) struct NewTtl {
+    pub(crate) key: Arc<[u8]>,
+    pub(crate) ms: u64,
+    /// Whether it belongs to the first field of a hash that expires.
+    pub(crate) is_of_field: bool,
+}
+
+impl NewTtl {
+    /// The times are Unix times. `None` if the key is gone; a field that is due may hide the TTLs of others.
+    pub(crate) fn until(key: &Arc<[u8]>, end_ms: i64, now_ms: i64, is_of_field: bool) -> Option<NewTtl> {
+        let ms = u64::try_from(end_ms.saturating_sub(now_ms)).ok().or(is_of_field.then_some(0))?;
+        Some(NewTtl { key: key.clone(), ms, is_of_field })
+    }
 }
 
 /// A command's note in its conversation.
@@ -218,10 +238,12 @@ impl Requests {
     pub(crate) fn note_change(&mut self, conn: ConnId, write: &KeyWrite) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         let [before, after] = [write.before, write.after].map(|state| state.map(|it| it.expires_ms));
-        let ttl = after
-            .filter(|end_ms| before != after && *end_ms != i64::MAX)
-            .and_then(|end_ms| u32::try_from(end_ms.saturating_sub(write.clock_ms).min(u32::MAX.into())).ok())
-            .map(|ms| (excerpt::of_key(&write.key), ms));
+        // The state has only the earliest time of a hash, which the TTL of a further field need not change.
+        let may_add_field_ttl = FIELD_TTL_SETTERS.contains(&write.command);
+        let ttl =
+            after.filter(|end_ms| (before != after || may_add_field_ttl) && *end_ms != i64::MAX).and_then(
+                |end_ms| NewTtl::until(&write.key, end_ms, write.clock_ms, write.command.starts_with('h')),
+            );
         // A node may make no reply for a sender that has left, so the commands are counted instead.
         if connection.is_closed && connection.silent_write.is_none() {
             let ahead = write.earlier_replies.saturating_sub(connection.conversation.reply_count());
@@ -232,6 +254,29 @@ impl Requests {
         if ttl.is_some() || connection.changes.back().is_none_or(|last| last.0 != write.earlier_replies) {
             connection.changes.push_back((write.earlier_replies, ttl));
         }
+    }
+
+    /// The requests from a number on that the node has not answered, each with its command or those of its transaction.
+    pub(crate) fn unanswered(&self, conn: ConnId, first: u64) -> impl Iterator<Item = (u64, &[Command])> {
+        let waiting = self.connections.get(&conn).map(|it| it.conversation.waiting());
+        let recent = waiting.map(|all| all.range(all.partition_point(|it| it.note.number < first)..));
+        recent.into_iter().flatten().map(|Asked { command, queued, note, .. }| {
+            (note.number, if queued.is_empty() { std::slice::from_ref(command) } else { queued })
+        })
+    }
+
+    pub(crate) fn first_unanswered(&self, conn: ConnId) -> Option<u64> {
+        Some(self.connections.get(&conn)?.conversation.waiting().front()?.note.number)
+    }
+
+    /// Whether the writes that a binary answers next are known to have changed nothing.
+    pub(crate) fn set_unchanged(&mut self, conn: ConnId, is_unchanged: bool) {
+        self.connections.get_mut(&conn).into_iter().for_each(|it| it.is_unchanged = is_unchanged);
+    }
+
+    /// Notes a TTL that a request has set on a binary, unless it has changed nothing.
+    pub(crate) fn note_ttl(&mut self, conn: ConnId, number: u64, ttl: NewTtl) {
+        self.connections.get(&conn).into_iter().for_each(|it| self.senders[it.sender].note_ttl(number, &ttl));
     }
 
     /// Notes what the program of a host does. Within one instant, only the order shows whether it has outlived a request.

@@ -182,6 +182,10 @@ impl Binaries {
         self.servers.keeps_inputs
     }
 
+    pub(crate) fn records_ttls(&self) -> bool {
+        self.servers.records_ttls
+    }
+
     /// The commands of `command` entries, with their replies.
     pub(crate) fn exchanges(&self) -> &[Exchange] {
         &self.exchanges

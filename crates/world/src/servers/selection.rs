@@ -22,6 +22,7 @@ pub struct Servers {
     pub(super) keeps_files: bool,
     pub(super) keeps_inputs: bool,
     pub(super) keeps_exchanges: bool,
+    pub(super) records_ttls: bool,
     /// `None` if the run keeps no transcript.
     pub(super) forks_of_other_run: Option<Arc<Forks>>,
     pub(super) launcher: Option<Arc<dyn Launcher>>,
@@ -110,6 +111,13 @@ impl Servers {
     #[must_use]
     pub fn keeping_exchanges(self) -> Servers {
         Servers { keeps_exchanges: true, ..self }
+    }
+
+    /// Adds to the record of requests the TTLs that they set on binaries. The run stays the same, but each script and each
+    /// conditional TTL can cost a snapshot of its server.
+    #[must_use]
+    pub fn recording_ttls(self) -> Servers {
+        Servers { records_ttls: true, ..self }
     }
 
     /// Keeps the exchanges and a [`Transcript`]. A fork that the `other` run made too, with about the same memory, takes

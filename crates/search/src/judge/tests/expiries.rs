@@ -156,6 +156,38 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
 }
 
 #[test]
+fn an_error_can_show_that_a_key_has_expired() {
+    for (rename, expected) in
+        [("RENAME a b = ERR", EXPIRED), ("RENAME a b = CLUSTERDOWN", WRONG), ("RENAME c b = ERR", WRONG)]
+    {
+        let record = format!("PSETEX a 500 1 = OK hit; {rename}; GET b = nil");
+        assert_outcomes(
+            &[Crash],
+            "PSETEX a 500 1 = OK; RENAME a b = OK; GET b = 1",
+            &[(&record, CHECK, expected)],
+        );
+    }
+}
+
+#[test]
+fn the_other_fields_of_a_hash_may_outlive_the_first() {
+    for (mark, expected) in [("field", EXPIRED), ("key", WRONG)] {
+        let record = |value| format!("EVALSHA f 1 a = 1 a:500 {mark}; HGET a x = {value} hit");
+        assert_outcomes(&[Crash], &record("1"), &[(&record("nil"), CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_write_to_a_hash_does_not_bring_back_an_expired_field() {
+    for (mark, expected) in [("field", EXPIRED), ("key", WRONG)] {
+        let record = |value| {
+            format!("EVALSHA f 1 a = 1 hit a:500 {mark}; HSET a y 1 = 1; SADD b 1 = 1; HGET a x = {value}")
+        };
+        assert_outcomes(&[PausedAfter], &record("1"), &[(&record("nil"), CHECK, expected)]);
+    }
+}
+
+#[test]
 fn the_request_at_a_pause_has_run_on_its_own_side_of_it() {
     for (fault, record) in [
         (PausedAfter, "PSETEX a 1500 1 = OK; PEXPIRE a 1500 = 1 hit a:1500; SADD b 1 = 1; GET a = nil"),

@@ -12,6 +12,7 @@
 //! | `quirks` | the rare behaviours of Linux that the seed has chosen |
 //! | `translator` | converts the binary's bytes to the messages that the other end of a connection understands |
 //! | `replies` | decodes the replies to a client, and recognises invalid RESP |
+//! | `request_effects` | whether the requests of applications have changed keys, and their TTLs |
 //! | `files` | paths, directories and open files on the host's disk |
 //! | `disk_requests` | the time that file requests take, disk faults, fsync |
 //! | `aof_syncs` | the fsyncs of the AOF that come late or never |
@@ -26,6 +27,7 @@ mod exchanges;
 mod files;
 mod quirks;
 mod replies;
+mod request_effects;
 mod send_buffers;
 mod sessions;
 mod timer;
@@ -54,6 +56,7 @@ use crate::servers::Act;
 use connections::Connections;
 use disk_requests::{DiskProgress, DiskRequests};
 use quirks::{Quirk, Quirks};
+use request_effects::RequestEffects;
 use send_buffers::SendBuffers;
 use timer::Timer;
 
@@ -63,6 +66,7 @@ pub(crate) struct HostedBinary {
     server: InspectedServer,
     quirks: Quirks,
     connections: Connections,
+    request_effects: RequestEffects,
     send_buffers: SendBuffers,
     disk_requests: DiskRequests,
     timer: Timer,
@@ -79,6 +83,11 @@ pub(crate) struct HostedBinary {
 impl ServerProcess for HostedBinary {
     fn receive(&mut self, delivery: Delivery<Payload>, cx: &mut HostContext<'_>) {
         cx.machine.inputs_while_paused += u64::from(cx.machine.is_paused());
+        if let What::Message(Payload::Pipeline(_)) = delivery.what
+            && let Err(error) = self.request_effects.note_arrival(delivery.conn, &self.server, cx)
+        {
+            return end_run_with_error(&error, cx);
+        }
         match self.connections.take_delivery(delivery, &mut self.server, &mut self.quirks, cx) {
             Ok(Some(Input::Data(socket, bytes))) => self.pass_bytes(socket, bytes, cx),
             Ok(Some(input)) => self.server.push(input),
@@ -214,6 +223,7 @@ impl HostedBinary {
             disk_requests: DiskRequests::default(),
             quirks,
             connections: Connections::default(),
+            request_effects: RequestEffects::default(),
             timer: Timer::default(),
             iteration_duration: Span::ZERO,
             blocked_since: None,
@@ -297,6 +307,9 @@ impl HostedBinary {
             }
         }
         self.steps = steps;
+        if wait.is_ok() && cx.machine.has_process() {
+            self.request_effects.end_run(&self.server, cx)?;
+        }
         has_answers |= self.connections.pass_console_commands(&mut self.server, cx);
         has_answers |= self.connections.pass_session_commands(&mut self.server, cx);
         Ok(Some(wait?).filter(|_| !has_answers && cx.machine.has_process()))
@@ -308,7 +321,11 @@ impl HostedBinary {
             Output::Listen { port, is_open } => self.connections.set_listening(port, is_open, cx),
             Output::Connect(socket, to) => self.connections.connect(socket, to, cx),
             Output::Send(socket, bytes) => {
-                self.send_buffers.note_write(socket, self.connections.route_of(socket), cx.now());
+                let route = self.connections.route_of(socket);
+                self.send_buffers.note_write(socket, route, cx.now());
+                route
+                    .into_iter()
+                    .for_each(|(conn, _)| self.request_effects.note_replies(conn, &self.server, cx));
                 return self.connections.send(socket, bytes, &self.server, cx);
             }
             Output::SendBufferFull(socket) => {
@@ -330,6 +347,10 @@ impl HostedBinary {
             Output::Close(socket) => {
                 cx.transcribe(|_| Act::Close);
                 self.send_buffers.forget(socket);
+                self.connections
+                    .route_of(socket)
+                    .into_iter()
+                    .for_each(|(conn, _)| self.request_effects.forget(conn));
                 self.connections.close(socket, cx);
             }
             Output::File(request, task, operation) => {

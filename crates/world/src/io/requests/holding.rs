@@ -9,7 +9,7 @@ use rcsim_observe::{Place, RequestEnd};
 use rcsim_protocol::{Command, Reply};
 use rcsim_scenario::{RequestMoment, Span};
 
-use super::waiters::Passing;
+use super::waiters::{Passing, shows_no_write};
 use super::{Hit, Requests, completed, replies_of};
 use crate::event::{Schedule, WorldEvent};
 use crate::io::{Io, host_of};
@@ -186,7 +186,11 @@ impl Requests {
         let (meaning, node) = (connection.conversation.answer(&reply), connection.node);
         if let Some(asked) = completed(&meaning) {
             let (sender, number) = (&mut self.senders[connection.sender], asked.note.number);
-            sender.note_reply(number, &reply);
+            sender.note_reply(
+                number,
+                &reply,
+                connection.is_unchanged || shows_no_write(&asked.command, &reply),
+            );
             let replies = connection.conversation.reply_count();
             while connection.changes.front().is_some_and(|(earlier_replies, _)| *earlier_replies < replies) {
                 let ttl = connection.changes.pop_front().and_then(|(_, ttl)| ttl);

@@ -5,13 +5,12 @@ use std::ops::Range;
 use rcsim_binary::Output;
 use rcsim_devices::HostIx;
 use rcsim_node::may_change_keys;
-use rcsim_observe::request::KeyTtl;
 use rcsim_observe::{LoggedRequest, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Rejection, is_queued, may_block};
 use rcsim_protocol::{Command, Reply};
 
 use super::resends::Resends;
-use super::{LATE_NS, Sent, excerpt};
+use super::{LATE_NS, NewTtl, Sent, excerpt};
 
 /// The requests that are kept of an application, and of served clients, whose run has no end.
 const MOST_REQUESTS: usize = 1 << 20;
@@ -157,10 +156,15 @@ impl Sender {
         may_write
     }
 
-    pub(super) fn note_change(&mut self, number: u64, ttl: Option<KeyTtl>) {
-        if let Some(logged) = self.log.get_mut(number) {
-            logged.has_changed_data = Some(true);
-            ttl.into_iter().for_each(|ttl| logged.note_ttl(ttl));
+    pub(super) fn note_change(&mut self, number: u64, ttl: Option<NewTtl>) {
+        self.log.get_mut(number).into_iter().for_each(|logged| logged.has_changed_data = Some(true));
+        ttl.iter().for_each(|ttl| self.note_ttl(number, ttl));
+    }
+
+    pub(super) fn note_ttl(&mut self, number: u64, NewTtl { key, ms, is_of_field }: &NewTtl) {
+        if let Some(logged) = self.log.get_mut(number).filter(|it| it.has_changed_data != Some(false)) {
+            logged.note_ttl((excerpt::of_key(key), u32::try_from(*ms).unwrap_or(u32::MAX)));
+            logged.has_set_field_ttl |= is_of_field;
         }
     }
 
@@ -170,11 +174,13 @@ impl Sender {
         }
     }
 
-    /// Records the reply that the node has made.
-    pub(super) fn note_reply(&mut self, number: u64, reply: &Reply) {
+    /// Records the reply that the node has made. `is_unchanged` if its keys are known to be as before.
+    pub(super) fn note_reply(&mut self, number: u64, reply: &Reply, is_unchanged: bool) {
         let Some(logged) = self.log.get_mut(number) else { return };
         logged.reply = Some(excerpt::of_reply(reply));
-        if logged.has_changed_data.is_none() && (is_queued(reply) || Rejection::of(reply).is_some()) {
+        if logged.has_changed_data.is_none()
+            && (is_unchanged || is_queued(reply) || Rejection::of(reply).is_some())
+        {
             logged.has_changed_data = Some(false);
         }
     }

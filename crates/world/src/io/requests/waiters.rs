@@ -170,7 +170,7 @@ fn first_key<'a>((command, queued): WithQueued<'a>) -> Option<&'a [u8]> {
 }
 
 /// Whether a reply says that nothing was written: a pop found nothing, or a condition or a watched key was in the way.
-fn shows_no_write(command: &Command, reply: &Reply) -> bool {
+pub(super) fn shows_no_write(command: &Command, reply: &Reply) -> bool {
     let returns_old_value = command.is(0, "GETSET")
         || (command.is(0, "SET") && (3..command.len()).any(|index| command.is(index, "GET")));
     let is_script = ["EVAL", "EVALSHA", "FCALL"].iter().any(|name| command.is(0, name));
