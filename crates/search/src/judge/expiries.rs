@@ -105,25 +105,18 @@ impl<'a> Evidence<'a> {
         let has_noticed =
             self.is_held_up() && failure.exception().is_some_and(|name| name.contains("Expired"));
         let must_stop_writing = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
-        let (mut ttls, mut reach) = (Ttls::default(), Reach::default());
-        let (mut first_use, mut rewritten) = (None, None::<(&Call<'a>, Expired<'a>)>);
-        // A missing key can also cause an error, as in RENAME or XREADGROUP.
-        let has_seen_keys =
-            |it: &&Call<'a>| it.request.has_run() || it.request.reply.is_some() && has_reached_data(it);
-        for call in self.calls.iter().filter(has_seen_keys) {
-            if must_stop_writing && rewritten.as_ref().is_some_and(|it| is_other_work(call, it)) {
-                return None;
-            }
-            for (ttl, writes_it) in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
+        let misused = if must_stop_writing { self.misused_keys() } else { BTreeSet::new() };
+        let (mut ttls, mut reach, mut first_use) = (Ttls::default(), Reach::default(), None);
+        for call in self.calls_on_data() {
+            let ended = ttls.follow(call, self.start_ns, self.ran_by_ns(call));
+            for (ttl, _) in ended.iter().filter(|(ttl, _)| !misused.contains(ttl.key)) {
                 call.keys().chain([ttl.key]).for_each(|key| reach.add(key));
                 first_use = first_use.or(Some(call));
-                rewritten = rewritten.or(writes_it.then_some((call, ttl)));
             }
         }
-        let Ttls { running, mut expired, lasting } = ttls;
-        if must_stop_writing && !lasting.is_empty() {
-            return None;
-        }
+        let Ttls { mut running, mut expired, .. } = ttls;
+        running.retain(|key, _| !misused.contains(key));
+        expired.retain(|it| !misused.contains(it.key));
         // A listing or a script can miss a key without naming it.
         let answered = || self.calls.iter().filter(|it| it.has_result());
         let listing = answered().rfind(|it| it.lists_keys());
@@ -142,6 +135,28 @@ impl<'a> Evidence<'a> {
         let first_use =
             first_use.filter(|_| has_noticed || self.first_witness(&reach, first_end_ns).is_some())?;
         Some((first_use.clone(), (!has_noticed).then_some(Loss::Expiry(reach, expired))))
+    }
+
+    /// The expired keys that were taken again and have then guarded other work, or that were seen to last for ever.
+    fn misused_keys(&self) -> BTreeSet<&'a [u8]> {
+        let (mut ttls, mut misused, mut taken) = (Ttls::default(), BTreeSet::new(), Vec::new());
+        for call in self.calls_on_data() {
+            if taken.first().is_some_and(|first| is_other_work(call, first)) {
+                misused.extend(taken.drain(..).map(|(_, ttl)| ttl.key));
+            }
+            for (ttl, writes_it) in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
+                taken.extend((writes_it && !only_stores(call)).then_some((call, ttl)));
+            }
+        }
+        misused.extend(ttls.lasting);
+        misused
+    }
+
+    /// A missing key can also cause an error, as in RENAME or XREADGROUP.
+    fn calls_on_data(&self) -> impl Iterator<Item = &Call<'a>> {
+        self.calls
+            .iter()
+            .filter(|it| it.request.has_run() || it.request.reply.is_some() && has_reached_data(it))
     }
 
     /// The latest time at which it can have run. A paused application reads its replies late.
@@ -183,6 +198,12 @@ fn is_other_work(call: &Call<'_>, (rewrite, ttl): &(&Call<'_>, Expired<'_>)) -> 
     // A lock is released by a deletion or a script.
     let goes_beyond = is_deletion(call) || call.is_script() || call.keys().any(|key| key != ttl.key);
     call.is_write() && goes_beyond && ![kind(&ttl.setter), kind(rewrite)].contains(&kind(call))
+}
+
+/// Whether it writes as a cache does, whatever is there. Such a write takes no lock.
+fn only_stores(call: &Call<'_>) -> bool {
+    call.commands()
+        .all(|it| only_overwrites(it) || it.is_any(&["HSET", "HMSET", "EXPIRE", "PEXPIRE", "EXEC"]))
 }
 
 fn finds_no_ttl(call: &Call<'_>) -> bool {

@@ -141,6 +141,9 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
         ("SET a 0 NX PX 9000 = OK a:9000; SADD b 1 = 1", WRONG),
         ("SET a 0 NX PX 9000 = OK a:9000; DEL a = 1", WRONG),
         ("SET a 0 NX PX 9000 = OK a:9000; EVALSHA f 1 a = 1", WRONG),
+        ("GET a = nil; SET a 0 PX 9000 = OK a:9000; SADD b 1 = 1", EXPIRED),
+        ("HSET a x 0 = 1; PEXPIRE a 9000 = 1 a:9000; SADD b 1 = 1", EXPIRED),
+        ("SET a 0 NX PX 9000 = OK a:9000; SET b 1 = OK", WRONG),
         ("INCR a = 1; GET a = 1", EXPIRED),
         ("EVALSHA f 1 a = unseen; EVALSHA f 1 a = 1 direct", EXPIRED),
         ("INCR a = 1; GET b = 1; GET a = 1", WRONG),
@@ -152,6 +155,21 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
     ] {
         let record = format!("SET a 0 PX 1500 = OK hit a:1500; GET b = 1; {after}");
         assert_outcomes(&[PausedAfter], "SET a 0 PX 1500 = OK", &[(&record, CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_lock_that_is_taken_twice_is_not_blamed_for_the_expiry_of_another_key() {
+    let record = |second, session| {
+        format!(
+            "PSETEX a 1500 1 = OK; SET b 1 NX = OK hit b:500; SET b 2 NX = {second}; SADD c 1 = 1; GET a = {session}"
+        )
+    };
+    let run = |session, output| with_fault_met(observed(&[PausedAfter], &record("OK", session), output));
+    for (longer, expected) in [(PASSES, Outcome::Depends), (CHECK, Outcome::WrongResult)] {
+        let controls = vec![run("1", longer), observed(&[PausedAfter], &record("nil", "nil"), PASSES)];
+        let found = with_controls(&[PausedAfter], &record("nil", "1"), &run("nil", CHECK), controls);
+        assert_eq!((found.outcome, is_checked(&found)), (expected, true));
     }
 }
 
@@ -181,7 +199,7 @@ fn the_other_fields_of_a_hash_may_outlive_the_first() {
 fn a_write_to_a_hash_does_not_bring_back_an_expired_field() {
     for (mark, expected) in [("field", EXPIRED), ("key", WRONG)] {
         let record = |value| {
-            format!("EVALSHA f 1 a = 1 hit a:500 {mark}; HSET a y 1 = 1; SADD b 1 = 1; HGET a x = {value}")
+            format!("EVALSHA f 1 a = 1 hit a:500 {mark}; HSETNX a y 1 = 1; SADD b 1 = 1; HGET a x = {value}")
         };
         assert_outcomes(&[PausedAfter], &record("1"), &[(&record("nil"), CHECK, expected)]);
     }
