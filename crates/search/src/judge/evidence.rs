@@ -123,9 +123,11 @@ impl<'a> Evidence<'a> {
         self.failed_requests().next().is_some()
     }
 
-    /// The first failed request, if all have failed only in that their sender has stopped waiting.
+    /// The first failed request, if all have failed only in that their sender has stopped waiting, and it was not killed.
     pub(super) fn given_up(&self) -> Option<&Call<'a>> {
-        let first = self.failed_requests().next().filter(|_| self.failed_requests().all(is_unanswered))?;
+        let may_have_chosen =
+            !self.faults.contains(&Fault::Killed) && self.failed_requests().all(is_unanswered);
+        let first = self.failed_requests().next().filter(|_| may_have_chosen)?;
         self.calls.iter().find(|call| std::ptr::eq(call.request, first))
     }
 

@@ -292,6 +292,15 @@ fn an_inferred_loss_is_not_worded_as_certain() {
 }
 
 #[test]
+fn a_killed_program_has_swallowed_no_timeout() {
+    for (fault, is_blamed) in [(Killed, false), (Reset, true)] {
+        let run = observed(&[fault], "SET a 1 = OK hit; DEL a = given-up; GET a = 1", CHECK);
+        let found = failure(&[fault], "SET a 1 = OK; DEL a = 1", &run);
+        assert_eq!(found.requests.concat().contains("was given up"), is_blamed, "{fault:?}");
+    }
+}
+
+#[test]
 fn a_request_that_is_closed_after_the_mark_of_a_failed_test_was_not_given_up() {
     for (printed, expected) in [
         ("t.py .F  [ 50%]\n", TIMING),
