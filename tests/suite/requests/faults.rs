@@ -97,6 +97,26 @@ fn binaries_do_the_same() {
 }
 
 #[test]
+fn an_earlier_write_is_lost_too_only_if_the_replica_is_far_behind() {
+    for (latency, deletion, left) in
+        [("50ms", "DEL b", "1"), ("50ms", "MULTI; DEL b; EXEC", "1"), ("900ms", "DEL b", "(nil)")]
+    {
+        let timeline = format!(
+            r#"{{ "at": "0s", "network": {{ "between": ["n1", "n4"], "latency": "{latency}" }} }},
+               {{ "when": {{ "command": "*", "key": "b", "nth": 2 }}, "lose-write": true }}"#
+        );
+        let mut client = Client::new(&timeline, None);
+        let stream = client.connect("n1");
+        for commands in ["SET b 1", deletion] {
+            client.write(stream, commands);
+            client.read(stream, 10);
+        }
+        client.read(stream, 300);
+        assert_eq!(client.ask("n4", "GET b"), left, "{latency}, {deletion}");
+    }
+}
+
+#[test]
 fn the_record_marks_the_fault_the_second_execution_and_the_loss() {
     let numbers = |client: &Client, has: &dyn Fn(&LoggedRequest) -> bool| {
         Vec::from_iter(client.log().all().iter().filter(|it| has(it)).map(|it| it.number))

@@ -10,7 +10,8 @@ use super::network_event::{NetworkEvent, Signal};
 use crate::hosts::HostIx;
 
 impl<P: Clone> Network<P> {
-    pub(super) fn ends_of(&self, host: HostIx) -> Vec<(ConnId, End)> {
+    /// The ends of a host that are open or connecting.
+    pub fn ends_of(&self, host: HostIx) -> Vec<(ConnId, End)> {
         let ends = |(conn, it): (ConnId, &ConnectionState)| {
             let in_use = |end| matches!(it.phase(end), Phase::Open | Phase::Connecting);
             let [opener, acceptor] = [End::Opener, End::Acceptor]

@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use rcsim_devices::{ConnId, Ended, HostIx, What};
+use rcsim_engine::Nanos;
 use rcsim_observe::{KeyWrite, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Conversation, Paired, Rejection, may_block};
 use rcsim_protocol::{Command, Reply};
@@ -59,6 +60,8 @@ struct Connection {
     active_ns: u64,
     /// The commands that are held back.
     unsent: VecDeque<(Command, Sent)>,
+    /// They do not leave before this time.
+    held_until: Nanos,
     /// Whether the sender's half-close waits behind them.
     has_unsent_end: bool,
     /// Whether the first of them has triggered its entries.

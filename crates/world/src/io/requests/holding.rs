@@ -15,10 +15,16 @@ use crate::event::{Schedule, WorldEvent};
 use crate::io::{Io, host_of};
 use crate::payload::Payload;
 
+/// A replica that is further behind loses earlier writes too.
+const LONGEST_CATCH_UP: Span = Span::from_millis(200);
+
 /// The calls of a sender.
 impl Io {
     /// Sends commands as one message, unless one of them triggers an entry.
     pub(crate) fn send_commands(&mut self, conn: ConnId, commands: Vec<Command>, schedule: &mut Schedule) {
+        if !self.requests.waiters.is_empty() {
+            self.let_replicas_catch_up(conn, &commands, schedule);
+        }
         let Some(connection) = self.requests.connections.get_mut(&conn) else {
             return self.send(conn, End::Opener, Payload::Pipeline(commands.into()), schedule);
         };
@@ -38,6 +44,32 @@ impl Io {
             }
         }
         self.pass_commands(conn, true, schedule);
+    }
+
+    /// Holds back a write that is to be lost, until the earlier ones have reached the replicas. If they were lost with it,
+    /// the loss of a SET would hide that of its DEL.
+    #[cold]
+    fn let_replicas_catch_up(&mut self, conn: ConnId, commands: &[Command], schedule: &mut Schedule) {
+        let Requests { senders, connections, waiters, .. } = &mut self.requests;
+        let Some(connection) = connections.get_mut(&conn).filter(|it| it.unsent.is_empty()) else { return };
+        let queued = connection.conversation.transaction().unwrap_or_default();
+        let sender = &senders[connection.sender];
+        let Some(node) = connection.node.filter(|_| waiters.may_lose(sender, commands, queued)) else {
+            return;
+        };
+        let (network, port) = (&self.network, self.addresses.client_address(node).port());
+        let to_nodes = network.ends_of(host_of(node)).into_iter().filter(|(link, end)| {
+            network.port_of(*link) == Some(port)
+                && network
+                    .host_of(*link, end.other())
+                    .is_some_and(|peer| self.directory.place_of(peer).is_some())
+        });
+        let arrivals = to_nodes.filter_map(|(link, end)| network.last_arrival(link, end));
+        let now = schedule.now();
+        if let Some(at) = arrivals.filter(|at| now < *at && *at <= now + LONGEST_CATCH_UP).max() {
+            connection.held_until = at;
+            schedule.at(at, WorldEvent::PassCommands(conn));
+        }
     }
 
     /// Half-closes a connection after its commands.
@@ -62,7 +94,8 @@ impl Io {
         let is_binary = node.is_none_or(|node| self.binaries.binary_of(node).is_some());
         let mut batch = Vec::with_capacity(connection.unsent.len());
         while let Some((command, sent)) = connection.unsent.front()
-            && !(may_wait && waiters.holds_requests_of(sender.host()))
+            && !(may_wait
+                && (schedule.now() < connection.held_until || waiters.holds_requests_of(sender.host())))
         {
             let transaction = connection.conversation.transaction();
             let queued = transaction.filter(|_| command.is(0, "EXEC"));

@@ -82,6 +82,20 @@ impl Waiters {
         self.waiting.iter().any(|waiter| waiter.remaining == 1 && waiter.matches(passing))
     }
 
+    /// Whether one of these commands may trigger a `lose-write`. `queued` are those of an open transaction.
+    pub(super) fn may_lose(&self, sender: &Sender, commands: &[Command], queued: &[Command]) -> bool {
+        self.waiting.iter().any(|Waiter { action, filter, remaining, .. }| {
+            let is_named = |command: &&Command| match filter.command.as_str() {
+                RequestFilter::ANY_WRITE => command.is(0, "EXEC") || may_change_keys(command),
+                name => has_name(command, name),
+            };
+            *action == ActionKind::LoseWrite
+                && filter.host.as_ref().is_none_or(|host| host == sender.name())
+                && commands.iter().filter(is_named).count() >= *remaining as usize
+                && commands.iter().chain(queued).any(|it| has_key(filter, it))
+        })
+    }
+
     /// Counts a request, and returns the entries that it triggers, with their delays. Those without one start to hold.
     pub(super) fn count(&mut self, passing: Passing<'_>) -> Vec<(usize, Span)> {
         let Passing { moment, conn, node, sender, number, request, .. } = passing;
@@ -135,10 +149,7 @@ impl Waiter {
                 !has_not_written
                     && commands.any(|it| keys_of(it).is_some() && may_change_keys(it) && has_key(filter, it))
             }
-            name => {
-                name.split_whitespace().enumerate().all(|(index, word)| command.is(index, word))
-                    && commands.any(|it| has_key(filter, it))
-            }
+            name => has_name(command, name) && commands.any(|it| has_key(filter, it)),
         };
         is_selected
             && match self.action {
@@ -149,6 +160,10 @@ impl Waiter {
                 _ => true,
             }
     }
+}
+
+fn has_name(command: &Command, name: &str) -> bool {
+    name.split_whitespace().enumerate().all(|(index, word)| command.is(index, word))
 }
 
 fn has_key(filter: &RequestFilter, command: &Command) -> bool {
