@@ -93,7 +93,17 @@ def locks():
     script = "redis.call('SET',KEYS[2],1,'EX',9999)return(redis.call('SET',KEYS[1],ARGV[1],'NX','EX',9))"
     holders = [name for name in "AB" if ask("EVAL", f'"{script}"', "2", "b", "{b}:last", name)]
     ask("SADD", "{b}:holders", "none", *holders)
+    ask("DEL", "b") if "for_a_while" not in sys.argv else None
     assert len(holders) <= 1, "two holders"
+
+
+def updates_a_session():
+    ask("HSET", "b", "user", "1")
+    ask("EXPIRE", "b", "30")
+    ask("SET", "{b}:token", "1", "EX", "20")
+    if ask("EXISTS", "b") == "1":
+        ask("HINCRBY", "b", "pages", "1")
+    assert ask("TTL", "b") != "-1", "the session lasts for ever"
 
 
 def hides_its_ttl():

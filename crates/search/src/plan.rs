@@ -2,7 +2,7 @@
 
 mod early_ends;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rcsim_observe::summary::NodeSummary;
@@ -81,6 +81,8 @@ struct Surroundings<'a> {
     can_kill: bool,
     /// The TTLs that a pause can outlast: the number of the request that has set each, and its end in ns.
     ttls: Vec<(u64, u64)>,
+    /// Their ends by key and request.
+    ends_of_keys: BTreeMap<(&'a [u8], u64), u64>,
 }
 
 impl Search {
@@ -96,11 +98,15 @@ impl Search {
         for (index, (application, group)) in applications.iter().zip(&groups).enumerate() {
             let own = group.iter().flat_map(|(_, calls)| calls).filter(|_| abilities.can_pause);
             let mut ttls = Vec::from_iter(
-                own.filter_map(|it| Some((it.request.number, it.request.sent_ns + short_ttl_ns(it)?))),
+                own.clone()
+                    .filter_map(|it| Some((it.request.number, it.request.sent_ns + short_ttl_ns(it)?))),
             );
             ttls.shared_sort();
             let can_kill = abilities.killable.contains(&application.name);
-            let surroundings = Surroundings { calm, outage, uses_replicas, can_kill, ttls };
+            let ends_of_keys = BTreeMap::from_iter(own.flat_map(|it| {
+                short_ttls_ns(it).map(|(key, ns)| ((key, it.request.number), it.request.sent_ns + ns))
+            }));
+            let surroundings = Surroundings { calm, outage, uses_replicas, can_kill, ttls, ends_of_keys };
             for (kind, calls) in group {
                 singles.extend(
                     Fault::ALL.into_iter().flat_map(|fault| surroundings.aim(fault, kinds.len(), calls)),
@@ -233,7 +239,15 @@ impl Surroundings<'_> {
             Fault::PausedAfter => return short_ttl_ns(call).filter(|_| !self.ttls.is_empty()).map(past),
             Fault::PausedBefore => {
                 let earlier = &self.ttls[..self.ttls.partition_point(|(number, _)| *number < request.number)];
-                return earlier.last().filter(|_| call.is_write())?.1.checked_sub(request.sent_ns).map(past);
+                // The latest TTL may be that of a lock which guards the write, but its own key may have a longer one.
+                let latest_ns = earlier.last().filter(|_| call.is_write())?.1;
+                let own = call
+                    .keys()
+                    .filter_map(|key| self.ends_of_keys.range((key, 0)..(key, request.number)).next_back());
+                return own
+                    .fold(latest_ns, |ns, (_, end_ns)| ns.max(*end_ns))
+                    .checked_sub(request.sent_ns)
+                    .map(past);
             }
         };
         fits.then_some(if fault.is_outage() { self.outage } else { Span::ZERO })
@@ -350,7 +364,12 @@ pub fn node_timeout_ms(scenario: &Scenario) -> u64 {
 
 /// The longest of its TTLs that a pause can outlast.
 fn short_ttl_ns(call: &Call<'_>) -> Option<u64> {
-    call.ttls_ms().into_values().filter(|ms| *ms <= LONGEST_PAUSE.as_millis()).max().map(|ms| ms * 1_000_000)
+    short_ttls_ns(call).map(|(_, ns)| ns).max()
+}
+
+fn short_ttls_ns<'a>(call: &Call<'a>) -> impl Iterator<Item = (&'a [u8], u64)> {
+    let short = call.ttls_ms().into_iter().filter(|(_, ms)| *ms <= LONGEST_PAUSE.as_millis());
+    short.map(|(key, ms)| (key, ms * 1_000_000))
 }
 
 fn is_on_master(call: &Call<'_>, calm: &Summary) -> bool {

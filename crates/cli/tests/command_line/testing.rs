@@ -172,6 +172,17 @@ fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
     let report = search(&workplace("test-two-ttls"), "", "locks", 1);
     assert_eq!(outcome(&report, "app-paused"), "wrong-result");
     assert!(report["not_tried"].to_string().contains("pauses past a TTL"), "{report}");
+    assert_eq!(
+        outcome(&search(&workplace("test-window"), "", "locks for_a_while", 5), "app-paused"),
+        "depends"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_pause_before_a_write_outlasts_the_ttl_of_its_key() {
+    let found = findings(&search(&workplace("test-own-ttl"), "", "updates_a_session", 1));
+    assert_eq!(found[0], "app-paused-before wrong result: the session lasts for ever");
 }
 
 #[test]

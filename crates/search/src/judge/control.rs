@@ -98,13 +98,14 @@ impl Judge<'_> {
         let is_ttl_shown = keys.may_have_shown_new_ttl(calls, [&evidence.calm, &evidence.calls]);
         // A request that came too late for its key, and was sent again, may now run twice and get the same reply.
         let has_new_resend = control.evidence.has_run_twice() && !evidence.has_run_twice();
+        let may_blame_resend = evidence.has_run_twice() && !expired.iter().any(Expired::was_never_there);
         let is_cause = if !has_new_resend && !keys.have_other_replies(calls, &evidence.calls) {
             let changes = &with_longer_ttls.timeline[scenario.timeline.len()..];
-            let have_worked = if evidence.has_run_twice() { have_fired } else { have_changed_keys };
+            let have_worked = if may_blame_resend { have_fired } else { have_changed_keys };
             (have_worked(changes, &longer.summary) && control.fails_like(seen)).then_some(false)?
         } else if evidence.is_held_up() && !control.fails_like(seen) {
             true
-        } else if evidence.has_run_twice() && control.fails_like(seen) && !is_ttl_shown {
+        } else if may_blame_resend && control.fails_like(seen) && !is_ttl_shown {
             false
         } else {
             // A longer TTL can itself fail a program, which may look at the TTL or its clock, or wait for the expiry.

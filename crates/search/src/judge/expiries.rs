@@ -27,6 +27,13 @@ pub(super) struct Expired<'a> {
     pub(super) end_ns: u64,
 }
 
+impl Expired<'_> {
+    /// Whether its time of expiry had passed already, so that no control run can extend the TTL.
+    pub(super) fn was_never_there(&self) -> bool {
+        !self.setter.ttls_ms().contains_key(self.key)
+    }
+}
+
 struct Running<'a> {
     ttl: Expired<'a>,
     /// Whether it is in `Ttls::expired`.
@@ -137,19 +144,38 @@ impl<'a> Evidence<'a> {
         Some((first_use.clone(), (!has_noticed).then_some(Loss::Expiry(reach, expired))))
     }
 
-    /// The expired keys that were taken again and have then guarded other work, or that were seen to last for ever.
+    /// The expired locks that were taken again and have then guarded other work, and the keys that were seen to last for ever.
     fn misused_keys(&self) -> BTreeSet<&'a [u8]> {
         let (mut ttls, mut misused, mut taken) = (Ttls::default(), BTreeSet::new(), Vec::new());
+        let locks = self.released_keys();
         for call in self.calls_on_data() {
             if taken.first().is_some_and(|first| is_other_work(call, first)) {
                 misused.extend(taken.drain(..).map(|(_, ttl)| ttl.key));
             }
             for (ttl, writes_it) in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
-                taken.extend((writes_it && !only_stores(call)).then_some((call, ttl)));
+                let takes_lock = writes_it && locks.contains(ttl.key) && !only_stores(call);
+                taken.extend(takes_lock.then_some((call, ttl)));
             }
         }
         misused.extend(ttls.lasting);
         misused
+    }
+
+    /// The keys that the program deletes, or passes to a script other than their writer. It gives a lock back in this way,
+    /// whereas it leaves the window of a rate limiter or of an idempotency key to end by its TTL.
+    fn released_keys(&self) -> BTreeSet<&'a [u8]> {
+        let (mut released, mut written, mut scripts) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
+        for call in self.calm.iter().chain(&self.calls) {
+            // EVAL and EVALSHA spell one script differently.
+            let (name, script) = (call.command.name(), call.command.word(1));
+            for key in call.keys() {
+                let is_other_script = call.is_script()
+                    && (written.contains(key) || *scripts.entry((key, name)).or_insert(script) != script);
+                released.extend((is_other_script || is_deletion(call)).then_some(key));
+                written.extend((call.is_write() && !call.is_script()).then_some(key));
+            }
+        }
+        released
     }
 
     /// A missing key can also cause an error, as in RENAME or XREADGROUP.

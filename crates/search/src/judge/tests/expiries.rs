@@ -154,7 +154,43 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
         ("INCR a = 1; TTL a = :-1; PEXPIRE a 500 = 1 a:500", EXPIRED),
     ] {
         let record = format!("SET a 0 PX 1500 = OK hit a:1500; GET b = 1; {after}");
-        assert_outcomes(&[PausedAfter], "SET a 0 PX 1500 = OK", &[(&record, CHECK, expected)]);
+        assert_outcomes(&[PausedAfter], "SET a 0 PX 1500 = OK; DEL a = 1", &[(&record, CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_key_is_a_lock_only_if_the_program_releases_it() {
+    for (take, end, expected) in [
+        ("SET a 0 NX", "GET a", EXPIRED),
+        ("SET a 0 NX", "DEL b", EXPIRED),
+        ("SET a 0 NX", "DEL a", WRONG),
+        ("SET a 0 NX", "EVALSHA g 1 a", WRONG),
+        ("EVALSHA f 1 a", "EVALSHA f 1 a", EXPIRED),
+        ("EVALSHA f 1 a", "EVAL text 1 a", EXPIRED),
+        ("EVALSHA f 1 a", "EVALSHA g 1 a", WRONG),
+    ] {
+        let record = |second| format!("{take} = 1 hit a:500; {take} = {second}; SADD b 1 = 1");
+        assert_outcomes(
+            &[PausedAfter],
+            &format!("{}; {end} = 1", record(0)),
+            &[(&record(1), CHECK, expected)],
+        );
+    }
+}
+
+#[test]
+fn a_resend_is_not_blamed_if_its_time_of_expiry_has_passed() {
+    for (ttl, expected) in [("", (Outcome::Depends, false)), ("a:500", (Outcome::WrongResult, true))] {
+        let record =
+            format!("SET a 1 PXAT 9 = unseen hit a:500; SET a 1 PXAT 9 = OK direct {ttl}; GET a = nil");
+        let run = || observed(&[ReplyLost], &record, CHECK);
+        let mut longer = with_key_change(run(), ActionKind::Session, true);
+        longer
+            .summary
+            .faults
+            .push(FaultLedger { id: "control-1".to_owned(), ..longer.summary.faults[1].clone() });
+        let found = with_controls(&[ReplyLost], "SET a 1 PXAT 9 = OK; GET a = 1", &run(), vec![longer]);
+        assert_eq!((found.outcome, is_checked(&found)), expected, "{ttl}");
     }
 }
 
@@ -162,7 +198,7 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
 fn a_lock_that_is_taken_twice_is_not_blamed_for_the_expiry_of_another_key() {
     let record = |second, session| {
         format!(
-            "PSETEX a 1500 1 = OK; SET b 1 NX = OK hit b:500; SET b 2 NX = {second}; SADD c 1 = 1; GET a = {session}"
+            "PSETEX a 1500 1 = OK; SET b 1 NX = OK hit b:500; SET b 2 NX = {second}; SADD c 1 = 1; GET a = {session}; DEL b = 1"
         )
     };
     let run = |session, output| with_fault_met(observed(&[PausedAfter], &record("OK", session), output));
@@ -199,7 +235,9 @@ fn the_other_fields_of_a_hash_may_outlive_the_first() {
 fn a_write_to_a_hash_does_not_bring_back_an_expired_field() {
     for (mark, expected) in [("field", EXPIRED), ("key", WRONG)] {
         let record = |value| {
-            format!("EVALSHA f 1 a = 1 hit a:500 {mark}; HSETNX a y 1 = 1; SADD b 1 = 1; HGET a x = {value}")
+            format!(
+                "EVALSHA f 1 a = 1 hit a:500 {mark}; HSETNX a y 1 = 1; SADD b 1 = 1; HGET a x = {value}; DEL a = 1"
+            )
         };
         assert_outcomes(&[PausedAfter], &record("1"), &[(&record("nil"), CHECK, expected)]);
     }
