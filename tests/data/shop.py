@@ -91,6 +91,7 @@ def fills_a_cart():
 def locks():
     """The script also sets a TTL that no pause outlasts."""
     script = "redis.call('SET',KEYS[2],1,'EX',9999)return(redis.call('SET',KEYS[1],ARGV[1],'NX','EX',9))"
+    ask("DEL", "b")
     holders = [name for name in "AB" if ask("EVAL", f'"{script}"', "2", "b", "{b}:last", name)]
     ask("SADD", "{b}:holders", "none", *holders)
     ask("DEL", "b") if "for_a_while" not in sys.argv else None

@@ -171,7 +171,7 @@ impl<'a> Evidence<'a> {
             for key in call.keys() {
                 let is_other_script = call.is_script()
                     && (written.contains(key) || *scripts.entry((key, name)).or_insert(script) != script);
-                released.extend((is_other_script || is_deletion(call)).then_some(key));
+                released.extend((is_other_script || is_deletion(call) && call.is_write()).then_some(key));
                 written.extend((call.is_write() && !call.is_script()).then_some(key));
             }
         }
