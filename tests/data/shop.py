@@ -94,7 +94,7 @@ def locks():
     ask("DEL", "b")
     holders = [name for name in "AB" if ask("EVAL", f'"{script}"', "2", "b", "{b}:last", name)]
     ask("SADD", "{b}:holders", "none", *holders)
-    ask("DEL", "b") if "for_a_while" not in sys.argv else None
+    ask("DEL", "b")
     assert len(holders) <= 1, "two holders"
 
 

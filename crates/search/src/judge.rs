@@ -7,7 +7,7 @@
 //! | gave up | A request got an error or no reply, and the failure names that error. Outside of a test, it was not sent again with success. |
 //! | depends | An acknowledged write was lost, under a fault that can replace a master, and a later request *saw* its key. |
 //! | depends | A message was published on a channel whose subscriber was reconnecting. |
-//! | depends | A request saw a key whose TTL had ended since the fault. After a pause, a key does not count if it is a lock that was taken again before other work, or if it was seen to last for ever, unless the exception is one for expiry. |
+//! | depends | A request saw a key whose TTL had ended since the fault. After a pause, a key does not count if it was seen to last for ever, unless the exception is one for expiry. |
 //! | depends | No request failed for good, and the only reply that differs from those without faults is a shorter TTL. |
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |

@@ -169,13 +169,13 @@ fn a_failure_that_stays_with_a_longer_ttl_is_wrong_unless_that_ttl_causes_it() {
 #[test]
 #[ignore = "slow"]
 fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
-    let report = search(&workplace("test-two-ttls"), "", "locks", 1);
-    assert_eq!(outcome(&report, "app-paused"), "wrong-result");
-    assert!(report["not_tried"].to_string().contains("pauses past a TTL"), "{report}");
-    assert_eq!(
-        outcome(&search(&workplace("test-window"), "", "locks for_a_while", 5), "app-paused"),
-        "depends"
+    let report = search(&workplace("test-two-ttls"), "", "locks", 5);
+    let found = findings(&report);
+    assert!(
+        found.contains(&"app-paused depends on a key that may expire: two holders".to_owned()),
+        "{found:?}"
     );
+    assert!(report["not_tried"].to_string().contains("pauses past a TTL"), "{report}");
 }
 
 #[test]

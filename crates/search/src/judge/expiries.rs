@@ -1,11 +1,12 @@
 //! The keys whose TTL has ended during a fault, and whether the application has missed them.
+//!
+//! A lock is a key like any other here: it sends the same requests as an idempotency key that a test cleans up.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_protocol::conversation::may_block;
 use rcsim_protocol::{Reply, key_slot};
-use rcsim_report::secrets::Secrets;
 
 use super::evidence::Evidence;
 use super::losses::{Loss, Reach, has_reached_data, only_overwrites, slot_of};
@@ -52,8 +53,8 @@ struct Ttls<'a> {
 }
 
 impl<'a> Ttls<'a> {
-    /// Returns the keys of this call whose TTLs have ended between `start_ns` and `ran_ns`, each with whether it writes it.
-    fn follow(&mut self, call: &Call<'a>, start_ns: u64, ran_ns: Option<u64>) -> Vec<(Expired<'a>, bool)> {
+    /// Returns the keys of this call whose TTLs have ended between `start_ns` and `ran_ns`.
+    fn follow(&mut self, call: &Call<'a>, start_ns: u64, ran_ns: Option<u64>) -> Vec<&'a [u8]> {
         let (sent_ns, new_ttls, mut ended) = (call.request.sent_ns, call.ttls_ms(), Vec::new());
         for key in BTreeSet::from_iter(call.keys().chain(new_ttls.keys().copied())) {
             let Some(Running { ttl, is_noted, rewritten_ns }) = self.running.get_mut(key) else { continue };
@@ -62,11 +63,11 @@ impl<'a> Ttls<'a> {
                 let is_key_gone = !ttl.setter.request.has_set_field_ttl;
                 let writes_it = is_key_gone
                     && (new_ttls.contains_key(key) || call.is_write() && call.keys().all(|it| it == key));
-                ended.push((ttl.clone(), writes_it));
+                ended.push(key);
                 self.expired.extend((!std::mem::replace(is_noted, true)).then(|| ttl.clone()));
                 let is_overdue =
                     rewritten_ns.is_some_and(|ns| sent_ns.saturating_sub(ns) / 1_000_000 > ttl.ttl_ms);
-                if is_overdue || is_key_gone && finds_no_ttl(call) {
+                if is_overdue && finds_data(call) || is_key_gone && finds_no_ttl(call, writes_it) {
                     self.lasting.insert(key);
                 }
                 *rewritten_ns = rewritten_ns.or(ran_ns.filter(|_| writes_it));
@@ -111,19 +112,19 @@ impl<'a> Evidence<'a> {
         }
         let has_noticed =
             self.is_held_up() && failure.exception().is_some_and(|name| name.contains("Expired"));
-        let must_stop_writing = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
-        let misused = if must_stop_writing { self.misused_keys() } else { BTreeSet::new() };
+        let must_keep_ttls = !has_noticed && self.faults.iter().any(|fault| fault.is_pause());
+        let lasting = if must_keep_ttls { self.keys_that_lost_their_ttl() } else { BTreeSet::new() };
         let (mut ttls, mut reach, mut first_use) = (Ttls::default(), Reach::default(), None);
         for call in self.calls_on_data() {
             let ended = ttls.follow(call, self.start_ns, self.ran_by_ns(call));
-            for (ttl, _) in ended.iter().filter(|(ttl, _)| !misused.contains(ttl.key)) {
-                call.keys().chain([ttl.key]).for_each(|key| reach.add(key));
+            for gone in ended.into_iter().filter(|key| !lasting.contains(key)) {
+                call.keys().chain([gone]).for_each(|key| reach.add(key));
                 first_use = first_use.or(Some(call));
             }
         }
         let Ttls { mut running, mut expired, .. } = ttls;
-        running.retain(|key, _| !misused.contains(key));
-        expired.retain(|it| !misused.contains(it.key));
+        running.retain(|key, _| !lasting.contains(key));
+        expired.retain(|it| !lasting.contains(it.key));
         // A listing or a script can miss a key without naming it.
         let answered = || self.calls.iter().filter(|it| it.has_result());
         let listing = answered().rfind(|it| it.lists_keys());
@@ -144,38 +145,11 @@ impl<'a> Evidence<'a> {
         Some((first_use.clone(), (!has_noticed).then_some(Loss::Expiry(reach, expired))))
     }
 
-    /// The expired locks that were taken again and have then guarded other work, and the keys that were seen to last for ever.
-    fn misused_keys(&self) -> BTreeSet<&'a [u8]> {
-        let (mut ttls, mut misused, mut taken) = (Ttls::default(), BTreeSet::new(), Vec::new());
-        let locks = self.released_keys();
-        for call in self.calls_on_data() {
-            if taken.first().is_some_and(|first| is_other_work(call, first)) {
-                misused.extend(taken.drain(..).map(|(_, ttl)| ttl.key));
-            }
-            for (ttl, writes_it) in ttls.follow(call, self.start_ns, self.ran_by_ns(call)) {
-                let takes_lock = writes_it && locks.contains(ttl.key) && !only_stores(call);
-                taken.extend(takes_lock.then_some((call, ttl)));
-            }
-        }
-        misused.extend(ttls.lasting);
-        misused
-    }
-
-    /// The keys that the program deletes, or passes to a script other than their writer. It gives a lock back in this way,
-    /// whereas it leaves the window of a rate limiter or of an idempotency key to end by its TTL.
-    fn released_keys(&self) -> BTreeSet<&'a [u8]> {
-        let (mut released, mut written, mut scripts) = (BTreeSet::new(), BTreeSet::new(), BTreeMap::new());
-        for call in self.calm.iter().chain(&self.calls) {
-            // EVAL and EVALSHA spell one script differently.
-            let (name, script) = (call.command.name(), call.command.word(1));
-            for key in call.keys() {
-                let is_other_script = call.is_script()
-                    && (written.contains(key) || *scripts.entry((key, name)).or_insert(script) != script);
-                released.extend((is_other_script || is_deletion(call) && call.is_write()).then_some(key));
-                written.extend((call.is_write() && !call.is_script()).then_some(key));
-            }
-        }
-        released
+    /// The expired keys that were written again, and then seen to last for ever.
+    fn keys_that_lost_their_ttl(&self) -> BTreeSet<&'a [u8]> {
+        let mut ttls = Ttls::default();
+        self.calls_on_data().for_each(|call| _ = ttls.follow(call, self.start_ns, self.ran_by_ns(call)));
+        ttls.lasting
     }
 
     /// A missing key can also cause an error, as in RENAME or XREADGROUP.
@@ -218,23 +192,15 @@ impl<'a> Evidence<'a> {
     }
 }
 
-/// Whether it is a write that goes beyond setting up this key again, as a rate limiter does for its next window.
-fn is_other_work(call: &Call<'_>, (rewrite, ttl): &(&Call<'_>, Expired<'_>)) -> bool {
-    let kind = |call: &Call<'_>| call.kind(&Secrets::default());
-    // A lock is released by a deletion or a script.
-    let goes_beyond = is_deletion(call) || call.is_script() || call.keys().any(|key| key != ttl.key);
-    call.is_write() && goes_beyond && ![kind(&ttl.setter), kind(rewrite)].contains(&kind(call))
-}
-
-/// Whether it writes as a cache does, whatever is there. Such a write takes no lock.
-fn only_stores(call: &Call<'_>) -> bool {
-    call.commands()
-        .all(|it| only_overwrites(it) || it.is_any(&["HSET", "HMSET", "EXPIRE", "PEXPIRE", "EXEC"]))
-}
-
-fn finds_no_ttl(call: &Call<'_>) -> bool {
-    (call.asks_for_ttl() || call.is_script() && call.is_write())
+/// The -1 of a script may mean anything, unless the script has itself written the key again.
+fn finds_no_ttl(call: &Call<'_>, writes_it: bool) -> bool {
+    (call.asks_for_ttl() || call.is_script() && writes_it)
         && call.reply_values().contains(&&Reply::Integer(-1))
+}
+
+/// A list or a set that has become empty is gone without a TTL.
+fn finds_data(call: &Call<'_>) -> bool {
+    call.reply_values().iter().any(|it| !matches!(it, Reply::Null | Reply::Integer(0 | -2)))
 }
 
 fn is_deletion(call: &Call<'_>) -> bool {

@@ -134,21 +134,19 @@ fn a_time_of_expiry_may_have_passed_during_the_fault() {
 }
 
 #[test]
-fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
+fn after_a_pause_a_key_may_be_set_up_again_but_not_lose_its_ttl() {
     for (after, expected) in [
         ("INCR a = 1; PEXPIRE a 500 = 1 a:500", EXPIRED),
         ("SET a 0 NX PX 9000 = OK a:9000; INCR a = 1", EXPIRED),
-        ("SET a 0 NX PX 9000 = OK a:9000; SADD b 1 = 1", WRONG),
-        ("SET a 0 NX PX 9000 = OK a:9000; DEL a = 1", WRONG),
-        ("SET a 0 NX PX 9000 = OK a:9000; EVALSHA f 1 a = 1", WRONG),
         ("GET a = nil; SET a 0 PX 9000 = OK a:9000; SADD b 1 = 1", EXPIRED),
-        ("HSET a x 0 = 1; PEXPIRE a 9000 = 1 a:9000; SADD b 1 = 1", EXPIRED),
-        ("SET a 0 NX PX 9000 = OK a:9000; SET b 1 = OK", WRONG),
         ("INCR a = 1; GET a = 1", EXPIRED),
         ("EVALSHA f 1 a = unseen; EVALSHA f 1 a = 1 direct", EXPIRED),
         ("INCR a = 1; GET b = 1; GET a = 1", WRONG),
+        ("RPUSH a x = 1; LPOP a = x; LLEN a = :0", EXPIRED),
+        ("RPUSH a x = 1; GET b = 1; LLEN a = :1", WRONG),
         ("INCR a = 1; TTL a = :-1", WRONG),
         ("EVALSHA f 1 a = :-1", WRONG),
+        ("EVALSHA f 2 a {a}misses = :-1", EXPIRED),
         ("EVALSHA f 2 a {a}b = 1; TTL a = :-2; SADD b 1 = 1", EXPIRED),
         ("INCR a = 1; TTL a = :-1; SET a 0 PX 9000 = OK a:9000", WRONG),
         ("INCR a = 1; TTL a = :-1; PEXPIRE a 500 = 1 a:500", EXPIRED),
@@ -159,22 +157,16 @@ fn after_a_pause_a_key_may_be_set_up_again_but_guard_no_further_work() {
 }
 
 #[test]
-fn a_key_is_a_lock_only_if_the_program_releases_it() {
-    for (take, end, expected) in [
-        ("SET a 0 NX", "GET a", EXPIRED),
-        ("SET a 0 NX", "DEL b", EXPIRED),
-        ("SET a 0 NX", "DEL a", WRONG),
-        ("SET a 0 NX", "EVALSHA g 1 a", WRONG),
-        ("EVALSHA f 1 a", "EVALSHA f 1 a", EXPIRED),
-        ("EVALSHA f 1 a", "EVAL text 1 a", EXPIRED),
-        ("EVALSHA f 1 a", "EVALSHA g 1 a", WRONG),
-    ] {
-        let record = |second| format!("{take} = 1 hit a:500; {take} = {second}; SADD b 1 = 1");
-        assert_outcomes(
-            &[PausedAfter],
-            &format!("{}; {end} = 1", record(0)),
-            &[(&record(1), CHECK, expected)],
-        );
+fn a_lock_or_an_idempotency_key_that_is_taken_twice_depends_on_its_ttl() {
+    for (take, end) in [("SET a 0 NX", "GET a"), ("SET a 0 NX", "DEL a"), ("EVALSHA f 1 a", "EVALSHA g 1 a")]
+    {
+        let record = |second| format!("{take} = 1 hit a:500; {take} = {second}; SADD b 1 = 1; {end} = 1");
+        let run = |second, output| with_fault_met(observed(&[PausedAfter], &record(second), output));
+        for (longer, expected) in [(PASSES, Outcome::Depends), (CHECK, Outcome::WrongResult)] {
+            let controls = vec![run("0", longer), run("1 a:9000", PASSES)];
+            let found = with_controls(&[PausedAfter], &record("0"), &run("1 a:9000", CHECK), controls);
+            assert_eq!((found.outcome, is_checked(&found)), (expected, true), "{take}, {end}");
+        }
     }
 }
 
@@ -191,21 +183,6 @@ fn a_resend_is_not_blamed_if_its_time_of_expiry_has_passed() {
             .push(FaultLedger { id: "control-1".to_owned(), ..longer.summary.faults[1].clone() });
         let found = with_controls(&[ReplyLost], "SET a 1 PXAT 9 = OK; GET a = 1", &run(), vec![longer]);
         assert_eq!((found.outcome, is_checked(&found)), expected, "{ttl}");
-    }
-}
-
-#[test]
-fn a_lock_that_is_taken_twice_is_not_blamed_for_the_expiry_of_another_key() {
-    let record = |second, session| {
-        format!(
-            "PSETEX a 1500 1 = OK; SET b 1 NX = OK hit b:500; SET b 2 NX = {second}; SADD c 1 = 1; GET a = {session}; DEL b = 1"
-        )
-    };
-    let run = |session, output| with_fault_met(observed(&[PausedAfter], &record("OK", session), output));
-    for (longer, expected) in [(PASSES, Outcome::Depends), (CHECK, Outcome::WrongResult)] {
-        let controls = vec![run("1", longer), observed(&[PausedAfter], &record("nil", "nil"), PASSES)];
-        let found = with_controls(&[PausedAfter], &record("nil", "1"), &run("nil", CHECK), controls);
-        assert_eq!((found.outcome, is_checked(&found)), (expected, true));
     }
 }
 
@@ -235,9 +212,7 @@ fn the_other_fields_of_a_hash_may_outlive_the_first() {
 fn a_write_to_a_hash_does_not_bring_back_an_expired_field() {
     for (mark, expected) in [("field", EXPIRED), ("key", WRONG)] {
         let record = |value| {
-            format!(
-                "EVALSHA f 1 a = 1 hit a:500 {mark}; HSETNX a y 1 = 1; SADD b 1 = 1; HGET a x = {value}; DEL a = 1"
-            )
+            format!("EVALSHA f 1 a = 1 hit a:500 {mark}; HSETNX a y 1 = 1; HGET a x = {value}; TTL a = :-1")
         };
         assert_outcomes(&[PausedAfter], &record("1"), &[(&record("nil"), CHECK, expected)]);
     }
