@@ -128,3 +128,19 @@ fn a_long_command_or_reply_keeps_its_beginning_and_its_keys() {
     }
     assert!(log.all()[0].keys().eq([b"b"]));
 }
+
+#[test]
+fn each_attempt_follows_the_last_also_if_it_never_leaves() {
+    for (name, commands) in [("INCR", "INCR b"), ("EXEC", "MULTI; INCR b; EXEC")] {
+        let reset = |nth| {
+            format!(r#"{{ "when": {{ "command": "{name}", "nth": {nth} }}, "reset-connection": true }}"#)
+        };
+        let mut client = Client::new(&[reset(1), reset(2)].join(", "), None);
+        (0..3).for_each(|_| _ = client.ask("n1", commands));
+        let log = client.log();
+        let attempts =
+            Vec::from_iter(log.all().iter().filter(|it| it.command().is_some_and(|it| it.is(0, name))));
+        let previous = Vec::from_iter(attempts.iter().map(|it| it.previous_attempt()));
+        assert_eq!(previous, [None, Some(attempts[0].number), Some(attempts[1].number)], "{name}");
+    }
+}

@@ -195,6 +195,9 @@ impl Requests {
         let Some(connection) = self.connections.get_mut(&conn).filter(|it| !it.is_closed) else { return };
         let (sender, place) = (&mut self.senders[connection.sender], (connection.number, connection.node));
         sender.note_wait(connection.owed_since_ns(), now_ns);
+        for (command, queued, sent) in connection.unsent_requests() {
+            sender.note_unsent(sent.number, (command, queued));
+        }
         for (command, queued, sent) in connection.open_requests() {
             sender.note_unanswered(sent.number, (command, queued), end, now_ns);
         }
@@ -330,8 +333,14 @@ impl Connection {
     /// The commands whose reply the sender has not read, oldest first, each with those of its transaction.
     fn open_requests(&self) -> impl DoubleEndedIterator<Item = (&Command, &[Command], Sent)> {
         let asked = self.unread.iter().filter_map(completed).chain(self.conversation.waiting());
-        let unsent = self.unsent.iter().map(|(command, sent)| (command, &[][..], *sent));
-        asked.map(|it| (&it.command, &it.queued[..], it.note)).chain(unsent)
+        asked.map(|it| (&it.command, &it.queued[..], it.note)).chain(self.unsent_requests())
+    }
+
+    fn unsent_requests(&self) -> impl DoubleEndedIterator<Item = (&Command, &[Command], Sent)> {
+        self.unsent.iter().enumerate().map(|(index, (command, sent))| {
+            let queued = self.conversation.transaction().filter(|_| index == 0 && command.is(0, "EXEC"));
+            (command, queued.unwrap_or_default(), *sent)
+        })
     }
 
     fn is_waiting(&self) -> bool {

@@ -42,11 +42,11 @@ impl Resends {
         *last = number.max(*last);
     }
 
-    /// Notes a command that leaves, and returns the one that it may repeat.
+    /// Returns the command that this one may repeat. One that is only queued, or never leaves, is no work.
     pub(super) fn link(
         &mut self,
         request: WithQueued<'_>,
-        is_only_queued: bool,
+        is_work: bool,
         log: &RequestLog,
     ) -> Option<(u64, Resend)> {
         if self.failed.is_empty() && self.overdue.is_empty() {
@@ -62,7 +62,7 @@ impl Resends {
             ended.remove();
         }
         let overdue = self.overdue.get(&content).copied().filter(waits);
-        if overdue.is_none() && !is_only_queued {
+        if overdue.is_none() && is_work {
             request.1.iter().chain([request.0]).for_each(|command| self.note_work(command));
         }
         Some((overdue?, Resend::WhileWaiting))

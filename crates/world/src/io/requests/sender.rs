@@ -136,14 +136,23 @@ impl Sender {
         is_only_queued: bool,
         hides_changes: bool,
     ) {
-        if let Some(resend) = self.resends.link(request, is_only_queued, &self.log) {
-            self.log.get_mut(number).into_iter().for_each(|logged| logged.set_resend(resend));
-        }
+        self.link(number, request, !is_only_queued);
         // Nodes report the changes of named keys only.
         let is_hidden =
             |it: &Command| it.is_any(&["FLUSHALL", "FLUSHDB"]) || hides_changes && may_change_keys(it);
         if is_hidden(request.0) || request.1.iter().any(is_hidden) {
             self.log.get_mut(number).into_iter().for_each(|logged| logged.has_changed_data = None);
+        }
+    }
+
+    /// Notes that a command will never leave. It may be a retry all the same.
+    pub(super) fn note_unsent(&mut self, number: u64, request: WithQueued<'_>) {
+        self.link(number, request, false);
+    }
+
+    fn link(&mut self, number: u64, request: WithQueued<'_>, is_work: bool) {
+        if let Some(resend) = self.resends.link(request, is_work, &self.log) {
+            self.log.get_mut(number).into_iter().for_each(|logged| logged.set_resend(resend));
         }
     }
 
