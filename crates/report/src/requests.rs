@@ -25,7 +25,7 @@ use crate::secrets::Secrets;
 use crate::time::{millis_json, rounded, stamp};
 pub use excerpt::around_fault;
 pub(crate) use excerpt::excerpt;
-pub use trouble::Trouble;
+pub use trouble::{HANDSHAKES, Trouble};
 
 /// A wait of this length is noted, in ns.
 const LONG_WAIT_NS: u64 = 500_000_000;

@@ -1,13 +1,13 @@
 //! What went wrong with a request, as far as the record shows.
 
-use rcsim_observe::{RequestEnd, RequestSubject};
+use rcsim_observe::{LoggedRequest, RequestEnd, RequestSubject};
 use rcsim_protocol::Reply;
 use rcsim_protocol::conversation::may_block;
 
 use super::{LONG_WAIT_NS, ShownRequest};
 
 /// The commands that libraries send by themselves.
-const HANDSHAKES: [&str; 12] = [
+pub const HANDSHAKES: [&str; 12] = [
     "HELLO",
     "AUTH",
     "CLIENT",
@@ -93,10 +93,10 @@ impl ShownRequest<'_> {
             && !is_subscriber
     }
 
-    /// Whether it is a write that has run before; `None` if it may just as well be an operation of its own.
+    /// Whether it is a write or a message that has run before; `None` if it may just as well be an operation of its own.
     pub(super) fn has_run_twice(self) -> Option<bool> {
         match self.application.requests.earlier_execution(self.logged) {
-            Some((first, is_direct)) if first.has_changed_data != Some(false) => is_direct.then_some(true),
+            Some((first, is_direct)) if has_effect(first) => is_direct.then_some(true),
             _ => Some(false),
         }
     }
@@ -104,6 +104,11 @@ impl ShownRequest<'_> {
     pub(super) fn has_unseen_result(self) -> bool {
         !matches!(self.logged.end, RequestEnd::Answered | RequestEnd::NoReplyDue)
             && self.logged.has_run()
-            && self.logged.has_changed_data != Some(false)
+            && has_effect(self.logged)
     }
+}
+
+fn has_effect(request: &LoggedRequest) -> bool {
+    request.has_changed_data != Some(false)
+        || request.command().is_some_and(|it| it.is_any(&["PUBLISH", "SPUBLISH"]))
 }
