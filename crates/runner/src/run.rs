@@ -232,7 +232,9 @@ impl Driver<'_> {
     }
 
     fn await_programs(&mut self) -> Result<(), Abort> {
-        let limit_ns = self.run.now_ns().saturating_add(applications::PATIENCE.as_nanos());
+        // A kill ends the program's entry, so the timeline can end before `until` while the restarted program runs.
+        let from_ns = self.run.now_ns().max(self.run.world().scenario().until.as_nanos());
+        let limit_ns = from_ns.saturating_add(applications::PATIENCE.as_nanos());
         self.advance_while(limit_ns, |run| applications::is_unfinished(run.world()))
     }
 
