@@ -6,6 +6,8 @@ import sys
 import time
 
 NODES = os.environ["RCSIM_NODES"].split(",")
+# Some applications fail after any retry, which stands for a bug in their handling of errors.
+RETRIES = []
 
 
 def ask(*words, tries=200):
@@ -32,6 +34,7 @@ def ask(*words, tries=200):
             if tries < 9:
                 raise
         node, prefix = NODES[1 + attempt % 2], ""
+        RETRIES.append(attempt)
         time.sleep(0.2)
     raise ConnectionError("too many redirections")
 
@@ -47,19 +50,18 @@ def sets():
 
 
 def cleans_up():
-    start = time.time()
     ask("SET", "b", "1", *(["PX", "900"] if "expiring" in sys.argv else []))
     ask("GET", "b")
     count = ask("DEL", "b")
-    assert count == "1" if "counting" in sys.argv else time.time() < start + 0.1, "no"
+    assert count == "1" if "counting" in sys.argv else not RETRIES, "no"
 
 
 def sends_a_code():
     """The TTL is shorter than the back-off."""
-    start, key = time.time(), {"binary": r'"{b}\xff\'"', "long": "{b}" + "x" * 300}.get(sys.argv[2], "b")
+    key = {"binary": r'"{b}\xff\'"', "long": "{b}" + "x" * 300}.get(sys.argv[2], "b")
     ask("SET", key, "1", "PX", "150")
     code = ask("GET", key)
-    assert time.time() < start + 0.1 if "ignoring" in sys.argv else code == "1", "no code"
+    assert not RETRIES if "ignoring" in sys.argv else code == "1", "no code"
 
 
 def checks_its_ttl():
@@ -98,6 +100,29 @@ def locks():
     assert len(holders) <= 1, "two holders"
 
 
+def limits_by_clock():
+    """The window is in the key, so a longer TTL changes nothing."""
+    start, counts = time.time(), []
+    for visit in "12":
+        key = f"{{b}}:{int((time.time() - start) * 2)}"
+        ask("INCR", key) if "counting" in sys.argv else ask("SADD", key, visit)
+        ask("PEXPIRE", key, "500")
+        counts.append(ask("GET" if "counting" in sys.argv else "SCARD", key))
+    assert counts == ["1", "2"], "wrong count"
+
+
+def locks_in_two_steps():
+    while ask("SETNX", "b", "1") != "1":
+        time.sleep(5)
+    ask("DEL", "b")
+
+
+def migrates_slowly():
+    ask("DBSIZE")
+    time.sleep(int(sys.argv[2]))
+    moves()
+
+
 def updates_a_session():
     ask("HSET", "b", "user", "1")
     ask("EXPIRE", "b", "30")
@@ -109,7 +134,7 @@ def updates_a_session():
 
 def hides_its_ttl():
     """The TTL is shorter than the back-off, and no arguments show it."""
-    start, how = time.time(), sys.argv[2]
+    how = sys.argv[2]
     if how == "script":
         ask("EVAL", "\"return(redis.call('SET','b',1,'PX',150))\"", "1", "{b}:declared")
     elif how == "refused":
@@ -120,7 +145,7 @@ def hides_its_ttl():
         for field in ("first", "second"):
             ask("HPEXPIRE", "b", "150", "FIELDS", "1", field)
     value = ask("HGET", "b", "second") if how == "fields" else ask("GET", "b")
-    assert time.time() < start + 0.1 if "ignoring" in sys.argv else value == "1", "no value"
+    assert not RETRIES if "ignoring" in sys.argv else value == "1", "no value"
 
 
 def logs_out():
@@ -200,17 +225,15 @@ def is_impatient():
 
 
 def sends_script():
-    start = time.time()
     ask("GET", "b")
     ask("EVALSHA", "1" * 40, "1", "b")
     ask("EVAL", "return(1)", "1", "b") if "again" in sys.argv else None
-    assert time.time() < start + 2, "too slow"
+    assert len(RETRIES) < 10, "too many retries"
 
 
 def guesses():
-    start = time.time()
     ask("GET", "b")
-    assert time.time() < start + 1 or ask("GET", "{b}:other"), "a wrong guess after reconnect"
+    assert len(RETRIES) < 6 or ask("GET", "{b}:other"), "a wrong guess after reconnect"
 
 
 def two_tests():

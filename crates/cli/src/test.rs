@@ -176,8 +176,17 @@ fn plan(venue: &dyn Venue, arguments: &TestArguments, kind: CommandKind) -> Resu
         }
     };
     if calm.ending != Ending::Passed {
-        let how = if calm.ending == Ending::Hangs { "does not end" } else { "fails" };
-        return Err(with_output(format!("the command {how} even without faults, so none was tried; {help}")));
+        let seconds = calm.summary.sim_ns / 1_000_000_000;
+        let (how, advice) = match calm.ending {
+            Ending::Hangs => (
+                format!("still runs after {seconds}s"),
+                format!("if it needs longer, add --set until={}s; ", 10 * seconds),
+            ),
+            _ => ("fails".to_owned(), String::new()),
+        };
+        return Err(with_output(format!(
+            "the command {how} even without faults, so none was tried; {advice}{help}"
+        )));
     }
     let mut search = Search::plan(venue.base(), &calm.summary, &venue.abilities(&calm)).ok_or_else(|| {
         with_output(format!("the command got no request served, so no fault was tried; {help}"))

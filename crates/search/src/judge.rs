@@ -11,13 +11,15 @@
 //! | depends | No request failed for good, and the only reply that differs from those without faults is a shorter TTL. |
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
+//! | depends | No request failed for good, no key lost its TTL, and the failure also occurs if all applications are merely paused (`delays`). |
 //!
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
 //! The program may ignore what it sees, so a lost write or an expiry is then checked by further runs (`control`).
 //! *Only delayed* means that none failed for good or was given up, and that there was no scan, subscription or WATCH. If a
-//! write ran twice, no delay is an excuse, and a missed message only under two faults. Each row has a twin in `tests` that stays a bug.
+//! write ran twice, a delay is an excuse only in the last row, and a missed message only under two faults. Each row has a twin in `tests` that stays a bug.
 
 mod control;
+mod delays;
 mod dependence;
 mod evidence;
 mod expiries;
@@ -140,6 +142,7 @@ impl Search {
             faults: self.outline().injections[index].iter().map(|(fault, _)| *fault).collect(),
             calm,
             without_faults,
+            can_pause: self.can_pause(),
             // The caller may have changed its length.
             keeping_writes: self.keeping_writes(index).map(|it| Scenario { until: scenario.until, ..it }),
         };
@@ -153,6 +156,7 @@ struct Judge<'a> {
     /// The applications of the run without faults.
     calm: &'a [Application],
     without_faults: &'a Scenario,
+    can_pause: bool,
     /// The same fault, without its loss of writes.
     keeping_writes: Option<Scenario>,
 }

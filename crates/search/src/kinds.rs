@@ -7,6 +7,7 @@ use rcsim_observe::{Application, LoggedRequest, RequestLog};
 use rcsim_protocol::conversation::is_queued;
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
+use rcsim_report::requests::HANDSHAKES;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::RequestMoment;
 use serde_json::{Value, json};
@@ -20,6 +21,8 @@ const TTL_QUERIES: [&str; 8] =
 const WITH_CHANNEL: [&str; 3] = ["PUBLISH", "SUBSCRIBE", "PSUBSCRIBE"];
 /// The further commands without keys that an application depends on. All others are a library's own, or a test's clean-up.
 const WITHOUT_KEYS: [&str; 6] = ["SCAN", "KEYS", "WAIT", "EVAL", "EVALSHA", "FCALL"];
+/// The commands that only end what another has begun.
+const ENDINGS: [&str; 5] = ["DISCARD", "UNWATCH", "UNSUBSCRIBE", "PUNSUBSCRIBE", "RESET"];
 
 /// A request, with the commands of its transaction if it is EXEC.
 #[derive(Clone, Debug)]
@@ -68,6 +71,18 @@ pub(crate) fn group<'a>(application: &'a Application, secrets: &Secrets) -> Vec<
         kinds[index].1.push(call);
     }
     kinds
+}
+
+/// The names of the commands that belong to no kind, and yet are no handshakes.
+pub(crate) fn left_out(applications: &[Application]) -> BTreeSet<String> {
+    let is_left_out = |call: &Call<'_>| {
+        call.has_result()
+            && !call.is_any(&HANDSHAKES)
+            && !call.is_any(&ENDINGS)
+            && call.kind(&Secrets::default()).is_none()
+    };
+    let all = applications.iter().flat_map(|it| calls(&it.requests)).filter(is_left_out);
+    all.map(|call| String::from_utf8_lossy(call.command.name()).to_ascii_uppercase()).collect()
 }
 
 impl<'a> Call<'a> {

@@ -41,6 +41,7 @@ pub struct Search {
     base: Scenario,
     /// Whether the other masters are a majority if one dies.
     can_elect: bool,
+    can_pause: bool,
     /// As they were in the run without faults.
     applications: Vec<Application>,
     /// Each with the index of its application.
@@ -69,7 +70,7 @@ struct AimedFault {
     /// Its number in the run without faults.
     request: u64,
     is_first: bool,
-    /// That of an outage or a pause.
+    /// That of an outage or a pause, or of the work that a restarted application does again.
     length: Span,
 }
 
@@ -131,7 +132,8 @@ impl Search {
         let until = Span::from_secs(end_ns.div_ceil(1_000_000_000)).saturating_add(MARGIN).max(base.until);
         let base = Scenario { until, seed: Some(calm.seed), ..base.clone() };
         let (applications, can_elect) = (applications.to_vec(), masters(calm).count() > 2);
-        Some(Search { base, can_elect, applications, kinds, injections, outline, suite: None })
+        let can_pause = abilities.can_pause;
+        Some(Search { base, can_elect, can_pause, applications, kinds, injections, outline, suite: None })
     }
 
     /// What a report needs to know of it.
@@ -160,6 +162,10 @@ impl Search {
     /// The scenario of the run without faults, and its applications.
     pub(crate) fn without_faults(&self) -> (&Scenario, &[Application]) {
         (&self.base, &self.applications)
+    }
+
+    pub(crate) const fn can_pause(&self) -> bool {
+        self.can_pause
     }
 
     /// The scenario of an injection whose fault can lose writes, changed so that it does not.
@@ -229,7 +235,10 @@ impl Surroundings<'_> {
             Fault::ReplyLost => call.is_write() || call.is_any(&["PUBLISH", "SPUBLISH"]),
             Fault::WriteLost => call.is_write() && has_replica,
             Fault::ReplicaLags => call.is_write() && has_replica && self.uses_replicas,
-            Fault::Killed => call.is_write() && self.can_kill,
+            Fault::Killed => {
+                return (call.is_write() && self.can_kill)
+                    .then(|| Span::from_secs(request.sent_ns / 1_000_000_000));
+            }
             Fault::Reset | Fault::Freeze => true,
             Fault::SubscriberReset => call.is_subscription(),
             Fault::SlotHalfMoved | Fault::SlotMoved => masters > 1 && call.keys().next().is_some(),
@@ -327,11 +336,13 @@ fn not_tried(calm: &Summary, has_long_ttl: bool) -> Vec<String> {
     let lacks_replica =
         masters(calm).any(|master| calm.nodes.iter().all(|it| it.master.as_ref() != Some(&master.name)));
     let forgotten: u64 = calm.judgement().applications().iter().map(|it| it.requests.forgotten()).sum();
+    let left_out = Vec::from_iter(kinds::left_out(calm.judgement().applications()));
     let all = [
         (
             lacks_replica || masters(calm).count() < 3,
             "the death of a master that no replica can replace".to_owned(),
         ),
+        (!left_out.is_empty(), format!("faults at {}", left_out.join(", "))),
         (has_long_ttl, format!("pauses past a TTL of over {LONGEST_PAUSE}")),
         (
             forgotten > 0,

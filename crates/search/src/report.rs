@@ -61,8 +61,18 @@ impl<'a> Report<'a> {
     pub fn new(outline: &'a Outline, results: &'a Results, due: usize, accepted: &'a Accepted) -> Report<'a> {
         let mut failures =
             Vec::from_iter(results.iter().filter_map(|(index, it)| Some((*index, it.failure()?))));
-        let group = |it: &'a Failure| (&*it.group, accepted.covers(&it.id));
-        failures.shared_sort_by_key(|(index, it)| (group(it), it.repeats == Some(false), *index));
+        let mut hangs = failures.clone();
+        hangs.retain(|(_, it)| it.outcome == Outcome::NeverRecovers);
+        let group = |&(index, it): &(usize, &'a Failure)| {
+            // A hang has no message, so that of two faults joins that of either alone.
+            let is_part = |other: usize| {
+                outline.injections[other].iter().all(|it| outline.injections[index].contains(it))
+            };
+            let first =
+                hangs.iter().find(|(other, _)| it.outcome == Outcome::NeverRecovers && is_part(*other));
+            (&*first.map_or(it, |(_, it)| it).group, accepted.covers(&it.id))
+        };
+        failures.shared_sort_by_key(|it| (group(it), it.1.repeats == Some(false), it.0));
         let finding = |same: &[(usize, &'a Failure)]| {
             let (index, failure) = same[0];
             let (is_accepted, file_name) = (accepted.covers(&failure.id), file_name(outline, index, failure));
@@ -78,7 +88,7 @@ impl<'a> Report<'a> {
             }
         };
         let mut findings =
-            Vec::from_iter(failures.chunk_by(|one, next| group(one.1) == group(next.1)).map(finding));
+            Vec::from_iter(failures.chunk_by(|one, next| group(one) == group(next)).map(finding));
         findings.shared_sort_by_key(|it| {
             (it.is_accepted, it.failure.repeats == Some(false), it.failure.outcome, it.index)
         });

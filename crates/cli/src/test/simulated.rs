@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use rcsim_driver::Launcher;
 use rcsim_explore::injections::Extent;
 use rcsim_runner::{Options, Servers};
-use rcsim_scenario::{ActionKind, Entry, Scenario};
+use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
 use rcsim_search::{Abilities, Ending, Observed, Watch};
 
 use super::{Venue, around_file, default_source};
@@ -70,7 +70,7 @@ impl<'a> Simulated<'a> {
     }
 
     /// Why the command is not killed; `None` if it can be.
-    fn obstacle_to_killing(&self) -> Option<&'static str> {
+    fn obstacle_to_killing(&self, calm: &Observed) -> Option<&'static str> {
         let names = self.arguments.program.words.iter().filter_map(|word| word.rsplit('/').next());
         if names
             .flat_map(|name| name.split(|it: char| !it.is_alphabetic()))
@@ -81,9 +81,12 @@ impl<'a> Simulated<'a> {
         let mut twice = self.base.clone();
         let first = twice.timeline.iter().find(|entry| is_command(entry))?.clone();
         twice.timeline.push(Entry { id: format!("{}-again", first.id), ..first });
-        let passes =
-            self.run_part(&twice, Extent::Needed(None)).is_ok_and(|run| run.ending == Ending::Passed);
-        (!passes).then_some("killing the program, which cannot run twice on the same data")
+        twice.until = twice.until.saturating_add(Span::from_nanos(calm.summary.sim_ns));
+        match self.run_part(&twice, Extent::Needed(None)).map(|run| run.ending) {
+            Ok(Ending::Passed) => None,
+            Ok(_) => Some("killing the program, which cannot run twice on the same data"),
+            Err(_) => Some("killing the program, whose second run on the same data could not be judged"),
+        }
     }
 }
 
@@ -106,7 +109,7 @@ impl Venue for Simulated<'_> {
     }
 
     fn abilities(&self, calm: &Observed) -> Abilities {
-        let obstacle = self.obstacle_to_killing();
+        let obstacle = self.obstacle_to_killing(calm);
         let has_others = calm.summary.judgement().applications().iter().any(|it| it.name != programs::HOST);
         let not_tried =
             obstacle.into_iter().chain(has_others.then_some("killing the scenario's other programs"));

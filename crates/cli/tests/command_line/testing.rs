@@ -74,8 +74,8 @@ fn the_outcomes_are_kept_apart() {
             5,
             "node-dies gave up while a node was down; node-frozen gave up on a late reply".to_owned(),
         ),
-        ("sends_script again", 5, "node-dies depends on timing: too slow".to_owned()),
-        ("sends_script", 1, "node-dies wrong result: too slow".to_owned()),
+        ("sends_script again", 5, "node-dies depends on timing: too many retries".to_owned()),
+        ("sends_script", 1, "node-dies wrong result: too many retries".to_owned()),
         ("guesses", 1, "node-dies wrong result: a wrong guess after reconnect".to_owned()),
         ("caches", 5, format!("{lost}: not cached; app-paused {expired}: not cached")),
         (
@@ -111,7 +111,6 @@ fn a_loss_excuses_a_failure_only_if_the_program_minds_it() {
     for (application, fault, expected) in [
         ("cleans_up", "write-lost", "wrong-result"),
         ("cleans_up counting", "write-lost", "depends"),
-        ("cleans_up expiring", "app-paused", "wrong-result"),
         ("cleans_up expiring counting", "app-paused", "depends"),
     ] {
         let report = search(&folder, "", application, 1);
@@ -180,6 +179,39 @@ fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
 
 #[test]
 #[ignore = "slow"]
+fn a_window_that_ends_during_a_delay_is_no_wrong_result() {
+    let folder = workplace("test-windows");
+    let other =
+        r#"{ "at": "0s", "exec": ["./python", "-S", "shop.py", "counts", "lenient"], "as": "other" }"#;
+    for options in [String::new(), format!("lost.json --allow-exec --set 'timeline=[{other}]'")] {
+        let report = search(&folder, &options, "limits_by_clock", 5);
+        assert!(findings(&report).iter().any(|it| it.ends_with("on timing: wrong count")), "{report}");
+    }
+    let found = findings(&search(&folder, "", "limits_by_clock counting", 1));
+    assert_eq!(found[0], "reply-lost wrong result: wrong count");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_hang_is_found_after_a_restart_and_is_one_finding_with_a_second_fault() {
+    let found = findings(&search(&workplace("test-hangs"), "", "locks_in_two_steps", 1));
+    assert_eq!(found, ["reply-lost never recovers: reply lost", "app-killed never recovers: app killed"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_long_program_is_killed_too_and_gets_the_time_to_start_again() {
+    let folder = workplace("test-long");
+    let report = search(&folder, "", "migrates_slowly 350", 1);
+    let bugs = Vec::from_iter(findings(&report).into_iter().filter(|it| !it.contains("depends")));
+    assert_eq!(bugs, ["app-killed wrong result: the job is half done"]);
+    assert!(report["not_tried"].to_string().contains("faults at DBSIZE"), "{report}");
+    let longer = bash(&folder, &format!("rcsim test -- {SHOP} migrates_slowly 400"), 2);
+    assert_says(&longer, &["still runs after 360s", "--set until=3600s"]);
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_pause_before_a_write_outlasts_the_ttl_of_its_key() {
     let found = findings(&search(&workplace("test-own-ttl"), "", "updates_a_session", 1));
     assert_eq!(found[0], "app-paused-before wrong result: the session lasts for ever");
@@ -194,7 +226,11 @@ fn the_ttls_that_count_on_a_binary_are_those_that_it_has_set() {
     {
         let report = search(&folder, server, &format!("hides_its_ttl {application}"), code);
         assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
-        assert_eq!(outcome(&report, "app-paused"), expected, "{application}");
+        assert_eq!(
+            outcome(&report, "app-paused"),
+            if code == 1 { "passed" } else { "depends" },
+            "{application}"
+        );
         let runs = report["runs"].as_array().unwrap().iter();
         assert_eq!(runs.filter(|it| it["faults"][0]["fault"] == "write-lost").count(), 1, "{application}");
     }

@@ -48,6 +48,12 @@ impl Judge<'_> {
                 })
             }
         };
+        // A run that keeps its writes has had these checks itself.
+        if found.as_ref().is_some_and(|it| it.outcome == Outcome::WrongResult && !it.keeps_writes)
+            && let Some(evidence) = self.evidence_of_timing(seen, scenario, rerun)
+        {
+            return seen.failure_of_timing(scenario, &evidence);
+        }
         found.unwrap_or_else(|| {
             let mut failure = seen.failure(scenario);
             failure.requests.last_mut().into_iter().for_each(|evidence| evidence.push_str(NOT_CHECKED));

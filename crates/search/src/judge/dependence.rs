@@ -10,6 +10,8 @@ use super::reading::Expiry;
 use super::{Ending, Observed, names_timeout};
 use crate::kinds::Call;
 
+pub(super) const ON_TIMING: &str = "on timing";
+
 pub(super) struct Dependence<'a> {
     /// The words after "depends".
     pub(super) occasion: &'static str,
@@ -28,7 +30,7 @@ impl<'a> Dependence<'a> {
         failure: &ProgramFailure,
         expiry: Expiry,
     ) -> Option<Dependence<'a>> {
-        let (lost, timing) = ("on a write that Redis may lose", "on timing");
+        let lost = "on a write that Redis may lose";
         let found = |occasion, witness: Option<&Call<'a>>, evidence, loss| {
             Some(Dependence { occasion, witness: witness.cloned(), evidence, loss })
         };
@@ -67,13 +69,18 @@ impl<'a> Dependence<'a> {
                 true => "was late and found a shorter TTL; no other reply has changed",
                 false => "was late and may have found a shorter TTL; no other reply has changed",
             };
-            found(timing, Some(call), words, None)
+            found(ON_TIMING, Some(call), words, None)
         } else if !evidence.is_only_delayed() {
             None
         } else if let Some(call) = evidence.still_waiting() {
-            found(timing, Some(call), "was unanswered to the end; check that no timeout was swallowed", None)
+            found(
+                ON_TIMING,
+                Some(call),
+                "was unanswered to the end; check that no timeout was swallowed",
+                None,
+            )
         } else {
-            found(timing, None, "the replies were late, but the same as without faults", None)
+            found(ON_TIMING, None, "the replies were late, but the same as without faults", None)
                 .filter(|_| evidence.has_calm_results())
         }
     }

@@ -123,6 +123,12 @@ impl<'a> Evidence<'a> {
         self.failed_requests().next().is_some()
     }
 
+    /// The same, apart from errors that the run without faults gets too, such as BUSYGROUP.
+    pub(super) fn has_new_failed_request(&self) -> bool {
+        let is_usual = |reply| self.calm.iter().any(|it| it.request.received() == Some(reply));
+        self.failed_requests().any(|it| !it.received().is_some_and(is_usual))
+    }
+
     /// The first failed request, if all have failed only in that their sender has stopped waiting, and it was not killed.
     pub(super) fn given_up(&self) -> Option<&Call<'a>> {
         let may_have_chosen =

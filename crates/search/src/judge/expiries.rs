@@ -146,7 +146,7 @@ impl<'a> Evidence<'a> {
     }
 
     /// The expired keys that were written again, and then seen to last for ever.
-    fn keys_that_lost_their_ttl(&self) -> BTreeSet<&'a [u8]> {
+    pub(super) fn keys_that_lost_their_ttl(&self) -> BTreeSet<&'a [u8]> {
         let mut ttls = Ttls::default();
         self.calls_on_data().for_each(|call| _ = ttls.follow(call, self.start_ns, self.ran_by_ns(call)));
         ttls.lasting

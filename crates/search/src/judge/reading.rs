@@ -5,7 +5,7 @@ use rcsim_report::escape::in_line;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::Scenario;
 
-use super::dependence::{Dependence, evidence_line};
+use super::dependence::{Dependence, ON_TIMING, evidence_line};
 use super::evidence::Evidence;
 use super::losses::Loss;
 use super::{Ending, LONGEST_ID_MESSAGE, Observed, names_timeout};
@@ -113,11 +113,26 @@ impl<'a> Reading<'a> {
     }
 
     pub(super) fn failure(&self, scenario: &Scenario) -> Failure {
-        let (failure, outcome) = (self.later.as_ref().unwrap_or(&self.first), self.outcome);
+        self.failure_with((self.outcome, &self.occasion), self.remark(), scenario)
+    }
+
+    /// The same if further evidence has shown that it depends on timing.
+    pub(super) fn failure_of_timing(&self, scenario: &Scenario, evidence: &str) -> Failure {
+        let remark = evidence_line((None, evidence), &Secrets::default());
+        self.failure_with((Outcome::Depends, ON_TIMING), Some(remark), scenario)
+    }
+
+    fn failure_with(
+        &self,
+        (outcome, occasion): (Outcome, &str),
+        remark: Option<String>,
+        scenario: &Scenario,
+    ) -> Failure {
+        let failure = self.later.as_ref().unwrap_or(&self.first);
         let secrets = Secrets::of(&self.run.summary);
         let shown = |text: &str| String::from_iter(secrets.masked(text).chars().take(LONGEST_LINE));
         let (line, test) = (shown(&failure.line), failure.test.as_deref().map(shown));
-        let title = outcome.title(&self.occasion);
+        let title = outcome.title(occasion);
         let (id, group) = if self.run.ending == Ending::Hangs {
             (format!("{title}: {}", COLUMNS[self.fault.column()].replace("- ", "")), None)
         } else if outcome != Outcome::GaveUp || self.later.is_some() {
@@ -134,11 +149,11 @@ impl<'a> Reading<'a> {
             group: group.unwrap_or_else(|| id.clone()),
             id: in_line(&id).into_owned(),
             outcome,
-            occasion: self.occasion.clone(),
+            occasion: occasion.to_owned(),
             test,
             line,
             place: failure.place.clone(),
-            requests: self.requests().into_iter().chain(self.remark()).collect(),
+            requests: self.requests().into_iter().chain(remark).collect(),
             scenario: scenario.to_json(),
             keeps_writes: false,
             is_unchecked: false,

@@ -4,6 +4,7 @@
 //! `hit` by the fault, `lost`, `#` with a connection, `@` with a node, `KEY:MS` for a new TTL, `field` if that is a field's, and `direct`, `later` or `overdue`
 //! for a resend.
 
+mod delays;
 mod expiries;
 
 use rcsim_node::{key_words_of, may_change_keys};
@@ -171,6 +172,7 @@ fn with_controls(faults: &[Fault], calm: &str, run: &Observed, controls: Vec<Obs
         faults: faults.to_vec(),
         calm: &[application(calm)],
         without_faults: &scenario,
+        can_pause: true,
         keeping_writes: Some(Scenario::named("kept")),
     };
     let mut rerun = |_| controls.next().map(|run| with_key_change(run, ActionKind::Session, true));

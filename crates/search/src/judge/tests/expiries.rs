@@ -15,7 +15,7 @@ fn an_expiry_is_no_excuse_if_it_is_neither_enough_nor_needed() {
     let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
     let run = |(record, output)| observed(&[PausedAfter], record, output);
     for (deleted, longer, expected) in [
-        ((gone, PASSES), (there, CHECK), WRONG),
+        ((gone, PASSES), (there, CHECK), TIMING),
         ((gone, CHECK), (there, CHECK), EXPIRED),
         ((there, PASSES), (there, CHECK), EXPIRED),
         ((gone, PASSES), (there, PASSES), EXPIRED),
@@ -32,10 +32,10 @@ fn an_expiry_is_no_excuse_if_it_is_neither_enough_nor_needed() {
 fn a_later_check_of_an_expired_key_does_not_excuse_an_earlier_failure() {
     let (there, gone) = ("PSETEX a 500 1 = OK hit; GET a = 1", "PSETEX a 500 1 = OK hit; GET a = nil");
     let run = |record, line, error| observed(&[PausedAfter], record, &in_test(line, error));
-    for (line, expected) in [(2, Outcome::WrongResult), (1, Outcome::Depends)] {
+    for (line, expected) in [(2, TIMING), (1, EXPIRED)] {
         let controls = vec![run(there, 1, "AssertionError: 2"), run(gone, line, OTHER_CHECK)];
         let found = with_controls(&[PausedAfter], there, &run(gone, 1, "AssertionError: 1"), controls);
-        assert_eq!((found.outcome, &*found.line), (expected, "AssertionError: 1"));
+        assert_eq!((&*found.outcome.title(&found.occasion), &*found.line), (expected, "AssertionError: 1"));
     }
 }
 
@@ -162,11 +162,13 @@ fn a_lock_or_an_idempotency_key_that_is_taken_twice_depends_on_its_ttl() {
     {
         let record = |second| format!("{take} = 1 hit a:500; {take} = {second}; SADD b 1 = 1; {end} = 1");
         let run = |second, output| with_fault_met(observed(&[PausedAfter], &record(second), output));
-        for (longer, expected) in [(PASSES, Outcome::Depends), (CHECK, Outcome::WrongResult)] {
-            let controls = vec![run("0", longer), run("1 a:9000", PASSES)];
-            let found = with_controls(&[PausedAfter], &record("0"), &run("1 a:9000", CHECK), controls);
-            assert_eq!((found.outcome, is_checked(&found)), (expected, true), "{take}, {end}");
-        }
+        let found =
+            with_controls(&[PausedAfter], &record("0"), &run("1 a:9000", CHECK), vec![run("0", PASSES)]);
+        assert_eq!(
+            (&*found.outcome.title(&found.occasion), is_checked(&found)),
+            (EXPIRED, true),
+            "{take}, {end}"
+        );
     }
 }
 
@@ -326,22 +328,22 @@ fn an_expiry_counts_only_if_it_has_changed_a_reply() {
     assert_outcomes(
         &[PausedAfter],
         calm,
-        &[(run, CHECK, EXPIRED), ("PSETEX a 500 1 = OK hit; GET b = nil", CHECK, WRONG)],
+        &[(run, CHECK, EXPIRED), ("PSETEX a 500 1 = OK hit; GET b = nil", CHECK, TIMING)],
     );
     assert_outcomes(
         &[PausedAfter],
         "PSETEX a 500 1 = OK; KEYS * = a",
         &[
             ("PSETEX a 500 1 = OK hit; KEYS * = none", CHECK, EXPIRED),
-            ("PSETEX a 500 1 = OK hit; KEYS * = a", CHECK, WRONG),
-            ("PSETEX a 500 1 = OK hit; WAIT 1 0 = 0", CHECK, WRONG),
+            ("PSETEX a 500 1 = OK hit; KEYS * = a", CHECK, TIMING),
+            ("PSETEX a 500 1 = OK hit; WAIT 1 0 = 0", CHECK, TIMING),
         ],
     );
-    for (between, expected) in [("GET b", EXPIRED), ("SET a 2", WRONG), ("FLUSHALL", WRONG)] {
+    for (between, expected) in [("GET b", EXPIRED), ("SET a 2", TIMING), ("FLUSHALL", TIMING)] {
         let record = |keys| format!("PSETEX a 1500 1 = OK hit; {between} = OK; KEYS * = {keys}");
         assert_outcomes(&[PausedAfter], &record("some"), &[(&record("others"), CHECK, expected)]);
     }
-    assert_outcomes(&[PausedAfter], run, &[(run, CHECK, WRONG)]);
+    assert_outcomes(&[PausedAfter], run, &[(run, CHECK, TIMING)]);
     // The pause has not come, so this is only a reset.
     let pair = |record, output| observed(&[Reset, PausedAfter], record, output);
     let controls = vec![pair("PSETEX a 500 1 = OK hit; GET a = 1", OTHER_CHECK), pair(run, PASSES)];
