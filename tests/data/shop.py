@@ -210,6 +210,25 @@ def leaves_a_thread():
     assert done, "not yet"
 
 
+def waits_for_a_worker():
+    import _thread
+
+    done = []
+
+    def work():
+        try:
+            done.append(ask("SET", "b", "1"))
+            if "fragile" in sys.argv:
+                socket.create_connection((b"n1", 6379)).close()
+                done.append(ask("GET", "b", tries=3))
+        except OSError:
+            pass
+
+    _thread.start_new_thread(work, ())
+    time.sleep(30 if "fragile" in sys.argv else 0.7)
+    assert len(done) > ("fragile" in sys.argv), "timed out" if "loudly" in sys.argv else "not yet"
+
+
 def never_recovers():
     while True:
         try:

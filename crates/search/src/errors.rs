@@ -5,7 +5,7 @@ use rcsim_protocol::Reply;
 use rcsim_protocol::conversation::Rejection;
 
 /// How operating systems and client libraries word a connection that is lost, refused or silent, in lower case.
-const CONNECTION_WORDS: [&str; 36] = [
+const CONNECTION_WORDS: [&str; 39] = [
     "econnreset",
     "econnrefused",
     "econnaborted",
@@ -14,7 +14,10 @@ const CONNECTION_WORDS: [&str; 36] = [
     "etimedout",
     "connection refused",
     "connection reset",
-    "connection closed",
+    "connection close",
+    "connection is aborted",
+    "node is disconnected",
+    "enableofflinequeue",
     "connection is closed",
     "connection lost",
     "connection dropped",

@@ -4,7 +4,7 @@
 //!
 //! | Outcome | Evidence |
 //! |---|---|
-//! | gave up | A request got an error or no reply, and the failure names that error. Outside of a test, it was not sent again with success. |
+//! | gave up | A request got an error or no reply, and the failure names that error. Outside of a test, it was not sent again with success. A timeout names it only within 20 s. |
 //! | depends | An acknowledged write was lost, under a fault that can replace a master, and a later request *saw* its key. |
 //! | depends | A message was published on a channel whose subscriber was reconnecting. |
 //! | depends | A request saw a key whose TTL had ended since the fault. After a pause, a key does not count if it was seen to last for ever, unless the exception is one for expiry. |
@@ -12,11 +12,12 @@
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //! | depends | No request failed for good, no key lost its TTL, and the failure also occurs if all applications are merely paused (`delays`). |
+//! | depends | A node was down, and the failure also occurs, with a request still waiting, if it is frozen while the client retries. |
 //!
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
 //! The program may ignore what it sees, so a lost write or an expiry is then checked by further runs (`control`).
 //! *Only delayed* means that none failed for good or was given up, and that there was no scan, subscription or WATCH. If a
-//! write ran twice, a delay is an excuse only in the last row, and a missed message only under two faults. Each row has a twin in `tests` that stays a bug.
+//! write ran twice, a delay is an excuse only by a pause, and a missed message only under two faults. Each row has a twin in `tests` that stays a bug.
 
 mod control;
 mod delays;
@@ -30,7 +31,8 @@ mod shorter_ttls;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use rcsim_observe::program_failure::ProgramFailure;
+use rcsim_observe::program_failure::{ProgramFailure, without_colours};
+use rcsim_observe::summary::{ProgramRun, Said};
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
@@ -39,6 +41,7 @@ use crate::Search;
 use crate::errors::TIMEOUT_WORDS;
 use crate::fault::Fault;
 use crate::result::InjectionResult;
+use crate::suite::marks_failed_test;
 use evidence::Evidence;
 use reading::{Expiry, Reading};
 
@@ -177,7 +180,11 @@ impl Judge<'_> {
         let (summary, (output, failures)) = (&run.summary, run.failures()?);
         let started = self.faults.iter().copied().filter(|fault| has_come(*fault, summary)).collect();
         let first = failures.first().cloned().unwrap_or_default();
-        let evidence = Evidence::of(summary.judgement().applications(), self.calm, started, (output, first))?;
+        let failed_ns =
+            summary.programs.iter().rfind(|it| it.shown() == output).and_then(|it| time_of(&first, it));
+        let mut evidence =
+            Evidence::of(summary.judgement().applications(), self.calm, started, (output, first))?;
+        evidence.failed_ns = failed_ns;
         Some(Reading::new((run, self.faults[0]), evidence, &failures, expiry))
     }
 }
@@ -187,6 +194,25 @@ fn has_come(fault: Fault, summary: &Summary) -> bool {
     let is_own = |id: &str| id.rsplit_once('-').is_some_and(|(word, _)| word == fault.word());
     !summary.faults.iter().any(|entry| is_own(&entry.id))
         || summary.faults.iter().any(|entry| is_own(&entry.id) && !entry.started_ns.is_empty())
+}
+
+/// When the first failure was printed, in ns. A test runner may print it long after it has occurred, so only its mark counts.
+fn time_of(failure: &ProgramFailure, run: &ProgramRun) -> Option<u64> {
+    let (mut ended_lines, mut line) = (0, String::new());
+    let shows_it = |said: &&Said| {
+        said.text.split_inclusive('\n').any(|part| {
+            line.push_str(part);
+            let is_shown = match failure.test {
+                Some(_) => marks_failed_test(without_colours(&line).trim_end()),
+                None => !failure.span.is_empty() && ended_lines >= failure.span.start,
+            };
+            if part.ends_with('\n') {
+                (ended_lines, line) = (ended_lines + 1, String::new());
+            }
+            is_shown
+        })
+    };
+    run.output.iter().find(shows_it).map(|said| said.at_ns)
 }
 
 fn names_timeout(failure: &ProgramFailure) -> bool {

@@ -177,6 +177,14 @@ impl<'a> Call<'a> {
         Some(Kind { name, key_pattern: key.map(|key| pattern::of_key(key, secrets)), body })
     }
 
+    /// The `when` that selects it in a further run.
+    pub(crate) fn trigger(&self, sender: &Application, moment: RequestMoment) -> Option<Value> {
+        let mut when =
+            self.kind(&Secrets::default())?.trigger(&sender.requests, self.request.number, moment, false);
+        when["host"] = sender.name.clone().into();
+        Some(when)
+    }
+
     pub(crate) fn has_result(&self) -> bool {
         self.request.reply.as_ref().is_some_and(|reply| !reply.is_error() && !is_queued(reply))
     }

@@ -354,7 +354,7 @@ fn not_tried(calm: &Summary, has_long_ttl: bool) -> Vec<String> {
 }
 
 /// Long enough for a failover, so that no master comes back empty.
-fn outage(scenario: &Scenario) -> Span {
+pub(crate) fn outage(scenario: &Scenario) -> Span {
     Span::from_millis(2 * node_timeout_ms(scenario) + 4_000)
 }
 

@@ -193,6 +193,18 @@ fn a_window_that_ends_during_a_delay_is_no_wrong_result() {
 
 #[test]
 #[ignore = "slow"]
+fn a_worker_that_still_retries_is_told_from_one_that_has_ended() {
+    let folder = workplace("test-workers");
+    assert_eq!(outcome(&search(&folder, "", "waits_for_a_worker", 5), "node-dies"), "depends");
+    for application in ["waits_for_a_worker fragile", "waits_for_a_worker fragile loudly"] {
+        let report = search(&folder, "", application, 1);
+        assert_eq!(outcome(&report, "node-dies"), "wrong-result", "{application}");
+        assert_eq!(outcome_of_reset(&report, "GET"), "wrong-result", "{application}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
 fn a_hang_is_found_after_a_restart_and_is_one_finding_with_a_second_fault() {
     let found = findings(&search(&workplace("test-hangs"), "", "locks_in_two_steps", 1));
     assert_eq!(found, ["reply-lost never recovers: reply lost", "app-killed never recovers: app killed"]);

@@ -2,8 +2,8 @@
 
 use rcsim_observe::Application;
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{Scenario, Span};
-use serde_json::json;
+use rcsim_scenario::{ActionKind, RequestMoment, Scenario, Span};
+use serde_json::{Value, json};
 
 use super::evidence::{Evidence, work_of};
 use super::losses::Loss;
@@ -11,7 +11,7 @@ use super::reading::{Expiry, Reading};
 use super::{Judge, Rerun};
 use crate::fault::Fault;
 use crate::kinds::Call;
-use crate::plan::append_entry;
+use crate::plan::{append_entry, outage};
 
 /// Latency alone varies by less, in ns.
 const SHORTEST_DELAY_NS: u64 = 10_000_000;
@@ -24,10 +24,50 @@ impl Judge<'_> {
         scenario: &Scenario,
         rerun: Rerun<'_>,
     ) -> Option<String> {
+        let evidence = &seen.evidence;
+        if evidence.faults.contains(&Fault::Killed)
+            || evidence.has_lost_ttl()
+            || evidence.has_retried_with_new_arguments()
+        {
+            return None;
+        }
+        self.evidence_of_pause(seen, scenario, rerun)
+            .or_else(|| self.evidence_of_freeze(seen, scenario, rerun))
+    }
+
+    /// The wire does not show whether a client has given up or would have retried once more.
+    fn evidence_of_freeze(
+        &self,
+        seen: &Reading<'_>,
+        scenario: &Scenario,
+        rerun: Rerun<'_>,
+    ) -> Option<String> {
+        let (evidence, ledger) = (&seen.evidence, &seen.run.summary.faults);
+        let (hit, moment) = evidence.calls.iter().find_map(|call| {
+            match ledger.get(call.request.fault? as usize)?.action_kind()? {
+                ActionKind::Crash => Some((call, RequestMoment::Before)),
+                ActionKind::LoseWrite => Some((call, RequestMoment::After)),
+                _ => None,
+            }
+        })?;
+        let ends_ns = Vec::from_iter(evidence.ends_of_failed_attempts_ns());
+        let back_off_ns =
+            ends_ns.windows(2).map(|pair| pair[1] - pair[0]).max().filter(|_| !evidence.has_run_twice())?;
+        let retried_ns = ends_ns.last()?.saturating_sub(hit.request.sent_ns) + 2 * back_off_ns;
+        let length = Span::from_millis(retried_ns.div_ceil(1_000_000)).min(outage(scenario));
+        let mut entry = Fault::Freeze.actions(length).pop()?;
+        entry["when"] = hit.trigger(evidence.sender_of(hit)?, moment)?;
+        let run = rerun(self.with_only(scenario.clone(), Fault::Freeze, entry)?)?;
+        let judge = self.of_control(Fault::Freeze);
+        let control = judge.read(&run, Expiry::IsIgnored).filter(|it| it.fails_like(seen))?.evidence;
+        (control.still_waiting().is_some() && !control.has_new_failed_request() && !control.has_run_twice())
+            .then(|| format!("it also fails, without an error, if the node only stands still for {length}"))
+    }
+
+    fn evidence_of_pause(&self, seen: &Reading<'_>, scenario: &Scenario, rerun: Rerun<'_>) -> Option<String> {
         let (evidence, has_run_twice) = (&seen.evidence, seen.evidence.has_run_twice());
         // A client times out and resends if it is held up. What that does by itself shows in the run with a lost reply.
-        let is_other_harm = evidence.has_lost_request_or_ttl() || has_run_twice && !evidence.is_held_up();
-        if !self.can_pause || evidence.faults.contains(&Fault::Killed) || is_other_harm {
+        if !self.can_pause || evidence.has_new_failed_request() || has_run_twice && !evidence.is_held_up() {
             return None;
         }
         // If another host runs meanwhile, a pause can also show a race.
@@ -38,7 +78,7 @@ impl Judge<'_> {
             return Some("no request failed or ran twice, so the pause has changed only the time".to_owned());
         }
         let delay = self.longest_delay(evidence)?;
-        let judge = Judge { faults: vec![Fault::PausedAfter], keeping_writes: None, ..*self };
+        let judge = self.of_control(Fault::PausedAfter);
         let mut pauses = delay.after.iter().filter_map(|call| self.with_pause(scenario, call, &delay));
         pauses.find_map(|paused| judge.fails_of_time_alone(seen, paused, rerun))?;
         Some(format!("it also fails if the application is only paused, for {}", delay.length))
@@ -48,9 +88,11 @@ impl Judge<'_> {
     fn fails_of_time_alone(&self, seen: &Reading<'_>, paused: Scenario, rerun: Rerun<'_>) -> Option<()> {
         // The pause makes a request of another thread time out, and its resend must not explain a write that ran twice.
         let is_alike = |it: &Reading<'_>| {
+            let have_both_run_twice = it.evidence.has_run_twice() && seen.evidence.has_run_twice();
             it.fails_like(seen)
-                && !it.evidence.has_lost_request_or_ttl()
-                && !(it.evidence.has_run_twice() && seen.evidence.has_run_twice())
+                && !it.evidence.has_new_failed_request()
+                && !it.evidence.has_lost_ttl()
+                && !have_both_run_twice
         };
         let run = rerun(paused.clone())?;
         let control = self.read(&run, Expiry::Excuses).filter(is_alike)?;
@@ -61,14 +103,21 @@ impl Judge<'_> {
 
     /// The scenario without faults, in which all applications stand still after a call.
     fn with_pause(&self, scenario: &Scenario, call: &Call<'_>, delay: &Delay<'_>) -> Option<Scenario> {
-        let mut paused = Scenario { timeline: self.without_faults.timeline.clone(), ..scenario.clone() };
-        let (kind, Application { name, requests, .. }) = (call.kind(&Secrets::default())?, delay.sender);
-        let mut when = kind.trigger(requests, call.request.number, Fault::PausedAfter.moment(), false);
-        when["host"] = name.clone().into();
-        let hosts = Vec::from_iter(self.calm.iter().map(|it| &it.name));
+        let (mut paused, hosts) = (scenario.clone(), Vec::from_iter(self.calm.iter().map(|it| &it.name)));
         hosts.iter().for_each(|host| paused.add_host(host));
+        let when = call.trigger(delay.sender, Fault::PausedAfter.moment())?;
         let entry = json!({ "when": when, "pause": hosts, "for": delay.length.to_string() });
-        append_entry(&mut paused, Fault::PausedAfter.word(), entry).map(|()| paused)
+        self.with_only(paused, Fault::PausedAfter, entry)
+    }
+
+    /// Replaces the faults of a scenario by one.
+    fn with_only(&self, mut scenario: Scenario, fault: Fault, entry: Value) -> Option<Scenario> {
+        scenario.timeline.clone_from(&self.without_faults.timeline);
+        append_entry(&mut scenario, fault.word(), entry).map(|()| scenario)
+    }
+
+    fn of_control(&self, fault: Fault) -> Judge<'_> {
+        Judge { faults: vec![fault], keeping_writes: None, ..*self }
     }
 
     fn longest_delay(&self, evidence: &Evidence<'_>) -> Option<Delay<'_>> {
@@ -103,13 +152,37 @@ impl<'a> Delay<'a> {
 }
 
 impl Evidence<'_> {
-    fn has_lost_request_or_ttl(&self) -> bool {
-        self.has_new_failed_request() || !self.keys_that_lost_their_ttl().is_empty()
+    fn has_lost_ttl(&self) -> bool {
+        !self.keys_that_lost_their_ttl().is_empty()
     }
+
+    /// Whether the first departure from the run without faults is a further write of the same kind, as with a new ID after
+    /// a timeout of the program's own.
+    fn has_retried_with_new_arguments(&self) -> bool {
+        let kind = |call: &Call<'_>| call.kind(&Secrets::default());
+        let [calls, calm] =
+            [&self.calls, &self.calm].map(|all| Vec::from_iter(all.iter().filter(|it| is_answered(it))));
+        let same = calls
+            .iter()
+            .zip(&calm)
+            .take_while(|(it, usual)| kind(it) == kind(usual) && it.request.reply == usual.request.reply)
+            .count();
+        let Some(&[last, next]) = same.checked_sub(1).and_then(|at| calls.get(at..=same)) else {
+            return false;
+        };
+        next.is_write()
+            && kind(next) == kind(last)
+            && calm.get(same).is_none_or(|usual| kind(usual) != kind(next))
+            && !next.commands().eq(last.commands())
+    }
+}
+
+fn is_answered(call: &Call<'_>) -> bool {
+    call.has_result() && call.request.received().is_some()
 }
 
 fn answered(application: &Application) -> Vec<Call<'_>> {
     let mut calls = work_of(std::slice::from_ref(application));
-    calls.retain(|it| it.has_result() && it.request.received().is_some());
+    calls.retain(is_answered);
     calls
 }

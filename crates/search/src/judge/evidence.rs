@@ -14,6 +14,9 @@ use crate::fault::Fault;
 use crate::kinds::{Call, calls};
 use crate::suite::marks_failed_test;
 
+/// The longest time for which a client stays silent about a failed request that it still has, in ns. It exceeds the usual back-offs.
+const LONGEST_BACK_OFF_NS: u64 = 20_000_000_000;
+
 /// The requests of all applications in a run.
 pub(super) struct Evidence<'a> {
     pub(super) applications: &'a [Application],
@@ -27,6 +30,8 @@ pub(super) struct Evidence<'a> {
     /// The program's output, and the first failure in it.
     output: &'a str,
     failure: ProgramFailure,
+    /// When that has occurred, if the output shows it.
+    pub(super) failed_ns: Option<u64>,
 }
 
 impl<'a> Evidence<'a> {
@@ -41,7 +46,7 @@ impl<'a> Evidence<'a> {
         let hit = calls.iter().find(|call| call.request.fault.is_some()).map(|call| call.request.sent_ns);
         let may_be_forgotten = applications.iter().any(|it| it.requests.forgotten() > 0);
         let start_ns = hit.or(may_be_forgotten.then_some(0))?;
-        Some(Evidence { applications, faults, calls, calm, start_ns, output, failure })
+        Some(Evidence { applications, faults, calls, calm, start_ns, output, failure, failed_ns: None })
     }
 
     pub(super) fn is_node_down(&self) -> bool {
@@ -60,7 +65,9 @@ impl<'a> Evidence<'a> {
             // Nothing waits for an idle connection, or for a request that was sent again.
             let may_time_out = trouble == Trouble::NodeDown
                 || next.is_none() && (request.subject != RequestSubject::Disconnect || self.is_node_down());
-            Some((next.is_some(), trouble, may_time_out))
+            let is_long_past = *failure == self.failure
+                && request.ended_ns.is_some_and(|ns| Some(ns + LONGEST_BACK_OFF_NS) < self.failed_ns);
+            Some((next.is_some(), trouble, may_time_out && !is_long_past))
         }));
         let named_in = |text: String| {
             let (_, trouble, _) =
@@ -160,6 +167,27 @@ impl<'a> Evidence<'a> {
         self.faults.iter().any(|fault| fault.is_outage())
             && !self.has_failed_request()
             && !self.calls.iter().any(has_state)
+            && !self.ends_in_refusal()
+    }
+
+    /// Whether a connection was refused after the last work, so that a request may have failed without being sent.
+    fn ends_in_refusal(&self) -> bool {
+        let last_ns = self.calls.last().map(|it| it.request.sent_ns);
+        self.attempts().any(|(_, it, _)| it.end == RequestEnd::Refused && Some(it.sent_ns) > last_ns)
+    }
+
+    /// When each request since the fault that got no result has ended, in order and in ns.
+    pub(super) fn ends_of_failed_attempts_ns(&self) -> BTreeSet<u64> {
+        let failed = self.attempts().filter(|(_, it, _)| Trouble::of(it).is_some() && !is_unanswered(it));
+        failed.filter_map(|(_, it, _)| it.ended_ns).collect()
+    }
+
+    /// The application that has sent a call of this run.
+    pub(super) fn sender_of(&self, call: &Call<'_>) -> Option<&'a Application> {
+        let has_it = |it: &&Application| {
+            it.requests.get(call.request.number).is_some_and(|it| std::ptr::eq(it, call.request))
+        };
+        self.applications.iter().find(has_it)
     }
 
     /// The requests since the fault, each with the way in which a later one may repeat it.

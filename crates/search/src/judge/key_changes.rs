@@ -64,14 +64,8 @@ impl Evidence<'_> {
 
     /// The script runs on the master of the key, before the reply to `call`.
     fn add_change(&self, scenario: &mut Scenario, call: &Call<'_>, key: &[u8], script: &str) -> Option<()> {
-        let number = call.request.number;
-        let sender = self
-            .applications
-            .iter()
-            .find(|it| it.requests.get(number).is_some_and(|it| std::ptr::eq(it, call.request)))?;
-        let kind = call.kind(&Secrets::default())?;
-        let mut when = kind.trigger(&sender.requests, number, RequestMoment::BeforeReply, false);
-        when["host"] = sender.name.clone().into();
+        let sender = self.sender_of(call)?;
+        let when = call.trigger(sender, RequestMoment::BeforeReply)?;
         let (mut entry, node) =
             (json!({ "when": when, "must-fire": false }), format!("master-of:{}", key_slot(key)));
         match login(sender) {

@@ -270,8 +270,12 @@ fn a_write_that_ran_twice_is_blamed_for_a_missed_message_only_as_the_single_faul
 #[test]
 fn a_lost_connection_is_no_late_reply() {
     let record = "GET a = reset hit; GET a = ends direct";
-    let cases =
-        [(record, RESET, "gave up on a lost connection"), (record, TIMEOUT, "gave up on a late reply")];
+    let aborted = "AbortError: Command aborted due to connection close";
+    let cases = [
+        (record, RESET, "gave up on a lost connection"),
+        (record, aborted, "gave up on a lost connection"),
+        (record, TIMEOUT, "gave up on a late reply"),
+    ];
     assert_outcomes(&[Reset], "GET a = 1", &cases);
 }
 

@@ -54,3 +54,29 @@ fn a_pause_that_fails_only_by_an_expiry_excuses_nothing() {
         assert_eq!(found.outcome.title(&found.occasion), expected);
     }
 }
+
+#[test]
+fn a_retry_with_a_new_id_is_no_matter_of_timing() {
+    for (second, expected) in
+        [("HSET p y 1 = 1", WRONG), ("HSET p x 1 = 0", TIMING), ("SADD log y = 1", TIMING)]
+    {
+        let record = format!("HSET p x 1 = 1 hit; {second}; HLEN p = 2");
+        assert_outcomes(&[PausedAfter], "HSET p x 1 = 1; HLEN p = 1", &[(&record, CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_failed_request_is_excused_only_if_the_failure_also_comes_while_it_waits() {
+    let mut run = observed(&[Crash], "SET a 1 = reset hit; SET a 1 = CLUSTERDOWN direct", CHECK);
+    run.summary.faults[0].kind = "crash".to_owned();
+    for (record, output, expected) in [
+        ("SET a 1 = waits hit", CHECK, TIMING),
+        ("SET a 1 = waits hit", OTHER_CHECK, WRONG),
+        ("SET a 1 = given-up hit", CHECK, WRONG),
+        ("SET a 1 = OK hit", CHECK, WRONG),
+        ("SET a 1 = OK hit", PASSES, WRONG),
+    ] {
+        let found = with_controls(&[Crash], "SET a 1 = OK", &run, vec![observed(&[Freeze], record, output)]);
+        assert_eq!(found.outcome.title(&found.occasion), expected, "{record}: {output}");
+    }
+}
