@@ -81,7 +81,7 @@ const HOUSE: &[Arrows] = &[
             "shell", "engine", "protocol", "observe", "devices", "node", "binary", "inspect", "client",
             "scenario",
         ],
-        &["litemap", "petgraph"],
+        &["litemap", "petgraph", "sha1_smol"],
     ),
     arrows("check", &["protocol", "observe"], &["fixedbitset", "indexmap", "litemap", "petgraph"]),
     arrows("report", &["protocol", "observe"], &["litemap", "petgraph", "serde_json", "textwrap"]),

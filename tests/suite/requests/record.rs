@@ -144,3 +144,15 @@ fn each_attempt_follows_the_last_also_if_it_never_leaves() {
         assert_eq!(previous, [None, Some(attempts[0].number), Some(attempts[1].number)], "{name}");
     }
 }
+
+#[test]
+fn a_script_is_resent_by_its_text_after_its_hash() {
+    let sha = "930269f31393d0be681588b6ab08dccee7d6bb67";
+    for (script, is_resend) in [("return(1)", true), ("return(2)", false)] {
+        let mut client =
+            Client::new(r#"{ "when": { "command": "EVALSHA" }, "reset-connection": true }"#, None);
+        client.ask("n1", &format!("EVALSHA {sha} 1 b"));
+        client.ask("n1", &format!("EVAL {script} 1 b"));
+        assert_eq!(client.log().all().back().unwrap().previous_attempt().is_some(), is_resend, "{script}");
+    }
+}

@@ -89,5 +89,16 @@ impl Resends {
 fn content((command, queued): WithQueued<'_>) -> Content {
     let all = || queued.iter().chain([command]);
     let key = all().find_map(|it| keys_of(it)?.first().copied());
-    (key.map_or(0, digest), all().flat_map(Command::words).fold(0, |hash, word| mix(hash ^ digest(word))))
+    (key.map_or(0, digest), all().fold(0, add_words))
+}
+
+/// On a new connection, ioredis sends the text of a script that it has called by its hash.
+fn add_words(hash: u64, command: &Command) -> u64 {
+    let add = |hash, word: &[u8]| mix(hash ^ digest(word));
+    let script = match command.word(1) {
+        Some(text) if command.is(0, "EVAL") => sha1_smol::Sha1::from(text).digest().to_string().into_bytes(),
+        Some(sha) if command.is(0, "EVALSHA") => sha.to_ascii_lowercase(),
+        _ => return command.words().fold(hash, add),
+    };
+    command.words().skip(2).fold(add(hash, &script), add)
 }
