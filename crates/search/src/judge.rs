@@ -6,12 +6,12 @@
 //! |---|---|
 //! | gave up | A request got an error or no reply, and the failure names that error. Outside of a test, it was not sent again with success. A timeout names it only within 20 s. |
 //! | depends | An acknowledged write was lost, under a fault that can replace a master, and a later request *saw* its key. |
-//! | depends | A message was published on a channel whose subscriber was reconnecting. |
+//! | depends | A message was published on a channel whose subscriber was reconnecting, or did not arrive while the node of either was frozen. |
 //! | depends | A request saw a key whose TTL had ended since the fault. After a pause, a key does not count if it was seen to last for ever, unless the exception is one for expiry. |
 //! | depends | No request failed for good, and the only reply that differs from those without faults is a shorter TTL. |
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
-//! | depends | No request failed for good, no key lost its TTL, and the failure also occurs if all applications are merely paused (`delays`). |
+//! | depends | No request failed for good, no key lost its TTL, and the failure also occurs if all applications are merely paused, or in real time cut off (`delays`). |
 //! | depends | A node was down, and the failure also occurs, with a request still waiting, if it is frozen while the client retries. |
 //!
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
@@ -85,7 +85,7 @@ impl Observed {
             match run.ended {
                 Some(end) if end.status == i32::from(exit) => None,
                 Some(end) => Some((end.at_ns, Ending::of_status(end.status, run.shown()))),
-                None => (!is_background).then_some((u64::MAX, Ending::Hangs)),
+                None => (!is_background).then(|| (u64::MAX, Ending::of_unfinished(run.shown()))),
             }
         }));
         endings.shared_sort_by_key(|(at_ns, _)| *at_ns);
@@ -125,6 +125,12 @@ impl Observed {
 }
 
 impl Ending {
+    /// That of a program that still runs. A failed test often leaves a connection open, which keeps Node.js alive.
+    pub fn of_unfinished(output: String) -> Ending {
+        let has_failed_test = ProgramFailure::all_in(&output).iter().any(|it| it.test.is_some());
+        if has_failed_test { Ending::Failed(output) } else { Ending::Hangs }
+    }
+
     /// That of a program with a wrong exit status.
     pub fn of_status(status: i32, output: String) -> Ending {
         Ending::Failed(if output.trim().is_empty() { format!("it exited with {status}") } else { output })

@@ -121,7 +121,7 @@ impl Venue for RealTime<'_> {
         let ending = match run.ended {
             Some(ProgramEnd { status: 0, .. }) => Ending::Passed,
             Some(ProgramEnd { status, .. }) => Ending::of_status(status, run.shown()),
-            None => Ending::Hangs,
+            None => Ending::of_unfinished(run.shown()),
         };
         let lost = gateway.lost_writes().unwrap_or_default();
         let lost_writes = lost.into_iter().map(|it| (it.key, it.at.as_nanos())).collect();

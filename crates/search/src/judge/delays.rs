@@ -67,7 +67,7 @@ impl Judge<'_> {
     fn evidence_of_pause(&self, seen: &Reading<'_>, scenario: &Scenario, rerun: Rerun<'_>) -> Option<String> {
         let (evidence, has_run_twice) = (&seen.evidence, seen.evidence.has_run_twice());
         // A client times out and resends if it is held up. What that does by itself shows in the run with a lost reply.
-        if !self.can_pause || evidence.has_new_failed_request() || has_run_twice && !evidence.is_held_up() {
+        if evidence.has_new_failed_request() || has_run_twice && !evidence.is_held_up() {
             return None;
         }
         // If another host runs meanwhile, a pause can also show a race.
@@ -79,9 +79,13 @@ impl Judge<'_> {
         }
         let delay = self.longest_delay(evidence)?;
         let judge = self.of_control(Fault::PausedAfter);
-        let mut pauses = delay.after.iter().filter_map(|call| self.with_pause(scenario, call, &delay));
+        // A pause comes after the last call on time, or after the first late one, whose retry may have sent the old time
+        // again. A cut comes before the next.
+        let first = delay.first_late + usize::from(!self.can_pause);
+        let calls = (first.saturating_sub(1)..=first).filter_map(|at| delay.calls.get(at));
+        let mut pauses = calls.filter_map(|call| self.with_pause(scenario, call, &delay));
         pauses.find_map(|paused| judge.fails_of_time_alone(seen, paused, rerun))?;
-        Some(format!("it also fails if the application is only paused, for {}", delay.length))
+        Some(format!("it also fails if the application is only held up, for {}", delay.length))
     }
 
     /// `Some` if it fails in the same way, also if its keys outlive the pause.
@@ -101,8 +105,15 @@ impl Judge<'_> {
         self.read(&longer, Expiry::IsIgnored).filter(|it| it.fails_like(seen)).map(drop)
     }
 
-    /// The scenario without faults, in which all applications stand still after a call.
+    /// The scenario without faults, in which all applications stand still after a call. One in real time has to
+    /// wait for the call instead.
     fn with_pause(&self, scenario: &Scenario, call: &Call<'_>, delay: &Delay<'_>) -> Option<Scenario> {
+        if !self.can_pause {
+            let mut when = call.trigger(delay.sender, RequestMoment::Before)?;
+            when.as_object_mut()?.remove("host");
+            let entry = json!({ "when": when, "cut": { "from": "host-of:it", "to": "it" }, "for": delay.length.to_string() });
+            return self.with_only(scenario.clone(), Fault::PausedAfter, entry);
+        }
         let (mut paused, hosts) = (scenario.clone(), Vec::from_iter(self.calm.iter().map(|it| &it.name)));
         hosts.iter().for_each(|host| paused.add_host(host));
         let when = call.trigger(delay.sender, Fault::PausedAfter.moment())?;
@@ -133,9 +144,9 @@ struct Delay<'a> {
     /// As it was in that run.
     sender: &'a Application,
     length: Span,
-    /// The calls after which a pause can stand for it: the last on time, and the first late one, whose retry may have
-    /// sent the old time again.
-    after: Vec<Call<'a>>,
+    /// Its answered calls in that run.
+    calls: Vec<Call<'a>>,
+    first_late: usize,
 }
 
 impl<'a> Delay<'a> {
@@ -146,8 +157,12 @@ impl<'a> Delay<'a> {
         }));
         let longest_ns = lateness.iter().copied().max().filter(|ns| *ns >= SHORTEST_DELAY_NS)?;
         let first_late = lateness.iter().position(|ns| *ns > longest_ns / 2)?;
-        let after = usual[first_late.saturating_sub(1)..=first_late].to_vec();
-        Some(Delay { sender, length: Span::from_millis(longest_ns.div_ceil(1_000_000)), after })
+        Some(Delay {
+            sender,
+            length: Span::from_millis(longest_ns.div_ceil(1_000_000)),
+            calls: usual,
+            first_late,
+        })
     }
 }
 

@@ -35,7 +35,8 @@ impl<'a> Dependence<'a> {
             Some(Dependence { occasion, witness: witness.cloned(), evidence, loss })
         };
         if let Some(keys) = evidence.lost_keys(run) {
-            if let Some(call) = evidence.first_witness(&keys, evidence.start_ns) {
+            if let Some(call) = evidence.first_witness(&keys, evidence.start_ns.max(keys.first_written_ns()))
+            {
                 let words = match keys.is_certain_for(call) {
                     true => "came to a master that lacks an acknowledged write",
                     false => "may have missed an acknowledged write",
@@ -50,13 +51,15 @@ impl<'a> Dependence<'a> {
         let has_run_twice = evidence.has_run_twice();
         // What a lost reply does by itself shows in the run that has no other fault.
         let may_miss_message = !has_run_twice || evidence.faults.len() > 1;
-        if let Some(call) = evidence.missed_message().filter(|_| may_miss_message) {
-            found(
-                "on a message that Redis may lose",
-                Some(call),
-                "ran while a subscriber was reconnecting",
-                None,
-            )
+        let missed = evidence.missed_message().map(|call| (call, "ran while a subscriber was reconnecting"));
+        let dropped = || {
+            Some((
+                evidence.dropped_message()?,
+                "had to cross the bus while a node was frozen, and did not arrive",
+            ))
+        };
+        if let Some((call, words)) = missed.or_else(dropped).filter(|_| may_miss_message) {
+            found("on a message that Redis may lose", Some(call), words, None)
         } else if expiry == Expiry::Excuses
             && let Some((call, loss)) = evidence.use_of_expired_key(failure)
             && (!has_run_twice || loss.is_some())

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use rcsim_node::matches_glob;
 use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{LoggedRequest, RequestEnd, Summary};
+use rcsim_observe::{LoggedRequest, RequestEnd, RequestSubject, Summary};
 use rcsim_protocol::conversation::{Rejection, may_block};
 use rcsim_protocol::{Command, Reply, Slot, key_slot};
 use rcsim_scenario::ActionKind;
@@ -15,6 +15,9 @@ use super::evidence::{Evidence, is_unanswered};
 use super::expiries::Expired;
 use crate::fault::Fault;
 use crate::kinds::Call;
+
+/// How long a node needs to open its links again after a freeze, in ns.
+const RELINK_NS: u64 = 1_000_000_000;
 
 /// With the keys that it has changed.
 pub(super) enum Loss<'a> {
@@ -51,6 +54,10 @@ impl Reach {
         };
         let known = BTreeSet::from_iter(others.into_iter().flatten().filter_map(reply));
         calls.iter().filter_map(reply).any(|it| !known.contains(&it))
+    }
+
+    pub(super) fn first_written_ns(&self) -> u64 {
+        self.written_ns.first().copied().unwrap_or(0)
     }
 
     /// Whether the call is known to use a key that is known to have changed.
@@ -152,6 +159,42 @@ impl<'a> Evidence<'a> {
             .iter()
             .any(|it| readers.contains(&it.action_kind()) && it.started_ns.last() > Some(&self.start_ns))
             || have_programs_passed && run.expectations.iter().any(|it| it.held == Some(false))
+    }
+
+    /// A PUBLISH that has not reached a subscriber on another node, because the others close their links to a frozen one.
+    pub(super) fn dropped_message(&self) -> Option<&Call<'a>> {
+        let hit = self
+            .calls
+            .iter()
+            .find(|it| it.request.fault.is_some() && self.faults.contains(&Fault::Freeze))?
+            .request;
+        let answered =
+            self.calls.iter().filter(|it| it.request.node == hit.node && it.request.received().is_some());
+        let woken_ns = answered
+            .filter(|it| it.request.sent_ns >= hit.sent_ns)
+            .filter_map(|it| it.request.ended_ns)
+            .min();
+        let is_dropped = |message: &Call<'a>, subscription: &Call<'a>| {
+            let (from, to) = (message.request, subscription.request);
+            let is_arrival = |it: &LoggedRequest| {
+                it.subject == RequestSubject::Push
+                    && it.connection == to.connection
+                    && it.sent_ns > from.sent_ns
+                    && matches!(&it.reply, Some(Reply::Array(parts) | Reply::Push(parts)) if matches!(parts.last(), Some(Reply::Bulk(text)) if message.command.word(2) == Some(text)))
+            };
+            from.node != to.node
+                && [from.node, to.node].contains(&hit.node)
+                && to.received().and(to.ended_ns).is_some_and(|ns| ns <= from.sent_ns)
+                && may_publish_to(subscription.command, message)
+                && self.sender_of(subscription).is_some_and(|it| !it.requests.all().iter().any(is_arrival))
+        };
+        let subscriptions = Vec::from_iter(self.calls.iter().filter(|it| it.is_subscription()));
+        self.calls.iter().filter(|it| it.is_any(&["PUBLISH"]) && it.request.has_run()).find(|message| {
+            let sent_ns = message.request.sent_ns;
+            sent_ns >= hit.sent_ns
+                && woken_ns.is_none_or(|ns| sent_ns <= ns + RELINK_NS)
+                && subscriptions.iter().any(|it| is_dropped(message, it))
+        })
     }
 
     /// A request that may have published to a subscriber which was away, and has come back.

@@ -40,10 +40,10 @@ fn application(record: &str) -> Application {
         if marks[0] == "given-up" {
             log.give_up_until(sent_ns + 1000);
         }
-        let subject = if words == "idle" {
-            RequestSubject::Disconnect
-        } else {
-            RequestSubject::Command(command.clone())
+        let subject = match words {
+            "idle" => RequestSubject::Disconnect,
+            "push" => RequestSubject::Push,
+            _ => RequestSubject::Command(command.clone()),
         };
         let request = log.begin(subject, (number('#'), Some(Place(number('@')))), sent_ns, 99);
         (request.end, request.reply) = match marks[0] {
@@ -53,6 +53,9 @@ fn application(record: &str) -> Application {
             "unseen" => (RequestEnd::Reset, Some(Reply::ok())),
             "NOSCRIPT" | "CLUSTERDOWN" | "ERR" => {
                 (RequestEnd::Answered, Some(Reply::error(format!("{} for now", marks[0]))))
+            }
+            text if words == "push" => {
+                (RequestEnd::Answered, Some(Reply::Array(vec![Reply::Bulk(text.into())])))
             }
             number if number.starts_with(':') => {
                 (RequestEnd::Answered, Some(Reply::Integer(number[1..].parse().unwrap())))
@@ -395,6 +398,34 @@ fn a_missed_message_needs_its_channel_and_a_subscriber_that_was_away() {
             ("SUBSCRIBE a = 1 hit; idle = reset; PUBLISH a x = 0 #1", TIMEOUT, WRONG),
         ],
     );
+}
+
+#[test]
+fn a_message_is_dropped_only_on_the_bus_and_until_the_frozen_node_has_its_links_again() {
+    let dropped = "depends on a message that Redis may lose";
+    for (fault, record, expected) in [
+        (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH a x = 0 #1 @1", dropped),
+        (Freeze, "SUBSCRIBE a = 1 @1; PUBLISH a x = 0 #1 hit", dropped),
+        (Reset, "SUBSCRIBE a = 1 hit; PUBLISH a x = 0 #1 @1", WRONG),
+        (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH a x = 0 #1", WRONG),
+        (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH b x = 0 #1 @1", WRONG),
+        (Freeze, "SUBSCRIBE a = 1 hit; GET b = 1; PUBLISH a x = 0 #1 @1", WRONG),
+        (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH a x = 0 #1 @1; push = x", WRONG),
+    ] {
+        assert_outcomes(&[fault], "SUBSCRIBE a = 1", &[(record, CHECK, expected)]);
+    }
+}
+
+#[test]
+fn a_read_that_ends_before_a_lost_write_has_not_missed_it() {
+    let record = "GET a = nil hit; SET a 1 = OK lost";
+    assert_outcomes(&[Freeze], "GET a = 1; SET a 1 = OK", &[(record, CHECK, WRONG)]);
+}
+
+#[test]
+fn a_program_that_stays_alive_after_a_failed_test_has_failed() {
+    assert_eq!(Ending::of_unfinished(in_test(1, CHECK)), Ending::Failed(in_test(1, CHECK)));
+    assert_eq!(Ending::of_unfinished(format!("logged: {RESET}\n")), Ending::Hangs);
 }
 
 #[test]
