@@ -180,7 +180,7 @@ impl<'a> Evidence<'a> {
                 it.subject == RequestSubject::Push
                     && it.connection == to.connection
                     && it.sent_ns > from.sent_ns
-                    && matches!(&it.reply, Some(Reply::Array(parts) | Reply::Push(parts)) if matches!(parts.last(), Some(Reply::Bulk(text)) if message.command.word(2) == Some(text)))
+                    && may_carry(it, message.command)
             };
             from.node != to.node
                 && [from.node, to.node].contains(&hit.node)
@@ -252,6 +252,13 @@ fn has_unnamed_keys(call: &Call<'_>) -> bool {
 
 pub(super) fn slot_of(call: &Call<'_>) -> Option<Slot> {
     call.keys().find(|key| !is_cut_word(key)).map(key_slot)
+}
+
+/// The record cuts the texts of a command and of a push at different lengths.
+fn may_carry(push: &LoggedRequest, publish: &Command) -> bool {
+    let Some(Reply::Array(parts) | Reply::Push(parts)) = &push.reply else { return true };
+    let (Some(Reply::Bulk(heard)), Some(sent)) = (parts.last(), publish.word(2)) else { return true };
+    heard.strip_suffix(CUT_MARK.as_bytes()).map_or(**heard == *sent, |beginning| sent.starts_with(beginning))
 }
 
 fn may_publish_to(subscription: &Command, call: &Call<'_>) -> bool {

@@ -411,6 +411,8 @@ fn a_message_is_dropped_only_on_the_bus_and_until_the_frozen_node_has_its_links_
         (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH b x = 0 #1 @1", WRONG),
         (Freeze, "SUBSCRIBE a = 1 hit; GET b = 1; PUBLISH a x = 0 #1 @1", WRONG),
         (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH a x = 0 #1 @1; push = x", WRONG),
+        (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH a xyz = 0 #1 @1; push = xy…", WRONG),
+        (Freeze, "SUBSCRIBE a = 1 hit; PUBLISH a xyz = 0 #1 @1; push = xy", dropped),
     ] {
         assert_outcomes(&[fault], "SUBSCRIBE a = 1", &[(record, CHECK, expected)]);
     }
