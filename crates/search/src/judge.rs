@@ -12,7 +12,8 @@
 //! | gave up | An outage only delayed requests, and the failure names a timeout. |
 //! | depends | An outage only delayed requests, and one still waits or all keys and replies are those of the run without faults. |
 //! | depends | No request failed for good, no key lost its TTL, and the failure also occurs if all applications are merely paused, or in real time cut off (`delays`). |
-//! | depends | A node was down, and the failure also occurs, with a request still waiting, if it is frozen while the client retries. |
+//! | depends | A node was down, and the failure also occurs, with a request still waiting, if it is frozen while the client retries (`deadlines`). |
+//! | depends | A node was down, the client may still have been retrying, and the failure comes at the same time whether the node dies or is frozen. |
 //!
 //! A request *sees* a key if it may read it, once the replies about that key are no longer those of the run without faults.
 //! The program may ignore what it sees, so a lost write or an expiry is then checked by further runs (`control`).
@@ -20,6 +21,7 @@
 //! write ran twice, a delay is an excuse only by a pause, and a missed message only under two faults. Each row has a twin in `tests` that stays a bug.
 
 mod control;
+mod deadlines;
 mod delays;
 mod dependence;
 mod evidence;

@@ -2,7 +2,7 @@
 
 use rcsim_observe::Application;
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{ActionKind, RequestMoment, Scenario, Span};
+use rcsim_scenario::{RequestMoment, Scenario, Span};
 use serde_json::{Value, json};
 
 use super::evidence::{Evidence, work_of};
@@ -11,10 +11,10 @@ use super::reading::{Expiry, Reading};
 use super::{Judge, Rerun};
 use crate::fault::Fault;
 use crate::kinds::Call;
-use crate::plan::{append_entry, outage};
+use crate::plan::append_entry;
 
 /// Latency alone varies by less, in ns.
-const SHORTEST_DELAY_NS: u64 = 10_000_000;
+pub(super) const SHORTEST_DELAY_NS: u64 = 10_000_000;
 
 impl Judge<'_> {
     /// The evidence that a failure depends on timing, if it does.
@@ -33,35 +33,7 @@ impl Judge<'_> {
         }
         self.evidence_of_pause(seen, scenario, rerun)
             .or_else(|| self.evidence_of_freeze(seen, scenario, rerun))
-    }
-
-    /// The wire does not show whether a client has given up or would have retried once more.
-    fn evidence_of_freeze(
-        &self,
-        seen: &Reading<'_>,
-        scenario: &Scenario,
-        rerun: Rerun<'_>,
-    ) -> Option<String> {
-        let (evidence, ledger) = (&seen.evidence, &seen.run.summary.faults);
-        let (hit, moment) = evidence.calls.iter().find_map(|call| {
-            match ledger.get(call.request.fault? as usize)?.action_kind()? {
-                ActionKind::Crash => Some((call, RequestMoment::Before)),
-                ActionKind::LoseWrite => Some((call, RequestMoment::After)),
-                _ => None,
-            }
-        })?;
-        let ends_ns = Vec::from_iter(evidence.ends_of_failed_attempts_ns());
-        let back_off_ns =
-            ends_ns.windows(2).map(|pair| pair[1] - pair[0]).max().filter(|_| !evidence.has_run_twice())?;
-        let retried_ns = ends_ns.last()?.saturating_sub(hit.request.sent_ns) + 2 * back_off_ns;
-        let length = Span::from_millis(retried_ns.div_ceil(1_000_000)).min(outage(scenario));
-        let mut entry = Fault::Freeze.actions(length).pop()?;
-        entry["when"] = hit.trigger(evidence.sender_of(hit)?, moment)?;
-        let run = rerun(self.with_only(scenario.clone(), Fault::Freeze, entry)?)?;
-        let judge = self.of_control(Fault::Freeze);
-        let control = judge.read(&run, Expiry::IsIgnored).filter(|it| it.fails_like(seen))?.evidence;
-        (control.still_waiting().is_some() && !control.has_new_failed_request() && !control.has_run_twice())
-            .then(|| format!("it also fails, without an error, if the node only stands still for {length}"))
+            .or_else(|| self.evidence_of_deadline(seen, scenario, rerun))
     }
 
     fn evidence_of_pause(&self, seen: &Reading<'_>, scenario: &Scenario, rerun: Rerun<'_>) -> Option<String> {
@@ -122,12 +94,12 @@ impl Judge<'_> {
     }
 
     /// Replaces the faults of a scenario by one.
-    fn with_only(&self, mut scenario: Scenario, fault: Fault, entry: Value) -> Option<Scenario> {
+    pub(super) fn with_only(&self, mut scenario: Scenario, fault: Fault, entry: Value) -> Option<Scenario> {
         scenario.timeline.clone_from(&self.without_faults.timeline);
         append_entry(&mut scenario, fault.word(), entry).map(|()| scenario)
     }
 
-    fn of_control(&self, fault: Fault) -> Judge<'_> {
+    pub(super) fn of_control(&self, fault: Fault) -> Judge<'_> {
         Judge { faults: vec![fault], keeping_writes: None, ..*self }
     }
 
@@ -192,7 +164,7 @@ impl Evidence<'_> {
     }
 }
 
-fn is_answered(call: &Call<'_>) -> bool {
+pub(super) fn is_answered(call: &Call<'_>) -> bool {
     call.has_result() && call.request.received().is_some()
 }
 

@@ -182,6 +182,20 @@ impl<'a> Evidence<'a> {
         failed.filter_map(|(_, it, _)| it.ended_ns).collect()
     }
 
+    /// The same for the requests that the node of this call has left unanswered; `None` for one that still waits.
+    pub(super) fn ends_of_waits_ns(&self, call: &Call<'_>) -> impl Iterator<Item = Option<u64>> {
+        let node = call.request.node;
+        let open = self.attempts().filter(move |(_, it, _)| it.node == node && is_unanswered(it));
+        open.filter(|(_, it, _)| !it.command().is_some_and(may_block)).map(|(_, it, _)| it.ended_ns)
+    }
+
+    /// When a program has stopped waiting for a reply, before its failure.
+    pub(super) fn times_of_giving_up_ns(&self) -> impl Iterator<Item = u64> {
+        self.attempts()
+            .filter(|(log, it, _)| log.was_given_up(it) && !self.is_closed_after_failure(log, it))
+            .filter_map(|(_, it, _)| it.ended_ns)
+    }
+
     /// The application that has sent a call of this run.
     pub(super) fn sender_of(&self, call: &Call<'_>) -> Option<&'a Application> {
         let has_it = |it: &&Application| {
@@ -246,7 +260,7 @@ pub(super) fn work_of(applications: &[Application]) -> Vec<Call<'_>> {
     work
 }
 
-fn words<'a>(call: &Call<'a>) -> Vec<&'a [u8]> {
+pub(super) fn words<'a>(call: &Call<'a>) -> Vec<&'a [u8]> {
     call.commands().flat_map(|it| it.words()).collect()
 }
 

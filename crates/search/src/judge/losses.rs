@@ -8,10 +8,11 @@ use rcsim_observe::summary::Millis;
 use rcsim_observe::{LoggedRequest, RequestEnd, RequestSubject, Summary};
 use rcsim_protocol::conversation::{Rejection, may_block};
 use rcsim_protocol::{Command, Reply, Slot, key_slot};
+use rcsim_report::secrets::Secrets;
 use rcsim_scenario::ActionKind;
 
 use super::Observed;
-use super::evidence::{Evidence, is_unanswered};
+use super::evidence::{Evidence, is_unanswered, words};
 use super::expiries::Expired;
 use crate::fault::Fault;
 use crate::kinds::Call;
@@ -138,10 +139,20 @@ impl<'a> Evidence<'a> {
     /// `lost_ns` is the earliest time at which they can have been lost.
     pub(super) fn first_witness(&self, reach: &Reach, lost_ns: u64) -> Option<&Call<'a>> {
         let counts = |call: &&Call<'a>| reach.affects(call);
-        let result = |call: &Call<'a>| (call.command.name(), call.keys().next(), call.request.received());
-        let mut calm = self.calm.iter().filter(counts).map(result);
+        let result =
+            |call: &Call<'a>| (call.kind(&Secrets::default()), call.keys().next(), call.request.received());
+        let [sent, usually_sent] =
+            [&self.calls, &self.calm].map(|all| BTreeSet::from_iter(all.iter().filter(counts).map(words)));
+        // A fault can leave requests out, such as the renewals of a lock, so that two different ones are at the same place.
+        // Arguments that hold a time or a token differ too, but then neither run has those of the other.
+        let is_same_request = |call: &Call<'a>, usual: &Call<'a>| {
+            let (call, usual) = (words(call), words(usual));
+            call == usual || !usually_sent.contains(&call) && !sent.contains(&usual)
+        };
+        let mut calm = self.calm.iter().filter(counts);
         let is_as_before = |call: &&Call<'a>| {
-            calm.next() == Some(result(call)) && !call.request.received().is_some_and(is_cut)
+            calm.next().is_some_and(|usual| result(usual) == result(call) && is_same_request(call, usual))
+                && !call.request.received().is_some_and(is_cut)
         };
         self.calls.iter().filter(counts).skip_while(is_as_before).find(|call| {
             call.request.ended_ns.is_none_or(|ns| ns > lost_ns)

@@ -80,3 +80,33 @@ fn a_failed_request_is_excused_only_if_the_failure_also_comes_while_it_waits() {
         assert_eq!(found.outcome.title(&found.occasion), expected, "{record}: {output}");
     }
 }
+
+#[test]
+fn a_deadline_during_retries_is_excused_only_if_it_comes_at_the_same_time_in_another_outage() {
+    let run = |fault, (record, ms, output): (&str, u64, &str)| {
+        let mut run = observed(&[fault], record, output);
+        run.summary.faults[0].kind = if fault == Crash { "crash" } else { "pause" }.to_owned();
+        run.summary.sim_ns = ms * 1_000_000;
+        run
+    };
+    let refused = "SET a 1 = reset hit; SET a 1 = CLUSTERDOWN direct";
+    let timed_out = "SET a 1 = given-up hit; SET a 1 = given-up direct";
+    for (fault, own, other) in [(Crash, refused, timed_out), (Freeze, timed_out, refused)] {
+        let (once, moved_on) = (own.split(';').next().unwrap(), format!("{own}; GET a = nil"));
+        for (seen, control, expected) in [
+            ((own, 3500, CHECK), (other, 3500, CHECK), TIMING),
+            ((own, 3500, CHECK), (other, 3600, CHECK), WRONG),
+            ((own, 3500, CHECK), (other, 3500, OTHER_CHECK), WRONG),
+            ((own, 3500, CHECK), (other, 3500, PASSES), WRONG),
+            // The deadline itself has closed the connection, and its error was swallowed.
+            ((own, 2001, CHECK), (other, 2001, CHECK), WRONG),
+            ((own, 4500, CHECK), (other, 4500, CHECK), WRONG),
+            ((once, 1500, CHECK), (other, 1500, CHECK), WRONG),
+            ((&moved_on, 3500, CHECK), (other, 3500, CHECK), WRONG),
+        ] {
+            let control = run(if fault == Crash { Freeze } else { Crash }, control);
+            let found = with_controls(&[fault], "SET a 1 = OK", &run(fault, seen), vec![control; 3]);
+            assert_eq!(found.outcome.title(&found.occasion), expected, "{fault:?}: {seen:?}");
+        }
+    }
+}

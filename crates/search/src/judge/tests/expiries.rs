@@ -173,6 +173,28 @@ fn a_lock_or_an_idempotency_key_that_is_taken_twice_depends_on_its_ttl() {
 }
 
 #[test]
+fn a_missed_renewal_does_not_hide_that_the_next_request_got_another_reply() {
+    for (renewal, usual, late, expected) in [
+        ("EVALSHA f 1 a A", "EVALSHA g 1 a B", "EVALSHA g 1 a B", EXPIRED),
+        ("EVALSHA f 1 a A", "EVALSHA f 1 a B", "EVALSHA f 1 a B", EXPIRED),
+        ("SET a A XX", "SET a B NX", "SET a C NX", EXPIRED),
+        ("EVALSHA f 1 a A", "EVALSHA f 1 a B", "EVALSHA f 1 a A", WRONG),
+    ] {
+        let calm = format!("{renewal} = 1 a:1500; {renewal} = 1 a:1500; {usual} = 0");
+        let record = format!("{renewal} = 1 a:1500; {renewal} = reset hit; {late} = 1");
+        assert_outcomes(&[Crash], &calm, &[(&record, CHECK, expected)]);
+    }
+}
+
+#[test]
+fn arguments_that_change_in_each_run_make_no_other_request() {
+    let record = |time| format!("PSETEX a 500 1 = OK hit; SET b 1 = reset; EVALSHA f 1 a {time} = 1");
+    for (record, expected) in [(record(2), WRONG), (record(2).replace(" f ", " g "), EXPIRED)] {
+        assert_outcomes(&[Crash], "PSETEX a 500 1 = OK; EVALSHA f 1 a 1 = 1", &[(&record, CHECK, expected)]);
+    }
+}
+
+#[test]
 fn a_resend_is_not_blamed_if_its_time_of_expiry_has_passed() {
     for (ttl, expected) in [("", (Outcome::Depends, false)), ("a:500", (Outcome::WrongResult, true))] {
         let record =
