@@ -2,6 +2,7 @@
 //!
 //! The wire does not show whether a client has given up or would have retried once more, so a further run has to.
 
+use rcsim_observe::summary::Millis;
 use rcsim_scenario::{ActionKind, RequestMoment, Scenario, Span};
 
 use super::delays::{SHORTEST_DELAY_NS, is_answered};
@@ -51,13 +52,9 @@ impl Judge<'_> {
         scenario: &Scenario,
         rerun: Rerun<'_>,
     ) -> Option<String> {
-        let (evidence, hit, length) = (&seen.evidence, Hit::of(seen)?, outage(scenario));
+        let (hit, length) = (Hit::of(seen)?, outage(scenario));
         let waited_ns = wait_ns(seen).filter(|ns| ns / 1_000_000 <= length.as_millis())?;
-        let mut ends_ns = evidence.ends_of_failed_attempts_ns();
-        ends_ns.extend(evidence.ends_of_waits_ns(hit.call).map(|ns| ns.unwrap_or(failure_ns(seen))));
-        if hit.is_served_after(evidence, *ends_ns.first()?) || hit.time_of_retries_ns(ends_ns)? < waited_ns {
-            return None;
-        }
+        self.may_still_retry(seen, &hit, waited_ns).then_some(())?;
         let run = self.with_other_outage(seen, (&hit, length), scenario, rerun)?;
         let judge = self.of_control(hit.other);
         let control = judge.read(&run, Expiry::IsIgnored).filter(|it| it.fails_like(seen))?;
@@ -66,6 +63,25 @@ impl Judge<'_> {
             "it fails at the same time whether the node dies or stands still, and may still have been retrying"
                 .to_owned()
         })
+    }
+
+    /// In real time the record has no refused connections. What is left to see is that a client asks for the slot map,
+    /// and a client that does not is given the time until there is a master again.
+    fn may_still_retry(&self, seen: &Reading<'_>, hit: &Hit<'_>, waited_ns: u64) -> bool {
+        let (evidence, failed_ns, is_real_time) = (&seen.evidence, failure_ns(seen), !self.can_pause);
+        let mut ends_ns = evidence.ends_of_failed_attempts_ns();
+        ends_ns.extend(evidence.ends_of_waits_ns(hit.call).map(|ns| ns.unwrap_or(failed_ns)));
+        if ends_ns.first().is_none_or(|ns| hit.is_served_after(evidence, *ns)) {
+            return false;
+        }
+        ends_ns.extend(evidence.times_of_asking_for_slots_ns().filter(|_| is_real_time));
+        let lacks_master = seen
+            .run
+            .summary
+            .failovers
+            .iter()
+            .any(|it| it.promoted_ms.or(it.back_ms).is_none_or(|at| at > Millis::from_ns(failed_ns)));
+        hit.time_of_retries_ns(ends_ns) >= Some(waited_ns) || is_real_time && lacks_master
     }
 
     fn with_other_outage(

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use rcsim_observe::program_failure::{ProgramFailure, without_colours};
 use rcsim_observe::request::Resend;
 use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestLog, RequestSubject};
-use rcsim_protocol::SharedSort;
 use rcsim_protocol::conversation::may_block;
+use rcsim_protocol::{Command, SharedSort};
 use rcsim_report::secrets::Secrets;
 
 use crate::errors::{TIMEOUT_WORDS, Trouble};
@@ -187,6 +187,14 @@ impl<'a> Evidence<'a> {
         let node = call.request.node;
         let open = self.attempts().filter(move |(_, it, _)| it.node == node && is_unanswered(it));
         open.filter(|(_, it, _)| !it.command().is_some_and(may_block)).map(|(_, it, _)| it.ended_ns)
+    }
+
+    /// When a client has asked which node has which slots, since the fault.
+    pub(super) fn times_of_asking_for_slots_ns(&self) -> impl Iterator<Item = u64> {
+        let asks = |it: &Command| {
+            it.is(0, "CLUSTER") && ["SLOTS", "SHARDS", "NODES"].iter().any(|word| it.is(1, word))
+        };
+        self.attempts().filter(move |(_, it, _)| it.command().is_some_and(asks)).map(|(_, it, _)| it.sent_ns)
     }
 
     /// When a program has stopped waiting for a reply, before its failure.

@@ -170,12 +170,16 @@ fn failure(faults: &[Fault], calm: &str, run: &Observed) -> Failure {
 
 /// The further runs are the `controls`, in turn. By default a session has changed the key, whose replies are unknown.
 fn with_controls(faults: &[Fault], calm: &str, run: &Observed, controls: Vec<Observed>) -> Failure {
+    judged(true, faults, calm, run, controls)
+}
+
+fn judged(can_pause: bool, faults: &[Fault], calm: &str, run: &Observed, controls: Vec<Observed>) -> Failure {
     let (scenario, mut controls) = (Scenario::named("x"), controls.into_iter());
     let judge = Judge {
         faults: faults.to_vec(),
         calm: &[application(calm)],
         without_faults: &scenario,
-        can_pause: true,
+        can_pause,
         keeping_writes: Some(Scenario::named("kept")),
     };
     let mut rerun = |_| controls.next().map(|run| with_key_change(run, ActionKind::Session, true));

@@ -110,3 +110,26 @@ fn a_deadline_during_retries_is_excused_only_if_it_comes_at_the_same_time_in_ano
         }
     }
 }
+
+#[test]
+fn in_real_time_a_client_may_be_retrying_while_it_looks_for_a_master_or_there_is_none() {
+    let (silent, looking) = ("SET a 1 = reset hit", "SET a 1 = reset hit; CLUSTER SLOTS = x");
+    for (is_real_time, record, promoted_ms, (ms, control_ms), expected) in [
+        (true, silent, None, (3000, 3040), TIMING),
+        (true, silent, Some(3100), (3000, 3040), TIMING),
+        (true, looking, Some(2500), (3000, 3040), TIMING),
+        (true, silent, Some(2500), (3000, 3040), WRONG),
+        (true, looking, Some(2500), (4500, 4500), WRONG),
+        (true, looking, None, (3000, 3100), WRONG),
+        (false, looking, None, (3000, 3000), WRONG),
+    ] {
+        let mut run = observed(&[Crash], record, CHECK);
+        let mut control = observed(&[Freeze], "SET a 1 = given-up hit", CHECK);
+        run.summary.faults[0].kind = "crash".to_owned();
+        (run.summary.sim_ns, control.summary.sim_ns) = (ms * 1_000_000, control_ms * 1_000_000);
+        let promoted_ms = promoted_ms.map(|ms: u64| Millis::from_ns(ms * 1_000_000));
+        run.summary.failovers.push(summary::Failover { promoted_ms, ..Default::default() });
+        let found = judged(!is_real_time, &[Crash], "SET a 1 = OK", &run, vec![control; 3]);
+        assert_eq!(found.outcome.title(&found.occasion), expected, "{record}, {promoted_ms:?}, {ms}");
+    }
+}
