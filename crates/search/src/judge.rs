@@ -28,6 +28,7 @@ mod evidence;
 mod expiries;
 mod key_changes;
 mod losses;
+mod messages;
 mod reading;
 mod shorter_ttls;
 #[cfg(test)]
@@ -38,10 +39,12 @@ use rcsim_observe::summary::{ProgramRun, Said};
 use rcsim_observe::{Application, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{ActionKind, Extension, Plan, PlannedAction, Scenario};
+use serde_json::Value;
 
 use crate::Search;
 use crate::errors::TIMEOUT_WORDS;
 use crate::fault::Fault;
+use crate::plan::append_entry;
 use crate::result::InjectionResult;
 use crate::suite::marks_failed_test;
 use evidence::Evidence;
@@ -49,6 +52,8 @@ use reading::{Expiry, Reading};
 
 /// In characters.
 pub(crate) const LONGEST_ID_MESSAGE: usize = 100;
+/// Latency alone varies by less, in ns.
+const SHORTEST_DELAY_NS: u64 = 10_000_000;
 
 /// Makes a further run of the user's code; `None` if it could not be judged.
 pub type Rerun<'a> = &'a mut dyn FnMut(Scenario) -> Option<Observed>;
@@ -181,6 +186,16 @@ impl Judge<'_> {
             return InjectionResult::Error("it failed before any fault".to_owned());
         };
         InjectionResult::Failed(Box::new(self.checked(&seen, scenario, rerun)))
+    }
+
+    /// Replaces the faults of a scenario by one.
+    fn with_only(&self, mut scenario: Scenario, fault: Fault, entry: Value) -> Option<Scenario> {
+        scenario.timeline.clone_from(&self.without_faults.timeline);
+        append_entry(&mut scenario, fault.word(), entry).map(|()| scenario)
+    }
+
+    fn of_control(&self, fault: Fault) -> Judge<'_> {
+        Judge { faults: vec![fault], keeping_writes: None, ..*self }
     }
 
     /// `None` if it has passed, or has failed before any fault.

@@ -189,6 +189,11 @@ impl<'a> Call<'a> {
         self.request.reply.as_ref().is_some_and(|reply| !reply.is_error() && !is_queued(reply))
     }
 
+    /// Whether its sender has got that result.
+    pub(crate) fn is_answered(&self) -> bool {
+        self.has_result() && self.request.received().is_some()
+    }
+
     fn parts(&self) -> impl Iterator<Item = &'a LoggedRequest> {
         std::iter::once(self.request).chain(self.queued.iter().copied())
     }

@@ -5,11 +5,10 @@
 use rcsim_observe::summary::Millis;
 use rcsim_scenario::{ActionKind, RequestMoment, Scenario, Span};
 
-use super::delays::{SHORTEST_DELAY_NS, is_answered};
 use super::evidence::Evidence;
 use super::losses::slot_of;
 use super::reading::{Expiry, Reading};
-use super::{Judge, Observed, Rerun};
+use super::{Judge, Observed, Rerun, SHORTEST_DELAY_NS};
 use crate::fault::Fault;
 use crate::kinds::Call;
 use crate::plan::outage;
@@ -122,7 +121,7 @@ impl<'a> Hit<'a> {
 
     fn is_served_after(&self, evidence: &Evidence<'_>, ns: u64) -> bool {
         let mut later = evidence.calls.iter().filter(|it| it.request.ended_ns > Some(ns));
-        later.any(|it| is_answered(it) && slot_of(it) == slot_of(self.call))
+        later.any(|it| it.is_answered() && slot_of(it) == slot_of(self.call))
     }
 }
 

@@ -3,18 +3,14 @@
 use rcsim_observe::Application;
 use rcsim_report::secrets::Secrets;
 use rcsim_scenario::{RequestMoment, Scenario, Span};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::evidence::{Evidence, work_of};
 use super::losses::Loss;
 use super::reading::{Expiry, Reading};
-use super::{Judge, Rerun};
+use super::{Judge, Rerun, SHORTEST_DELAY_NS};
 use crate::fault::Fault;
 use crate::kinds::Call;
-use crate::plan::append_entry;
-
-/// Latency alone varies by less, in ns.
-pub(super) const SHORTEST_DELAY_NS: u64 = 10_000_000;
 
 impl Judge<'_> {
     /// The evidence that a failure depends on timing, if it does.
@@ -93,16 +89,6 @@ impl Judge<'_> {
         self.with_only(paused, Fault::PausedAfter, entry)
     }
 
-    /// Replaces the faults of a scenario by one.
-    pub(super) fn with_only(&self, mut scenario: Scenario, fault: Fault, entry: Value) -> Option<Scenario> {
-        scenario.timeline.clone_from(&self.without_faults.timeline);
-        append_entry(&mut scenario, fault.word(), entry).map(|()| scenario)
-    }
-
-    pub(super) fn of_control(&self, fault: Fault) -> Judge<'_> {
-        Judge { faults: vec![fault], keeping_writes: None, ..*self }
-    }
-
     fn longest_delay(&self, evidence: &Evidence<'_>) -> Option<Delay<'_>> {
         let delays = self.calm.iter().filter_map(|sender| {
             Delay::of(sender, evidence.applications.iter().find(|it| it.name == sender.name)?)
@@ -148,7 +134,7 @@ impl Evidence<'_> {
     fn has_retried_with_new_arguments(&self) -> bool {
         let kind = |call: &Call<'_>| call.kind(&Secrets::default());
         let [calls, calm] =
-            [&self.calls, &self.calm].map(|all| Vec::from_iter(all.iter().filter(|it| is_answered(it))));
+            [&self.calls, &self.calm].map(|all| Vec::from_iter(all.iter().filter(|it| it.is_answered())));
         let same = calls
             .iter()
             .zip(&calm)
@@ -164,12 +150,8 @@ impl Evidence<'_> {
     }
 }
 
-pub(super) fn is_answered(call: &Call<'_>) -> bool {
-    call.has_result() && call.request.received().is_some()
-}
-
 fn answered(application: &Application) -> Vec<Call<'_>> {
     let mut calls = work_of(std::slice::from_ref(application));
-    calls.retain(is_answered);
+    calls.retain(Call::is_answered);
     calls
 }

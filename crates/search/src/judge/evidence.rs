@@ -117,10 +117,7 @@ impl<'a> Evidence<'a> {
     pub(super) fn has_calm_results(&self) -> bool {
         let results = |calls: &[Call<'a>]| {
             Vec::from_iter(
-                calls
-                    .iter()
-                    .filter(|it| it.has_result() && it.request.received().is_some())
-                    .map(|it| (it.keys().next(), &it.request.reply)),
+                calls.iter().filter(|it| it.is_answered()).map(|it| (it.keys().next(), &it.request.reply)),
             )
         };
         results(&self.calm).starts_with(&results(&self.calls))

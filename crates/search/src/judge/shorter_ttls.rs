@@ -11,7 +11,7 @@ const MARGIN_MS: i64 = 10;
 impl<'a> Evidence<'a> {
     /// The first request that has found a shorter TTL than without faults, if the replies differ in nothing else.
     pub(super) fn only_shorter_ttl(&self) -> Option<&Call<'a>> {
-        let is_answered = |it: &&Call<'a>| it.has_result() && it.request.received().is_some();
+        let is_answered = |it: &&Call<'a>| it.is_answered();
         let (mut calm, mut first) = (self.calm.iter().filter(is_answered), None);
         for call in self.calls.iter().filter(is_answered) {
             let usual = calm.next().filter(|it| it.keys().next() == call.keys().next())?;

@@ -82,9 +82,7 @@ fn has_unserved_hit(run: &Observed) -> bool {
     run.summary.judgement().applications().iter().any(|application| {
         let all = calls(&application.requests);
         let since = &all[all.iter().position(|call| call.request.fault.is_some()).unwrap_or(all.len())..];
-        !since.iter().any(|call| {
-            call.command == since[0].command && call.has_result() && call.request.received().is_some()
-        })
+        !since.iter().any(|call| call.command == since[0].command && call.is_answered())
     })
 }
 
