@@ -72,11 +72,11 @@ search() {
 }
 
 search 1 "credited twice" -- python wallet.py
-search 0 "it passed in all" -- python safe_wallet.py
+search 5 "no certain bug" -- python safe_wallet.py
 search 1 "what follows the test with the fault" -- pytest test_counters.py
 [[ $(grep --count '^wrong result: .* counted twice' report) == 2 ]] || { cat report && exit 1; }
 search 1 "queued twice" --port 7000 -- node mail.test.mjs
-DEDUPLICATE=1 search 5 "no wrong result" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
+DEDUPLICATE=1 search 5 "no certain bug" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
 
 if [[ ${1:-} == --measure ]]; then
   "${install[@]}" valkey-glide==2.6.2

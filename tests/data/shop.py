@@ -49,45 +49,12 @@ def sets():
     assert ask("GET", "b") == "1", "the value is gone"
 
 
-def cleans_up():
-    ask("SET", "b", "1", *(["PX", "900"] if "expiring" in sys.argv else []))
-    ask("GET", "b")
-    count = ask("DEL", "b")
-    assert count == "1" if "counting" in sys.argv else not RETRIES, "no"
-
-
 def sends_a_code():
     """The TTL is shorter than the back-off."""
     key = {"binary": r'"{b}\xff\'"', "long": "{b}" + "x" * 300}.get(sys.argv[2], "b")
     ask("SET", key, "1", "PX", "150")
     code = ask("GET", key)
     assert not RETRIES if "ignoring" in sys.argv else code == "1", "no code"
-
-
-def checks_its_ttl():
-    """Its error path has requests that the run without faults lacks."""
-    ask("SET", "b", "1", "PX", "150")
-    is_short = "buggy" in sys.argv or int(ask("PTTL", "b")) <= 150
-    try:
-        ask("GET", "{b}:other", tries=2)
-        if "only_then" in sys.argv:
-            return
-    except OSError:
-        ask("GET", "{b}:fallback")
-        time.sleep(0.2)
-        assert "buggy" not in sys.argv or ask("GET", "b") == "2", "no code"
-    is_valid = is_short and ask("GET", "b") == "1"
-    assert is_valid, "no code"
-
-
-def fills_a_cart():
-    ask("HSET", "b", "user", "1")
-    ask("PEXPIRE", "b", "150")
-    try:
-        ask("HSETNX", "b", "item", "1", tries=2)
-    except OSError:
-        time.sleep(0.2)
-    assert ask("HGET", "b", "item") == "1", "no item"
 
 
 def locks():
@@ -145,7 +112,7 @@ def hides_its_ttl():
         for field in ("first", "second"):
             ask("HPEXPIRE", "b", "150", "FIELDS", "1", field)
     value = ask("HGET", "b", "second") if how == "fields" else ask("GET", "b")
-    assert not RETRIES if "ignoring" in sys.argv else value == "1", "no value"
+    assert value == "1", "no value"
 
 
 def logs_out():
@@ -153,26 +120,6 @@ def logs_out():
     ask("SET", "{b}:2", "1", "PX", "900")
     ask("DEL", "{b}:1")
     assert ask("KEYS", "*") == "{b}:2", "the other session is gone"
-
-
-def stays_logged_in():
-    ask("SET", "b", "1", "PX", "8000")
-    ask("GET", "{b}:other")
-    ask("SET", "b", "1", "PX", "8000", "NX")
-    seen = [time.sleep(seconds) or ask("EXISTS", "b") for seconds in (6, 3)]
-    assert seen == ["1", "0"]
-
-
-def tears_down():
-    import atexit
-    import select
-
-    link = socket.create_connection((b"n1", 6379))
-    atexit.register(lambda: link.close() or print("closed"))
-    link.sendall(b"GET b\r\n")
-    is_answered = select.select([link], [], [], 0.5)[0]
-    link.close() if "first" in sys.argv else None
-    assert is_answered, "not yet"
 
 
 def waits():
@@ -194,22 +141,6 @@ def swallows():
     assert value, "nothing was saved"
 
 
-def leaves_a_thread():
-    import _thread
-
-    done = []
-
-    def work():
-        try:
-            gives_up()
-        finally:
-            done.append(True)
-
-    _thread.start_new_thread(work, ())
-    time.sleep(0.9)
-    assert done, "not yet"
-
-
 def waits_for_a_worker():
     import _thread
 
@@ -226,7 +157,7 @@ def waits_for_a_worker():
 
     _thread.start_new_thread(work, ())
     time.sleep(30 if "fragile" in sys.argv else 0.7)
-    assert len(done) > ("fragile" in sys.argv), "timed out" if "loudly" in sys.argv else "not yet"
+    assert len(done) > ("fragile" in sys.argv), "not yet"
 
 
 def never_recovers():
@@ -241,18 +172,6 @@ def is_impatient():
     start = time.time()
     ask("GET", "b")
     assert time.time() < start + 1, "timed out" if "loudly" in sys.argv else "too slow"
-
-
-def sends_script():
-    ask("GET", "b")
-    ask("EVALSHA", "1" * 40, "1", "b")
-    ask("EVAL", "return(1)", "1", "b") if "again" in sys.argv else None
-    assert len(RETRIES) < 10, "too many retries"
-
-
-def guesses():
-    ask("GET", "b")
-    assert len(RETRIES) < 6 or ask("GET", "{b}:other"), "a wrong guess after reconnect"
 
 
 def two_tests():
@@ -271,14 +190,6 @@ def two_tests():
 def caches():
     ask("SET", "b", "1", "PX", "900")
     assert ask("GET", "b") == "1", "not cached"
-
-
-def limits():
-    ask("SET", "b", "0", "PX", "900")
-    ask("INCR", "b")
-    if "watchful" in sys.argv and ask("TTL", "b") == "-1":
-        raise type("ExpiredError", (Exception,), {})("too late")
-    assert ask("TTL", "b") != "-1", "the limit lasts for ever"
 
 
 def moves():
@@ -301,9 +212,63 @@ def listens():
     try:
         heard = connection.recv(999)
     except ConnectionError:
-        connect(b"PING\r\n" if "forgetful" in sys.argv else b"SUBSCRIBE news\r\n")
+        connect(b"SUBSCRIBE news\r\n")
         heard = b""
     assert b"hello" in heard, "no news"
+
+
+def link_to(host):
+    return socket.create_connection((host.encode(), 6379))
+
+
+def ask_on(link, command):
+    """Sends a command on one connection, without redirections, retries or a timeout."""
+    link.sendall(f"{command}\r\n".encode())
+    reply = link.recv(999).decode()
+    if not reply or reply.startswith("-"):
+        raise ConnectionError(reply.strip())
+    return reply.split()[-1]
+
+
+def stays_on_one_node():
+    ask_on(link_to("n1"), "SET b 1")
+
+
+def expires_in_two_steps():
+    if ask("INCR", "b") == "1" or "always" in sys.argv:
+        ask("EXPIRE", "b", "9999")
+
+
+def beats():
+    """No check notices if the heartbeat stops."""
+    import _thread
+
+    def work():
+        while True:
+            try:
+                ask("SET", "b", "1", tries=3)
+            except OSError:
+                if "fragile" in sys.argv:
+                    return
+            time.sleep(5)
+
+    with link_to("n2"):
+        _thread.start_new_thread(work, ())
+        time.sleep(22)
+
+
+def remembers_addresses():
+    if "numbers" in sys.argv:
+        NODES[:] = [socket.gethostbyname(node.split(":")[0].encode()) + ":6379" for node in NODES]
+    ask("GET", "b", tries=12)
+
+
+def reads_a_replica():
+    ask("SET", "b", "1")
+    time.sleep(0.1)
+    link = link_to("n4")
+    ask_on(link, "READONLY")
+    assert ask_on(link, "GET b") == "1", "stale"
 
 
 globals()[sys.argv[1]]()

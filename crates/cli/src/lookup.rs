@@ -59,7 +59,9 @@ const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
         Some("inconclusive"),
         "The run did not test what it should: a fault had no effect, an expected event never happened or \
          cannot be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The \
-         verdict line names the cause. JSON calls this verdict \"vacuous\".",
+         verdict line names the cause. JSON calls this verdict \"vacuous\". From `rcsim test` it means that there is no \
+         certain bug: the findings are for a person to review, or the program only gave up or depends on what Redis does \
+         not guarantee.",
     ),
     (
         "6",

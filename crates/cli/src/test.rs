@@ -10,13 +10,15 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use rcsim_explore::Control;
-use rcsim_explore::injections::{self, Extent, SearchFolder};
+use rcsim_explore::injections::{self, SearchFolder, Workers};
+use rcsim_explore::{Control, EarlierResults, VERSION};
 use rcsim_protocol::phrases::counted;
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{ActionKind, Scenario};
-use rcsim_search::{Abilities, CommandKind, Ending, Observed, Results, Search};
-use serde_json::json;
+use rcsim_scenario::Scenario;
+use rcsim_search::{
+    Abilities, Backend, CommandKind, Ending, Extent, Observed, Results, SavedFinding, Search,
+};
+use serde_json::{Value, json};
 
 use crate::arguments::{MergeArguments, TestArguments};
 use crate::exit::{CommandError, Exit};
@@ -35,7 +37,7 @@ const LAST_LINES: usize = 15;
 
 /// A way to run the user's command.
 trait Venue: Sync {
-    /// The scenario without faults, with its seed.
+    /// The scenario of the command line, with its seed.
     fn base(&self) -> &Scenario;
     /// The error says why the run cannot be judged.
     fn run(&self, scenario: &Scenario) -> Result<Observed, String>;
@@ -43,6 +45,7 @@ trait Venue: Sync {
     fn run_part(&self, scenario: &Scenario, _: Extent) -> Result<Observed, String> {
         self.run(scenario)
     }
+    fn backend(&self) -> Backend;
     fn abilities(&self, calm: &Observed) -> Abilities;
     /// The command that repeats a saved scenario, whose file is `None`.
     fn repeat(&self) -> Vec<Option<String>>;
@@ -59,6 +62,9 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
             is_script(&program.words[0]),
         );
     }
+    if arguments.real_time {
+        real_time::switch_off_test_cache(&mut arguments.program.words);
+    }
     let arguments = &arguments;
     let (folder, binaries) = (folder(arguments)?, OpenBinaries::open(&arguments.servers)?);
     let venue: Box<dyn Venue> = match arguments.real_time {
@@ -66,8 +72,8 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
         false => Box::new(Simulated::new(arguments, &binaries, terminal)?),
     };
     let base = venue.base();
-    let is_fault = |kind: ActionKind| kind.is_fault() || kind.needs_request() || kind == ActionKind::Failover;
-    if base.nemesis.is_some() || base.timeline.iter().any(|entry| is_fault(entry.action.kind())) {
+    let saved = SavedFinding::of(base);
+    if saved.is_none() && Search::has_faults(base) {
         return match arguments.real_time {
             true => real_time::replay(&*venue, terminal),
             false => Err(CommandError::Message(
@@ -79,7 +85,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let files = (arguments.expect.as_deref(), arguments.write_expected.as_deref(), arguments.html.as_deref());
     let output = Output::open(arguments.format, files, folder)?;
     let (spinner, interrupted) = (Spinner::new("running without faults", terminal), interrupt::flag());
-    let planned = plan(&*venue, arguments, kind);
+    let planned = plan(&*venue, saved, arguments, kind);
     if interrupted.load(Ordering::Relaxed) {
         terminal.interrupted("no fault was tried");
         return Ok(Exit::Interrupted);
@@ -88,6 +94,9 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
     let (mut store, mut results) = (None, Results::new());
     if let Some(path) = folder {
         let head = SearchFolder::head(base, &binaries.records(), search.outline(), &venue.repeat());
+        if arguments.resume.is_some() {
+            move_earlier_results(path, &head, terminal)?;
+        }
         let opened = SearchFolder::open(path, &head, Some(&*launcher)).map_err(CommandError::Message)?;
         program_inputs::accept_stored(opened.0.program(), base, path, terminal)?;
         (store, results) = (Some(opened.0), opened.1);
@@ -107,7 +116,7 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
         &search,
         &due,
         &mut results,
-        (&control, &|it, extent| venue.run_part(it, extent)),
+        Workers { control: &control, run: &|it, extent| venue.run_part(it, extent) },
         &mut |index, results| {
             unsaved =
                 unsaved.take().or_else(|| store.as_mut()?.add(index, &results[&index], &*launcher).err());
@@ -120,7 +129,8 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
         },
     );
     drop(spinner);
-    if ends_runs_early(arguments) && !search.knows_tests() && results.len() > stored {
+    let is_search = !search.outline().is_repeat();
+    if is_search && ends_runs_early(arguments) && !search.knows_tests() && results.len() > stored {
         terminal.note(&format!(
             "{} took {:.1} s; each went to the command's end, because rcsim cannot end it after a test",
             counted(results.len() - stored, "run"),
@@ -155,13 +165,31 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     output.write((&outline, &results, outline.injection_count()), &repeat, terminal)
 }
 
-fn plan(venue: &dyn Venue, arguments: &TestArguments, kind: CommandKind) -> Result<Search, CommandError> {
+fn move_earlier_results(folder: &Path, head: &Value, terminal: &Terminal) -> Result<(), CommandError> {
+    let earlier = SearchFolder::move_earlier_aside(folder, head).map_err(CommandError::Message)?;
+    if let Some(EarlierResults { version, path, .. }) = earlier {
+        terminal.note(&format!(
+            "rcsim {version} began this search; outcomes of {VERSION} may differ, so every fault is tried again; \
+             the old results are in {}",
+            path.display()
+        ));
+    }
+    Ok(())
+}
+
+fn plan(
+    venue: &dyn Venue,
+    saved: Option<SavedFinding>,
+    arguments: &TestArguments,
+    kind: CommandKind,
+) -> Result<Search, CommandError> {
+    let without_faults = saved.as_ref().map_or(venue.base(), SavedFinding::without_faults);
     let calm = venue
-        .run_part(venue.base(), Extent::Needed(None))
+        .run_part(without_faults, Extent::Needed(None))
         .map_err(|error| CommandError::from_lines(&error))?;
     let with_output = |message: String| {
         let output = calm.summary.programs.last().map(|run| run.shown()).unwrap_or_default();
-        let output = if let Ending::Failed(output) = &calm.ending { output } else { &output };
+        let output = calm.ending.output().unwrap_or(&output);
         let mut lines = Vec::from_iter(
             rcsim_observe::program_failure::without_colours(&Secrets::of(&calm.summary).masked(output))
                 .lines()
@@ -178,7 +206,7 @@ fn plan(venue: &dyn Venue, arguments: &TestArguments, kind: CommandKind) -> Resu
     if calm.ending != Ending::Passed {
         let seconds = calm.summary.sim_ns / 1_000_000_000;
         let (how, advice) = match calm.ending {
-            Ending::Hangs => (
+            Ending::Hangs(_) => (
                 format!("still runs after {seconds}s"),
                 format!("if it needs longer, add --set until={}s; ", 10 * seconds),
             ),
@@ -187,6 +215,9 @@ fn plan(venue: &dyn Venue, arguments: &TestArguments, kind: CommandKind) -> Resu
         return Err(with_output(format!(
             "the command {how} even without faults, so none was tried; {advice}{help}"
         )));
+    }
+    if let Some(saved) = saved {
+        return Ok(saved.into_search(&calm.summary, venue.backend()));
     }
     let mut search = Search::plan(venue.base(), &calm.summary, &venue.abilities(&calm)).ok_or_else(|| {
         with_output(format!("the command got no request served, so no fault was tried; {help}"))

@@ -100,9 +100,18 @@ pub enum Effect {
     /// An event that records a decision or a refusal, for checkers and reports.
     Event(Event),
     /// A client whose writes are recorded has changed a key.
-    KeyWritten(ConnectionId, Box<KeyWrite>),
+    KeyWritten(ConnectionId, Box<WrittenKey>),
     /// The process ends.
     Exit(ExitCause),
+}
+
+/// A change of a key, with what the released [`KeyWrite`] has no field for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WrittenKey {
+    /// The change.
+    pub write: KeyWrite,
+    /// A digest of the new value without its TTL; 0 if the key is gone.
+    pub value_digest: u64,
 }
 
 /// Output on a connection that this node opens to another master for an atomic slot migration.

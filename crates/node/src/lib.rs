@@ -57,7 +57,9 @@ mod turn;
 pub use boot::{Boot, BootError, Formed, LongRunning, Recorded};
 pub use cluster::link::LinkId;
 pub use cluster::{nodes_conf, standalone, stepwise, view};
-pub use command_table::find::{command_names, is_known_in_stream, key_words_of, keys_of, may_change_keys};
+pub use command_table::find::{
+    command_names, is_known_in_stream, key_words_of, keys_of, may_change_keys, may_fail_on_full_memory,
+};
 pub use context::{Chance, Context, IdPurpose};
 pub use data::bulk::BulkWrites;
 pub use data::disk::{DiskAnswer, DiskError, DiskFailure, DiskJob, DiskRequest, DiskStep, DiskWaiter};
@@ -65,7 +67,7 @@ pub use data::migration::exchange;
 pub use data::persistence::{DataDamage, Files, stored_data, stored_data_of_binary};
 pub use data::slot_channel::{SlotChannel, SlotConnectionId};
 pub use data::{disk, keyspace, replication};
-pub use effect::{BulkTask, ClientOutput, Effect, Effects, SlotConnectionOutput, Work};
+pub use effect::{BulkTask, ClientOutput, Effect, Effects, SlotConnectionOutput, Work, WrittenKey};
 pub use input::{BusInput, ClientInput, ConnectionId, Input, MasterInput, SlotConnectionInput};
 pub use node::Node;
 pub use observed::Observed;

@@ -28,6 +28,7 @@
 //! | [`client_failure`] | failed operations of clients, by reason |
 //! | [`application`] | the user's own programs and hosts: whether they met a fault, and what they wait for |
 //! | [`request`] | the record of their requests |
+//! | [`change_log`] | what those requests have done to keys |
 //! | [`program_failure`] | the failed tests, exceptions and panics in their output |
 //! | [`consistency`] | the result of checking the client history |
 //! | [`loss`] | lost acknowledged writes, and their causes |
@@ -42,6 +43,7 @@ pub mod aspect;
 pub mod audit;
 pub mod binaries;
 pub mod blind_spot;
+pub mod change_log;
 pub mod changing_targets;
 pub mod circumstances;
 pub mod client_failure;

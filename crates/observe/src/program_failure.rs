@@ -25,9 +25,39 @@ pub struct ProgramFailure {
     pub is_assertion: bool,
     /// The source code at that place and the rest of the message, as far as they were printed.
     pub details: Vec<String>,
+    /// The messages of a Go test just before `line`. Its logs look like its errors, so any of them may be the failure.
+    pub earlier_messages: Vec<String>,
     /// The lines of the output that it sums up, counted from 0.
     pub span: Range<usize>,
 }
+
+/// What kind of failure the text describes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailureKind {
+    /// A check has failed.
+    Assertion,
+    /// The program's own code has tripped over a value, as in a `TypeError`.
+    Crash,
+    /// Any other exception or returned error has ended it.
+    Error,
+    /// The text does not show which of these it is.
+    Unknown,
+}
+
+/// The exceptions that a language raises by itself when code gets a value that it does not expect.
+const CRASHES: [&str; 11] = [
+    "TypeError",
+    "ReferenceError",
+    "SyntaxError",
+    "AttributeError",
+    "KeyError",
+    "IndexError",
+    "NameError",
+    "UnboundLocalError",
+    "ValueError",
+    "ZeroDivisionError",
+    "NullPointerException",
+];
 
 impl ProgramFailure {
     /// The failures in the output of a program that is known to have failed. If none is recognised, its last line
@@ -44,6 +74,38 @@ impl ProgramFailure {
             let at = logged.or_else(|| lines.iter().rposition(|line| !line.is_empty()))?;
             Some(ProgramFailure::saying(lines[at]))
         }))
+    }
+
+    /// The last failed assertion that an output shows anywhere. A log line or a later test often follows it.
+    pub fn last_assertion_in(output: &str) -> Option<ProgramFailure> {
+        let output = without_colours(output);
+        let lines = Vec::from_iter(output.lines().map(str::trim_end));
+        traces::last_assertion_in(&lines)
+    }
+
+    /// Its line, after the earlier messages that may be the failure instead.
+    pub fn quote(&self) -> String {
+        Vec::from_iter(self.earlier_messages.iter().chain([&self.line]).map(String::as_str)).join(" / ")
+    }
+
+    /// What kind of failure it is.
+    pub fn kind(&self) -> FailureKind {
+        let class = self.exception().and_then(|name| name.rsplit('.').next());
+        let is_panic = self.place.as_ref().is_some_and(|place| place.contains(".rs:"));
+        if self.is_assertion {
+            FailureKind::Assertion
+        } else if self.line.starts_with("called `Result::unwrap()`") {
+            FailureKind::Error
+        } else if class.is_some_and(|name| CRASHES.contains(&name))
+            || self.line.starts_with("called `Option::unwrap()`")
+            || self.line.starts_with("panic: runtime error")
+        {
+            FailureKind::Crash
+        } else if !is_panic && (class.is_some() || self.place.is_some()) {
+            FailureKind::Error
+        } else {
+            FailureKind::Unknown
+        }
     }
 
     /// The class of the exception in its line.

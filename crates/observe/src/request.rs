@@ -7,7 +7,11 @@ use std::sync::Arc;
 use rcsim_protocol::conversation::{Rejection, is_queued};
 use rcsim_protocol::{Command, Reply};
 
+use crate::change_log::ChangeLog;
 use crate::record::Place;
+
+/// The clients of `rcsim serve` may subscribe for days, so the list of their closes needs a bound.
+const MOST_CLOSED_SUBSCRIBERS: usize = 10_000;
 
 /// A key, cut like those of a command, and its new TTL in ms; a longer one is `u32::MAX`.
 pub type KeyTtl = (Arc<[u8]>, u32);
@@ -21,9 +25,10 @@ pub struct RequestLog {
     requests: Arc<VecDeque<LoggedRequest>>,
     forgotten: u64,
     given_up_until_ns: Option<u64>,
-    /// When a request was abandoned, in ns, and the bytes that the program had printed by then; only where those change.
-    printed_at_closes: Vec<(u64, usize)>,
-    last_close_ns: Option<u64>,
+    connected_until_ns: u64,
+    /// The number of each subscribed connection that the host has closed itself, and the time in ns.
+    closed_subscribers: Arc<Vec<(u32, u64)>>,
+    changes: ChangeLog,
 }
 
 /// One attempt at a command, or something else that happened on a connection.
@@ -167,19 +172,37 @@ impl RequestLog {
         self.given_up_until_ns = Some(ns);
     }
 
-    /// For an abandoned request, the bytes that its program had printed when it closed the connection.
-    pub fn printed_before_close(&self, request: &LoggedRequest) -> Option<usize> {
-        let ended_ns = request.ended_ns.filter(|_| request.end == RequestEnd::Abandoned)?;
-        let count = self.printed_at_closes.partition_point(|(ns, _)| *ns <= ended_ns);
-        Some(self.printed_at_closes[..count].last().map_or(0, |(_, bytes)| *bytes))
+    /// The time in ns until which the host has kept a connection to a node; `u64::MAX` if it still has one.
+    pub fn connected_until_ns(&self) -> u64 {
+        self.connected_until_ns
     }
 
-    /// Notes the value of [`RequestLog::printed_before_close`]. Of several closes in one instant, the first counts.
-    pub fn note_close(&mut self, ns: u64, printed: usize) {
-        let is_first = self.last_close_ns.replace(ns) != Some(ns);
-        if is_first && self.printed_at_closes.last().is_none_or(|(_, bytes)| *bytes != printed) {
-            self.printed_at_closes.push((ns, printed));
+    /// Sets [`RequestLog::connected_until_ns`].
+    pub fn set_connected_until(&mut self, ns: u64) {
+        self.connected_until_ns = ns;
+    }
+
+    /// When the host itself has closed a connection on which it had subscribed, in ns.
+    pub fn subscriber_closed_ns(&self, connection: u32) -> Option<u64> {
+        let (_, ns) = self.closed_subscribers.iter().find(|(number, _)| *number == connection)?;
+        Some(*ns)
+    }
+
+    /// Notes the value of [`RequestLog::subscriber_closed_ns`].
+    pub fn note_closed_subscriber(&mut self, connection: u32, ns: u64) {
+        if self.closed_subscribers.len() < MOST_CLOSED_SUBSCRIBERS {
+            Arc::make_mut(&mut self.closed_subscribers).push((connection, ns));
         }
+    }
+
+    /// What the requests have done to keys. Only simulated nodes report that.
+    pub fn changes(&self) -> &ChangeLog {
+        &self.changes
+    }
+
+    /// Like [`RequestLog::changes`], to add one.
+    pub fn changes_mut(&mut self) -> &mut ChangeLog {
+        &mut self.changes
     }
 
     /// Appends a request that waits, and returns it. At most `limit` are kept.

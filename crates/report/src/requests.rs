@@ -105,6 +105,13 @@ impl<'a> RunRequests<'a> {
         }))
     }
 
+    /// The line of one of the run's requests, as an excerpt has it.
+    pub fn line_of(&self, application: &Application, logged: &LoggedRequest) -> String {
+        let line = ShownRequest { of: self, application, logged }.line(words::SHORT, None);
+        let is_alone = self.run.judgement().applications().len() == 1;
+        in_line(&if is_alone { line } else { format!("{} {line}", application.name) }).into_owned()
+    }
+
     /// The lines of `--requests`.
     pub fn lines(&self) -> Vec<String> {
         let digits = crate::time::second_digits(self.run);

@@ -1,7 +1,7 @@
 //! The file of accepted findings, which keeps CI green until something new appears.
 
 use crate::judge::LONGEST_ID_MESSAGE;
-use crate::{Finding, Outcome};
+use crate::{Failure, Finding, Outcome};
 
 /// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment.
 #[derive(Clone, Debug, Default)]
@@ -32,15 +32,22 @@ impl Accepted {
         findings.iter().flat_map(|it| &it.ids).fold(head.to_owned(), |text, id| text + id + "\n")
     }
 
-    pub(crate) fn covers(&self, id: &str) -> bool {
-        self.0.iter().any(|line| accepts(line, id))
+    pub(crate) fn covers(&self, failure: &Failure) -> bool {
+        self.0.iter().any(|line| accepts_failure(line, failure))
     }
 
-    /// The lines that accept none of these findings.
-    pub(crate) fn unused(&self, findings: &[Finding<'_>]) -> Vec<&str> {
-        let is_used = |line: &str| findings.iter().flat_map(|it| &it.ids).any(|id| accepts(line, id));
+    /// The lines that accept none of these failures.
+    pub(crate) fn unused(&self, failures: &[&Failure]) -> Vec<&str> {
+        let is_used = |line: &str| failures.iter().any(|failure| accepts_failure(line, failure));
         self.0.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
     }
+}
+
+/// A line also accepts a failure under the names that rcsim 0.5 may have given it.
+fn accepts_failure(line: &str, failure: &Failure) -> bool {
+    // Otherwise `depends on timing*` would come to accept the findings that depend on anything else.
+    let is_too_broad = line.starts_with(&Outcome::Depends.title("")) && !line.contains(':');
+    accepts(line, &failure.id) || !is_too_broad && failure.former_ids.iter().any(|id| accepts(line, id))
 }
 
 fn accepts(line: &str, id: &str) -> bool {
@@ -71,9 +78,8 @@ mod tests {
             .map(|id| (id + &" or x".repeat(30))[.."wrong result: test_a: ".len() + 100].to_owned());
         assert!(accepts(&long[0], &long[1]) && accepts(&long[1], &long[0]));
         for line in &ids {
-            let accepted = Accepted::parse(line).unwrap();
-            assert!(ids.iter().all(|id| accepted.covers(id)), "{line}");
-            assert!(!accepted.covers("wrong result: test_a: AssertionError: assert # < #"), "{line}");
+            assert!(ids.iter().all(|id| accepts(line, id)), "{line}");
+            assert!(!accepts(line, "wrong result: test_a: AssertionError: assert # < #"), "{line}");
         }
     }
 }

@@ -1,7 +1,10 @@
-//! The faults of a search, and their timeline entries.
+//! The faults of a search, with their names and properties. `entries` turns them into timeline entries, and back.
 
-use rcsim_scenario::{RequestMoment, Span};
-use serde_json::{Value, json};
+mod entries;
+
+use rcsim_scenario::RequestMoment;
+
+pub(crate) use entries::{Dose, append_entry};
 
 /// In the order in which they are tried: those that find most for their cost come first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -16,30 +19,79 @@ pub(crate) enum Fault {
     PausedBefore,
     ReplicaLags,
     SubscriberReset,
+    MemoryFull,
+    ReplicaLoading,
+    /// All subscribers lose their connections just before a message, and its publisher notices nothing.
+    MessageMissed,
     Crash,
     Reset,
     Failover,
     SlotMoved,
     Freeze,
     CrashForGood,
+    /// A host loses power, so that nothing closes or refuses its connections.
+    Silence,
+    /// A rollout gives every node a new address while the application is idle.
+    NewAddresses,
 }
 
-/// The columns of the table, with the two lines of their headings.
-pub(crate) const COLUMNS: [&str; 10] = [
-    "reply lost",
-    "write lost",
-    "conn. reset",
-    "node dies",
-    "node frozen",
-    "fail- over",
-    "slot moves",
-    "replica lags",
-    "app killed",
-    "app paused",
-];
+/// The columns of the report's table, in their order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Column {
+    ReplyLost,
+    WriteLost,
+    Reset,
+    NodeDies,
+    NodeFrozen,
+    HostSilent,
+    Failover,
+    SlotMoves,
+    MemoryFull,
+    ReplicaLags,
+    Killed,
+    Paused,
+}
+
+impl Column {
+    /// The two lines of its heading, with a space between them.
+    pub(crate) const fn heading(self) -> &'static str {
+        match self {
+            Column::ReplyLost => "reply lost",
+            Column::WriteLost => "write lost",
+            Column::Reset => "conn. reset",
+            Column::NodeDies => "node dies",
+            Column::NodeFrozen => "node frozen",
+            Column::HostSilent => "host silent",
+            Column::Failover => "fail- over",
+            Column::SlotMoves => "slot moves",
+            Column::MemoryFull => "memory full",
+            Column::ReplicaLags => "replica lags",
+            Column::Killed => "app killed",
+            Column::Paused => "app paused",
+        }
+    }
+
+    /// Its name in the ID of a hang. Users have these in their files, so they never change.
+    pub(crate) const fn stored_name(self) -> &'static str {
+        match self {
+            Column::ReplyLost => "reply lost",
+            Column::WriteLost => "write lost",
+            Column::Reset => "conn. reset",
+            Column::NodeDies => "node dies",
+            Column::NodeFrozen => "node frozen",
+            Column::HostSilent => "host silent",
+            Column::Failover => "failover",
+            Column::SlotMoves => "slot moves",
+            Column::MemoryFull => "memory full",
+            Column::ReplicaLags => "replica lags",
+            Column::Killed => "app killed",
+            Column::Paused => "app paused",
+        }
+    }
+}
 
 impl Fault {
-    pub(crate) const ALL: [Fault; 15] = {
+    pub(crate) const ALL: [Fault; 20] = {
         use Fault::*;
         [
             ReplyLost,
@@ -51,33 +103,52 @@ impl Fault {
             PausedBefore,
             ReplicaLags,
             SubscriberReset,
+            MemoryFull,
+            ReplicaLoading,
+            MessageMissed,
             Crash,
             Reset,
             Failover,
             SlotMoved,
             Freeze,
             CrashForGood,
+            Silence,
+            NewAddresses,
         ]
     };
 
     /// Its word in files, its column, and the clause that goes before its request.
-    const fn row(self) -> (&'static str, usize, &'static str) {
+    const fn row(self) -> (&'static str, Column, &'static str) {
+        use Column as In;
         match self {
-            Fault::ReplyLost => ("reply-lost", 0, "the reply is lost after"),
-            Fault::WriteLost => ("write-lost", 1, "a failover loses the acknowledged"),
-            Fault::Reset => ("reset", 2, "the connection is reset before"),
-            Fault::SubscriberReset => ("subscriber-reset", 2, "the connection is reset after"),
-            Fault::BriefCrash => ("node-replaced", 3, "the master dies, and is replaced at once, before"),
-            Fault::Crash => ("node-dies", 3, "the node dies before"),
-            Fault::CrashForGood => ("node-gone", 3, "the node dies for good before"),
-            Fault::Freeze => ("node-frozen", 4, "the node freezes before"),
-            Fault::Failover => ("planned-failover", 5, "a planned failover comes before"),
-            Fault::SlotHalfMoved => ("slot-half-moved", 6, "the slot is half moved before"),
-            Fault::SlotMoved => ("slot-moved", 6, "the slot moves before"),
-            Fault::ReplicaLags => ("replica-lags", 7, "the replicas are 1s late with"),
-            Fault::Killed => ("app-killed", 8, "the application is killed and restarted after"),
-            Fault::PausedAfter => ("app-paused", 9, "the application is paused past a TTL after"),
-            Fault::PausedBefore => ("app-paused-before", 9, "the application is paused past a TTL before"),
+            Fault::ReplyLost => ("reply-lost", In::ReplyLost, "the reply is lost after"),
+            Fault::WriteLost => ("write-lost", In::WriteLost, "a failover loses the acknowledged"),
+            Fault::Reset => ("reset", In::Reset, "the connection is reset before"),
+            Fault::SubscriberReset => ("subscriber-reset", In::Reset, "the connection is reset after"),
+            Fault::MessageMissed => ("message-missed", In::Reset, "the subscribers are disconnected before"),
+            Fault::BriefCrash => {
+                ("node-replaced", In::NodeDies, "the master dies, and is replaced at once, before")
+            }
+            Fault::Crash => ("node-dies", In::NodeDies, "the node dies before"),
+            Fault::CrashForGood => ("node-gone", In::NodeDies, "the node dies for good before"),
+            Fault::Freeze => ("node-frozen", In::NodeFrozen, "the node freezes before"),
+            Fault::Silence => ("host-silent", In::HostSilent, "the host goes silent for good before"),
+            Fault::Failover => ("planned-failover", In::Failover, "a planned failover comes before"),
+            Fault::NewAddresses => {
+                ("new-addresses", In::Failover, "a rollout gives all nodes new addresses before")
+            }
+            Fault::SlotHalfMoved => ("slot-half-moved", In::SlotMoves, "the slot is half moved before"),
+            Fault::SlotMoved => ("slot-moved", In::SlotMoves, "the slot moves before"),
+            Fault::MemoryFull => ("memory-full", In::MemoryFull, "the node runs out of memory before"),
+            Fault::ReplicaLags => ("replica-lags", In::ReplicaLags, "the replicas are 1s late with"),
+            Fault::ReplicaLoading => {
+                ("replica-loading", In::ReplicaLags, "the replica starts to load a snapshot before")
+            }
+            Fault::Killed => ("app-killed", In::Killed, "the application is killed and restarted after"),
+            Fault::PausedAfter => ("app-paused", In::Paused, "the application is paused past a TTL after"),
+            Fault::PausedBefore => {
+                ("app-paused-before", In::Paused, "the application is paused past a TTL before")
+            }
         }
     }
 
@@ -85,8 +156,7 @@ impl Fault {
         self.row().0
     }
 
-    /// An index into [`COLUMNS`].
-    pub(crate) const fn column(self) -> usize {
+    pub(crate) const fn column(self) -> Column {
         self.row().1
     }
 
@@ -104,64 +174,28 @@ impl Fault {
 
     /// Whether the cluster needs its node timeout to recover.
     pub(crate) const fn is_outage(self) -> bool {
-        matches!(self, Fault::Crash | Fault::CrashForGood | Fault::Freeze)
+        matches!(self, Fault::Crash | Fault::CrashForGood | Fault::Freeze | Fault::Silence)
+    }
+
+    /// Whether a node stops serving without handing over, so that writes can be lost with it.
+    pub(crate) const fn takes_node_down(self) -> bool {
+        self.is_outage() || matches!(self, Fault::BriefCrash | Fault::WriteLost)
+    }
+
+    /// Whether it ends or blocks connections. A client may then fail commands that it never sends.
+    pub(crate) const fn breaks_connections(self) -> bool {
+        self.takes_node_down()
+            || matches!(
+                self,
+                Fault::ReplyLost
+                    | Fault::Reset
+                    | Fault::SubscriberReset
+                    | Fault::MessageMissed
+                    | Fault::NewAddresses
+            )
     }
 
     pub(crate) const fn is_pause(self) -> bool {
         matches!(self, Fault::PausedAfter | Fault::PausedBefore)
-    }
-
-    /// Its entries, without their `when`. `length` is that of an outage or a pause.
-    pub(crate) fn actions(self, length: Span) -> Vec<Value> {
-        let length = length.to_string();
-        vec![match self {
-            Fault::ReplyLost => json!({ "lose-reply": true }),
-            Fault::WriteLost => json!({ "lose-write": true, "for": "1s" }),
-            Fault::Reset | Fault::SubscriberReset => json!({ "reset-connection": true }),
-            Fault::BriefCrash => {
-                // Unlike TAKEOVER, FORCE leaves the replica the time to receive the earlier writes.
-                return vec![
-                    json!({ "crash": "it", "for": "1s" }),
-                    json!({ "failover": "it", "mode": "force" }),
-                ];
-            }
-            Fault::Crash => json!({ "crash": "it", "for": length }),
-            Fault::CrashForGood => json!({ "crash": "it" }),
-            Fault::Freeze => json!({ "pause": "it", "for": length }),
-            Fault::Failover => json!({ "failover": "it" }),
-            Fault::SlotHalfMoved => json!({ "move-slot": true, "half": true, "for": "200ms" }),
-            Fault::SlotMoved => json!({ "move-slot": true }),
-            Fault::ReplicaLags => json!({ "lag-replicas": "it", "by": "1s", "for": "2s" }),
-            Fault::Killed => json!({ "crash": "host-of:it", "for": "1s" }),
-            Fault::PausedAfter | Fault::PausedBefore => json!({ "pause": "host-of:it", "for": length }),
-        }]
-    }
-
-    /// The entries of a control run in which it loses no write, each with its moment. `None` for the faults that give
-    /// the replica time for all writes anyway. `senders` selects the applications.
-    pub(crate) fn actions_keeping_writes(
-        self,
-        length: Span,
-        senders: &Value,
-        can_elect: bool,
-    ) -> Option<[(RequestMoment, Value); 2]> {
-        match self {
-            Fault::WriteLost => {
-                // The write leaves with its reply, and arrives during the election or the delay.
-                let crash = json!({ "crash": "it", "after": "1us", "for": "1s" });
-                let failover = match can_elect {
-                    true => json!({ "failover": "it", "mode": "force" }),
-                    false => json!({ "failover": "it", "mode": "takeover", "after": "50ms" }),
-                };
-                Some([(RequestMoment::BeforeReply, crash), (RequestMoment::After, failover)])
-            }
-            Fault::Freeze => {
-                // The master wakes up and learns that it was replaced, before any request reaches it.
-                let longer = length.saturating_add(Span::from_secs(1)).to_string();
-                let cut = json!({ "cut": { "from": senders, "to": "it" }, "for": longer });
-                Some([self.actions(length).pop()?, cut].map(|entry| (self.moment(), entry)))
-            }
-            _ => None,
-        }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_node::matches_glob;
-use rcsim_observe::{Application, LoggedRequest, RequestLog};
+use rcsim_observe::{Application, LoggedRequest};
 use rcsim_protocol::conversation::is_queued;
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::{Command, Reply};
@@ -15,8 +15,6 @@ use serde_json::{Value, json};
 use crate::pattern;
 
 const SCRIPTS: [&str; 6] = ["EVAL", "EVALSHA", "FCALL", "EVAL_RO", "EVALSHA_RO", "FCALL_RO"];
-const TTL_QUERIES: [&str; 8] =
-    ["TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME", "HTTL", "HPTTL", "HEXPIRETIME", "HPEXPIRETIME"];
 /// The commands whose first argument is a channel or a pattern.
 const WITH_CHANNEL: [&str; 3] = ["PUBLISH", "SUBSCRIBE", "PSUBSCRIBE"];
 /// The further commands without keys that an application depends on. All others are a library's own, or a test's clean-up.
@@ -27,6 +25,7 @@ const ENDINGS: [&str; 5] = ["DISCARD", "UNWATCH", "UNSUBSCRIBE", "PUNSUBSCRIBE",
 /// A request, with the commands of its transaction if it is EXEC.
 #[derive(Clone, Debug)]
 pub(crate) struct Call<'a> {
+    pub(crate) sender: &'a Application,
     pub(crate) request: &'a LoggedRequest,
     pub(crate) command: &'a Command,
     queued: Vec<&'a LoggedRequest>,
@@ -42,27 +41,32 @@ pub(crate) struct Kind {
 }
 
 /// The requests of a host that a trigger can match. Those that were only queued belong to their EXEC.
-pub(crate) fn calls(log: &RequestLog) -> Vec<Call<'_>> {
-    let (mut calls, mut transactions) = (Vec::new(), BTreeMap::<u32, Vec<&LoggedRequest>>::new());
-    for request in log.all() {
-        let Some(command) = request.command() else { continue };
-        let ends = ["EXEC", "DISCARD", "RESET"].iter().any(|name| command.is(0, name));
+pub(crate) fn calls(sender: &Application) -> impl Iterator<Item = Call<'_>> {
+    let mut transactions = BTreeMap::<u32, Vec<&LoggedRequest>>::new();
+    sender.requests.all().iter().filter_map(move |request| {
+        let command = request.command()?;
         if command.is(0, "MULTI") {
             transactions.entry(request.connection).or_default();
-        } else if let Some(queued) = transactions.get_mut(&request.connection).filter(|_| !ends) {
-            queued.push(request);
-        } else {
-            let queued = transactions.remove(&request.connection).filter(|_| command.is(0, "EXEC"));
-            calls.push(Call { request, command, queued: queued.unwrap_or_default() });
+            return None;
         }
-    }
-    calls
+        let mut queued = Vec::new();
+        if command.is_any(&["EXEC", "DISCARD", "RESET"]) {
+            let ended = transactions.remove(&request.connection);
+            if command.is(0, "EXEC") {
+                queued = ended.unwrap_or_default();
+            }
+        } else if let Some(open) = transactions.get_mut(&request.connection) {
+            open.push(request);
+            return None;
+        }
+        Some(Call { sender, request, command, queued })
+    })
 }
 
 /// The kinds of a host in the order of their first request, each with the calls that have run.
 pub(crate) fn group<'a>(application: &'a Application, secrets: &Secrets) -> Vec<(Kind, Vec<Call<'a>>)> {
     let (mut kinds, mut indexes) = (Vec::new(), BTreeMap::new());
-    for call in calls(&application.requests).into_iter().filter(Call::has_result) {
+    for call in calls(application).filter(Call::has_result) {
         let Some(kind) = call.kind(secrets) else { continue };
         let index = *indexes.entry(kind).or_insert_with_key(|kind: &Kind| {
             kinds.push((kind.clone(), Vec::new()));
@@ -76,12 +80,9 @@ pub(crate) fn group<'a>(application: &'a Application, secrets: &Secrets) -> Vec<
 /// The names of the commands that belong to no kind, and yet are no handshakes.
 pub(crate) fn left_out(applications: &[Application]) -> BTreeSet<String> {
     let is_left_out = |call: &Call<'_>| {
-        call.has_result()
-            && !call.is_any(&HANDSHAKES)
-            && !call.is_any(&ENDINGS)
-            && call.kind(&Secrets::default()).is_none()
+        call.has_result() && !call.is_any(&HANDSHAKES) && !call.is_any(&ENDINGS) && !call.has_kind()
     };
-    let all = applications.iter().flat_map(|it| calls(&it.requests)).filter(is_left_out);
+    let all = applications.iter().flat_map(calls).filter(is_left_out);
     all.map(|call| String::from_utf8_lossy(call.command.name()).to_ascii_uppercase()).collect()
 }
 
@@ -143,26 +144,42 @@ impl<'a> Call<'a> {
         self.commands().any(|it| it.is_any(&SCRIPTS))
     }
 
-    pub(crate) fn asks_for_ttl(&self) -> bool {
-        self.commands().any(|it| it.is_any(&TTL_QUERIES))
+    pub(crate) fn is_publication(&self) -> bool {
+        self.is_any(&["PUBLISH", "SPUBLISH"])
     }
 
-    /// The values in its reply, however they are nested.
-    pub(crate) fn reply_values(&self) -> Vec<&'a Reply> {
-        let (mut values, mut open) = (Vec::new(), Vec::from_iter(&self.request.reply));
-        while let Some(reply) = open.pop() {
-            if let Reply::Array(items) = reply { open.extend(items.iter().rev()) } else { values.push(reply) }
-        }
-        values
+    /// Its first key, or its channel.
+    pub(crate) fn subject(&self) -> Option<&'a [u8]> {
+        if self.is_any(&WITH_CHANNEL) { self.command.word(1) } else { self.keys().next() }
+    }
+
+    /// Whether it is work of the application, and not a library's own command or a test's clean-up.
+    pub(crate) fn has_kind(&self) -> bool {
+        self.subject().is_some() || self.is_any(&WITHOUT_KEYS)
+    }
+
+    /// The error that its sender has got. For an aborted transaction it is that of the command which was refused.
+    pub(crate) fn error(&self) -> Option<&'a str> {
+        let error_of = |request: &'a LoggedRequest| match request.received() {
+            Some(Reply::Error(text)) => Some(&**text),
+            _ => None,
+        };
+        let own = error_of(self.request)?;
+        self.queued.iter().copied().find_map(error_of).or(Some(own))
+    }
+
+    /// All words of its command and its transaction.
+    pub(crate) fn words(&self) -> Vec<&'a [u8]> {
+        self.commands().flat_map(Command::words).collect()
     }
 
     /// `None` if it is no work of the application.
     pub(crate) fn kind(&self, secrets: &Secrets) -> Option<Kind> {
         let text = |word: &[u8]| String::from_utf8_lossy(word).into_owned();
-        let key = self.keys().next().or(self.command.word(1).filter(|_| self.is_any(&WITH_CHANNEL)));
-        if key.is_none() && !self.is_any(&WITHOUT_KEYS) {
+        if !self.has_kind() {
             return None;
         }
+        let key = self.subject();
         let name = text(self.command.name()).to_ascii_uppercase();
         let body = match name.starts_with("EVAL") || name.starts_with("FCALL") {
             true => text(self.command.word(1)?),
@@ -177,12 +194,10 @@ impl<'a> Call<'a> {
         Some(Kind { name, key_pattern: key.map(|key| pattern::of_key(key, secrets)), body })
     }
 
-    /// The `when` that selects it in a further run.
-    pub(crate) fn trigger(&self, sender: &Application, moment: RequestMoment) -> Option<Value> {
-        let mut when =
-            self.kind(&Secrets::default())?.trigger(&sender.requests, self.request.number, moment, false);
-        when["host"] = sender.name.clone().into();
-        Some(when)
+    /// The `when` that selects it in a further run, before it is sent.
+    pub(crate) fn trigger(&self) -> Option<Value> {
+        let kind = self.kind(&Secrets::default())?;
+        Some(kind.trigger(self.sender, self.request.number, RequestMoment::Before, false))
     }
 
     pub(crate) fn has_result(&self) -> bool {
@@ -213,18 +228,18 @@ impl Kind {
     /// The `when` that selects the request with this number. It counts the earlier ones as a run will.
     pub(crate) fn trigger(
         &self,
-        log: &RequestLog,
+        sender: &Application,
         number: u64,
         moment: RequestMoment,
         counts_only_writes: bool,
     ) -> Value {
-        let counts = |call: &&Call<'_>| {
+        let counts = |call: &Call<'_>| {
             call.request.number <= number
                 && (moment == RequestMoment::Before || call.has_result())
                 && (!counts_only_writes || call.is_write())
                 && self.is_matched_by(call)
         };
-        let nth = calls(log).iter().filter(counts).count().max(1);
+        let nth = calls(sender).filter(counts).count().max(1);
         let mut when = json!({ "command": self.name, "nth": nth, "moment": moment.word() });
         for (name, value) in [("key", self.script()), ("key-pattern", self.key_pattern.as_deref())] {
             value.into_iter().for_each(|value| when[name] = value.into());

@@ -3,14 +3,14 @@
 mod formats;
 mod text;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::key_hash::digest;
 use rcsim_protocol::phrases::counted;
 
-use crate::fault::COLUMNS;
+use crate::fault::Column;
 use crate::{Accepted, Failure, InjectionResult, Outcome, Outline, Results};
 
 /// The results of a search.
@@ -28,7 +28,7 @@ pub struct Report<'a> {
 /// The failures with one cause.
 #[derive(Clone, Debug)]
 pub struct Finding<'a> {
-    /// The injection that stands for them: the first that is not known to be unrepeatable.
+    /// The injection that stands for them: the first that is not known to be unrepeatable, if possible with a message.
     pub index: usize,
     /// Its failure.
     pub failure: &'a Failure,
@@ -68,19 +68,18 @@ impl<'a> Report<'a> {
             let is_part = |other: usize| {
                 outline.injections[other].iter().all(|it| outline.injections[index].contains(it))
             };
-            let first =
-                hangs.iter().find(|(other, _)| it.outcome == Outcome::NeverRecovers && is_part(*other));
-            (&*first.map_or(it, |(_, it)| it).group, accepted.covers(&it.id))
+            let is_same_harm = |other: &Failure| other.outcome == it.outcome && other.rule == it.rule;
+            let first = hangs.iter().find(|(at, other)| is_same_harm(other) && is_part(*at));
+            (&*first.map_or(it, |(_, it)| it).group, accepted.covers(it))
         };
-        failures.shared_sort_by_key(|it| (group(it), it.1.repeats == Some(false), it.0));
+        failures.shared_sort_by_key(|it| (group(it), it.1.repeats == Some(false), !it.1.has_quote, it.0));
         let finding = |same: &[(usize, &'a Failure)]| {
             let (index, failure) = same[0];
-            let (is_accepted, file_name) = (accepted.covers(&failure.id), file_name(outline, index, failure));
             Finding {
                 index,
                 failure,
-                is_accepted,
-                file_name,
+                is_accepted: accepted.covers(failure),
+                file_name: file_name(outline, index, failure),
                 command: String::new(),
                 runs: same.len(),
                 unchecked_others: same[1..].iter().filter(|(_, it)| it.is_unchecked).count(),
@@ -96,50 +95,62 @@ impl<'a> Report<'a> {
     }
 
     /// The injections that need a second run.
-    pub fn unconfirmed(&self) -> Vec<usize> {
+    pub(crate) fn unconfirmed(&self) -> Vec<usize> {
         self.findings.iter().filter(|it| it.failure.repeats.is_none()).map(|it| it.index).collect()
     }
 
     /// The verdict, and the words that give its reason.
     pub fn verdict(&self) -> (Verdict, String) {
+        let (verdict, reason) = self.verdict_of_finished_runs();
+        match self.due.saturating_sub(self.results.len()) {
+            0 => (verdict, reason),
+            missing => (verdict, format!("{reason}; {missing} of {} runs were not made", self.due)),
+        }
+    }
+
+    fn verdict_of_finished_runs(&self) -> (Verdict, String) {
         let count = |has: &dyn Fn(&Failure) -> bool| self.new_findings().filter(|it| has(it.failure)).count();
         let bugs = count(&|it| it.outcome.is_bug() && it.repeats != Some(false));
-        let (unrepeatable, all) = (count(&|it| it.outcome.is_bug()), count(&|_| true));
-        let (errors, met) = (
-            self.errors().count(),
-            self.results.values().filter(|it| **it != InjectionResult::NotMet).count(),
-        );
-        let untested =
-            self.table().1.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
-        let (done, due) = (self.results.len(), self.due);
-        let rest =
-            if done < due { format!("; {} of {due} runs were not made", due - done) } else { String::new() };
-        let (verdict, reason) = match () {
-            () if bugs > 0 => (
-                Verdict::Violated,
-                format!("{} with a wrong result or no recovery", counted(bugs, "finding")),
-            ),
-            () if unrepeatable > 0 => {
-                (Verdict::Nondeterministic, format!("{} did not repeat", counted(unrepeatable, "failure")))
-            }
-            () if errors > 0 => (Verdict::Unknown, format!("{} could not be judged", counted(errors, "run"))),
-            () if done < due => (Verdict::Unknown, "no wrong result so far".to_owned()),
-            () if all > 0 => (
-                Verdict::Vacuous,
-                format!("no wrong result, but {} to fix or accept", counted(all, "finding")),
-            ),
-            () if met == 0 => (Verdict::Vacuous, "the application met none of the faults".to_owned()),
-            () if untested > 0 => {
-                (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
-            }
-            () if self.findings.is_empty() => {
-                (Verdict::Passed, format!("it passed in all {} in which it met a fault", counted(met, "run")))
-            }
-            () => {
-                (Verdict::Passed, format!("nothing but {}", counted(self.findings.len(), "accepted finding")))
-            }
-        };
-        (verdict, reason + &rest)
+        let unrepeatable = count(&|it| it.outcome.is_bug());
+        let reviews = count(&|it| it.outcome == Outcome::Review);
+        let to_review = format!("{} to review", counted(reviews, "finding"));
+        let errors = self.errors().count();
+        if bugs > 0 {
+            let others = if reviews > 0 { format!(", and {reviews} more to review") } else { String::new() };
+            (Verdict::Violated, format!("there is a bug ({}){others}", counted(bugs, "finding")))
+        } else if unrepeatable > 0 {
+            (Verdict::Nondeterministic, format!("{} did not repeat", counted(unrepeatable, "failure")))
+        } else if errors > 0 {
+            (Verdict::Unknown, format!("{} could not be judged", counted(errors, "run")))
+        } else if self.results.len() < self.due {
+            let others = if reviews > 0 { format!(", but {to_review}") } else { String::new() };
+            (Verdict::Unknown, format!("no bug so far{others}"))
+        } else if reviews > 0 {
+            (Verdict::Vacuous, format!("no certain bug, but {to_review}"))
+        } else if self.new_findings().next().is_some() {
+            let reason =
+                "no bug and nothing to review; it fails only where it needs what Redis does not guarantee";
+            (Verdict::Vacuous, reason.to_owned())
+        } else {
+            self.verdict_without_new_findings()
+        }
+    }
+
+    fn verdict_without_new_findings(&self) -> (Verdict, String) {
+        let met = self.results.values().filter(|it| **it != InjectionResult::NotMet).count();
+        let (_, rows) = self.table();
+        let untested = rows.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
+        if met == 0 {
+            (Verdict::Vacuous, "the application met none of the faults".to_owned())
+        } else if untested > 0 {
+            (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
+        } else if !self.findings.is_empty() {
+            (Verdict::Passed, format!("nothing but {}", counted(self.findings.len(), "accepted finding")))
+        } else if self.outline.is_repeat {
+            (Verdict::Passed, "it met the fault, and passed without harm".to_owned())
+        } else {
+            (Verdict::Passed, format!("it passed in all {} in which it met a fault", counted(met, "run")))
+        }
     }
 
     fn new_findings(&self) -> impl Iterator<Item = &Finding<'a>> {
@@ -154,8 +165,7 @@ impl<'a> Report<'a> {
 
     /// The headings of the columns that have a fault, and the label and the cells of each kind.
     fn table(&self) -> (Vec<&'static str>, Vec<(&str, Vec<Cell>)>) {
-        let (mut cells, mut columns) =
-            (vec![[Cell::DoesNotFit; COLUMNS.len()]; self.outline.kinds.len()], BTreeSet::new());
+        let mut cells = BTreeMap::<(usize, Column), Cell>::new();
         for (index, faults) in self.outline.injections.iter().enumerate() {
             let [(fault, kind)] = faults[..] else { continue };
             let cell = match self.results.get(&index) {
@@ -165,23 +175,27 @@ impl<'a> Report<'a> {
                 Some(InjectionResult::Failed(it)) if it.repeats != Some(false) => Cell::Failed(it.outcome),
                 Some(_) => Cell::NotJudged,
             };
-            cells[kind][fault.column()] = cell.min(cells[kind][fault.column()]);
-            columns.insert(fault.column());
+            let known = cells.entry((kind, fault.column())).or_insert(cell);
+            *known = cell.min(*known);
         }
-        let rows = self
-            .outline
-            .kinds
-            .iter()
-            .zip(cells)
-            .map(|(label, row)| (&**label, columns.iter().map(|it| row[*it]).collect()));
-        (columns.iter().map(|column| COLUMNS[*column]).collect(), rows.collect())
+        let columns = BTreeSet::from_iter(cells.keys().map(|(_, column)| *column));
+        let mut rows = Vec::new();
+        for (kind, label) in self.outline.kinds.iter().enumerate() {
+            let cell = |column: &Column| cells.get(&(kind, *column)).copied().unwrap_or(Cell::DoesNotFit);
+            rows.push((&**label, columns.iter().map(cell).collect()));
+        }
+        (columns.iter().map(|column| column.heading()).collect(), rows)
     }
 }
 
 impl Cell {
     const fn word(self) -> &'static str {
         match self {
-            Cell::Failed(outcome) => ["WRONG", "HANGS", "depends", "gave up"][outcome as usize],
+            Cell::Failed(Outcome::WrongResult) => "WRONG",
+            Cell::Failed(Outcome::NeverRecovers) => "STUCK",
+            Cell::Failed(Outcome::Review) => "review",
+            Cell::Failed(Outcome::GaveUp) => "gave up",
+            Cell::Failed(Outcome::Depends) => "depends",
             Cell::NotJudged => "unsure",
             Cell::NotRun => "to do",
             Cell::Passed => "ok",

@@ -10,11 +10,11 @@ pub type Results = BTreeMap<usize, InjectionResult>;
 /// What has come of an injection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InjectionResult {
-    /// The application has met the fault, and passed.
+    /// The application has met the fault, and passed without harm.
     Passed,
     /// It has passed, but the fault did not come or did not reach it.
     NotMet,
-    /// It has failed.
+    /// It has failed, or the record shows harm.
     Failed(Box<Failure>),
     /// The run could not be judged, for this reason.
     Error(String),
@@ -23,56 +23,76 @@ pub enum InjectionResult {
 /// The kinds of failure, the gravest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Outcome {
-    /// A check has failed, although Redis kept its guarantees.
+    /// The record shows a mistake, or the command has failed although Redis gave it nothing to cope with.
     WrongResult,
-    /// The application does not end.
+    /// The application does not work again after the cluster has recovered.
     NeverRecovers,
-    /// It needs something that Redis does not guarantee.
-    Depends,
+    /// Only a person can tell whether it has handled an error correctly.
+    Review,
     /// It has ended with the error that it got.
     GaveUp,
+    /// It needs something that Redis does not guarantee.
+    Depends,
 }
 
-/// A failed run.
+/// A run that has failed, or whose record shows harm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The same for the failures of one finding: those at one place, or of one test after a request has failed for good.
+    /// The same for the failures of one finding.
     pub(crate) group: String,
     /// The line that accepts it.
     pub id: String,
+    /// The IDs that rcsim 0.5 may have given it, and that are at least as grave.
+    pub(crate) former_ids: Vec<String>,
     /// Its kind.
     pub outcome: Outcome,
+    /// The name of the rule that has decided that. Results of rcsim 0.5 have none.
+    pub(crate) rule: Option<String>,
     /// The words after "depends" or "gave up".
     pub(crate) occasion: String,
+    /// What the record shows, if the finding is about that and not about the command's failure.
+    pub(crate) harm: Option<String>,
+    /// Whether the command has printed the failure that `line` quotes.
+    pub(crate) has_quote: bool,
     pub(crate) test: Option<String>,
-    /// The application's own message.
+    /// The application's own message, or else the harm.
     pub line: String,
     pub(crate) place: Option<String>,
-    /// The requests around the fault, as lines. The last may be the evidence for the outcome.
+    /// The requests around the fault, as lines.
     pub(crate) requests: Vec<String>,
+    /// The recorded facts behind the outcome, as a sentence.
+    pub(crate) evidence: Option<String>,
     /// The text of the scenario that repeats it.
     pub scenario: String,
-    /// Whether that is a control run, which differs from the injection in that it loses no write.
+    /// Only in results of rcsim 0.5: whether that is a control run, which loses no write.
     pub(crate) keeps_writes: bool,
-    /// Whether it seems to depend on a loss, and no control run has shown that.
+    /// Only in results of rcsim 0.5: whether no control run has shown that a loss is the cause.
     pub(crate) is_unchecked: bool,
-    /// Whether a second run has failed in the same way; `None` if there was none.
+    /// Whether a second run has had the same outcome; `None` if there was none.
     pub repeats: Option<bool>,
 }
 
 impl Outcome {
-    pub(crate) const ALL: [Outcome; 4] =
-        [Outcome::WrongResult, Outcome::NeverRecovers, Outcome::Depends, Outcome::GaveUp];
+    pub(crate) const ALL: [Outcome; 5] =
+        [Outcome::WrongResult, Outcome::NeverRecovers, Outcome::Review, Outcome::GaveUp, Outcome::Depends];
 
     /// Whether it fails the search. The others make it inconclusive.
     pub fn is_bug(self) -> bool {
         self <= Outcome::NeverRecovers
     }
 
+    /// Its word in JSON, which never changes.
     pub(crate) const fn word(self) -> &'static str {
-        ["wrong-result", "never-recovers", "depends", "gave-up"][self as usize]
+        match self {
+            Outcome::WrongResult => "wrong-result",
+            Outcome::NeverRecovers => "never-recovers",
+            Outcome::Review => "review",
+            Outcome::GaveUp => "gave-up",
+            Outcome::Depends => "depends",
+        }
     }
 
+    /// The beginning of a finding's ID.
     pub(crate) fn title(self, occasion: &str) -> String {
         format!("{} {occasion}", self.word().replace('-', " ")).trim_end().to_owned()
     }
@@ -84,14 +104,15 @@ impl InjectionResult {
         if let InjectionResult::Failed(failure) = self { Some(failure) } else { None }
     }
 
-    /// Notes the result of a second run. The message may have random parts.
-    pub fn confirm(&mut self, again: &InjectionResult) {
+    /// Whether another run has the same outcome. Its message may have random parts.
+    pub(crate) fn is_like(&self, other: &InjectionResult) -> bool {
+        self.word() == other.word()
+    }
+
+    pub(crate) fn note_repetition(&mut self, again: &InjectionResult) {
+        let repeats = self.is_like(again);
         if let InjectionResult::Failed(failure) = self {
-            failure.repeats = Some(
-                again
-                    .failure()
-                    .is_some_and(|again| (again.outcome, &again.test) == (failure.outcome, &failure.test)),
-            );
+            failure.repeats = Some(repeats);
         }
     }
 
@@ -107,15 +128,7 @@ impl InjectionResult {
     /// As a results file has it.
     pub fn to_json(&self) -> Value {
         match self {
-            InjectionResult::Failed(failure) => {
-                let Failure { group, id, occasion, test, line, place, requests, scenario, repeats, .. } =
-                    &**failure;
-                json!({
-                    "outcome": self.word(), "id": id, "occasion": occasion, "test": test, "message": line, "place": place,
-                    "group": group, "requests": requests, "scenario": scenario, "repeats": repeats,
-                    "keeps_writes": failure.keeps_writes, "unchecked": failure.is_unchecked,
-                })
-            }
+            InjectionResult::Failed(failure) => failure.to_json(),
             InjectionResult::Error(reason) => json!({ "outcome": self.word(), "message": reason }),
             _ => json!({ "outcome": self.word() }),
         }
@@ -123,27 +136,59 @@ impl InjectionResult {
 
     /// `None` if it is invalid.
     pub fn from_json(json: &Value) -> Option<InjectionResult> {
+        if let Some(outcome) = Outcome::ALL.into_iter().find(|it| json["outcome"] == it.word()) {
+            return Some(InjectionResult::Failed(Box::new(Failure::from_json(outcome, json)?)));
+        }
+        let error = json["message"].as_str().map(|reason| InjectionResult::Error(reason.to_owned()));
+        let mut others = [InjectionResult::Passed, InjectionResult::NotMet].into_iter().chain(error);
+        others.find(|it| json["outcome"] == it.word())
+    }
+}
+
+impl Failure {
+    fn to_json(&self) -> Value {
+        json!({
+            "outcome": self.outcome.word(),
+            "rule": self.rule,
+            "id": self.id,
+            "former_ids": self.former_ids,
+            "group": self.group,
+            "occasion": self.occasion,
+            "harm": self.harm,
+            "has_quote": self.has_quote,
+            "test": self.test,
+            "message": self.line,
+            "place": self.place,
+            "requests": self.requests,
+            "evidence": self.evidence,
+            "scenario": self.scenario,
+            "repeats": self.repeats,
+            "keeps_writes": self.keeps_writes,
+            "unchecked": self.is_unchecked,
+        })
+    }
+
+    fn from_json(outcome: Outcome, json: &Value) -> Option<Failure> {
         let text = |key: &str| json[key].as_str().map(str::to_owned);
-        let Some(outcome) = Outcome::ALL.into_iter().find(|it| json["outcome"] == it.word()) else {
-            let others = [InjectionResult::Passed, InjectionResult::NotMet].into_iter();
-            return others
-                .chain(text("message").map(InjectionResult::Error))
-                .find(|it| json["outcome"] == it.word());
-        };
-        Some(InjectionResult::Failed(Box::new(Failure {
+        Some(Failure {
             group: text("group")?,
             id: text("id")?,
+            former_ids: texts(&json["former_ids"]).unwrap_or_default(),
             outcome,
+            rule: text("rule"),
             occasion: text("occasion")?,
+            harm: text("harm"),
+            has_quote: json["has_quote"] != false,
             test: text("test"),
             line: text("message")?,
             place: text("place"),
             requests: texts(&json["requests"])?,
+            evidence: text("evidence"),
             scenario: text("scenario")?,
             keeps_writes: json["keeps_writes"] == true,
             is_unchecked: json["unchecked"] == true,
             repeats: json["repeats"].as_bool(),
-        })))
+        })
     }
 }
 

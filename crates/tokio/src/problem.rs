@@ -64,7 +64,11 @@ impl Problem {
 
     /// `None` if the user's code is not to blame.
     pub(crate) fn ending(&self) -> Option<Ending> {
-        self.output.clone().map(Ending::Failed).or((self.cause == Cause::Hang).then_some(Ending::Hangs))
+        match self.cause {
+            Cause::Hang => Some(Ending::Hangs(String::new())),
+            Cause::Error(_) => self.output.clone().map(Ending::ReturnedError),
+            _ => self.output.clone().map(Ending::Failed),
+        }
     }
 }
 

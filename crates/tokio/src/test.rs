@@ -236,7 +236,9 @@ impl Test {
 }
 
 fn has_expectation(action: &Action) -> bool {
-    matches!(action, Action::Check(_) | Action::Command { reply: Some(_), .. })
+    // A rollout marks its steps with checks that expect nothing.
+    matches!(action, Action::Check(expectations) if !expectations.is_empty())
+        || matches!(action, Action::Command { reply: Some(_), .. })
         || action.program().is_some_and(|program| program.exit.is_some() || !program.prints.is_empty())
 }
 

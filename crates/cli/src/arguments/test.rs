@@ -19,14 +19,15 @@ Examples:
   rcsim test --real-time --port 7000 -- go test    for what cannot run inside rcsim";
 
 pub(super) const EXIT_CODES: &str = "\
-Exit codes: 0 passed; 1 a wrong result, or it never recovers; 2 invalid arguments, or the command fails without
-faults or sends no request; 4 a wrong result did not repeat; 5 it only gave up, or depends on what Redis may lose;
+Exit codes: 0 passed; 1 a bug: a wrong result, or it never recovers; 2 invalid arguments, or the command fails
+without faults or sends no request; 4 a bug did not repeat; 5 no certain bug, but something to review, or it only
+gave up or depends on what Redis does not guarantee;
 6 the budget ran out, or a run could not be judged; 130 after Ctrl-C.";
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("words", |it| it.required(true)))]
 pub(crate) struct TestArguments {
-    /// A scenario or compose file without faults, or with --real-time a saved finding
+    /// A scenario or compose file without faults, or a saved finding to repeat
     /// [default: three masters with a replica each, node timeout 2s]
     pub(crate) scenario: Option<String>,
     #[command(flatten)]

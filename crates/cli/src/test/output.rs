@@ -50,7 +50,8 @@ impl Output {
         terminal: &Terminal,
     ) -> Result<Exit, CommandError> {
         let (mut report, mut written) = (Report::new(outline, results, due, &self.accepted), Ok(()));
-        for finding in report.findings.iter_mut().filter(|finding| !finding.is_accepted) {
+        // The scenario of a repeat is the user's input, and has been saved before.
+        for finding in report.findings.iter_mut().filter(|it| !it.is_accepted && !outline.is_repeat()) {
             let path = self.failures.join(&finding.file_name);
             let words = repeat.iter().map(|word| word.clone().unwrap_or_else(|| path.display().to_string()));
             match Destination::for_scenario(&path).and_then(|file| file.write(&finding.failure.scenario)) {

@@ -13,7 +13,7 @@ use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
 use rcsim_report::escape::in_lines;
 use rcsim_report::verdict_word;
 use rcsim_scenario::Scenario;
-use rcsim_search::{Abilities, Ending, Observed};
+use rcsim_search::{Abilities, Backend, Ending, Observed};
 
 use super::{Venue, around_file, default_source};
 use crate::arguments::TestArguments;
@@ -121,7 +121,7 @@ impl Venue for RealTime<'_> {
         let ending = match run.ended {
             Some(ProgramEnd { status: 0, .. }) => Ending::Passed,
             Some(ProgramEnd { status, .. }) => Ending::of_status(status, run.shown()),
-            None => Ending::of_unfinished(run.shown()),
+            None => Ending::Hangs(run.shown()),
         };
         let lost = gateway.lost_writes().unwrap_or_default();
         let lost_writes = lost.into_iter().map(|it| (it.key, it.at.as_nanos())).collect();
@@ -130,13 +130,18 @@ impl Venue for RealTime<'_> {
         let inherited_variables = self.arguments.program.variables.clone();
         let circumstances = Circumstances { inherited_variables, ..Circumstances::of(&summary).clone() };
         summary.names.judgement = Some(circumstances.attach_to(summary.judgement().clone()).into());
-        Ok(Observed { summary, ending, lost_writes })
+        Ok(Observed { scenario: scenario.clone(), summary, ending, lost_writes })
+    }
+
+    fn backend(&self) -> Backend {
+        Backend::RealTime
     }
 
     fn abilities(&self, _: &Observed) -> Abilities {
         Abilities {
             not_tried: vec!["killing or pausing the command, in real time".to_owned()],
-            ..Abilities::default()
+            backend: self.backend(),
+            killable: Vec::new(),
         }
     }
 
@@ -149,7 +154,17 @@ impl Venue for RealTime<'_> {
     }
 }
 
-/// Runs the command once with the faults of its scenario.
+/// `go test` repeats a pass from its cache, without running the tests or sending a request.
+pub(super) fn switch_off_test_cache(words: &mut Vec<String>) {
+    let is_go_test =
+        matches!(&words[..], [go, test, ..] if go.rsplit('/').next() == Some("go") && test == "test");
+    if is_go_test && !words.iter().any(|word| word.trim_start_matches('-').split('=').next() == Some("count"))
+    {
+        words.insert(2, "-count=1".to_owned());
+    }
+}
+
+/// Runs the command once with the faults of a scenario that is no saved finding.
 pub(super) fn replay(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, CommandError> {
     terminal.note("the scenario has faults, so the command runs once, with those");
     let run = venue.run(venue.base()).map_err(CommandError::Message)?;
@@ -158,8 +173,8 @@ pub(super) fn replay(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, Com
         return Ok(Exit::Interrupted);
     }
     let (verdict, reason) = match run.ending {
-        Ending::Failed(_) => (Verdict::Violated, "the command failed"),
-        Ending::Hangs => (Verdict::Violated, "the command did not end"),
+        Ending::Failed(_) | Ending::ReturnedError(_) => (Verdict::Violated, "the command failed"),
+        Ending::Hangs(_) => (Verdict::Violated, "the command did not end"),
         Ending::Passed if run.has_met_faults() => (Verdict::Passed, "the command met the faults, and passed"),
         Ending::Passed => (Verdict::Vacuous, "the command passed, but did not meet the faults"),
     };
@@ -187,4 +202,22 @@ fn forward(pipe: impl Read + Send + 'static, is_error: bool, to: Sender<Said>) {
         }
         std::io::copy(&mut pipe, &mut std::io::sink())
     });
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn go_test_runs_without_its_cache_unless_it_has_a_count() {
+        for (given, expected) in [
+            ("/usr/bin/go test ./...", "/usr/bin/go test -count=1 ./..."),
+            ("go test -count 3 .", "go test -count 3 ."),
+            ("go run .", "go run ."),
+        ] {
+            let mut words = Vec::from_iter(given.split(' ').map(str::to_owned));
+            switch_off_test_cache(&mut words);
+            assert_eq!(words.join(" "), expected);
+        }
+    }
 }

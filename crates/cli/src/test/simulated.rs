@@ -4,10 +4,9 @@ use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
 use rcsim_driver::Launcher;
-use rcsim_explore::injections::Extent;
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
-use rcsim_search::{Abilities, Ending, Observed, Watch};
+use rcsim_search::{Abilities, Backend, Ending, Extent, Observed, Watch};
 
 use super::{Venue, around_file, default_source};
 use crate::arguments::{ProgramArguments, TestArguments};
@@ -108,6 +107,10 @@ impl Venue for Simulated<'_> {
         }
     }
 
+    fn backend(&self) -> Backend {
+        if self.arguments.servers.choices.is_empty() { Backend::Model } else { Backend::Binaries }
+    }
+
     fn abilities(&self, calm: &Observed) -> Abilities {
         let obstacle = self.obstacle_to_killing(calm);
         let has_others = calm.summary.judgement().applications().iter().any(|it| it.name != programs::HOST);
@@ -115,7 +118,7 @@ impl Venue for Simulated<'_> {
             obstacle.into_iter().chain(has_others.then_some("killing the scenario's other programs"));
         Abilities {
             killable: Vec::from_iter(obstacle.is_none().then(|| programs::HOST.to_owned())),
-            can_pause: true,
+            backend: self.backend(),
             not_tried: not_tried.map(str::to_owned).collect(),
         }
     }
@@ -123,7 +126,7 @@ impl Venue for Simulated<'_> {
     fn repeat(&self) -> Vec<Option<String>> {
         // The saved scenario has the ports.
         let program = ProgramArguments { port: None, ..self.arguments.program.clone() };
-        around_file(&["run"], [self.arguments.servers.words(), program.to_words()].concat())
+        around_file(&["test"], [self.arguments.servers.words(), program.to_words()].concat())
     }
 
     fn jobs(&self) -> usize {

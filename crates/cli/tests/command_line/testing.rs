@@ -26,14 +26,22 @@ fn search(folder: &Path, options: &str, application: &str, code: i32) -> Value {
     object(&bash(folder, &format!("rcsim test --format json {options} -- {SHOP} {application}"), code))
 }
 
-/// The ID of each finding, after the fault that stands for it.
+/// The rule and the ID of each finding, after the fault that stands for it.
 fn findings(report: &Value) -> Vec<String> {
     let describe = |it: &Value| {
         assert_eq!(it["repeats"], true, "{it}");
         let fault = &report["runs"][it["run"].as_u64().unwrap() as usize]["faults"][0]["fault"];
-        format!("{fault} {}", it["id"]).replace('"', "").replace("AssertionError: ", "")
+        format!("{fault} [{}] {}", it["rule"], it["id"]).replace('"', "").replace("AssertionError: ", "")
     };
     report["findings"].as_array().unwrap().iter().map(describe).collect()
+}
+
+/// Each row has an application, its exit code, and its first finding.
+fn assert_first_findings(folder: &Path, options: &str, rows: &[(&str, i32, &str)]) {
+    for (application, code, expected) in rows {
+        let found = findings(&search(folder, options, application, *code));
+        assert_eq!(found.first().map_or("", String::as_str), *expected, "{application}: {found:?}");
+    }
 }
 
 /// The outcome of the first run with this fault.
@@ -46,123 +54,83 @@ fn outcome_of_reset<'a>(report: &'a Value, command: &str) -> &'a Value {
     &report["runs"].as_array().unwrap().iter().find(|run| is_wanted(&run["faults"][0])).unwrap()["outcome"]
 }
 
-/// Each milder outcome has a neighbour with the same fault that stays a wrong result.
+/// Each bug is followed by a twin that has been corrected, or that has a lesser flaw.
 #[test]
 #[ignore = "slow"]
-fn the_outcomes_are_kept_apart() {
-    let folder = workplace("test-outcomes");
-    // Only the pause before INCR makes it run twice, which no expiry excuses.
-    let watchful = findings(&search(&folder, "", "limits watchful", 1));
-    assert!(watchful[0].starts_with("app-paused-before wrong result"), "{watchful:?}");
-    assert!(watchful[2].starts_with("app-paused depends on a key"), "{watchful:?}");
-    let lost = "write-lost depends on a write that Redis may lose";
-    let expired = "depends on a key that may expire";
-    for (application, code, expected) in [
-        ("counts", 1, "reply-lost wrong result: counted twice".to_owned()),
-        ("counts lenient", 0, String::new()),
+fn harm_in_the_record_is_a_finding_even_if_the_program_passes() {
+    let rows = [
+        ("counts", 1, "reply-lost [ran-twice-failed] wrong result: counted twice"),
+        ("counts lenient", 5, "reply-lost [ran-twice] review: INCR b ran twice"),
+        ("expires_in_two_steps", 1, "reply-lost [ttl-lost] wrong result: b is left without its TTL"),
+        ("expires_in_two_steps always", 5, "reply-lost [ran-twice] review: INCR b ran twice"),
+        ("updates_a_session", 1, "app-paused-before [ttl-lost] wrong result: b is left without its TTL"),
+        ("caches", 5, "write-lost [lost-write] depends on a write that Redis may lose: not cached"),
+        ("beats fragile", 1, "reply-lost [not-resumed] never recovers: SET b does not resume"),
+        ("beats", 0, ""),
         (
-            "gives_up",
-            5,
-            "node-replaced gave up while a node was down; reset gave up on a lost connection".to_owned(),
-        ),
-        ("swallows", 1, "reply-lost wrong result: nothing was saved".to_owned()),
-        ("leaves_a_thread", 5, "node-frozen depends on timing: not yet".to_owned()),
-        ("never_recovers", 1, "node-gone never recovers: node dies".to_owned()),
-        ("is_impatient", 5, "node-dies depends on timing: too slow".to_owned()),
-        (
-            "is_impatient loudly",
-            5,
-            "node-dies gave up while a node was down; node-frozen gave up on a late reply".to_owned(),
-        ),
-        ("sends_script again", 5, "node-dies depends on timing: too many retries".to_owned()),
-        ("sends_script", 1, "node-dies wrong result: too many retries".to_owned()),
-        ("guesses", 1, "node-dies wrong result: a wrong guess after reconnect".to_owned()),
-        ("caches", 5, format!("{lost}: not cached; app-paused {expired}: not cached")),
-        (
-            "limits",
+            "stays_on_one_node",
             1,
-            format!("app-paused wrong result: X; {lost}: X; node-dies {expired}: X")
-                .replace('X', "the limit lasts for ever"),
+            "slot-half-moved [not-followed] wrong result: ASK is not followed up for SET",
         ),
-        ("moves", 1, format!("app-killed wrong result: X; {lost}: X").replace('X', "the job is half done")),
+        ("never_recovers", 1, "node-gone [never-ends] never recovers: node dies"),
+        ("gives_up", 5, "node-replaced [gave-up] gave up while a node was down"),
+    ];
+    assert_first_findings(&workplace("test-harm"), "", &rows);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_failure_is_a_wrong_result_only_if_there_was_nothing_to_cope_with() {
+    let rows = [
+        ("moves", 1, "app-killed [nothing-to-cope] wrong result: the job is half done"),
+        ("swallows", 5, "reply-lost [failed-check] review: nothing was saved"),
+        ("waits_for_a_worker fragile", 5, "write-lost [went-on] review: not yet"),
+        ("sends_a_code binary ignoring", 5, "reply-lost [after-retry] review: no code"),
+        ("is_impatient", 5, "node-dies [timing] depends on timing: too slow"),
+        ("is_impatient loudly", 5, "node-dies [timing] depends on timing: timed out"),
+        ("limits_by_clock counting", 1, "reply-lost [ran-twice-failed] wrong result: wrong count"),
+    ];
+    assert_first_findings(&workplace("test-outcomes"), "", &rows);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_faults_that_people_report_are_tried_or_listed() {
+    let folder = workplace("test-reported-faults");
+    for (application, code, expected) in [
+        ("stays_on_one_node", 1, "memory-full [gave-up] gave up on OOM"),
+        (
+            "stays_on_one_node",
+            1,
+            "host-silent [silent-host] review: the client keeps waiting for a silent host",
+        ),
+        ("remembers_addresses numbers", 5, "new-addresses [old-addresses] review: the client does not find"),
+        ("reads_a_replica", 1, "replica-loading [gave-up] gave up on LOADING"),
+        ("reads_a_replica", 1, "[replica-behind] depends on a replica that may be behind: stale"),
     ] {
-        let report = search(&folder, "", application, code);
-        assert_eq!(findings(&report).join("; "), expected, "{application}");
-        if application == "swallows" {
-            assert_eq!(outcome(&report, "node-dies"), "wrong-result");
-        }
+        let found = findings(&search(&folder, "", application, code));
+        assert!(found.iter().any(|it| it.contains(expected)), "{application}: {found:?}");
+    }
+    let report = search(&folder, "", "remembers_addresses", 5);
+    assert_eq!([outcome(&report, "new-addresses"), outcome(&report, "host-silent")], ["passed", "passed"]);
+    assert_eq!(outcome(&search(&folder, "", "listens", 5), "message-missed"), "depends");
+    let options = r#"--port 7000 --set "cluster.settings.requirepass=it's me" --budget 0s"#;
+    bash(&folder, r#"sed -i 's/^NODES = .*/NODES = ["127.0.0.1:7000"] * 3/' shop.py"#, 0);
+    let not_tried = search(&folder, options, "sets login", 6)["not_tried"].to_string();
+    for part in ["full memory with a password", "new addresses for nodes at fixed ones"] {
+        assert!(not_tried.contains(part), "{not_tried}");
     }
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_missed_message_is_excused_only_if_the_subscriber_comes_back() {
-    let folder = workplace("test-messages");
-    for (application, code, expected) in [("listens", 5, "depends"), ("listens forgetful", 1, "wrong-result")]
-    {
-        assert_eq!(outcome(&search(&folder, "", application, code), "subscriber-reset"), expected);
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_loss_excuses_a_failure_only_if_the_program_minds_it() {
-    let folder = workplace("test-clean-up");
-    for (application, fault, expected) in [
-        ("cleans_up", "write-lost", "wrong-result"),
-        ("cleans_up counting", "write-lost", "depends"),
-        ("cleans_up expiring counting", "app-paused", "depends"),
-    ] {
-        let report = search(&folder, "", application, 1);
-        assert_eq!(outcome(&report, fault), expected, "{application}");
-        // A frozen master loses the SET too.
-        let blames_lost_write = findings(&report).iter().any(|it| it.contains("may lose"));
-        assert_eq!(blames_lost_write, application.ends_with("counting"), "{application}");
-    }
-    // With a longer TTL it fails too, because the key has to end.
-    let found = findings(&search(&folder, "", "stays_logged_in", 5));
-    assert!(found.iter().any(|it| it.contains("a key that may expire")), "{found:?}");
-    // Only the listing misses the second key.
-    let report = search(&folder, "", "logs_out", 1);
-    let paused =
-        report["runs"].as_array().unwrap().iter().filter(|it| it["faults"][0]["fault"] == "app-paused");
-    assert_eq!(Vec::from_iter(paused.map(|it| &it["outcome"]).take(2)), ["passed", "depends"]);
-}
-
-#[test]
-#[ignore = "slow"]
-fn an_expiry_is_checked_with_any_bytes_in_its_key_and_with_a_password() {
+fn an_expiry_is_seen_with_any_key_and_through_a_listing() {
     let folder = workplace("test-keys");
-    let password =
-        r#"--set "cluster.settings.requirepass=it's me" --set "cluster.settings.masterauth=it's me""#;
-    for (options, application, expected, is_checked) in [
-        ("", "binary", "depends", true),
-        ("", "binary ignoring", "wrong-result", true),
-        (password, "login", "depends", true),
-        (password, "login ignoring", "wrong-result", true),
-        ("", "long", "depends", false),
-    ] {
-        let code = if expected == "depends" { 5 } else { 1 };
-        let report = search(&folder, options, &format!("sends_a_code {application}"), code);
-        assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
-        assert_eq!(report.to_string().contains("had ended; no further run"), !is_checked, "{report}");
+    for application in ["sends_a_code binary", "sends_a_code long"] {
+        assert_eq!(outcome_of_reset(&search(&folder, "", application, 5), "GET"), "depends", "{application}");
     }
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_failure_that_stays_with_a_longer_ttl_is_wrong_unless_that_ttl_causes_it() {
-    let folder = workplace("test-longer-ttl");
-    assert_eq!(outcome_of_reset(&search(&folder, "", "fills_a_cart", 1), "HSETNX"), "wrong-result");
-    for (application, code, expected, is_checked) in [
-        ("checks_its_ttl", 5, "depends", true),
-        ("checks_its_ttl only_then", 5, "depends", false),
-        ("checks_its_ttl buggy", 1, "wrong-result", true),
-    ] {
-        let report = search(&folder, "", application, code);
-        assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
-        assert_eq!(report.to_string().contains("had ended; no further run"), !is_checked, "{report}");
-    }
+    let found = findings(&search(&folder, "", "logs_out", 1));
+    assert!(found.iter().any(|it| it.contains("[expired-key]")), "{found:?}");
 }
 
 #[test]
@@ -171,7 +139,7 @@ fn a_pause_outlasts_the_shorter_ttl_of_a_script() {
     let report = search(&workplace("test-two-ttls"), "", "locks", 5);
     let found = findings(&report);
     assert!(
-        found.contains(&"app-paused depends on a key that may expire: two holders".to_owned()),
+        found.contains(&"app-paused [expired-key] depends on a key that may expire: two holders".to_owned()),
         "{found:?}"
     );
     assert!(report["not_tried"].to_string().contains("pauses past a TTL"), "{report}");
@@ -187,27 +155,19 @@ fn a_window_that_ends_during_a_delay_is_no_wrong_result() {
         let report = search(&folder, &options, "limits_by_clock", 5);
         assert!(findings(&report).iter().any(|it| it.ends_with("on timing: wrong count")), "{report}");
     }
-    let found = findings(&search(&folder, "", "limits_by_clock counting", 1));
-    assert_eq!(found[0], "reply-lost wrong result: wrong count");
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_worker_that_still_retries_is_told_from_one_that_has_ended() {
-    let folder = workplace("test-workers");
-    assert_eq!(outcome(&search(&folder, "", "waits_for_a_worker", 5), "node-dies"), "depends");
-    for application in ["waits_for_a_worker fragile", "waits_for_a_worker fragile loudly"] {
-        let report = search(&folder, "", application, 1);
-        assert_eq!(outcome(&report, "node-dies"), "wrong-result", "{application}");
-        assert_eq!(outcome_of_reset(&report, "GET"), "wrong-result", "{application}");
-    }
 }
 
 #[test]
 #[ignore = "slow"]
 fn a_hang_is_found_after_a_restart_and_is_one_finding_with_a_second_fault() {
     let found = findings(&search(&workplace("test-hangs"), "", "locks_in_two_steps", 1));
-    assert_eq!(found, ["reply-lost never recovers: reply lost", "app-killed never recovers: app killed"]);
+    assert_eq!(
+        found,
+        [
+            "reply-lost [never-ends] never recovers: reply lost",
+            "app-killed [never-ends] never recovers: app killed"
+        ]
+    );
 }
 
 #[test]
@@ -216,64 +176,41 @@ fn a_long_program_is_killed_too_and_gets_the_time_to_start_again() {
     let folder = workplace("test-long");
     let report = search(&folder, "", "migrates_slowly 350", 1);
     let bugs = Vec::from_iter(findings(&report).into_iter().filter(|it| !it.contains("depends")));
-    assert_eq!(bugs, ["app-killed wrong result: the job is half done"]);
+    assert_eq!(bugs, ["app-killed [nothing-to-cope] wrong result: the job is half done"]);
     assert!(report["not_tried"].to_string().contains("faults at DBSIZE"), "{report}");
     let longer = bash(&folder, &format!("rcsim test -- {SHOP} migrates_slowly 400"), 2);
     assert_says(&longer, &["still runs after 360s", "--set until=3600s"]);
 }
 
 #[test]
-#[ignore = "slow"]
-fn a_pause_before_a_write_outlasts_the_ttl_of_its_key() {
-    let found = findings(&search(&workplace("test-own-ttl"), "", "updates_a_session", 1));
-    assert_eq!(found[0], "app-paused-before wrong result: the session lasts for ever");
-}
-
-#[test]
 #[ignore = "needs server binaries"]
-fn the_ttls_that_count_on_a_binary_are_those_that_it_has_set() {
-    let (folder, server) = (workplace("test-binary-ttls"), r#"--server "${RCSIM_BINARIES%%:*}""#);
-    for (application, code, expected) in
-        [("script", 5, "depends"), ("script ignoring", 1, "wrong-result"), ("refused", 5, "depends")]
-    {
-        let report = search(&folder, server, &format!("hides_its_ttl {application}"), code);
-        assert_eq!(outcome_of_reset(&report, "GET"), expected, "{application}");
-        assert_eq!(
-            outcome(&report, "app-paused"),
-            if code == 1 { "passed" } else { "depends" },
-            "{application}"
-        );
+fn a_binary_is_judged_by_the_same_rules_as_far_as_it_shows_their_facts() {
+    let folder = workplace("test-binary-ttls");
+    let server = r#"--server "${RCSIM_BINARIES%%:*}""#;
+    for application in ["hides_its_ttl script", "hides_its_ttl refused"] {
+        let report = search(&folder, server, application, 5);
+        assert_eq!(outcome_of_reset(&report, "GET"), "depends", "{application}");
+        assert_eq!(outcome(&report, "app-paused"), "depends", "{application}");
+        assert_eq!(outcome(&report, "memory-full"), "passed", "{application}");
         let runs = report["runs"].as_array().unwrap().iter();
         assert_eq!(runs.filter(|it| it["faults"][0]["fault"] == "write-lost").count(), 1, "{application}");
     }
+    let first_fault = format!("{server} --shard 1/99");
+    assert_first_findings(
+        &folder,
+        &first_fault,
+        &[("counts", 1, "reply-lost [ran-twice-failed] wrong result: counted twice")],
+    );
+    let report = search(&folder, &first_fault, "expires_in_two_steps", 0);
+    assert!(report["not_judged"].to_string().contains("keys that lose their TTL"), "{report}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn the_fields_of_a_hash_expire_like_keys() {
     let folder = workplace("test-field-ttls");
-    for (application, code, expected) in [("fields", 5, "depends"), ("fields ignoring", 1, "wrong-result")] {
-        let application = format!("hides_its_ttl {application}");
-        let report = search(&folder, "--set cluster.version=valkey-9.1", &application, code);
-        assert_eq!(outcome_of_reset(&report, "HGET"), expected, "{application}");
-        assert!(!report.to_string().contains("had ended; no further run"), "{report}");
-    }
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_finding_counts_its_unchecked_runs() {
-    let folder = workplace("test-unchecked");
-    let long = bash(&folder, &format!("rcsim test -- {SHOP} sends_a_code long"), 5);
-    assert_says(&long, &["with an unchecked cause)"]);
-}
-
-#[test]
-#[ignore = "slow"]
-fn a_connection_that_is_closed_after_the_failure_is_no_swallowed_timeout() {
-    let folder = workplace("test-teardown");
-    assert_eq!(outcome(&search(&folder, "", "tears_down", 5), "node-frozen"), "depends");
-    assert_eq!(outcome(&search(&folder, "", "tears_down first", 1), "node-frozen"), "wrong-result");
+    let report = search(&folder, "--set cluster.version=valkey-9.1", "hides_its_ttl fields", 5);
+    assert_eq!(outcome_of_reset(&report, "HGET"), "depends");
 }
 
 #[test]
@@ -299,16 +236,15 @@ fn a_lagging_replica_is_met_by_a_wait_for_it() {
 #[test]
 #[ignore = "slow"]
 fn a_failed_check_does_not_hide_behind_a_test_that_gave_up() {
-    let report = search(&workplace("test-later"), "", "two_tests", 5);
-    assert!(
-        findings(&report).iter().any(|it| it.contains("another failed") && it.contains("test_b")),
-        "{report}"
-    );
+    let folder = workplace("test-later");
+    std::fs::write(folder.join("known.txt"), "gave up*").unwrap();
+    let report = search(&folder, "--expect known.txt", "two_tests", 5);
+    assert!(findings(&report).iter().any(|it| it.contains("review: test_b")), "{report}");
 }
 
 #[test]
 #[ignore = "slow"]
-fn a_saved_finding_survives_edits_passes_when_mended_and_needs_its_request() {
+fn a_saved_finding_survives_edits_and_needs_its_request() {
     let (folder, moved) = (workplace("test-saved"), workplace("test-saved-elsewhere"));
     let report = bash(&folder, &format!("rcsim test --shard 1/99 --html x.html -- {SHOP} counts"), 1);
     assert_says(
@@ -330,9 +266,50 @@ fn a_saved_finding_survives_edits_passes_when_mended_and_needs_its_request() {
     for command in [repeat, &format!("rcsim run lost.json -- {SHOP} counts")] {
         assert_says(&bash(&folder, command, 1), &["counted twice"]);
         assert_says(&bash(&moved, &format!("{command} more"), 1), &["counted twice"]);
-        bash(&moved, &format!("{command} lenient"), 0);
         bash(&moved, &command.replace("counts", "sets"), 5);
     }
+    bash(&moved, &format!("rcsim run lost.json -- {SHOP} counts lenient"), 0);
+    assert_says(&bash(&moved, &format!("{repeat} lenient"), 5), &["review: INCR b ran twice"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_repeat_of_each_finding_has_its_outcome_and_passes_once_the_bug_is_fixed() {
+    let folder = workplace("test-repeats");
+    for (application, code) in
+        [("stays_on_one_node", 1), ("reads_a_replica", 1), ("remembers_addresses numbers", 5)]
+    {
+        for finding in search(&folder, "", application, code)["findings"].as_array().unwrap() {
+            let command =
+                finding["command"].as_str().unwrap().replace("rcsim test", "rcsim test --format json");
+            let is_bug = finding["outcome"] == "wrong-result";
+            let again = object(&bash(&folder, &command, if is_bug { 1 } else { 5 }));
+            assert_eq!(again["findings"][0]["id"], finding["id"]);
+        }
+    }
+    let report = search(&folder, "--shard 1/99", "beats fragile", 1);
+    let repeat = report["findings"][0]["command"].as_str().unwrap();
+    assert_says(&bash(&folder, repeat, 1), &["never recovers: SET b does not resume", "there is a bug"]);
+    assert_says(&bash(&folder, &repeat.replace(" fragile", ""), 0), &["passed without harm"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn resuming_a_search_of_an_earlier_version_moves_its_results_aside() {
+    let folder = workplace("test-earlier");
+    let stored = include_str!("../../../../tests/compatibility/0.5/search/test-runs.jsonl");
+    std::fs::create_dir_all(folder.join("old/failures")).unwrap();
+    std::fs::write(folder.join("old/test-runs.jsonl"), stored).unwrap();
+    let resume = "PATH=$PWD:$PATH rcsim test --resume old -- python3 -S shop.py";
+    bash(&folder, "ln -s python python3", 0);
+    assert_says(&bash(&folder, &format!("{resume} sets"), 2), &["the command differs"]);
+    assert_says(
+        &bash(&folder, &format!("{resume} counts"), 1),
+        &["rcsim 0.5.0 began this search", "evidence:"],
+    );
+    assert_eq!(std::fs::read_to_string(folder.join("old/rcsim-0.5.0/test-runs.jsonl")).unwrap(), stored);
+    assert_says(&bash(&folder, "rcsim merge old/rcsim-0.5.0 --out merged", 1), &["counted twice"]);
+    assert!(!bash(&folder, &format!("{resume} counts"), 1).stderr.contains("began this search"));
 }
 
 #[test]
@@ -353,7 +330,7 @@ fn a_search_is_split_resumed_and_merged_and_notices_another_program() {
     let whole = search(&folder, "--jobs 2 --write-expected known.txt", "counts", 1);
     search(&folder, "--shard 1/2 --out a --budget 0s", "counts", 6);
     search(&folder, "--shard 1/2 --resume a --jobs 1", "counts", 1);
-    bash(&folder, &format!("rcsim test --shard 2/2 --out b -- {SHOP} counts; true"), 0);
+    bash(&folder, &format!("rcsim test --shard 2/2 --out b -- {SHOP} counts"), 1);
     bash(&folder, "rcsim merge a --out half --expect known.txt", 6);
     assert_eq!(object(&bash(&folder, "rcsim merge a b --out all --format json", 1))["runs"], whole["runs"]);
     assert_says(
@@ -386,7 +363,10 @@ fn a_command_that_fails_or_sends_nothing_gets_no_search() {
         (format!("-- {SHOP} nothing"), "KeyError"),
         ("-- true".to_owned(), "no request"),
         ("--real-time -- false".to_owned(), "fails even without faults"),
-        (format!("lost.json -- {SHOP} counts"), "has faults"),
+        (
+            format!(r#"lost.json --set 'timeline.+={{ "at": "1s", "crash": "n1" }}' -- {SHOP} counts"#),
+            "has faults",
+        ),
     ] {
         assert_says(&bash(&folder, &format!("rcsim test {arguments}"), 2), &[cause]);
     }
@@ -399,10 +379,10 @@ fn real_time_finds_the_same_and_repeats_it() {
     let folder = workplace("test-real-time");
     bash(&folder, "sed -i '/settimeout/d' shop.py", 0);
     let report = search(&folder, "--real-time --shard 1/99", "counts", 1);
-    assert_eq!(findings(&report), ["reply-lost wrong result: counted twice"]);
+    assert_eq!(findings(&report), ["reply-lost [ran-twice-failed] wrong result: counted twice"]);
     let repeat = report["findings"][0]["command"].as_str().unwrap();
     assert_says(&bash(&folder, repeat, 1), &["counted twice"]);
-    bash(&folder, &format!("{repeat} lenient"), 0);
+    assert_says(&bash(&folder, &format!("{repeat} lenient"), 5), &["review: INCR b ran twice"]);
     bash(&folder, &repeat.replace("counts", "sets"), 5);
 }
 

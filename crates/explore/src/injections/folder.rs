@@ -10,10 +10,11 @@ use rcsim_search::{InjectionResult, Outline, Results};
 use serde_json::{Value, json};
 
 use crate::appending;
-use crate::folder::io;
+use crate::earlier_results::name_for;
+use crate::folder::{FAILURES, io};
 use crate::limited::read_results;
 use crate::lock::Lock;
-use crate::{BinaryRecord, ProgramRecord, VERSION};
+use crate::{BinaryRecord, EarlierResults, ProgramRecord, VERSION};
 
 const FILE: &str = "test-runs.jsonl";
 
@@ -81,6 +82,41 @@ impl SearchFolder {
             appending::continue_at(&mut file, stored.length).map_err(failed)?;
         }
         Ok((SearchFolder { path, file, program: stored.program, _lock: lock }, stored.results))
+    }
+
+    /// Moves the results of another version to a sub-folder, which `merge` can read, so that this version can begin anew.
+    ///
+    /// # Errors
+    /// The folder is in use, belongs to another command, or cannot be written.
+    pub fn move_earlier_aside(folder: &Path, head: &Value) -> Result<Option<EarlierResults>, String> {
+        let _lock = Lock::take(folder).map_err(|error| error.to_string())?;
+        // A search that was killed before its first line has nothing to keep.
+        if fs::metadata(Self::file_in(folder)).is_ok_and(|it| it.len() == 0) {
+            return Ok(None);
+        }
+        let stored = Stored::read(folder)?;
+        let Some(version) = stored.head["version"].as_str().filter(|it| *it != VERSION) else {
+            return Ok(None);
+        };
+        if command_in(&stored.head) != command_in(head) {
+            return Err(other(folder, &"the command differs"));
+        }
+        let path = folder.join(name_for(version));
+        if Self::file_in(&path).exists() {
+            return Err(format!(
+                "{} has results already; move that folder away, and resume again",
+                path.display()
+            ));
+        }
+        fs::create_dir_all(&path).map_err(|error| io("make", &path, &error).to_string())?;
+        // The file of results goes last: until then the folder belongs to the other version.
+        for name in [FAILURES, FILE] {
+            let from = folder.join(name);
+            if from.exists() {
+                fs::rename(&from, path.join(name)).map_err(|error| io("move", &from, &error).to_string())?;
+            }
+        }
+        Ok(Some(EarlierResults { version: version.to_owned(), is_guided: false, path }))
     }
 
     /// The program behind its results.
@@ -168,13 +204,7 @@ impl Stored {
             ("binaries", "the servers differ"),
             ("outline", "the program's requests differ"),
         ];
-        // In real time the command is not in the scenario.
-        let command = |head: &Value| {
-            Vec::from_iter(
-                head["repeat"].as_array().into_iter().flatten().skip_while(|it| *it != "--").cloned(),
-            )
-        };
-        if command(&self.head) != command(head) {
+        if command_in(&self.head) != command_in(head) {
             return Err(other(folder, &"the command differs"));
         }
         parts
@@ -182,6 +212,11 @@ impl Stored {
             .find(|(key, _)| self.head[key] != head[key])
             .map_or(Ok(()), |(_, why)| Err(other(folder, why)))
     }
+}
+
+/// The user's command. In real time it is not in the scenario.
+fn command_in(head: &Value) -> Vec<&Value> {
+    head["repeat"].as_array().into_iter().flatten().skip_while(|it| *it != "--").collect()
 }
 
 fn other(folder: &Path, why: &dyn std::fmt::Display) -> String {

@@ -213,6 +213,12 @@ pub fn may_change_keys(command: &Command) -> bool {
     look_up_any(command).is_none_or(|declaration| declaration.is_data_write() || is_script(declaration.name))
 }
 
+/// Whether a node without free memory may refuse a command. A script fails if it calls such a command.
+pub fn may_fail_on_full_memory(command: &Command) -> bool {
+    command.is_any(&["EVAL", "EVALSHA", "FCALL"])
+        || look_up_any(command).is_some_and(|declaration| declaration.flags.any(Flags::DENY_OOM))
+}
+
 /// The keys among the arguments of a command; `None` if the table lacks the command.
 pub fn keys_of(command: &Command) -> Option<Vec<&[u8]>> {
     look_up_any(command).map(|declaration| declaration.keys.of(command).collect())

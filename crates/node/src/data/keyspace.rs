@@ -105,7 +105,12 @@ impl Keyspace {
         })
     }
 
-    /// The same in any database.
+    /// The digest of a key's value, without its TTL.
+    pub(crate) fn value_digest(&self, key: &[u8]) -> Option<u64> {
+        self.entries.get(key).map(|stored| stored.digest)
+    }
+
+    /// Like [`Self::state_of`], in any database.
     pub(crate) fn state_in(&self, database: DatabaseId, key: &[u8]) -> Option<KeyState> {
         self.database(database)?.state_of(key)
     }

@@ -4,7 +4,7 @@ use rcsim_observe::{KeyState, KeyWrite};
 
 use crate::context::Context;
 use crate::data::Data;
-use crate::effect::Effect;
+use crate::effect::{Effect, WrittenKey};
 use crate::server::{SentCommand, Server};
 
 /// The keys of a write command before it runs, in the order of its arguments; empty if the command is not reported.
@@ -47,9 +47,10 @@ impl Server {
         changed.sort_by_key(|(key, ..)| *key);
         changed.dedup_by_key(|(key, ..)| *key);
         for (key, before, after) in changed {
+            let value_digest = keyspace.value_digest(key).unwrap_or(0);
             let (database, key, command) = (keyspace.id().0, key.into(), declaration.name);
             let write = KeyWrite { database, key, command, before, after, clock_ms, earlier_replies };
-            cx.effects.push(Effect::KeyWritten(connection, Box::new(write)));
+            cx.effects.push(Effect::KeyWritten(connection, Box::new(WrittenKey { write, value_digest })));
         }
     }
 }

@@ -11,6 +11,9 @@ type Reader = fn(&[&str]) -> Option<ProgramFailure>;
 /// The beginnings of the lines that end the text of a failed test.
 const ENDS: [&str; 7] = ["===", "⎯", "failures:", "Test Suites:", "ℹ ", "# Subtest", "1.."];
 
+/// A clean-up logs a line or two after the error.
+const EARLIER_GO_MESSAGES: usize = 2;
+
 pub(super) fn failed_tests(lines: &[&str]) -> Vec<ProgramFailure> {
     // Node.js repeats its failures under this line.
     let first = lines.iter().rposition(|it| *it == "✖ failing tests:").unwrap_or(0);
@@ -124,7 +127,9 @@ fn tap(lines: &[&str]) -> Option<ProgramFailure> {
 
 /// A test's messages follow its result, or with `-v` precede it. Logs look like errors, so the last message counts.
 fn go_tests(lines: &[&str]) -> Vec<ProgramFailure> {
-    let (mut failed, mut messages, mut current) = (Vec::new(), BTreeMap::new(), "");
+    let mut failed = Vec::new();
+    let mut messages = BTreeMap::<&str, Vec<usize>>::new();
+    let mut current = "";
     for (at, line) in lines.iter().map(|it| it.trim_start()).enumerate() {
         if ["=== ", "--- FAIL: ", "--- PASS: ", "--- SKIP: "].iter().any(|it| line.starts_with(it)) {
             current = line.split_whitespace().nth(2).unwrap_or_default();
@@ -132,15 +137,19 @@ fn go_tests(lines: &[&str]) -> Vec<ProgramFailure> {
         } else if lines[at].starts_with("panic: ")
             || lines[at].starts_with("    ") && line.split(' ').next().is_some_and(|it| it.contains(".go:"))
         {
-            messages.insert(current, at);
+            messages.entry(current).or_default().push(at);
         }
     }
     let failure = |&(name, result): &(&str, usize)| {
         let is_child = |other: &str| other.strip_prefix(name).is_some_and(|it| it.starts_with('/'));
-        let failure = match messages.get(name) {
+        let failure = match messages.get(name).and_then(|all| all.split_last()) {
             _ if failed.iter().any(|(other, _)| is_child(other)) => return None,
-            Some(&at) if indentation(lines[at]) == 0 => traces::with_frames(lines[at], lines, at),
-            Some(&at) => go_message(lines, at),
+            Some((&at, _)) if indentation(lines[at]) == 0 => traces::with_frames(lines[at], lines, at),
+            Some((&at, earlier)) => {
+                let recent = &earlier[earlier.len().saturating_sub(EARLIER_GO_MESSAGES)..];
+                let earlier_messages = recent.iter().map(|it| go_message(lines, *it).line).collect();
+                ProgramFailure { earlier_messages, ..go_message(lines, at) }
+            }
             None => ProgramFailure::saying(lines[result]),
         };
         Some(ProgramFailure { test: Some(name.to_owned()), ..failure })
@@ -160,5 +169,6 @@ fn go_message(lines: &[&str], at: usize) -> ProgramFailure {
     }
     let length = if details.first().is_some_and(|it| it.ends_with(':')) { 2 } else { 1 };
     let line = Vec::from_iter(details.drain(..length.min(details.len()))).join(" ");
-    ProgramFailure { test: None, line, place: place_at_start(lines[at]), is_assertion: true, details, span }
+    let place = place_at_start(lines[at]);
+    ProgramFailure { line, place, is_assertion: true, details, span, ..ProgramFailure::default() }
 }

@@ -1,6 +1,6 @@
 //! The failures in the output of each test runner.
 
-use super::ProgramFailure;
+use super::{FailureKind, ProgramFailure};
 
 /// Each failure is `test|line|place|is_assertion`.
 #[track_caller]
@@ -131,4 +131,28 @@ fn pytest_shows_the_member_of_an_exception_group() {
         | ExceptionGroup: in a TaskGroup (1 sub-exception)\n    | ConnectionError: lost\n\
         ====== short test summary info ======\nFAILED a.py::test_a - ConnectionErro...";
     assert_eq!(ProgramFailure::all_in(output)[0].line, "ConnectionError: lost");
+}
+
+#[test]
+fn the_kind_of_a_failure_is_unknown_unless_its_text_shows_it() {
+    let panic = |text: &str| {
+        format!("    thread 'a' (7) panicked at src/lib.rs:3:5:\n    {text}\n\nerror: test run failed")
+    };
+    for (output, kind) in [
+        ("AssertionError: no".to_owned(), FailureKind::Assertion),
+        ("TypeError: x is undefined".to_owned(), FailureKind::Crash),
+        ("redis.exceptions.ConnectionError: closed".to_owned(), FailureKind::Error),
+        ("the rates were not published".to_owned(), FailureKind::Unknown),
+        (panic("assertion `left == right` failed"), FailureKind::Assertion),
+        (panic("called `Result::unwrap()` on an `Err` value: reset"), FailureKind::Error),
+        (panic("counted twice"), FailureKind::Unknown),
+    ] {
+        assert_eq!(ProgramFailure::all_in(&output)[0].kind(), kind, "{output}");
+    }
+}
+
+#[test]
+fn a_log_line_after_the_error_of_a_go_test_does_not_hide_it() {
+    let output = "--- FAIL: TestA (0.00s)\n    a_test.go:16: credited twice\n    a_test.go:17: cleaning up\n";
+    assert_eq!(ProgramFailure::all_in(output)[0].quote(), "credited twice / cleaning up");
 }

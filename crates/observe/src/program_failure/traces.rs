@@ -37,6 +37,14 @@ pub(super) fn last_in(lines: &[&str]) -> Option<ProgramFailure> {
     other.or(python)
 }
 
+/// The last line that reports an `AssertionError`, also after words such as "Unhandled rejection".
+pub(super) fn last_assertion_in(lines: &[&str]) -> Option<ProgramFailure> {
+    (0..lines.len()).rev().find_map(|at| {
+        let message = &lines[at][lines[at].find("AssertionError")?..];
+        exception_at_start(message).map(|_| with_frames(message, lines, at))
+    })
+}
+
 /// The class in `a.SomeError: text`, `SomeError [CODE]: text` or `SomeError`.
 pub(super) fn exception_at_start(line: &str) -> Option<&str> {
     let end = line.find(|it: char| !it.is_alphanumeric() && !"._$".contains(it)).unwrap_or(line.len());
@@ -138,9 +146,11 @@ fn python(lines: &[&str]) -> Option<ProgramFailure> {
 }
 
 fn rust(lines: &[&str], at: usize) -> Option<ProgramFailure> {
-    let place = place_at_start(lines[at].strip_prefix("thread '")?.split_once(" panicked at ")?.1);
+    // nextest indents what a test has printed.
+    let place =
+        place_at_start(lines[at].trim_start().strip_prefix("thread '")?.split_once(" panicked at ")?.1);
     let is_text = |it: &&str| !it.is_empty() && !it.starts_with("note: ") && *it != "stack backtrace:";
-    let mut details = trimmed(&mut lines[at + 1..].iter().copied().take_while(is_text));
+    let mut details = trimmed(&mut lines[at + 1..].iter().map(|it| it.trim_start()).take_while(is_text));
     let span = at..at + 1 + details.len();
     let message = if details.is_empty() { lines[at].to_owned() } else { details.remove(0) };
     Some(ProgramFailure { place, details, span, ..ProgramFailure::saying(&message) })

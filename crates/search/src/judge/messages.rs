@@ -4,83 +4,78 @@ use std::collections::BTreeSet;
 
 use rcsim_node::matches_glob;
 use rcsim_observe::request::CUT_MARK;
-use rcsim_observe::{LoggedRequest, RequestEnd, RequestSubject};
+use rcsim_observe::{LoggedRequest, RequestSubject};
 use rcsim_protocol::{Command, Reply};
 
-use super::evidence::Evidence;
-use super::losses::is_cut_word;
+use super::attempts::is_cut;
+use super::facts::Evidence;
+use super::record::Record;
+use super::subscriptions::{is_broken, last_subscriptions};
 use crate::fault::Fault;
 use crate::kinds::Call;
 
-/// How long a node needs to open its links again after a freeze, in ns.
-const RELINK_NS: u64 = 1_000_000_000;
-
-impl<'a> Evidence<'a> {
-    /// A PUBLISH that has not reached a subscriber on another node, because the others close their links to a frozen one.
-    pub(super) fn dropped_message(&self) -> Option<&Call<'a>> {
-        let hit = self
-            .calls
-            .iter()
-            .find(|it| it.request.fault.is_some() && self.faults.contains(&Fault::Freeze))?
-            .request;
-        let answered =
-            self.calls.iter().filter(|it| it.request.node == hit.node && it.request.received().is_some());
-        let woken_ns = answered
-            .filter(|it| it.request.sent_ns >= hit.sent_ns)
-            .filter_map(|it| it.request.ended_ns)
-            .min();
-        let is_dropped = |message: &Call<'a>, subscription: &Call<'a>| {
-            let (from, to) = (message.request, subscription.request);
-            let is_arrival = |it: &LoggedRequest| {
-                it.subject == RequestSubject::Push
-                    && it.connection == to.connection
-                    && it.sent_ns > from.sent_ns
-                    && may_carry(it, message.command)
-            };
-            from.node != to.node
-                && [from.node, to.node].contains(&hit.node)
-                && to.received().and(to.ended_ns).is_some_and(|ns| ns <= from.sent_ns)
-                && may_publish_to(subscription.command, message)
-                && self.sender_of(subscription).is_some_and(|it| !it.requests.all().iter().any(is_arrival))
-        };
-        let subscriptions = Vec::from_iter(self.calls.iter().filter(|it| it.is_subscription()));
-        self.calls.iter().filter(|it| it.is_any(&["PUBLISH"]) && it.request.has_run()).find(|message| {
-            let sent_ns = message.request.sent_ns;
-            sent_ns >= hit.sent_ns
-                && woken_ns.is_none_or(|ns| sent_ns <= ns + RELINK_NS)
-                && subscriptions.iter().any(|it| is_dropped(message, it))
-        })
+pub(super) fn missed_message<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
+    let subscriptions = Vec::from_iter(record.attempts.calls.iter().filter(|call| call.is_subscription()));
+    if let Some(call) = during_absence(record, &subscriptions) {
+        return Some(Evidence::at(
+            call,
+            format!("{} ran while a subscriber was not connected", record.name(call)),
+        ));
     }
+    let call = undelivered(record, &subscriptions)?;
+    Some(Evidence::at(call, format!("{} ran, and its message did not reach a subscriber", record.name(call))))
+}
 
-    /// A request that may have published to a subscriber which was away, and has come back.
-    pub(super) fn missed_message(&self) -> Option<&Call<'a>> {
-        let since_fault =
-            || self.calls.iter().filter(|it| it.request.sent_ns >= self.start_ns && it.request.has_run());
-        let all = self.applications.iter().flat_map(|it| it.requests.all());
-        let broken =
-            all.filter(|it| matches!(it.end, RequestEnd::Closed | RequestEnd::Reset | RequestEnd::TimedOut));
-        let broken = BTreeSet::from_iter(broken.map(|it| it.connection));
-        let is_renewal = |call: &&Call<'_>| {
+/// A request that may have published to a subscriber which had lost its subscription.
+fn during_absence<'r, 'a>(record: &'r Record<'a>, subscriptions: &[&'r Call<'a>]) -> Option<&'r Call<'a>> {
+    let start_ns = record.attempts.start_ns;
+    let requests = record.attempts.recent_requests();
+    let broken = BTreeSet::from_iter(requests.filter(|(_, it)| is_broken(it)).map(|(_, it)| it.connection));
+    let is_renewal = |call: &Call<'_>| {
+        subscriptions.iter().any(|old| {
             // The record does not show that a client has left an idle connection to a frozen node or an old owner.
-            let is_gone = |old: &LoggedRequest| {
-                broken.contains(&old.connection)
-                    || old.node != call.request.node
-                    || self.faults.contains(&Fault::Freeze)
-            };
-            let is_earlier = |it: &Call<'_>| {
-                it.request.connection != call.request.connection
-                    && it.request.sent_ns < call.request.sent_ns
-                    && it.command == call.command
-                    && is_gone(it.request)
-            };
-            call.is_subscription() && self.calls.iter().any(is_earlier)
-        };
-        since_fault().filter(is_renewal).find_map(|back| {
-            since_fault().find(|call| {
-                Some(call.request.sent_ns) < back.request.ended_ns && may_publish_to(back.command, call)
-            })
+            let is_gone = broken.contains(&old.request.connection)
+                || old.request.node != call.request.node
+                || record.has(Fault::Freeze);
+            is_gone
+                && old.request.connection != call.request.connection
+                && old.request.sent_ns < call.request.sent_ns
+                && old.command.words().skip(1).any(|channel| call.command.words().any(|it| it == channel))
         })
+    };
+    let renewals = subscriptions.iter().filter(|call| call.request.sent_ns >= start_ns && is_renewal(call));
+    let mut absences =
+        Vec::from_iter(renewals.map(|call| (call.command, call.request.ended_ns.unwrap_or(u64::MAX))));
+    let lost = last_subscriptions(&record.attempts).into_iter().filter(|it| it.lost_ns >= Some(start_ns));
+    absences.extend(lost.map(|it| (it.call.command, u64::MAX)));
+    record.attempts.recent().filter(|call| call.request.has_run()).find(|call| {
+        absences
+            .iter()
+            .any(|(command, back_ns)| call.request.sent_ns < *back_ns && may_publish_to(command, call))
+    })
+}
+
+/// A PUBLISH whose message has not arrived while a node was down. Nodes drop their links to it, with all that is queued.
+fn undelivered<'r, 'a>(record: &'r Record<'a>, subscriptions: &[&Call<'a>]) -> Option<&'r Call<'a>> {
+    if !record.is_node_down() {
+        return None;
     }
+    let down = record.hit()?.request.node;
+    let is_missed_by = |message: &Call<'_>, subscription: &Call<'_>| {
+        let is_arrival = |it: &LoggedRequest| {
+            it.subject == RequestSubject::Push
+                && it.sent_ns > message.request.sent_ns
+                && may_carry(it, message.command)
+        };
+        [message.request.node, subscription.request.node].contains(&down)
+            && subscription.is_answered()
+            && subscription.request.ended_ns <= Some(message.request.sent_ns)
+            && may_publish_to(subscription.command, message)
+            && !subscription.sender.requests.all().iter().any(is_arrival)
+    };
+    let mut messages =
+        record.attempts.recent().filter(|call| call.is_publication() && call.request.has_run());
+    messages.find(|message| subscriptions.iter().any(|it| is_missed_by(message, it)))
 }
 
 /// The record cuts the texts of a command and of a push at different lengths.
@@ -95,8 +90,8 @@ fn may_publish_to(subscription: &Command, call: &Call<'_>) -> bool {
     channels.any(|own| {
         let hears = |channel: &[u8]| {
             own == channel
-                || is_cut_word(own)
-                || subscription.is(0, "PSUBSCRIBE") && (is_cut_word(channel) || matches_glob(own, channel))
+                || is_cut(own)
+                || subscription.is(0, "PSUBSCRIBE") && (is_cut(channel) || matches_glob(own, channel))
         };
         let publishes = |it: &Command| it.is_any(&["PUBLISH", "SPUBLISH"]) && it.word(1).is_some_and(hears);
         // Any write may cause a keyspace notification.

@@ -3,23 +3,23 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use rcsim_observe::{RequestLog, Summary};
+use rcsim_observe::{Application, Summary};
 
 use super::{AimedFault, Search};
 use crate::fault::Fault;
 use crate::kinds::calls;
 use crate::suite::{CommandKind, Suite, Watch};
-use crate::{InjectionResult, Observed, Outcome};
+use crate::{InjectionResult, Observed};
 
 impl Search {
     /// Lets runs end with the last test that uses a key of their request.
     pub fn end_runs_early(&mut self, calm: &Summary, command: CommandKind) {
         self.suite = Suite::of(&self.base, calm, command).and_then(|suite| {
             let [application] = &self.applications[..] else { return None };
-            let (last_uses, mut seen) = (last_uses(&application.requests), BTreeSet::new());
+            let (last_uses, mut seen) = (last_uses(application), BTreeSet::new());
             let needed = |injection: &Vec<AimedFault>| {
                 // The first fault of a pair can move the second to another test.
-                let [aimed] = injection[..] else { return None };
+                let [aimed] = &injection[..] else { return None };
                 // One run of each fault shows what it does to later tests, as with a shared client that stays broken.
                 (!seen.insert(aimed.fault)).then_some(())?;
                 suite.results_covering(application.requests.get(aimed.request)?.sent_ns)?;
@@ -45,25 +45,21 @@ impl Search {
     }
 
     /// Whether a watch ends a failed run that would go on with further tests.
-    pub fn cuts_into_next_test(&self) -> bool {
+    fn cuts_into_next_test(&self) -> bool {
         self.suite.as_ref().is_some_and(|(suite, _)| suite.prints_late())
     }
 
     /// What can end the run of an injection early.
-    pub fn watch(&self, index: usize) -> Option<Watch> {
+    pub(crate) fn watch(&self, index: usize) -> Option<Watch> {
         self.early_end(index).map(|(suite, count)| suite.watch(count))
     }
 
     /// Whether the result of a run with a watch must be replaced by that of a run without.
-    pub fn needs_whole_run(&self, index: usize, run: &Observed, result: &InjectionResult) -> bool {
+    pub(crate) fn needs_whole_run(&self, index: usize, run: &Observed, result: &InjectionResult) -> bool {
         let Some((_, count)) = self.early_end(index) else { return false };
         match result.failure() {
-            // The early end leaves requests of the next test without a reply, which must excuse nothing.
-            Some(failure) => {
-                self.cuts_into_next_test()
-                    && failure.outcome == Outcome::Depends
-                    && run.lost_writes.is_empty()
-            }
+            // What looks like harm may only be work that the early end has cut off.
+            Some(failure) => failure.harm.is_some(),
             // A rejected promise that no test has awaited is reported only at the end.
             None => count.is_some() && has_unserved_hit(run),
         }
@@ -80,17 +76,17 @@ impl Search {
 /// Whether no attempt at the request with the fault has got a result.
 fn has_unserved_hit(run: &Observed) -> bool {
     run.summary.judgement().applications().iter().any(|application| {
-        let all = calls(&application.requests);
+        let all = Vec::from_iter(calls(application));
         let since = &all[all.iter().position(|call| call.request.fault.is_some()).unwrap_or(all.len())..];
         !since.iter().any(|call| call.command == since[0].command && call.is_answered())
     })
 }
 
 /// By the number of a request: when the last one that can see any of its keys has ended, in ns.
-fn last_uses(log: &RequestLog) -> BTreeMap<u64, u64> {
+fn last_uses(application: &Application) -> BTreeMap<u64, u64> {
     // For each node the last use of each key before its next deletion. The key `None` stands for all others.
     let (mut of_requests, mut nodes) = (BTreeMap::new(), BTreeMap::<_, BTreeMap<Option<&[u8]>, u64>>::new());
-    for call in calls(log).iter().rev().filter(|call| call.has_result()) {
+    for call in Vec::from_iter(calls(application)).iter().rev().filter(|call| call.has_result()) {
         let last_use =
             |key| nodes.values().filter_map(|uses| uses.get(&Some(key)).or(uses.get(&None)).copied()).max();
         // The test that waited for the reply may print its result at the same time.
@@ -118,7 +114,7 @@ fn last_uses(log: &RequestLog) -> BTreeMap<u64, u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::judge::tests::observed;
+    use crate::judge::tests::records::observed;
 
     #[test]
     fn a_key_is_used_until_its_last_reader_or_its_deletion() {
@@ -132,7 +128,7 @@ mod tests {
             ("GET b = 1; WAIT 1 0 = 1", 1),
         ] {
             let run = observed(&[], &format!("SET a 1 = OK; {later}"), "");
-            let last_ns = last_uses(&run.summary.judgement().applications()[0].requests)[&0];
+            let last_ns = last_uses(&run.summary.judgement().applications()[0])[&0];
             assert_eq!(last_ns / 1_000_000_000, second, "{later}");
         }
     }

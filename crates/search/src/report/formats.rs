@@ -21,7 +21,7 @@ impl Report<'_> {
                 "id": failure.id, "outcome": failure.outcome.word(), "test": failure.test, "message": failure.line,
                 "place": failure.place, "run": finding.index, "runs": finding.runs, "requests": failure.requests,
                 "accepted": finding.is_accepted, "repeats": failure.repeats, "command": finding.command,
-                "keeps_writes": failure.keeps_writes,
+                "rule": failure.rule, "evidence": failure.evidence, "keeps_writes": failure.keeps_writes,
                 "unchecked_runs": finding.unchecked_others + usize::from(failure.is_unchecked),
             })
         };
@@ -32,7 +32,12 @@ impl Report<'_> {
             let result = self.results.get(&index);
             let (outcome, finding) =
                 (result.map(InjectionResult::word), result.and_then(|it| Some(&it.failure()?.id)));
-            json!({ "faults": Value::from_iter(faults), "outcome": outcome, "finding": finding })
+            let mut run =
+                json!({ "faults": Value::from_iter(faults), "outcome": outcome, "finding": finding });
+            if let Some(rule) = result.and_then(|it| it.failure()?.rule.as_deref()) {
+                run["rule"] = rule.into();
+            }
+            run
         };
         let (verdict, reason) = self.verdict();
         json!({
@@ -45,6 +50,7 @@ impl Report<'_> {
             "findings": Value::from_iter(self.findings.iter().map(finding)),
             "runs": Value::from_iter(self.outline.injections.iter().enumerate().map(run)),
             "not_tried": self.outline.not_tried,
+            "not_judged": self.outline.not_judged,
         })
     }
 

@@ -8,6 +8,7 @@ use rcsim_report::table::{Align, table};
 use rcsim_report::{Interest, Paint, Style, verdict_word};
 
 use super::{Cell, Finding, Report};
+use crate::{InjectionResult, Outcome};
 
 /// What is shown without `-v`: the rows of the table, and the findings of each outcome.
 const MOST_ROWS: usize = 12;
@@ -21,7 +22,7 @@ impl Report<'_> {
     pub fn text(&self, level: Option<Interest>, paint: &dyn Paint) -> String {
         let is_verbose = level > Some(Interest::Story);
         let mut parts = Vec::new();
-        if level.is_some() {
+        if level.is_some() && !self.outline.is_repeat {
             parts.extend([vec![self.head()], self.table_lines(is_verbose)]);
         }
         let shown = self
@@ -34,7 +35,9 @@ impl Report<'_> {
                 if outcome.is_bug() { (MOST_BUGS, Style::Bad) } else { (MOST_OTHERS, Style::Doubt) };
             let (first, rest) = same.split_at(if is_verbose { same.len() } else { most.min(same.len()) });
             for finding in first {
-                let details = self.details(finding, is_verbose || outcome.is_bug()).into_iter();
+                let details = self
+                    .details(finding, is_verbose || self.outline.is_repeat || outcome <= Outcome::Review)
+                    .into_iter();
                 let title = paint.paint(style, &in_line(&finding.title()));
                 parts.push(
                     [title].into_iter().chain(details.map(|line| format!("  {}", in_line(&line)))).collect(),
@@ -87,9 +90,16 @@ impl Report<'_> {
             false => self.outline.describe(finding.index),
         };
         let mut lines = vec![format!("{test}when {when}{others}")];
-        lines.extend(failure.requests.iter().filter(|_| has_requests).map(|line| format!("  {line}")));
-        let has_only_evidence = !has_requests && failure.outcome == crate::Outcome::Depends;
-        lines.extend(failure.requests.last().filter(|_| has_only_evidence).cloned());
+        if has_requests {
+            lines.extend(failure.requests.iter().map(|line| format!("  {line}")));
+        } else if failure.rule.is_none() && failure.outcome == Outcome::Depends {
+            // In results of rcsim 0.5, the last of these lines is the evidence.
+            lines.extend(failure.requests.last().cloned());
+        }
+        lines.extend(failure.evidence.iter().map(|sentence| format!("evidence: {sentence}")));
+        if failure.harm.is_some() && failure.has_quote {
+            lines.push(format!("it failed with: {}", finding.quote()));
+        }
         lines.extend((!finding.command.is_empty()).then(|| format!("repeat: {}", finding.command)));
         lines
     }
@@ -100,22 +110,25 @@ impl Report<'_> {
             let (runs, when) = (counted(self.errors().count(), "run"), self.outline.describe(index));
             notes.push(format!("not judged: {runs}, such as when {when}: {why}"));
         }
-        if self.results.len() == self.outline.injection_count() {
-            notes.extend(
-                self.accepted
-                    .unused(&self.findings)
-                    .iter()
-                    .map(|line| format!("accepted, but not found: {line}")),
-            );
+        if self.results.len() == self.outline.injection_count() && !self.outline.is_repeat {
+            let failures = Vec::from_iter(self.results.values().filter_map(InjectionResult::failure));
+            let unused = self.accepted.unused(&failures);
+            notes.extend(unused.iter().map(|line| format!("accepted, but not found: {line}")));
         }
-        let unmet = self.results.values().filter(|it| **it == crate::InjectionResult::NotMet).count();
+        let unmet = self.results.values().filter(|it| **it == InjectionResult::NotMet).count();
         if unmet > 0 {
             notes.push(format!(
                 "not met: in {} the fault did not come, or was not felt",
                 counted(unmet, "run")
             ));
         }
-        notes.push(format!("not tried: {}", self.outline.not_tried.join("; ")));
+        for (heading, items) in
+            [("not judged", &self.outline.not_judged), ("not tried", &self.outline.not_tried)]
+        {
+            if !items.is_empty() {
+                notes.push(format!("{heading}: {}", items.join("; ")));
+            }
+        }
         notes
     }
 
@@ -159,14 +172,16 @@ impl Finding<'_> {
             Some(false) => " (a second run did not repeat it)",
             None => " (not confirmed by a second run)",
         };
-        let place =
-            failure.place.as_ref().map(|place| format!(" ({})", place.rsplit('/').next().unwrap_or(place)));
-        format!(
-            "{}{note}: {}{}",
-            failure.outcome.title(&failure.occasion),
-            failure.line,
-            place.unwrap_or_default()
-        )
+        let subject = failure.harm.clone().unwrap_or_else(|| self.quote());
+        format!("{}{note}: {subject}", failure.outcome.title(&failure.occasion))
+    }
+
+    /// The application's own message, with its file and line.
+    fn quote(&self) -> String {
+        match &self.failure.place {
+            Some(place) => format!("{} ({})", self.failure.line, place.rsplit('/').next().unwrap_or(place)),
+            None => self.failure.line.clone(),
+        }
     }
 }
 

@@ -205,12 +205,16 @@ impl Transcript {
     }
 }
 
-/// pytest and unittest mark a failed test at once, and print its traceback at the end.
+/// Whether a runner prints this line as soon as a test has failed. pytest and unittest print its traceback only at the end.
 pub(crate) fn marks_failed_test(line: &str) -> bool {
     let (line, letters) = pytest_progress(line);
     letters.ends_with('F') && letters.bytes().all(|letter| b".sxXF".contains(&letter))
         || line.contains(".py::") && line.ends_with(" FAILED")
         || line.ends_with(" ... FAIL")
+        || line.ends_with(" ... ERROR")
+        || [Runner::Node, Runner::Go, Runner::Cargo]
+            .iter()
+            .any(|runner| runner.mark(line) == Some(Mark::Failed))
 }
 
 /// A line such as `a.py .F [ 50%]` without its percentage, and the part of it after the file's name.

@@ -2,11 +2,12 @@
 
 use proptest::prelude::Strategy;
 use proptest::strategy::ValueTree;
-use rcsim::prelude::{Scenario, Span, Verdict, When};
+use rcsim::prelude::{Scenario, Span, Summary, Verdict, When};
 use rcsim::strategies::{self, Case};
-use rcsim::types::ActionKind;
 use rcsim_report::{Interest, Plain};
-use rcsim_search::{Abilities, Accepted, Ending, InjectionResult, Observed, Report, Results, Search};
+use rcsim_search::{
+    Abilities, Accepted, Backend, Ending, Observed, Outline, Report, Results, SavedFinding, Search,
+};
 
 use super::{Test, repeatability};
 use crate::coverage::{announce_pass, caveats, nothing_served};
@@ -18,16 +19,13 @@ use crate::{Result, Sim};
 impl Test {
     /// Calls `body` once without faults, and then with each fault that fits at each kind of request: a lost reply, a lost
     /// write, a master that dies, a slot that moves, a pause past a TTL, and more. If the variable `RCSIM_CASE` has the
-    /// path of a saved finding, only that one runs, as in [`Test::check`].
+    /// path of a saved finding, only that fault is tried.
     ///
     /// # Errors
-    /// The report, unless all findings are [accepted](Test::accept). Each is a *wrong result*, *never recovers*, *depends*
-    /// on what Redis does not guarantee, or *gave up* on the error that it got. Another error if the test fails without
-    /// faults, gets no request served, or has faults of its own.
+    /// The report, unless all findings are [accepted](Test::accept). Each is a *wrong result*, *never recovers*, is for
+    /// *review*, *gave up* on the error that it got, or *depends* on what Redis does not guarantee. Another error if the
+    /// test fails without faults, gets no request served, or has faults of its own.
     pub fn search(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
-        if strategies::has_saved_case() {
-            return self.check_cases(&mut body);
-        }
         #[cfg(feature = "binaries")]
         if let Some(servers) = &self.servers {
             return self.clone().servers(&servers.clone().recording_ttls()).run_search(&mut body);
@@ -57,34 +55,46 @@ impl Test {
                 format_args!("`Test::accept` cannot take {:?}: {why}", self.accepted[line - 1]),
             )
         })?;
-        let (calm, search) = self.plan(body)?;
-        let (outline, count) = (search.outline(), search.outline().injection_count());
-        let mut run = |index| {
-            self.inject(&search, index, &calm, body)
-                .unwrap_or_else(|why| InjectionResult::Error(why.to_string()))
+        let case = self.first_case()?;
+        let search = match SavedFinding::of(&case.scenario) {
+            Some(saved) if strategies::has_saved_case() => {
+                let calm = Case { scenario: saved.without_faults().clone(), seed: case.seed };
+                saved.into_search(&self.run_calm(calm, body)?.summary, self.backend())
+            }
+            // The variable may also name a case that `check` has saved.
+            _ if strategies::has_saved_case() => return self.check_cases(body),
+            _ => self.plan(case.clone(), body)?,
         };
-        let mut results = Results::from_iter((0..count).map(|index| (index, run(index))));
-        // If a failure does not repeat, the next one of its finding gets its turn.
-        while let Some(index) = Report::new(outline, &results, count, &accepted).unconfirmed().pop() {
-            results.entry(index).and_modify(|first| first.confirm(&run(index)));
+        let mut runner =
+            |scenario: &Scenario, _| self.observe(scenario, &case, body).map_err(|why| why.to_string());
+        let count = search.outline().injection_count();
+        let mut results =
+            Results::from_iter((0..count).map(|index| (index, search.inject(index, &mut runner))));
+        while let Some(index) = search.unconfirmed(&results).pop() {
+            let confirmed = search.confirm(index, &results[&index], &mut runner);
+            results.insert(index, confirmed);
         }
         check_hook()?;
-        conclude(Report::new(outline, &results, count, &accepted), count)
+        conclude(Report::new(search.outline(), &results, count, &accepted), search.outline())
     }
 
-    /// Runs the case without faults.
-    fn plan(&self, body: Body<'_>) -> Result<(Case, Search)> {
-        let case = self.strategy.clone()?.new_tree(&mut self.runner()).map_err(not_judged)?.current();
-        let is_fault =
-            |kind: ActionKind| kind.is_fault() || kind.needs_request() || kind == ActionKind::Failover;
-        let Scenario { timeline, nemesis, .. } = &case.scenario;
-        if self.has_random_faults || nemesis.is_some() || timeline.iter().any(|it| is_fault(it.action.kind()))
-        {
-            return Err(not_judged(
-                "the test has faults, but `search` chooses its own; remove them, or use `check`",
-            )
-            .into());
+    /// The case without faults, or the saved one.
+    fn first_case(&self) -> Result<Case> {
+        let strategy = self.strategy.clone()?;
+        let strategy =
+            if strategies::has_saved_case() { strategies::repeatable(strategy).boxed() } else { strategy };
+        Ok(strategy.new_tree(&mut self.runner()).map_err(not_judged)?.current())
+    }
+
+    fn backend(&self) -> Backend {
+        #[cfg(feature = "binaries")]
+        if self.servers.is_some() {
+            return Backend::Binaries;
         }
+        Backend::Model
+    }
+
+    fn run_calm(&self, case: Case, body: Body<'_>) -> Result<CalmRun> {
         let calm = self.run_case(case, PanicLog::new(true), body)?;
         let summary = match calm.result {
             Ok(summary) => summary,
@@ -94,51 +104,66 @@ impl Test {
                 return Err(calm.cluster.failure(text).into());
             }
         };
+        Ok(CalmRun { summary, restartable: calm.restartable })
+    }
+
+    fn plan(&self, case: Case, body: Body<'_>) -> Result<Search> {
+        if self.has_random_faults || Search::has_faults(&case.scenario) {
+            let why = "the test has faults, but `search` chooses its own; remove them, or use `check`";
+            return Err(not_judged(why).into());
+        }
+        let calm = self.run_calm(case.clone(), body)?;
         if let Some(host) = self.killable.iter().find(|host| !calm.restartable.contains(host)) {
             return Err(not_judged(format_args!(
                 "{host:?} is killable, but the test does not start it with `Sim::host`"
             ))
             .into());
         }
-        let hosts = summary.judgement().applications().iter().map(|host| &host.name);
+        let hosts = calm.summary.judgement().applications().iter().map(|host| &host.name);
         let spared = Vec::from_iter(hosts.filter(|host| !self.killable.contains(host)).cloned()).join(", ");
         let not_tried =
             Vec::from_iter((!spared.is_empty()).then(|| format!("killing {spared} (see `Test::killable`)")));
-        let abilities = Abilities { killable: self.killable.clone(), can_pause: true, not_tried };
-        let search = Search::plan(&calm.case.scenario, &summary, &abilities).ok_or_else(nothing_served)?;
-        Ok((calm.case, search))
+        let abilities = Abilities { killable: self.killable.clone(), backend: self.backend(), not_tried };
+        Ok(Search::plan(&case.scenario, &calm.summary, &abilities).ok_or_else(nothing_served)?)
     }
 
-    fn inject(&self, search: &Search, index: usize, calm: &Case, body: Body<'_>) -> Result<InjectionResult> {
-        let mut scenario = search.scenario(index);
+    /// Runs a scenario of the search with the seed and the length of the test's own case.
+    fn observe(&self, scenario: &Scenario, own: &Case, body: Body<'_>) -> Result<Observed> {
         // Hosts work up to `until`, which a fault postpones by itself. But a valid scenario outlasts each `after`.
         let delays = scenario.timeline.iter().filter_map(|entry| match entry.when {
-            When::Following { after, .. } => Some(after.saturating_add(Span::from_millis(1))),
+            When::Following { after, .. } | When::OnEvent { after, .. } => {
+                Some(after.saturating_add(Span::from_millis(1)))
+            }
             _ => None,
         });
-        scenario.until = delays.fold(calm.scenario.until, Span::max);
-        let (scenario, observed) = self.observe(Case { scenario, seed: calm.seed }, body)?;
-        let mut rerun = |scenario| Some(self.observe(Case { scenario, seed: calm.seed }, body).ok()?.1);
-        Ok(search.judge(index, &scenario, &observed, &mut rerun))
-    }
-
-    /// Returns the scenario as it has run, too.
-    fn observe(&self, case: Case, body: Body<'_>) -> Result<(Scenario, Observed)> {
+        let until = delays.fold(own.scenario.until, Span::max);
+        let case = Case { scenario: Scenario { until, ..scenario.clone() }, seed: own.seed };
         let trial = self.run_case(case, PanicLog::new(false), body)?;
-        let observed = match trial.result {
-            Ok(summary) => Observed::new(summary, Ending::Passed),
-            Err(problem) => Observed::new(trial.cluster.summary(), problem.ending().ok_or(problem)?),
+        let (summary, ending) = match trial.result {
+            Ok(summary) => (summary, Ending::Passed),
+            Err(problem) => (trial.cluster.summary(), problem.ending().ok_or(problem)?),
         };
-        Ok((trial.case.scenario, observed))
+        Ok(Observed::new(trial.case.scenario, summary, ending))
     }
 }
 
+/// A run without faults that has passed.
+struct CalmRun {
+    summary: Summary,
+    /// The hosts that would start again after a crash.
+    restartable: Vec<String>,
+}
+
 /// Saves the findings, and gives the report to the test harness.
-fn conclude(mut report: Report<'_>, runs: usize) -> Result {
-    for finding in &mut report.findings {
-        let (case, name) =
-            (rcsim::parse(&finding.failure.scenario)?, finding.file_name.trim_end_matches(".json"));
-        finding.command = strategies::save_case(&case, name).unwrap_or_else(|why| why);
+fn conclude(mut report: Report<'_>, outline: &Outline) -> Result {
+    let runs = outline.injection_count();
+    // The case of a repeat has been saved before.
+    if !outline.is_repeat() {
+        for finding in &mut report.findings {
+            let case = rcsim::parse(&finding.failure.scenario)?;
+            let name = finding.file_name.trim_end_matches(".json");
+            finding.command = strategies::save_case(&case, name).unwrap_or_else(|why| why);
+        }
     }
     let ((verdict, reason), mut text) = (report.verdict(), report.text(Some(Interest::Detail), &Plain));
     if verdict == Verdict::Passed {

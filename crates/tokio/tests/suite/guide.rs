@@ -33,10 +33,10 @@ fn the_search_finds_the_bug_of_the_readme_and_passes_its_twin() -> rcsim_tokio::
     let replay = || {
         let (passed, output) = run(&mut pasted(command), "user");
         assert!(
-            !passed && output.contains("the balance is wrong") && output.contains("was identical"),
+            !passed && output.contains("wrong result: assertion `left == right` failed: the balance"),
             "{output}"
         );
-        output.lines().rfind(|line| line.starts_with("fingerprint ")).expect(&output).to_owned()
+        output.lines().rfind(|line| line.contains("RAN TWICE")).expect(&output).to_owned()
     };
     assert_eq!(replay(), replay());
     let parts = [

@@ -35,7 +35,7 @@ fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
     assert!(!passed && report.contains(".accept(\"wrong result: counted twice\")"), "{report}");
     let command = report.lines().find_map(|line| line.strip_prefix("  repeat: ")).expect(&report);
     for (role, text) in
-        [("killed", "counted twice"), ("without the request", "not judged: the fault app-killed")]
+        [("killed", "wrong result: counted twice"), ("without the request", "met none of the faults")]
     {
         let (passed, output) = run(&mut pasted(command), role);
         assert!(!passed && output.contains(text) && !output.contains("not tried"), "{output}");
@@ -45,11 +45,10 @@ fn only_a_killable_host_is_killed_and_its_finding_repeats() -> Result {
 
 #[test]
 #[ignore = "slow"]
-fn a_client_that_returns_its_errors_only_gives_up() {
+fn a_client_that_returns_its_errors_gives_up_but_has_to_follow_redirects() {
     let parts = [
-        "no wrong result",
         "gave up on a lost connection",
-        "gave up on MOVED",
+        "wrong result: MOVED is not followed up for INCR",
         "gave up while a node was down",
     ];
     assert_fails(quick_failovers().search(counter), &parts);
@@ -63,7 +62,7 @@ fn a_client_that_returns_its_errors_only_gives_up() {
 
 #[test]
 #[ignore = "slow"]
-fn an_ignored_reply_about_a_lost_write_excuses_no_failure() {
+fn a_check_that_fails_after_an_error_is_for_review() {
     let work = || async {
         let mut redis = rcsim_tokio::redis::cluster().await?;
         cmd("SET").arg("b").arg(1).exec_async(&mut redis).await?;
@@ -72,9 +71,23 @@ fn an_ignored_reply_about_a_lost_write_excuses_no_failure() {
         Ok(())
     };
     let found = quick_failovers().search(|sim| sim.block_on("app", work()));
+    assert_fails(found, &["review: n1 is gone", "no certain bug"]);
+}
+
+#[test]
+#[ignore = "slow"]
+fn harm_fails_a_search_whose_hosts_pass() {
+    let work = || async {
+        let mut redis = rcsim_tokio::redis::cluster().await?;
+        if cmd("INCR").arg("b").query_async::<u8>(&mut redis).await? == 1 {
+            cmd("EXPIRE").arg("b").arg(9999).exec_async(&mut redis).await?;
+        }
+        Ok(())
+    };
+    let test = quick_failovers().accept("gave up*\ndepends*\nreview*");
     assert_fails(
-        found,
-        &["wrong result: n1 is gone", "when a failover at SET b loses no write", "write-kept-set-b"],
+        test.search(|sim| sim.block_on("app", work())),
+        &["wrong result: b is left without its TTL"],
     );
 }
 

@@ -21,6 +21,7 @@ use std::sync::Arc;
 
 use rcsim_devices::{ConnId, Ended, HostIx, What};
 use rcsim_engine::Nanos;
+use rcsim_node::WrittenKey;
 use rcsim_observe::{KeyWrite, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Conversation, Paired, Rejection, may_block};
 use rcsim_protocol::{Command, Reply};
@@ -192,9 +193,13 @@ impl Requests {
 
     /// Ends the requests of a connection for their sender. The node may still execute those that are on their way.
     pub(crate) fn close(&mut self, conn: ConnId, end: RequestEnd, now_ns: u64) {
+        if end == RequestEnd::Abandoned {
+            self.note_close_by_sender(conn, now_ns);
+        }
         let Some(connection) = self.connections.get_mut(&conn).filter(|it| !it.is_closed) else { return };
         let (sender, place) = (&mut self.senders[connection.sender], (connection.number, connection.node));
         sender.note_wait(connection.owed_since_ns(), now_ns);
+        sender.note_closed_connection(now_ns);
         for (command, queued, sent) in connection.unsent_requests() {
             sender.note_unsent(sent.number, (command, queued));
         }
@@ -221,6 +226,14 @@ impl Requests {
         }
     }
 
+    /// A subscriber that closes its connection, or half of it, means to end its subscriptions.
+    fn note_close_by_sender(&mut self, conn: ConnId, now_ns: u64) {
+        let Some(connection) = self.connections.get(&conn) else { return };
+        if !connection.is_closed && connection.conversation.is_subscribed() {
+            self.senders[connection.sender].note_closed_subscriber(connection.number, now_ns);
+        }
+    }
+
     /// Stops following a connection.
     pub(crate) fn forget(&mut self, conn: ConnId) {
         self.connections.remove(&conn);
@@ -241,8 +254,9 @@ impl Requests {
     }
 
     /// Notes that a simulated node has changed a key.
-    pub(crate) fn note_change(&mut self, conn: ConnId, write: &KeyWrite) {
+    pub(crate) fn note_change(&mut self, conn: ConnId, written: &WrittenKey, now_ns: u64) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
+        let write = &written.write;
         let [before, after] = [write.before, write.after].map(|state| state.map(|it| it.expires_ms));
         // The state has only the earliest time of a hash, which the TTL of a further field need not change.
         let may_add_field_ttl = FIELD_TTL_SETTERS.contains(&write.command);
@@ -250,12 +264,14 @@ impl Requests {
             after.filter(|end_ms| (before != after || may_add_field_ttl) && *end_ms != i64::MAX).and_then(
                 |end_ms| NewTtl::until(&write.key, end_ms, write.clock_ms, write.command.starts_with('h')),
             );
+        let sender = &mut self.senders[connection.sender];
+        let request = connection.request_behind(write);
+        sender.note_new_content(written, request, now_ns);
         // A node may make no reply for a sender that has left, so the commands are counted instead.
-        if connection.is_closed && connection.silent_write.is_none() {
-            let ahead = write.earlier_replies.saturating_sub(connection.conversation.reply_count());
-            if let Some(asked) = connection.conversation.waiting().get(ahead as usize) {
-                self.senders[connection.sender].note_change(asked.note.number, ttl.clone());
-            }
+        if connection.is_closed
+            && let Some(number) = request
+        {
+            sender.note_change(number, ttl.clone());
         }
         if ttl.is_some() || connection.changes.back().is_none_or(|last| last.0 != write.earlier_replies) {
             connection.changes.push_back((write.earlier_replies, ttl));
@@ -307,7 +323,11 @@ impl Requests {
     }
 
     pub(crate) fn log(&self, host: HostIx) -> RequestLog {
-        self.sender(host).map(|sender| sender.log().clone()).unwrap_or_default()
+        let mut log = self.sender(host).map(|sender| sender.log().clone()).unwrap_or_default();
+        if self.connections.values().any(|it| !it.is_closed && self.senders[it.sender].host() == host) {
+            log.set_connected_until(u64::MAX);
+        }
+        log
     }
 
     pub(crate) fn take_notices(&mut self, host: HostIx) -> Vec<RequestNotice> {
@@ -330,6 +350,15 @@ impl Requests {
 }
 
 impl Connection {
+    /// The number of the request that has made a change, by the count of the replies before it.
+    fn request_behind(&self, write: &KeyWrite) -> Option<u64> {
+        if self.silent_write.is_some() {
+            return None;
+        }
+        let ahead = write.earlier_replies.saturating_sub(self.conversation.reply_count());
+        Some(self.conversation.waiting().get(ahead as usize)?.note.number)
+    }
+
     /// The commands whose reply the sender has not read, oldest first, each with those of its transaction.
     fn open_requests(&self) -> impl DoubleEndedIterator<Item = (&Command, &[Command], Sent)> {
         let asked = self.unread.iter().filter_map(completed).chain(self.conversation.waiting());

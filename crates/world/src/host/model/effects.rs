@@ -10,9 +10,9 @@ use std::sync::Arc;
 use rcsim_devices::{ConnId, End};
 use rcsim_engine::Span;
 use rcsim_node::replication::Feed;
-use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, LinkId};
+use rcsim_node::{ClientInput, ClientOutput, ConnectionId, Effect, LinkId, WrittenKey};
 use rcsim_observe::circumstances::BlockCause;
-use rcsim_observe::{Event, KeyWrite, RecordedWrite};
+use rcsim_observe::{Event, RecordedWrite};
 use rcsim_protocol::bus::{Body, Message, codec};
 use rcsim_protocol::{Epoch, Registry, Reply};
 use rcsim_scenario::Wire;
@@ -269,9 +269,10 @@ impl ModelProcess {
     }
 
     /// Adds a write of a real client, an operator or a program to the journal. Nodes report none of simulated clients.
-    fn record_key_write(&self, client: ConnectionId, write: KeyWrite, cx: &mut HostContext<'_>) {
+    fn record_key_write(&self, client: ConnectionId, written: WrittenKey, cx: &mut HostContext<'_>) {
         if let Some(&conn) = self.sockets.clients.get(&client) {
-            cx.io.requests.note_change(conn, &write);
+            let now_ns = cx.now().0;
+            cx.io.requests.note_change(conn, &written, now_ns);
         }
         let real_clients = cx.io.directory.host_of_real_clients();
         let opener =
@@ -282,7 +283,8 @@ impl ModelProcess {
             // Its sender has closed the connection. No reply arrives on one with this number.
             _ => self.sockets.of_applications.contains(&client).then_some(u32::MAX),
         };
-        let recorded = RecordedWrite { write, place: cx.place(), at_ns: cx.now().0, connection };
+        let recorded =
+            RecordedWrite { write: written.write, place: cx.place(), at_ns: cx.now().0, connection };
         cx.io.journal.key_writes.push((cx.io.journal.records.len(), recorded));
     }
 

@@ -74,6 +74,7 @@ impl Io {
 
     /// Half-closes a connection after its commands.
     pub(crate) fn end_commands(&mut self, conn: ConnId, schedule: &mut Schedule) {
+        self.requests.note_close_by_sender(conn, schedule.now().0);
         match self.requests.connections.get_mut(&conn).filter(|it| !it.unsent.is_empty()) {
             Some(connection) => connection.has_unsent_end = true,
             None => self.send(conn, End::Opener, Payload::EndOfInput, schedule),

@@ -4,7 +4,8 @@ use std::ops::Range;
 
 use rcsim_binary::Output;
 use rcsim_devices::HostIx;
-use rcsim_node::may_change_keys;
+use rcsim_node::{WrittenKey, may_change_keys};
+use rcsim_observe::change_log::{KeyChange, KeyContent};
 use rcsim_observe::{LoggedRequest, Place, RequestEnd, RequestLog, RequestNotice, RequestSubject};
 use rcsim_protocol::conversation::{Asked, Rejection, is_queued, may_block};
 use rcsim_protocol::{Command, Reply};
@@ -32,8 +33,6 @@ pub(super) struct Sender {
     troubled_ns: Option<u64>,
     /// When it last abandoned a request, unless a process has ended since.
     abandoned_ns: Option<u64>,
-    /// The bytes that its present program has printed.
-    printed: usize,
     notices: Vec<RequestNotice>,
 }
 
@@ -50,7 +49,6 @@ impl Sender {
             late_ns,
             troubled_ns,
             abandoned_ns: None,
-            printed: 0,
             notices,
         }
     }
@@ -170,6 +168,34 @@ impl Sender {
         ttl.iter().for_each(|ttl| self.note_ttl(number, ttl));
     }
 
+    /// Records what a key holds after a change by one of the host's requests.
+    pub(super) fn note_new_content(&mut self, written: &WrittenKey, request: Option<u64>, at_ns: u64) {
+        let write = &written.write;
+        let after = write.after.map(|state| KeyContent {
+            digest: state.digest,
+            value: written.value_digest,
+            has_ttl: state.expires_ms != i64::MAX,
+        });
+        let before = write.before.map(|state| state.digest);
+        let key = write.key.clone();
+        self.log.changes_mut().add(KeyChange {
+            database: write.database,
+            key,
+            at_ns,
+            request,
+            before,
+            after,
+        });
+    }
+
+    pub(super) fn note_closed_connection(&mut self, now_ns: u64) {
+        self.log.set_connected_until(now_ns);
+    }
+
+    pub(super) fn note_closed_subscriber(&mut self, connection: u32, now_ns: u64) {
+        self.log.note_closed_subscriber(connection, now_ns);
+    }
+
     pub(super) fn note_ttl(&mut self, number: u64, NewTtl { key, ms, is_of_field }: &NewTtl) {
         if let Some(logged) = self.log.get_mut(number).filter(|it| it.has_changed_data != Some(false)) {
             logged.note_ttl((excerpt::of_key(key), u32::try_from(*ms).unwrap_or(u32::MAX)));
@@ -234,20 +260,17 @@ impl Sender {
         self.end(number, end, now_ns);
         if end == RequestEnd::Abandoned {
             self.abandoned_ns = Some(now_ns);
-            self.log.note_close(now_ns, self.printed);
         }
         self.resends.add_failed(number, request);
     }
 
     pub(super) fn note_output(&mut self, output: &Output) {
         match output {
-            Output::Log(bytes) | Output::ErrorLog(bytes) => {
-                self.printed += bytes.len();
+            Output::Log(_) | Output::ErrorLog(_) => {
                 self.abandoned_ns.into_iter().for_each(|ns| self.log.give_up_until(ns));
             }
             // What is printed next comes from a test runner or a shell.
             Output::ChildFailed(_) => self.abandoned_ns = None,
-            Output::Exit(_) => self.printed = 0,
             _ => {}
         }
     }

@@ -1,0 +1,129 @@
+//! Reads what the program has printed. No other part of the judge does, and nothing here can make or excuse a bug.
+
+use rcsim_observe::program_failure::{FailureKind, ProgramFailure, without_colours};
+use rcsim_observe::summary::{ProgramRun, Said};
+use rcsim_report::rounded;
+
+use super::errors::defeats;
+use super::facts::Evidence;
+use super::record::{RECOVERY_NS, Record};
+use crate::suite::marks_failed_test;
+use crate::{Ending, Observed};
+
+/// A clean-up sends these, so they do not show that a test has carried on.
+const CLEAN_UP: [&str; 4] = ["DEL", "UNLINK", "SCAN", "KEYS"];
+
+/// The failures in the output of a run that has not passed.
+pub(super) struct Output<'a> {
+    run: &'a Observed,
+    /// In the order in which they were printed.
+    pub(super) failures: Vec<ProgramFailure>,
+}
+
+impl<'a> Output<'a> {
+    pub(super) fn of(run: &'a Observed) -> Output<'a> {
+        let text = run.ending.output().unwrap_or_default();
+        let mut failures = ProgramFailure::all_in(text);
+        if failures.iter().all(|it| !it.is_assertion) {
+            failures.extend(ProgramFailure::last_assertion_in(text));
+        }
+        // The last line of a program that still runs is no failure.
+        if run.ending.is_hang() {
+            failures.retain(|it| it.test.is_some() || it.kind() != FailureKind::Unknown);
+        }
+        Output { run, failures }
+    }
+
+    /// The failure that a finding quotes. A teardown or another test that gave up must not hide a failed assertion.
+    pub(super) fn quoted(&self) -> Option<&ProgramFailure> {
+        self.of_kind(FailureKind::Assertion).or(self.of_kind(FailureKind::Crash)).or(self.failures.first())
+    }
+
+    /// Why the command may not simply have died of an error; `None` if the output shows just that.
+    pub(super) fn suspicion(&self) -> Option<Evidence<'a>> {
+        let is_understood = matches!(self.run.ending, Ending::ReturnedError(_))
+            || !self.failures.is_empty() && self.of_kind(FailureKind::Unknown).is_none();
+        if self.of_kind(FailureKind::Assertion).is_some() {
+            Some(Evidence::saying("an assertion failed, so check how that error was handled".to_owned()))
+        } else if is_understood {
+            self.crash()
+        } else {
+            Some(Evidence::saying(
+                "the output does not show whether the program died of that error".to_owned(),
+            ))
+        }
+    }
+
+    pub(super) fn crash(&self) -> Option<Evidence<'a>> {
+        self.of_kind(FailureKind::Crash)?;
+        Some(Evidence::saying("the program then crashed on a value that it did not expect".to_owned()))
+    }
+
+    /// What the application has done between a request that failed for good and the failure of its test.
+    pub(super) fn work_after_error(&self, record: &Record<'a>) -> Option<Evidence<'a>> {
+        let defeats = defeats(record);
+        let first = defeats.first()?;
+        let failed_ns = self.time_of_failure_ns()?;
+        let later_work = record.attempts.recent().find(|call| {
+            call.is_answered()
+                && !call.is_any(&CLEAN_UP)
+                && Some(call.request.sent_ns) >= first.request.ended_ns
+                && call.request.ended_ns <= Some(failed_ns)
+        });
+        if let Some(call) = later_work {
+            return Some(Evidence::at(call, format!("the application went on with {}", record.name(call))));
+        }
+        let last_error_ns = defeats.iter().filter_map(|it| it.request.ended_ns).max()?;
+        let idle_ns = failed_ns.saturating_sub(last_error_ns.max(record.healthy_ns?));
+        (idle_ns >= RECOVERY_NS).then(|| {
+            Evidence::saying(format!(
+                "the program failed only when the cluster had been healthy for {}",
+                rounded(idle_ns)
+            ))
+        })
+    }
+
+    /// The last line of a command that has failed without naming a test.
+    pub(super) fn last_line(&self) -> Option<&'a str> {
+        if self.run.ending.is_hang() || self.failures.iter().any(|it| it.test.is_some()) {
+            return None;
+        }
+        self.run.ending.output()?.lines().map(str::trim).rfind(|line| !line.is_empty())
+    }
+
+    fn of_kind(&self, kind: FailureKind) -> Option<&ProgramFailure> {
+        self.failures.iter().find(|it| it.kind() == kind)
+    }
+
+    /// When the first failure occurred, in ns; `None` if the output does not show that.
+    fn time_of_failure_ns(&self) -> Option<u64> {
+        let summary = &self.run.summary;
+        let text = self.run.ending.output()?;
+        match summary.programs.iter().rfind(|it| it.shown() == text) {
+            Some(program) => time_of_printing_ns(self.failures.first()?, program),
+            // A Rust test ends its run when it fails.
+            None => summary.programs.is_empty().then_some(summary.sim_ns),
+        }
+    }
+}
+
+/// A test runner may print a failure long after it has occurred, so only its mark for the failed test counts.
+fn time_of_printing_ns(failure: &ProgramFailure, run: &ProgramRun) -> Option<u64> {
+    let mut ended_lines = 0;
+    let mut line = String::new();
+    let shows_it = |said: &&Said| {
+        said.text.split_inclusive('\n').any(|part| {
+            line.push_str(part);
+            let is_shown = match failure.test {
+                Some(_) => marks_failed_test(without_colours(&line).trim_end()),
+                None => !failure.span.is_empty() && ended_lines >= failure.span.start,
+            };
+            if part.ends_with('\n') {
+                ended_lines += 1;
+                line.clear();
+            }
+            is_shown
+        })
+    };
+    run.output.iter().find(shows_it).map(|said| said.at_ns)
+}

@@ -1,0 +1,66 @@
+//! Asks the caller for the runs that one injection needs: the first, its control runs, and the one that confirms it.
+
+use rcsim_scenario::Scenario;
+
+use crate::{Accepted, InjectionResult, Observed, Report, Results, Search, Watch};
+
+/// Runs a scenario. The error says why the run cannot be judged.
+pub type Runner<'a> = &'a mut dyn FnMut(&Scenario, Extent) -> Result<Observed, String>;
+
+/// How much of a command is executed.
+#[derive(Clone, Debug)]
+pub enum Extent {
+    /// All of it runs, in a new process.
+    Whole,
+    /// It may be forked from the run without faults, and the watch may end it.
+    Needed(Option<Watch>),
+}
+
+impl Search {
+    /// Makes an injection, and judges it.
+    pub fn inject(&self, index: usize, runner: Runner<'_>) -> InjectionResult {
+        let (result, run) = self.run_and_judge(index, &Extent::Needed(self.watch(index)), runner);
+        match run {
+            Some(run) if self.needs_whole_run(index, &run, &result) => {
+                self.run_and_judge(index, &Extent::Needed(None), runner).0
+            }
+            _ => result,
+        }
+    }
+
+    /// The injections that need [`Search::confirm`]. If a failure does not repeat, the next one of its finding follows.
+    pub fn unconfirmed(&self, results: &Results) -> Vec<usize> {
+        Report::new(self.outline(), results, results.len(), &Accepted::default()).unconfirmed()
+    }
+
+    /// Repeats a failed injection from the start, and returns its result with the answer whether it has repeated.
+    pub fn confirm(&self, index: usize, first: &InjectionResult, runner: Runner<'_>) -> InjectionResult {
+        let (again, _) = self.run_and_judge(index, &Extent::Whole, runner);
+        let mut result = first.clone();
+        // What follows the test with the fault can change the outcome, so both runs must have it.
+        if !result.is_like(&again) && self.watch(index).is_some() {
+            let (longer, _) = self.run_and_judge(index, &Extent::Needed(None), runner);
+            // A failure is never replaced by a pass: it then counts as one that does not repeat.
+            if longer.failure().is_some() {
+                result = longer;
+            }
+        }
+        result.note_repetition(&again);
+        result
+    }
+
+    fn run_and_judge(
+        &self,
+        index: usize,
+        extent: &Extent,
+        runner: Runner<'_>,
+    ) -> (InjectionResult, Option<Observed>) {
+        match runner(&self.scenario(index), extent.clone()) {
+            Ok(run) => {
+                let mut control = |scenario: &Scenario| runner(scenario, extent.clone()).ok();
+                (self.judge(&run, &mut control), Some(run))
+            }
+            Err(why) => (InjectionResult::Error(why), None),
+        }
+    }
+}
