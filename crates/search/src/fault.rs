@@ -195,6 +195,11 @@ impl Fault {
             )
     }
 
+    /// Whether a correct cluster client hides it completely, apart from a delay. A restart is not the cluster's doing.
+    pub(crate) const fn is_transparent(self) -> bool {
+        matches!(self, Fault::SlotHalfMoved | Fault::SlotMoved | Fault::Failover | Fault::Killed)
+    }
+
     pub(crate) const fn is_pause(self) -> bool {
         matches!(self, Fault::PausedAfter | Fault::PausedBefore)
     }

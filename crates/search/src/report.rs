@@ -91,6 +91,7 @@ impl<'a> Report<'a> {
         findings.shared_sort_by_key(|it| {
             (it.is_accepted, it.failure.repeats == Some(false), it.failure.outcome, it.index)
         });
+        make_file_names_unique(&mut findings);
         Report { outline, results, accepted, due, findings }
     }
 
@@ -201,6 +202,18 @@ impl Cell {
             Cell::Passed => "ok",
             Cell::NotMet => "not met",
             Cell::DoesNotFit => "-",
+        }
+    }
+}
+
+/// Two checks in different places can have the same ID, and so the same name.
+fn make_file_names_unique(findings: &mut [Finding<'_>]) {
+    let mut counts = BTreeMap::new();
+    for finding in findings {
+        let count = counts.entry(finding.file_name.clone()).or_insert(0);
+        *count += 1;
+        if *count > 1 {
+            finding.file_name = format!("{}-{count}.json", finding.file_name.trim_end_matches(".json"));
         }
     }
 }

@@ -104,6 +104,13 @@ impl<'a> Attempts<'a> {
         all.filter(|(_, request)| self.is_recent(request))
     }
 
+    /// When the applications have finished with the cluster, in ns. For one that is still connected, that is not known.
+    pub(super) fn end_ns(&self) -> u64 {
+        let closes =
+            self.applications.iter().map(|it| it.requests.connected_until_ns()).filter(|ns| *ns != u64::MAX);
+        closes.chain(self.calls.last().map(|call| call.request.sent_ns)).max().unwrap_or(0)
+    }
+
     pub(super) fn is_resent(&self, call: &Call<'_>) -> bool {
         self.resent.contains(&(call.sender.client, call.request.number))
     }

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use rcsim_observe::{Application, LoggedRequest};
 
 use super::attempts::{Attempts, Setback, purpose_of};
+use super::key_lives::{self, Habits};
 use super::resumption::{self, Routine};
-use super::{key_lives, subscriptions};
+use super::subscriptions;
 use crate::kinds::Call;
 
 /// The name of a command in upper case, whether it went to a node, and what it got.
@@ -23,24 +24,19 @@ pub(crate) struct Baseline {
     pub(super) routines: Vec<Routine>,
     /// The patterns of the channels whose subscriptions last to the end of the run.
     pub(super) lasting_channels: BTreeSet<String>,
-    /// The patterns of the keys that always get their TTL at once.
-    pub(super) expiring_keys: BTreeSet<String>,
-    /// The patterns of the keys that the application deletes itself.
-    pub(super) deleted_keys: BTreeSet<String>,
+    pub(super) keys: Habits,
 }
 
 impl Baseline {
     pub(crate) fn of(applications: &[Application]) -> Baseline {
         let attempts = Attempts::of(applications);
         let failures = attempts.failed_for_good().into_iter();
-        let habits = key_lives::habits(&attempts);
         Baseline {
             failures: failures.map(|(call, setback)| (purpose_of(call).0, setback)).collect(),
             mishaps: attempts.recent_requests().filter_map(|(_, request)| mishap(request)).collect(),
             routines: resumption::routines(&attempts),
             lasting_channels: subscriptions::lasting_channels(&attempts),
-            expiring_keys: habits.expiring,
-            deleted_keys: habits.deleted,
+            keys: key_lives::habits(&attempts),
         }
     }
 

@@ -1,12 +1,13 @@
 //! Two weaknesses that a program inherits from its client unless it changes a setting. Each is one finding for a whole
 //! search, and names that setting.
 
-use rcsim_observe::LoggedRequest;
+use rcsim_observe::{LoggedRequest, Place};
 use rcsim_report::rounded;
 
 use super::attempts::is_unanswered;
 use super::facts::Evidence;
 use super::record::{RECOVERY_NS, Record};
+use super::subscriptions::last_subscriptions;
 use crate::Ending;
 use crate::fault::Fault;
 use crate::kinds::Call;
@@ -48,13 +49,19 @@ pub(super) fn wait_for_silent_host<'a>(record: &Record<'a>) -> Option<Evidence<'
                 format!("{} waited {waited} longer than the failover took; {advice}", record.name(call)),
             )
         }
-        // A subscriber waits without a request. A hang with another cause also shows when a node dies for good.
-        None if record.run.ending.is_hang() => {
-            Evidence::saying(format!("the program does not end; {advice}"))
-        }
+        None if record.run.ending.is_hang() && has_other_wait(record, silent) => Evidence::saying(format!(
+            "the program does not end, and still has a connection to that host; {advice}"
+        )),
         None => return None,
     };
     Some(evidence.of_harm("the client keeps waiting for a silent host".to_owned()))
+}
+
+/// Whether a subscription or a handshake still waits for the node.
+fn has_other_wait(record: &Record<'_>, node: Option<Place>) -> bool {
+    let subscriptions = last_subscriptions(&record.attempts);
+    subscriptions.iter().any(|it| it.call.request.node == node && it.lost_ns.is_none())
+        || record.attempts.recent_requests().any(|(_, it)| it.node == node && it.ended_ns.is_none())
 }
 
 pub(super) fn old_addresses<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {

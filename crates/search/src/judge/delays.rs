@@ -17,13 +17,12 @@ use crate::kinds::Call;
 
 /// What the control run adds for a request that was still waiting when the program ended, in ns.
 const OPEN_END_NS: u64 = 1_000_000_000;
+/// How long a killed application stays down, in ns.
+const RESTART_NS: u64 = 1_000_000_000;
 
 pub(super) fn failure_of_delay<'a>(record: &Record<'a>, control: Control<'_>) -> Option<Evidence<'a>> {
     if record.faults.iter().any(|fault| fault.is_pause()) {
         return Some(Evidence::saying("no request failed, and the application was only paused".to_owned()));
-    }
-    if record.has(Fault::Killed) {
-        return None;
     }
     let hit = record.hit()?;
     // A blocking command is meant to take time, unless its node has stopped.
@@ -35,14 +34,32 @@ pub(super) fn failure_of_delay<'a>(record: &Record<'a>, control: Control<'_>) ->
     let slowest = calls.max_by_key(|call| duration_ns(call, record)).unwrap_or(hit);
     let waited_ns = duration_ns(slowest, record);
     let is_open = is_unanswered(slowest.request) && waited_ns >= PROMPT_NS;
-    let delay_ns = waited_ns + if is_open { OPEN_END_NS } else { 0 };
+    let lost_ns = time_lost_ns(record);
+    let delay_ns = lost_ns.max(waited_ns + if is_open { OPEN_END_NS } else { 0 });
     let result = match run_with_delay(record, hit, delay_ns, control) {
         Some(Ending::Passed) => return None,
         Some(_) => "the program also fails if its requests are only delayed that long",
         None => "no control run could show whether that is the cause",
     };
+    if lost_ns > 2 * waited_ns {
+        return Some(Evidence::saying(format!(
+            "its requests came up to {} late; {result}",
+            rounded(lost_ns)
+        )));
+    }
     let took = if is_open { "still waited after" } else { "took" };
     Some(Evidence::at(slowest, format!("{} {took} {}; {result}", record.name(slowest), rounded(waited_ns))))
+}
+
+/// How far the requests have fallen behind those without faults. Small delays add up, as with a redirect for each.
+fn time_lost_ns(record: &Record<'_>) -> u64 {
+    let calls = record.attempts.calls.iter().filter(|call| call.is_answered());
+    let calm = record.calm().iter().filter(|call| call.is_answered());
+    let same = calls.zip(calm).take_while(|(call, usual)| call.command.name() == usual.command.name());
+    let lateness =
+        same.filter_map(|(call, usual)| call.request.ended_ns?.checked_sub(usual.request.ended_ns?));
+    let restart_ns = if record.has(Fault::Killed) { RESTART_NS } else { 0 };
+    lateness.fold(restart_ns, u64::max)
 }
 
 /// From the first attempt at a request to the end of this one.

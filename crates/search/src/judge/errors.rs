@@ -1,5 +1,6 @@
 //! The facts about errors: those that end a request, that go on, that are ignored, or that a retry has overcome.
 
+use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_observe::{Application, LoggedRequest, RequestSubject};
@@ -8,6 +9,7 @@ use rcsim_protocol::conversation::{Rejection, may_block};
 use rcsim_report::rounded;
 
 use super::attempts::{PROMPT_NS, Purpose, Setback, earlier_attempts, purpose_of};
+use super::expiries::{held_key, running_ttls};
 use super::facts::Evidence;
 use super::record::{RECOVERY_NS, Record};
 use crate::Ending;
@@ -80,6 +82,9 @@ pub(super) fn occasion(setback: &Setback, record: &Record<'_>) -> String {
 pub(super) fn possible_occasions(record: &Record<'_>) -> BTreeSet<String> {
     let setbacks = BTreeSet::from_iter(record.attempts.recent().filter_map(Setback::of_call));
     let mut all = BTreeSet::from_iter(setbacks.iter().map(|it| occasion(it, record)));
+    if record.faults.iter().any(|fault| fault.breaks_connections()) {
+        all.insert(occasion(&Setback::ConnectionLost, record));
+    }
     if record.is_node_down() {
         all.extend([WHILE_NODE_DOWN.to_owned(), ON_LATE_REPLY.to_owned()]);
     }
@@ -123,23 +128,50 @@ fn lasting<'a>(streak: &[(&Call<'a>, Setback)], record: &Record<'a>) -> Option<E
     } else {
         return None;
     };
+    // A lock may refuse its rivals with an error, and then it is right to keep trying.
+    if is_own_error && held_key(last, &running_ttls(&record.attempts.calls)).is_some() {
+        return None;
+    }
     Some(Evidence::at(last, sentence).of_harm(format!("{} keeps getting {got}", record.label(last))))
 }
 
-/// A redirect from a healthy cluster on which the client has not acted.
+/// A redirect that the client has certainly not acted on: the program has died of it, or has lived on without doing so.
 pub(super) fn ignored_redirect<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
-    let failed = record.failed_for_good();
     // After another request has failed, the program may have ended before its client could follow the redirect.
-    let has_failed_of_redirects =
-        record.run.ending != Ending::Passed && failed.iter().all(|(_, setback)| setback.is_redirect());
-    let (call, setback) = failed.iter().find(|(call, setback)| {
+    let has_failed_of_redirects = record.run.ending != Ending::Passed
+        && record.failed_for_good().iter().all(|(_, setback)| setback.is_redirect());
+    open_redirect(record, &|call| {
         let ended_ns = call.request.ended_ns.unwrap_or(u64::MAX);
+        has_failed_of_redirects || record.healthy_time_after_ns(call.sender, ended_ns) >= FOLLOW_UP_NS
+    })
+}
+
+/// A redirect just before a program has passed. It has swallowed the error, or a background task had no time to act.
+pub(super) fn redirect_at_the_end<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
+    if record.run.ending != Ending::Passed {
+        return None;
+    }
+    let evidence = open_redirect(record, &|_| true)?;
+    Some(Evidence { sentence: format!("{} before the program ended", evidence.sentence), ..evidence })
+}
+
+/// A redirect from a healthy cluster after which the request was not sent again.
+fn open_redirect<'a>(record: &Record<'a>, counts: &dyn Fn(&Call<'_>) -> bool) -> Option<Evidence<'a>> {
+    let reloads_scripts = OnceCell::new();
+    let (call, setback) = record.failed_for_good().into_iter().find(|(call, setback)| {
+        let ended_ns = call.request.ended_ns.unwrap_or(u64::MAX);
+        let is_excused = || match setback {
+            Setback::Error(code) if code == "NOSCRIPT" => {
+                *reloads_scripts.get_or_init(|| has_reloaded_script(record))
+            }
+            _ => has_run_out_of_retries(call, setback),
+        };
         setback.is_redirect()
             // A client does not follow a redirect for a command that it has already timed out.
             && ended_ns - call.request.sent_ns < PROMPT_NS
-            && !has_run_out_of_retries(call, setback, record)
             && !record.is_down_at(ended_ns)
-            && (has_failed_of_redirects || record.healthy_time_after_ns(call.sender, ended_ns) >= FOLLOW_UP_NS)
+            && counts(call)
+            && !is_excused()
     })?;
     let code = setback.in_words();
     let sentence = format!("{} got {code} from a healthy cluster, and was not sent again", record.name(call));
@@ -148,14 +180,17 @@ pub(super) fn ignored_redirect<'a>(record: &Record<'a>) -> Option<Evidence<'a>> 
     )
 }
 
-/// A client that has retried after an outage, has been sent back and forth, or has loaded the script on the wrong nodes,
-/// has followed up and used up its attempts.
-fn has_run_out_of_retries(call: &Call<'_>, setback: &Setback, record: &Record<'_>) -> bool {
-    if *setback == Setback::Error("NOSCRIPT".to_owned()) {
-        let requests = record.attempts.recent_requests().map(|(_, request)| request);
-        let mut since_first = requests.skip_while(|it| Setback::of(it).as_ref() != Some(setback));
-        return since_first.any(|it| it.command().is_some_and(|it| it.is(0, "SCRIPT") && it.is(1, "LOAD")));
-    }
+/// A client that answers NOSCRIPT with SCRIPT LOAD does so once for each call, which a failover at that moment defeats.
+fn has_reloaded_script(record: &Record<'_>) -> bool {
+    let missing = Some(Setback::Error("NOSCRIPT".to_owned()));
+    record.attempts.applications.iter().any(|application| {
+        let mut since_first = application.requests.all().iter().skip_while(|it| Setback::of(it) != missing);
+        since_first.any(|it| it.command().is_some_and(|it| it.is(0, "SCRIPT") && it.is(1, "LOAD")))
+    })
+}
+
+/// A client that has retried after an outage, or has been sent back and forth, has followed up and used up its attempts.
+fn has_run_out_of_retries(call: &Call<'_>, setback: &Setback) -> bool {
     let has_cost_an_attempt = |earlier: &LoggedRequest| match Setback::of(earlier) {
         Some(other) if other == *setback => earlier.node != call.request.node,
         other => other.is_some_and(|it| !it.is_redirect()),
@@ -184,6 +219,8 @@ pub(super) fn disturbance<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
         "no request failed, but the fault ended connections, and a client may then fail commands without sending them"
     } else if !record.run.lost_writes.is_empty() {
         "no request failed, but an acknowledged write was lost"
+    } else if record.faults.iter().any(|fault| !fault.is_transparent()) {
+        "no request failed, but the fault can change what a script or a replica answers"
     } else if super::replicas::reads(record).next().is_some() {
         "no request failed, but the application reads from replicas, which may be behind"
     } else {

@@ -9,17 +9,13 @@ use rcsim_protocol::key_slot;
 
 use super::attempts::slot_of;
 use super::facts::Evidence;
-use super::losses::{Reach, only_overwrites};
+use super::losses::{Reach, has_reached_data, only_overwrites};
 use super::record::Record;
 use crate::fault::Fault;
 use crate::kinds::Call;
 
 /// A request that has come after the end of a TTL, once the replies about that key differ from those without faults.
 pub(super) fn expired_key<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
-    // A restarted program has to cope with what its first life has left, or has not.
-    if record.has(Fault::Killed) {
-        return None;
-    }
     let expired = ended_ttls(record);
     let mut reach = Reach::default();
     expired.keys().for_each(|key| reach.add(key));
@@ -46,20 +42,43 @@ pub(super) fn lock_of_killed_process<'a>(record: &Record<'a>) -> Option<Evidence
     let calls = &record.attempts.calls;
     let (first_life, second_life) =
         calls.split_at(calls.partition_point(|it| it.request.sent_ns < killed_ns));
-    let mut running = BTreeMap::new();
-    for call in first_life {
-        note_ttls(&mut running, call, 0);
-    }
+    let running = running_ttls(first_life);
     second_life.iter().find_map(|call| {
-        let is_refused = call.is_answered() && !call.is_write() && call.commands().any(may_change_keys);
-        let key = call.keys().find(|key| running.get(key).is_some_and(|ns| *ns > call.request.sent_ns))?;
+        let key = held_key(call, &running)?;
         let sentence = format!(
             "{} changed nothing, while {} still had the TTL that the killed process had set",
             record.name(call),
             record.key(key)
         );
-        is_refused.then(|| Evidence::at(call, sentence))
+        Some(Evidence::at(call, sentence))
     })
+}
+
+/// The last request of a run, if it is a write that a key with a running TTL has kept from changing anything.
+pub(super) fn wait_for_ttl<'a>(record: &Record<'a>) -> Option<Evidence<'a>> {
+    let last = record.attempts.calls.iter().rfind(|call| call.request.received().is_some())?;
+    let key = held_key(last, &running_ttls(&record.attempts.calls))?;
+    let sentence = format!(
+        "it keeps sending {}, and may go on when the TTL of {} ends",
+        record.name(last),
+        record.key(key)
+    );
+    Some(Evidence::at(last, sentence))
+}
+
+/// The key of a write that has changed nothing, if its TTL was still running. That is how a lock refuses a rival.
+pub(super) fn held_key<'a>(call: &Call<'a>, running: &BTreeMap<&[u8], u64>) -> Option<&'a [u8]> {
+    if call.is_write() || !has_reached_data(call) || !call.commands().any(may_change_keys) {
+        return None;
+    }
+    call.keys().find(|key| running.get(key).is_some_and(|ns| *ns > call.request.sent_ns))
+}
+
+/// The time in ns at which each key expires after these calls.
+pub(super) fn running_ttls<'a>(calls: &[Call<'a>]) -> BTreeMap<&'a [u8], u64> {
+    let mut running = BTreeMap::new();
+    calls.iter().for_each(|call| note_ttls(&mut running, call, 0));
+    running
 }
 
 /// The keys that have lived to the end of a TTL between the fault and the last reply, each with the first such end in ns.

@@ -21,6 +21,8 @@ pub(super) enum Fact {
     Hangs,
     /// Some slots had no master when the run ended.
     ClusterStaysDown,
+    /// Its last request was refused by a key whose TTL was still running.
+    WaitsForTtl,
     /// The record has dropped the request with the fault, to bound its memory.
     RecordIsIncomplete,
 
@@ -35,6 +37,8 @@ pub(super) enum Fact {
     WorkDoesNotResume,
     /// The client did not act on MOVED, ASK, NOSCRIPT or READONLY.
     RedirectIsIgnored,
+    /// It had not acted on one when the program passed, but may have had no time to.
+    RedirectIsOpenAtTheEnd,
     /// A key that otherwise gets its TTL at once has none at the end.
     KeyIsLeftWithoutTtl,
     /// Such a key had none until the application deleted it, which may be its own repair or only a test's clean-up.
@@ -44,7 +48,8 @@ pub(super) enum Fact {
     RanTwice,
     /// The command passes in a control run in which the connection is reset before the first attempt runs.
     PassesIfItRunsOnce,
-    /// The second execution gave a key a value that it has neither without faults nor in that control run.
+    /// The second execution gave a key a value that it has neither without faults nor in that control run, or the
+    /// lost reply held data that the application never got.
     LeftOtherData,
 
     /// A request got no result, and was not sent again.
@@ -142,11 +147,13 @@ impl<'r, 'a> Facts<'r, 'a> {
                 resumption::stopped_routine(record).or_else(|| subscriptions::lost_for_good(record))
             }
             Fact::RedirectIsIgnored => errors::ignored_redirect(record),
+            Fact::RedirectIsOpenAtTheEnd => errors::redirect_at_the_end(record),
+            Fact::WaitsForTtl => expiries::wait_for_ttl(record),
             Fact::KeyIsLeftWithoutTtl => key_lives::key_without_ttl(record, key_lives::End::OfRun),
             Fact::KeyLacksTtlUntilDeleted => key_lives::key_without_ttl(record, key_lives::End::Deleted),
             Fact::RanTwice => self.repeats.first(),
             Fact::PassesIfItRunsOnce => self.repeats.pass_without_repeat(self.control),
-            Fact::LeftOtherData => self.repeats.other_data(self.control),
+            Fact::LeftOtherData => self.repeats.other_data(self.control).or_else(|| self.repeats.lost_data()),
             Fact::RequestFailed => errors::failed_request(record),
             Fact::WentOn => record.output.work_after_error(record),
             Fact::OutputIsNoError => record.output.suspicion(),
@@ -172,6 +179,9 @@ fn hang<'a>(record: &Record<'a>) -> Evidence<'a> {
     let mut sentence = format!("it was still running {waited} after the fault");
     if let Some(request) = summary.judgement().applications().iter().flat_map(|it| &it.waiting).next() {
         sentence += &format!(", and waited for {}", request.in_words(&summary.names));
+    }
+    if !record.output.failures.is_empty() {
+        sentence += "; if a failed test has skipped its clean-up, an open connection may keep it alive";
     }
     Evidence::saying(sentence).of_harm("it does not end".to_owned())
 }

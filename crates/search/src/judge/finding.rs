@@ -107,6 +107,11 @@ fn former_ids(outcome: Outcome, record: &Record<'_>) -> Vec<String> {
     if outcome == Outcome::GaveUp || outcome == Outcome::Depends && record.output.suspicion().is_none() {
         ids.extend(possible_occasions(record).iter().map(|words| Outcome::GaveUp.title(words)));
     }
+    if let Some(fault) = record.faults.first()
+        && record.run.ending.is_hang()
+    {
+        ids.push(format!("{}: {}", Outcome::NeverRecovers.title(""), fault.column().stored_name()));
+    }
     for title in titles {
         ids.extend(subjects.iter().map(|subject| as_id(&format!("{title}: {subject}"))));
     }

@@ -18,6 +18,9 @@ pub(super) type KeyName<'a> = (u32, &'a [u8]);
 /// The changes of each key, in the order in which they were executed.
 pub(super) type Histories<'a> = BTreeMap<KeyName<'a>, Vec<Step<'a>>>;
 
+/// The pattern of a key, and the name and the number of words of a command that changes it.
+pub(super) type WriteForm = (String, Vec<u8>, usize);
+
 /// One change of a key.
 #[derive(Clone, Copy)]
 pub(super) struct Step<'a> {
@@ -43,15 +46,23 @@ struct Stretch<'a> {
 }
 
 /// What an application does with its keys when there is no fault, by their patterns.
+#[derive(Clone, Debug)]
 pub(super) struct Habits {
     /// These keys never stay without a TTL while the application does something else.
     pub(super) expiring: BTreeSet<String>,
+    pub(super) writes: BTreeSet<WriteForm>,
+    /// The application deletes these keys itself.
     pub(super) deleted: BTreeSet<String>,
 }
 
 impl<'a> Step<'a> {
     pub(super) fn request(&self) -> Option<&'a LoggedRequest> {
         self.sender.requests.get(self.change.request?)
+    }
+
+    fn form(&self, pattern: &str) -> Option<WriteForm> {
+        let command = self.request()?.command()?;
+        Some((pattern.to_owned(), command.name().to_ascii_uppercase(), command.len()))
     }
 }
 
@@ -74,6 +85,7 @@ pub(super) fn habits(calm: &Attempts<'_>) -> Habits {
     let flushes_ns = flushes_ns(calm.applications);
     let mut is_expiring = BTreeMap::new();
     let mut deleted = BTreeSet::new();
+    let mut writes = BTreeSet::new();
     for ((_, key), steps) in histories(calm.applications) {
         let pattern = pattern::of_key(key, &Secrets::default());
         let is_prompt = stretches(&steps, &flushes_ns).iter().all(|it| gets_ttl_at_once(it, calm));
@@ -81,19 +93,20 @@ pub(super) fn habits(calm: &Attempts<'_>) -> Habits {
         if steps.iter().any(|step| step.change.after.is_some()) {
             *is_expiring.entry(pattern.clone()).or_insert(true) &= is_prompt;
         }
+        writes.extend(steps.iter().filter_map(|step| step.form(&pattern)));
         let is_flushed = flushes_ns.last().is_some_and(|ns| *ns > steps[0].change.at_ns);
         if is_flushed || steps.iter().any(|step| step.change.after.is_none()) {
             deleted.insert(pattern);
         }
     }
     is_expiring.retain(|_, is_expiring| *is_expiring);
-    Habits { expiring: is_expiring.into_keys().collect(), deleted }
+    Habits { expiring: is_expiring.into_keys().collect(), writes, deleted }
 }
 
 /// A key that is meant to expire, and has had no TTL up to this kind of end.
 pub(super) fn key_without_ttl<'a>(record: &Record<'a>, end: End) -> Option<Evidence<'a>> {
     let baseline = record.baseline();
-    if baseline.expiring_keys.is_empty() {
+    if baseline.keys.expiring.is_empty() {
         return None;
     }
     let flushes_ns = flushes_ns(record.attempts.applications);
@@ -102,16 +115,19 @@ pub(super) fn key_without_ttl<'a>(record: &Record<'a>, end: End) -> Option<Evide
         let stretch = stretches.iter().find(|it| it.end == end)?;
         let pattern = pattern::of_key(key, &Secrets::default());
         // If it deletes the key only here, the application has cleaned up after the error.
-        let is_repaired = end == End::Deleted && !baseline.deleted_keys.contains(&pattern);
-        if !baseline.expiring_keys.contains(&pattern)
-            || is_repaired
-            || !is_certain(&steps, &flushes_ns, record)
-        {
+        let is_repaired = end == End::Deleted && !baseline.keys.deleted.contains(&pattern);
+        // A write that only the error path has, such as a SET without EX, may be meant to last.
+        let is_usual_write =
+            stretch.first.form(&pattern).is_some_and(|it| baseline.keys.writes.contains(&it));
+        let is_meant_to_expire = baseline.keys.expiring.contains(&pattern) && is_usual_write;
+        if !is_meant_to_expire || is_repaired || !is_certain(&steps, &flushes_ns, record) {
             return None;
         }
         let when = if end == End::OfRun { "at the end" } else { "until it is deleted" };
-        let sentence =
-            format!("without faults {} gets its TTL at once; here it has none {when}", record.key(key));
+        let sentence = format!(
+            "without faults such a key gets its TTL at once; here {} has none {when}",
+            record.key(key)
+        );
         let witness = stretch.first.request().map(|request| (stretch.first.sender, request));
         let harm = format!("{} is left without its TTL", pattern::of_key(key, &record.secrets));
         Some(Evidence { sentence, harm, witness })

@@ -1,6 +1,6 @@
 //! The Pub/Sub messages that Redis may lose.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use rcsim_node::matches_glob;
 use rcsim_observe::request::CUT_MARK;
@@ -31,21 +31,22 @@ fn during_absence<'r, 'a>(record: &'r Record<'a>, subscriptions: &[&'r Call<'a>]
     let start_ns = record.attempts.start_ns;
     let requests = record.attempts.recent_requests();
     let broken = BTreeSet::from_iter(requests.filter(|(_, it)| is_broken(it)).map(|(_, it)| it.connection));
-    let is_renewal = |call: &Call<'_>| {
-        subscriptions.iter().any(|old| {
-            // The record does not show that a client has left an idle connection to a frozen node or an old owner.
-            let is_gone = broken.contains(&old.request.connection)
-                || old.request.node != call.request.node
-                || record.has(Fault::Freeze);
-            is_gone
-                && old.request.connection != call.request.connection
-                && old.request.sent_ns < call.request.sent_ns
-                && old.command.words().skip(1).any(|channel| call.command.words().any(|it| it == channel))
-        })
+    // The record does not show that a client has left an idle connection to a frozen node or an old owner.
+    let is_replaced_by = |old: &LoggedRequest, new: &LoggedRequest| {
+        old.connection != new.connection
+            && (broken.contains(&old.connection) || old.node != new.node || record.has(Fault::Freeze))
     };
-    let renewals = subscriptions.iter().filter(|call| call.request.sent_ns >= start_ns && is_renewal(call));
-    let mut absences =
-        Vec::from_iter(renewals.map(|call| (call.command, call.request.ended_ns.unwrap_or(u64::MAX))));
+    let mut latest = BTreeMap::new();
+    let mut absences = Vec::new();
+    for call in subscriptions {
+        let request = call.request;
+        let earlier = Vec::from_iter(
+            call.command.words().skip(1).filter_map(|channel| latest.insert(channel, request)),
+        );
+        if request.sent_ns >= start_ns && earlier.iter().any(|old| is_replaced_by(old, request)) {
+            absences.push((call.command, request.ended_ns.unwrap_or(u64::MAX)));
+        }
+    }
     let lost = last_subscriptions(&record.attempts).into_iter().filter(|it| it.lost_ns >= Some(start_ns));
     absences.extend(lost.map(|it| (it.call.command, u64::MAX)));
     record.attempts.recent().filter(|call| call.request.has_run()).find(|call| {

@@ -67,6 +67,8 @@ impl<'a> Output<'a> {
         let later_work = record.attempts.recent().find(|call| {
             call.is_answered()
                 && !call.is_any(&CLEAN_UP)
+                // A resend is the client's doing, as with the other commands of a pipeline.
+                && call.request.resend().is_none()
                 && Some(call.request.sent_ns) >= first.request.ended_ns
                 && call.request.ended_ns <= Some(failed_ns)
         });

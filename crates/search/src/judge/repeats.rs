@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use rcsim_observe::LoggedRequest;
+use rcsim_protocol::Reply;
 use rcsim_scenario::ActionKind;
 use serde_json::json;
 
@@ -54,6 +55,17 @@ impl<'r, 'a> Repeats<'r, 'a> {
         let run = self.control_run(control)?;
         let has_passed = run.ending == Ending::Passed && run.has_met_faults();
         has_passed.then(|| Evidence::saying("the program passes if it runs only once".to_owned()))
+    }
+
+    /// A first execution that has taken data which the application has never got, as a pop does.
+    pub(super) fn lost_data(&self) -> Option<Evidence<'a>> {
+        self.pairs.iter().find(|(first, _)| {
+            let has_data = matches!(&first.reply, Some(Reply::Bulk(_)))
+                || matches!(&first.reply, Some(Reply::Array(items)) if !items.is_empty());
+            has_data
+                && self.record.attempts.recent().all(|call| call.request.received() != first.reply.as_ref())
+        })?;
+        Some(Evidence::saying("the application never got what the first reply held".to_owned()))
     }
 
     pub(super) fn other_data(&mut self, control: Control<'_>) -> Option<Evidence<'a>> {

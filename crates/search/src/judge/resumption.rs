@@ -15,6 +15,8 @@ use crate::kinds::{self, Call, Kind};
 const FEWEST_ROUNDS: usize = 3;
 /// Requests that follow each other faster than this are a batch of work, and no timer sends them. In ns.
 const SHORTEST_PERIOD_NS: u64 = 10_000_000;
+/// What the latency of a round's requests adds to its period, in ns.
+const JITTER_NS: u64 = 5_000_000;
 
 /// A kind of request that an application keeps sending for as long as it runs.
 #[derive(Clone, Debug)]
@@ -26,18 +28,18 @@ pub(super) struct Routine {
 }
 
 pub(super) fn routines(calm: &Attempts<'_>) -> Vec<Routine> {
-    let Some(last) = calm.calls.last() else { return Vec::new() };
+    let end_ns = calm.end_ns();
     let mut routines = Vec::new();
     for sender in calm.applications {
         let add = |kind: Kind, period_ns| Routine { sender: sender.name.clone(), kind, period_ns };
         for (kind, calls) in kinds::group(sender, &Secrets::default()) {
-            routines.extend(period_ns(&calls, last.request.sent_ns).map(|ns| add(kind, ns)));
+            routines.extend(period_ns(&calls, end_ns).map(|ns| add(kind, ns)));
         }
         // A consumer that blocks needs no timer, and shows itself by still waiting at the end.
         let waits_to_the_end = |call: &Call<'_>| {
             is_unanswered(call.request)
                 && may_block(call.command)
-                && call.request.ended_ns.is_none_or(|ns| ns + PROMPT_NS >= last.request.sent_ns)
+                && call.request.ended_ns.is_none_or(|ns| ns + PROMPT_NS >= end_ns)
         };
         let waiting = kinds::calls(sender).filter(waits_to_the_end);
         routines.extend(waiting.filter_map(|call| Some(add(call.kind(&Secrets::default())?, 0))));
@@ -45,7 +47,7 @@ pub(super) fn routines(calm: &Attempts<'_>) -> Vec<Routine> {
     routines
 }
 
-/// `None` unless the calls come at intervals, up to the application's last request at `end_ns`.
+/// `None` unless the calls come at regular intervals up to `end_ns`. The set-up of each test repeats too, but irregularly.
 fn period_ns(calls: &[Call<'_>], end_ns: u64) -> Option<u64> {
     let mut gaps =
         Vec::from_iter(calls.windows(2).map(|pair| pair[1].request.sent_ns - pair[0].request.sent_ns));
@@ -53,7 +55,8 @@ fn period_ns(calls: &[Call<'_>], end_ns: u64) -> Option<u64> {
     gaps.shared_sort();
     let longest_ns = *gaps.last()?;
     let lasts = calls.last()?.request.sent_ns + 2 * longest_ns >= end_ns;
-    (gaps.len() + 1 >= FEWEST_ROUNDS && lasts).then_some(longest_ns)
+    let is_regular = longest_ns - gaps[0] <= longest_ns / 10 + JITTER_NS;
+    (gaps.len() + 1 >= FEWEST_ROUNDS && is_regular && lasts).then_some(longest_ns)
 }
 
 /// A routine that has stopped at an error, while its application stayed connected to a healthy cluster.

@@ -47,6 +47,7 @@ pub(super) const RULES: &[Rule] = &[
     rule("old-addresses",      &[KeepsOldAddresses],                        Review,        Subject::Harm),
 
     rule("cluster-down",       &[Hangs, ClusterStaysDown],                  Review,        Subject::Harm),
+    rule("waits-for-ttl",      &[Hangs, WaitsForTtl],                       Review,        Subject::Harm),
     rule("never-ends",         &[Hangs],                                    NeverRecovers, Subject::Harm),
     rule("errors-go-on",       &[ErrorsGoOn],                               NeverRecovers, Subject::Harm),
     rule("not-resumed",        &[WorkDoesNotResume],                        NeverRecovers, Subject::Harm),
@@ -54,6 +55,7 @@ pub(super) const RULES: &[Rule] = &[
     rule("ttl-lost",           &[KeyIsLeftWithoutTtl],                      WrongResult,   Subject::Harm),
     rule("ran-twice-failed",   &[Failed, RanTwice, PassesIfItRunsOnce],     WrongResult,   Subject::Failure),
     rule("ran-twice",          &[RanTwice, LeftOtherData],                  Review,        Subject::Harm),
+    rule("open-redirect",      &[RedirectIsOpenAtTheEnd],                   Review,        Subject::Harm),
 
     rule("went-on",            &[Failed, RequestFailed, WentOn],            Review,        Subject::Failure),
     rule("failed-check",       &[Failed, RequestFailed, OutputIsNoError],   Review,        Subject::Failure),

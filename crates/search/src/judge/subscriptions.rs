@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{LoggedRequest, RequestEnd, RequestSubject};
+use rcsim_observe::{Application, LoggedRequest, RequestEnd, RequestSubject};
 use rcsim_protocol::Reply;
 use rcsim_report::rounded;
 use rcsim_report::secrets::Secrets;
@@ -15,6 +15,7 @@ use crate::pattern;
 
 /// Clients reconnect and subscribe again within this time, in ns.
 const RENEWAL_NS: u64 = 2_000_000_000;
+const LEAVING: [&str; 5] = ["UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "RESET", "QUIT"];
 
 /// The last attempt of an application to subscribe to a channel.
 pub(super) struct Subscription<'r, 'a> {
@@ -38,39 +39,70 @@ pub(super) fn last_subscriptions<'r, 'a>(attempts: &'r Attempts<'a>) -> Vec<Subs
     if last.is_empty() {
         return Vec::new();
     }
-    let may_end_one =
-        |request: &LoggedRequest| is_broken(request) || is_leaving(request) || is_dismissal(request);
-    let endings = attempts.applications.iter().map(|sender| {
-        (sender.client, Vec::from_iter(sender.requests.all().iter().filter(|it| may_end_one(it))))
-    });
-    let endings = BTreeMap::from_iter(endings);
-    last.into_iter().map(|((client, channel), call)| follow(channel, call, &endings[&client])).collect()
+    let endings = BTreeMap::from_iter(attempts.applications.iter().map(|it| (it.client, Endings::of(it))));
+    last.into_iter().map(|((client, channel), call)| endings[&client].follow(channel, call)).collect()
 }
 
-fn follow<'r, 'a>(channel: &'a [u8], call: &'r Call<'a>, endings: &[&LoggedRequest]) -> Subscription<'r, 'a> {
-    let request = call.request;
-    let later = &endings[endings.partition_point(|it| it.number <= request.number)..];
-    let names_channel = |it: &LoggedRequest| match it.command() {
-        Some(command) if command.len() > 1 => command.words().skip(1).any(|word| word == channel),
-        _ => it.connection == request.connection,
-    };
-    let unsubscribed_ns = later.iter().find(|it| is_leaving(it) && names_channel(it)).map(|it| it.sent_ns);
-    let closed_ns = call.sender.requests.subscriber_closed_ns(request.connection);
-    let left_ns = unsubscribed_ns.into_iter().chain(closed_ns).min();
-    let ends_it = |it: &&&LoggedRequest| {
-        it.connection == request.connection
-            && (is_broken(it) || is_dismissal(it) && pushed_channel(it) == Some(channel))
-    };
-    let lost_ns = match call.is_answered() || is_unanswered(request) {
-        true => later.iter().find(ends_it).and_then(|it| it.ended_ns),
-        false => request.ended_ns,
-    };
-    let is_left_first = left_ns.is_some() && left_ns <= lost_ns;
-    Subscription { channel, call, left_ns, lost_ns: if is_left_first { None } else { lost_ns } }
+/// The requests of one application that end subscriptions, in order.
+#[derive(Default)]
+struct Endings<'a> {
+    /// Those with which it leaves a channel.
+    leaving: BTreeMap<Scope<'a>, Vec<&'a LoggedRequest>>,
+    /// Those that show that the network or a node has ended one.
+    losing: BTreeMap<Scope<'a>, Vec<&'a LoggedRequest>>,
+}
+
+/// The subscriptions that a request ends.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Scope<'a> {
+    Channel(&'a [u8]),
+    Connection(u32),
+}
+
+impl<'a> Endings<'a> {
+    fn of(application: &'a Application) -> Endings<'a> {
+        let mut endings = Endings::default();
+        for request in application.requests.all() {
+            let connection = Scope::Connection(request.connection);
+            if let Some(command) = request.command().filter(|it| it.is_any(&LEAVING)) {
+                let channels = command.words().skip(1).map(Scope::Channel);
+                for scope in channels.chain((command.len() == 1).then_some(connection)) {
+                    endings.leaving.entry(scope).or_default().push(request);
+                }
+            }
+            if is_broken(request) {
+                endings.losing.entry(connection).or_default().push(request);
+            } else if let Some(channel) = dismissed_channel(request) {
+                endings.losing.entry(Scope::Channel(channel)).or_default().push(request);
+            }
+        }
+        endings
+    }
+
+    fn follow<'r>(&self, channel: &'a [u8], call: &'r Call<'a>) -> Subscription<'r, 'a> {
+        let request = call.request;
+        let next_in = |all: &BTreeMap<Scope<'a>, Vec<&'a LoggedRequest>>| {
+            let lists =
+                [Scope::Channel(channel), Scope::Connection(request.connection)].map(|it| all.get(&it));
+            let next = lists
+                .into_iter()
+                .flatten()
+                .filter_map(|list| list.get(list.partition_point(|it| it.number <= request.number)).copied());
+            next.min_by_key(|it| it.number)
+        };
+        let closed_ns = call.sender.requests.subscriber_closed_ns(request.connection);
+        let left_ns = next_in(&self.leaving).map(|it| it.sent_ns).into_iter().chain(closed_ns).min();
+        let lost_ns = match call.is_answered() || is_unanswered(request) {
+            true => next_in(&self.losing).and_then(|it| it.ended_ns),
+            false => request.ended_ns,
+        };
+        let is_left_first = left_ns.is_some() && left_ns <= lost_ns;
+        Subscription { channel, call, left_ns, lost_ns: if is_left_first { None } else { lost_ns } }
+    }
 }
 
 pub(super) fn lasting_channels(calm: &Attempts<'_>) -> BTreeSet<String> {
-    let end_ns = calm.calls.last().map_or(0, |call| call.request.sent_ns);
+    let end_ns = calm.end_ns();
     let mut all = last_subscriptions(calm);
     all.retain(|it| it.lost_ns.is_none() && it.left_ns.is_none_or(|ns| ns + PROMPT_NS >= end_ns));
     all.iter().map(|it| pattern::of_key(it.channel, &Secrets::default())).collect()
@@ -95,7 +127,7 @@ fn lost_for<'a>(least_ns: u64, record: &Record<'a>, counts: &dyn Fn(&[u8]) -> bo
         let sender = subscription.call.sender;
         let after_leaving_ns = subscription.left_ns.map_or(0, |ns| record.healthy_time_after_ns(sender, ns));
         let away_ns = record.healthy_time_after_ns(sender, lost_ns).saturating_sub(after_leaving_ns);
-        if away_ns < least_ns || record.is_still_connecting(sender) || !counts(subscription.channel) {
+        if away_ns < least_ns || !counts(subscription.channel) || record.is_still_connecting(sender) {
             return None;
         }
         let sentence = format!(
@@ -115,25 +147,9 @@ pub(super) fn is_broken(request: &LoggedRequest) -> bool {
     matches!(request.end, RequestEnd::Closed | RequestEnd::Reset | RequestEnd::TimedOut)
 }
 
-fn is_leaving(request: &LoggedRequest) -> bool {
-    request
-        .command()
-        .is_some_and(|it| it.is_any(&["UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "RESET", "QUIT"]))
-}
-
 /// A node ends a sharded subscription by itself when the slot moves away.
-fn is_dismissal(request: &LoggedRequest) -> bool {
-    pushed_word(request, 0) == Some(b"sunsubscribe")
-}
-
-fn pushed_channel(request: &LoggedRequest) -> Option<&[u8]> {
-    pushed_word(request, 1)
-}
-
-fn pushed_word(request: &LoggedRequest, index: usize) -> Option<&[u8]> {
-    if request.subject != RequestSubject::Push {
-        return None;
-    }
+fn dismissed_channel(request: &LoggedRequest) -> Option<&[u8]> {
     let Some(Reply::Array(parts) | Reply::Push(parts)) = &request.reply else { return None };
-    if let Reply::Bulk(word) = parts.get(index)? { Some(word) } else { None }
+    let [Reply::Bulk(kind), Reply::Bulk(channel), ..] = &parts[..] else { return None };
+    (request.subject == RequestSubject::Push && kind == b"sunsubscribe").then_some(channel)
 }

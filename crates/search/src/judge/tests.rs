@@ -8,7 +8,10 @@ use proptest::test_runner::{Config, RngSeed};
 use rcsim_scenario::Scenario;
 
 use crate::fault::Fault::{self, *};
-use crate::{Abilities, Accepted, Backend, Ending, InjectionResult, Observed, Outcome, Search};
+use crate::{
+    Abilities, Accepted, Backend, Ending, InjectionResult, Observed, Outcome, Outline, Report, Results,
+    Search,
+};
 use cases::{CHECK, ERROR};
 use records::{HANGS, PASSES, observed};
 
@@ -86,6 +89,39 @@ fn a_hang_in_a_cluster_that_stays_down_is_no_bug() {
 }
 
 #[test]
+fn the_control_run_has_the_sum_of_many_small_delays() {
+    let calm = "GET a = 1; GET a = 1 +0; GET a = 1 +0; GET a = 1 +0";
+    let run = observed(
+        &[SlotHalfMoved],
+        "GET a = 1 hit ~11; GET a = 1 +0 ~11; GET a = 1 +0 ~11; GET a = 1 +0 ~11",
+        CHECK,
+    );
+    let search =
+        Search::plan(&Scenario::named("x"), &observed(&[], calm, PASSES).summary, &Abilities::default());
+    let mut controls = Vec::new();
+    search.unwrap().judge(&run, &mut |scenario| {
+        controls.push(scenario.to_json());
+        None
+    });
+    assert!(controls.concat().contains(r#""latency": "40ms""#), "{controls:?}");
+}
+
+#[test]
+fn two_findings_with_one_id_get_two_files() {
+    let case = case_of("nothing-to-cope");
+    let results = Results::from_iter((0..2).map(|line| {
+        let run = observed(&[case.fault], case.record, &format!("{CHECK}\n    at a.js:{line}:1\n"));
+        (line, case.judge(&run, &case.control_run(), Backend::Model))
+    }));
+    let injections = vec![vec![(case.fault, 0)]; 2];
+    let outline = Outline { kinds: vec!["SET a".to_owned()], injections, ..Outline::default() };
+    let accepted = Accepted::default();
+    let findings = Report::new(&outline, &results, 2, &accepted).findings;
+    assert_eq!(findings[0].failure.id, findings[1].failure.id);
+    assert_ne!(findings[0].file_name, findings[1].file_name);
+}
+
+#[test]
 fn a_record_without_the_fault_accuses_nobody() {
     let case = Case { record: "GET a = 2", ..case_of("nothing-to-cope") };
     let mut run = case.run();
@@ -120,6 +156,8 @@ fn a_line_of_the_earlier_version_accepts_its_finding_unless_that_is_graver_now()
         ("gave up*", case_of("gave-up"), true),
         ("gave up on a lost connection", case_of("gave-up"), true),
         ("gave up on a late reply", late, true),
+        ("gave up on a lost connection", Case { output: ERROR, ..case_of("missed-message") }, true),
+        ("never recovers: app killed", case_of("waits-for-ttl"), true),
         ("gave up*", case_of("timing"), false),
         ("gave up*", case_of("failed-check"), false),
         ("gave up*", case_of("went-on"), false),

@@ -49,6 +49,7 @@ fn failed_requests() -> Vec<Case> {
             ("SET a 1 = TRYAGAIN hit; SET a 1 = OK direct", CHECK, "after-retry"),
         ]),
         with(BriefCrash, calm, &[("SET a 1 = OK hit @1", CHECK, "after-retry")]),
+        with(MemoryFull, calm, &[("EVAL caught 1 a = :0 hit", CHECK, "after-retry")]),
         with(Killed, calm, &[("SET a 1 = OK hit; GET b = given-up ~500; GET c = 1", CHECK, "nothing-to-cope")]),
     ].concat()
 }
@@ -58,7 +59,7 @@ fn redirects() -> Vec<Case> {
     with(Failover, "GET a = MOVED; GET a = 1 direct @1; EVALSHA f 1 a = 1", &[
         ("GET a = MOVED hit", ERROR, "not-followed"),
         ("GET a = MOVED hit; end = ok +2000", PASSES, "not-followed"),
-        ("GET a = MOVED hit", PASSES, "passed"),
+        ("GET a = MOVED hit", PASSES, "open-redirect"),
         ("GET a = MOVED hit; GET a = MOVED direct", ERROR, "not-followed"),
         ("GET a = MOVED hit; GET a = ASK direct @1", ERROR, "not-followed"),
         ("GET a = MOVED hit; GET a = MOVED direct @1", ERROR, "gave-up"),
@@ -67,6 +68,8 @@ fn redirects() -> Vec<Case> {
         ("GET b = reset hit; GET a = MOVED", ERROR, "gave-up"),
         ("EVALSHA f 1 a = NOSCRIPT hit", CHECK, "not-followed"),
         ("EVALSHA f 1 a = NOSCRIPT hit; EVAL text 1 a = 1; end = ok", PASSES, "passed"),
+        ("EVALSHA f 1 a = NOSCRIPT; SCRIPT LOAD text = f; EVALSHA f 1 a = NOSCRIPT hit @1", ERROR, "gave-up"),
+        ("SCRIPT LOAD text = f; EVALSHA f 1 a = NOSCRIPT hit @1", ERROR, "not-followed"),
         ("EVALSHA f 1 a = NOSCRIPT hit; SCRIPT LOAD text = f @1; EVALSHA f 1 a = NOSCRIPT", ERROR, "gave-up"),
     ])
 }
@@ -77,7 +80,10 @@ fn lasting_errors() -> Vec<Case> {
         format!("GET a = 1 hit{}", format!("; LLEN q = {error} {gap}").repeat(10)).leak()
     };
     let recovers: &str = format!("{}; LLEN q = :1", ten("WRONGTYPE", "+10")).leak();
+    let locked: &str = format!("SET a 1 EX 30 = OK hit a:30000{}", "; EVAL lock 1 a = LOCKED +10".repeat(10)).leak();
     with(Reset, "GET a = 1; LLEN q = :1", &[
+        (locked, PASSES, "passed"),
+        (locked.replace(" a:30000", "").leak(), PASSES, "errors-go-on"),
         (ten("WRONGTYPE", "+10"), PASSES, "errors-go-on"),
         (recovers, PASSES, "passed"),
         (ten("CLUSTERDOWN", "+10"), PASSES, "passed"),
@@ -99,6 +105,14 @@ fn workers() -> Vec<Case> {
         ]),
         with(Reset, "LLEN q = :0; LLEN q = :0; LLEN q = :0; GET a = 1 +15000", &[
             ("LLEN q = :0; LLEN q = reset hit; GET a = 1 +15000", PASSES, "passed"),
+        ]),
+        // The set-up of each test is no poller.
+        with(Reset, "LLEN q = :0; LLEN q = :0 +300; LLEN q = :0 +900", &[
+            ("LLEN q = :0; LLEN q = reset hit; end = ok +15000", PASSES, "passed"),
+        ]),
+        // Nor is a loop that ends long before its program.
+        with(Reset, "LLEN q = :0; LLEN q = :0; LLEN q = :0; close = ok +15000", &[
+            ("LLEN q = :0; LLEN q = :0; LLEN q = reset hit; close = ok +15000", PASSES, "passed"),
         ]),
         with(Reset, "GET a = 1; BLPOP q 0 = waits", &[
             ("GET a = 1; BLPOP q 0 = reset hit; end = ok +15000", PASSES, "not-resumed"),
@@ -142,6 +156,8 @@ fn ttls() -> Vec<Case> {
         with(Reset, cleaned, &[("INCR a = :1 a>1; EXPIRE a 9 = reset hit; DEL a = :1 a>-", ERROR, "ttl-until-deleted")]),
         // Redis has lost this INCR, so the key may not exist at all.
         with(WriteLost, calm, &[("INCR a = :1 hit a>1; EXPIRE a 9 = :0 @1", PASSES, "passed")]),
+        // Only the error path has this SET.
+        with(Reset, "SET a 1 EX 9 = OK a>1!", &[("SET a 1 EX 9 = reset hit; SET a 2 = OK a>2", PASSES, "passed")]),
         // A job has no TTL until it is done.
         with(Reset, "SET j 1 = OK j>1; LPUSH q j = :1 +0; EXPIRE j 9 = :1 +0 j>1!", &[
             ("SET j 1 = OK j>1; LPUSH q j = reset hit", ERROR, "gave-up"),
@@ -167,7 +183,11 @@ fn repeats() -> Vec<Case> {
         // The second INCR is the next one of a loop.
         Case { calm: "INCR a = :1 a>1; INCR a = :2 a>2", rule: "passed", ..cases[2] },
     ];
-    [&cases[..], &others].concat()
+    let pops = with(ReplyLost, "LPOP q = a q>b; LPOP q = b q>-", &[
+        ("LPOP q = unseen-data hit q>b; LPOP q = b direct q>-", PASSES, "ran-twice"),
+        ("LPOP q = unseen-data hit q>b; LPOP q = b direct q>-; GET copy = data", PASSES, "passed"),
+    ]);
+    [&cases[..], &others, &pops].concat()
 }
 
 #[rustfmt::skip]
@@ -201,6 +221,9 @@ fn expiries_and_replicas() -> Vec<Case> {
         with(Killed, "SET a 1 NX PX 9000 = OK a:9000", &[
             ("SET a 1 NX PX 9000 = OK hit a:9000; SET a 2 NX PX 9000 = :0", ERROR, "expired-key"),
             ("SET a 1 NX = OK hit; SET a 2 NX = :0", ERROR, "nothing-to-cope"),
+            ("SET a 1 NX PX 9000 = OK hit a:9000; SET a 2 NX PX 9000 = :0", HANGS, "waits-for-ttl"),
+            ("SET a 1 NX = OK hit; SET a 2 NX = :0", HANGS, "never-ends"),
+            ("SET a 1 NX PX 800 = OK hit a:800; GET a = nil", CHECK, "expired-key"),
         ]),
         with(SlotHalfMoved, "SET a 1 = OK; WAIT 1 9 = :1; GET a = 1 @2", &[
             ("SET a 1 = OK hit; WAIT 1 9 = :0", ERROR, "replica-behind"),
@@ -223,6 +246,8 @@ fn client_defaults() -> Vec<Case> {
     [
         with(Silence, "GET a = 1", &[
             ("GET a = waits hit; end = ok +300000", HANGS, "silent-host"),
+            ("GET a = given-up hit ~1000; GET a = 1 direct @1; end = ok +300000", HANGS, "never-ends"),
+            ("SUBSCRIBE a = :1 #1; GET a = given-up hit ~1000; end = ok +300000", HANGS, "silent-host"),
             ("GET a = ends hit ~30000", ERROR, "silent-host"),
             ("GET a = given-up hit ~5000", ERROR, "gave-up"),
             ("GET a = given-up hit ~30000; GET a = 1 direct @1", PASSES, "passed"),

@@ -31,7 +31,8 @@ pub(crate) const PASSES: &str = "passed";
 pub(crate) const HANGS: &str = "";
 const MS: u64 = 1_000_000;
 
-/// The program ends with its last request. `end = ok +MS` as the last line lets it live longer.
+/// The program ends with its last request. `end = ok +MS` as the last line lets it live longer, and with
+/// `close` instead of `end` it closes its connections then.
 pub(crate) fn observed(faults: &[Fault], record: &str, output: &str) -> Observed {
     let mut writer = Writer::default();
     writer.application.name = "app".to_owned();
@@ -80,6 +81,7 @@ impl Writer {
         let command = Command::new(words.split(' '));
         let subject = match words {
             "end" => return,
+            "close" => return self.application.requests.set_connected_until(self.now_ns),
             "connect" => RequestSubject::Connect,
             "idle" => RequestSubject::Disconnect,
             "push" => RequestSubject::Push,
@@ -135,6 +137,7 @@ fn end_and_reply(word: &str, is_push: bool) -> (RequestEnd, Option<Reply>) {
         "reset" => return (RequestEnd::Reset, None),
         "refused" => return (RequestEnd::Refused, None),
         "unseen" => return (RequestEnd::Reset, Some(Reply::ok())),
+        "unseen-data" => return (RequestEnd::Reset, Some(Reply::Bulk("data".into()))),
         _ if is_push => Reply::Array(vec![Reply::Bulk(word.into())]),
         _ if word.len() > 2 && word.bytes().all(|it| it.is_ascii_uppercase()) => {
             Reply::error(format!("{word} 1 n2"))
