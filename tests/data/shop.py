@@ -244,12 +244,16 @@ def beats():
     import _thread
 
     def work():
+        link = None
         while True:
             try:
-                ask("SET", "b", "1", tries=3)
-            except OSError:
-                if "fragile" in sys.argv:
+                link = link or link_to("n1")
+                ask_on(link, "SET b 1")
+            except OSError as error:
+                if "fragile" in sys.argv and not str(error).startswith(("-MOVED", "-ASK")):
                     return
+                link = None
+                ask("SET", "b", "1")
             time.sleep(5)
 
     with link_to("n2"):

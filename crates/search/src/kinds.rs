@@ -194,10 +194,10 @@ impl<'a> Call<'a> {
         Some(Kind { name, key_pattern: key.map(|key| pattern::of_key(key, secrets)), body })
     }
 
-    /// The `when` that selects it in a further run, before it is sent.
-    pub(crate) fn trigger(&self) -> Option<Value> {
+    /// The `when` that selects it in a further run.
+    pub(crate) fn trigger(&self, moment: RequestMoment) -> Option<Value> {
         let kind = self.kind(&Secrets::default())?;
-        Some(kind.trigger(self.sender, self.request.number, RequestMoment::Before, false))
+        Some(kind.trigger(self.sender, self.request.number, moment, false))
     }
 
     pub(crate) fn has_result(&self) -> bool {

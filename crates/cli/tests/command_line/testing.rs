@@ -66,7 +66,7 @@ fn harm_in_the_record_is_a_finding_even_if_the_program_passes() {
         ("updates_a_session", 1, "app-paused-before [ttl-lost] wrong result: b is left without its TTL"),
         ("caches", 5, "write-lost [lost-write] depends on a write that Redis may lose: not cached"),
         ("beats fragile", 1, "reply-lost [not-resumed] never recovers: SET b does not resume"),
-        ("beats", 0, ""),
+        ("beats", 5, "host-silent [silent-host] review: the client keeps waiting for a silent host"),
         (
             "stays_on_one_node",
             1,

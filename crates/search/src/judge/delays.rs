@@ -4,7 +4,7 @@
 
 use rcsim_protocol::conversation::may_block;
 use rcsim_report::rounded;
-use rcsim_scenario::Span;
+use rcsim_scenario::{RequestMoment, Span};
 use serde_json::json;
 
 use super::Control;
@@ -17,14 +17,15 @@ use crate::kinds::Call;
 
 /// What the control run adds for a request that was still waiting when the program ended, in ns.
 const OPEN_END_NS: u64 = 1_000_000_000;
-/// How long a killed application stays down, in ns.
-const RESTART_NS: u64 = 1_000_000_000;
 
 pub(super) fn failure_of_delay<'a>(record: &Record<'a>, control: Control<'_>) -> Option<Evidence<'a>> {
     if record.faults.iter().any(|fault| fault.is_pause()) {
         return Some(Evidence::saying("no request failed, and the application was only paused".to_owned()));
     }
     let hit = record.hit()?;
+    if record.has(Fault::Killed) {
+        return failure_of_downtime(record, hit, control);
+    }
     // A blocking command is meant to take time, unless its node has stopped.
     let has_outage = record.faults.iter().any(|fault| fault.is_outage());
     let calls = record
@@ -51,6 +52,22 @@ pub(super) fn failure_of_delay<'a>(record: &Record<'a>, control: Control<'_>) ->
     Some(Evidence::at(slowest, format!("{} {took} {}; {result}", record.name(slowest), rounded(waited_ns))))
 }
 
+/// A restart delays no request, so its control run pauses the application instead.
+fn failure_of_downtime<'a>(
+    record: &Record<'a>,
+    hit: &Call<'_>,
+    control: Control<'_>,
+) -> Option<Evidence<'a>> {
+    let entry = json!({ "pause": "host-of:it", "for": "1s" });
+    let scenario = record.with_entry_at(record.scenario_without_faults(), hit, RequestMoment::After, entry);
+    let sentence = match scenario.and_then(|it| control(&it)).map(|run| run.ending) {
+        Some(Ending::Passed) => return None,
+        Some(_) => "the program also fails if it is only paused for as long as it was down",
+        None => "no control run could show whether the time for which it was down is the cause",
+    };
+    Some(Evidence::saying(sentence.to_owned()))
+}
+
 /// How far the requests have fallen behind those without faults. Small delays add up, as with a redirect for each.
 fn time_lost_ns(record: &Record<'_>) -> u64 {
     let calls = record.attempts.calls.iter().filter(|call| call.is_answered());
@@ -58,8 +75,7 @@ fn time_lost_ns(record: &Record<'_>) -> u64 {
     let same = calls.zip(calm).take_while(|(call, usual)| call.command.name() == usual.command.name());
     let lateness =
         same.filter_map(|(call, usual)| call.request.ended_ns?.checked_sub(usual.request.ended_ns?));
-    let restart_ns = if record.has(Fault::Killed) { RESTART_NS } else { 0 };
-    lateness.fold(restart_ns, u64::max)
+    lateness.max().unwrap_or(0)
 }
 
 /// From the first attempt at a request to the end of this one.
@@ -79,6 +95,7 @@ fn run_with_delay(
     let delay = Span::from_millis(delay_ns.div_ceil(1_000_000).max(1)).to_string();
     let network = json!({ "between": ["host-of:it", "all"], "one-way": true, "latency": delay });
     let entry = json!({ "network": network, "for": delay, "must-fire": false });
-    let scenario = record.with_entry_before(record.scenario_without_faults(), hit, entry)?;
+    let scenario =
+        record.with_entry_at(record.scenario_without_faults(), hit, RequestMoment::Before, entry)?;
     Some(control(&scenario)?.ending)
 }

@@ -5,7 +5,7 @@ use std::cell::OnceCell;
 use rcsim_observe::impact::Impact;
 use rcsim_observe::{Application, LoggedRequest, Summary};
 use rcsim_report::secrets::Secrets;
-use rcsim_scenario::{ActionKind, Plan, PlannedEntry, Scenario};
+use rcsim_scenario::{ActionKind, Plan, PlannedEntry, RequestMoment, Scenario};
 use serde_json::Value;
 
 use super::Baseline;
@@ -128,12 +128,11 @@ impl<'a> Record<'a> {
         })
     }
 
-    /// Whether an application was trying to reach a node up to its end. Its client may then hold commands back.
-    pub(super) fn is_still_connecting(&self, application: &Application) -> bool {
+    /// Whether an application was trying to reach a node this close to its end. Its client may then hold commands back.
+    pub(super) fn is_still_connecting(&self, application: &Application, within_ns: u64) -> bool {
         let until_ns = application.requests.connected_until_ns().min(self.end_ns(application));
         self.failed_connects().any(|(sender, request)| {
-            sender.client == application.client
-                && request.ended_ns.is_none_or(|ns| ns + RECOVERY_NS > until_ns)
+            sender.client == application.client && request.ended_ns.is_none_or(|ns| ns + within_ns > until_ns)
         })
     }
 
@@ -164,14 +163,15 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// Adds an entry for a control run, which acts before this call is sent.
-    pub(super) fn with_entry_before(
+    /// Adds an entry for a control run, which waits for this call.
+    pub(super) fn with_entry_at(
         &self,
         mut scenario: Scenario,
         call: &Call<'_>,
+        moment: RequestMoment,
         mut entry: Value,
     ) -> Option<Scenario> {
-        entry["when"] = call.trigger()?;
+        entry["when"] = call.trigger(moment)?;
         if self.attempts.applications.len() > 1 {
             entry["when"]["host"] = call.sender.name.clone().into();
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use rcsim_observe::LoggedRequest;
 use rcsim_protocol::Reply;
-use rcsim_scenario::ActionKind;
+use rcsim_scenario::{ActionKind, RequestMoment};
 use serde_json::json;
 
 use super::Control;
@@ -115,7 +115,12 @@ impl<'r, 'a> Repeats<'r, 'a> {
         let call = record.attempts.recent().find(|call| std::ptr::eq(call.request, *first))?;
         let mut scenario = record.run.scenario.clone();
         scenario.timeline.retain(|entry| entry.action.kind() != ActionKind::LoseReply);
-        control(&record.with_entry_before(scenario, call, json!({ "reset-connection": true }))?)
+        control(&record.with_entry_at(
+            scenario,
+            call,
+            RequestMoment::Before,
+            json!({ "reset-connection": true }),
+        )?)
     }
 }
 

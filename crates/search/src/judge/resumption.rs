@@ -1,5 +1,7 @@
 //! Pollers and periodic writes that last to the end without faults, and whether they resume after an error.
 
+use std::collections::BTreeSet;
+
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::conversation::may_block;
 use rcsim_report::rounded;
@@ -47,8 +49,13 @@ pub(super) fn routines(calm: &Attempts<'_>) -> Vec<Routine> {
     routines
 }
 
-/// `None` unless the calls come at regular intervals up to `end_ns`. The set-up of each test repeats too, but irregularly.
+/// `None` unless one client sends the calls at regular intervals up to `end_ns`. The set-up of each test repeats too, but
+/// irregularly or with a new client.
 fn period_ns(calls: &[Call<'_>], end_ns: u64) -> Option<u64> {
+    let connections = BTreeSet::from_iter(calls.iter().map(|call| call.request.connection));
+    if connections.len() == calls.len() {
+        return None;
+    }
     let mut gaps =
         Vec::from_iter(calls.windows(2).map(|pair| pair[1].request.sent_ns - pair[0].request.sent_ns));
     gaps.retain(|ns| *ns >= SHORTEST_PERIOD_NS);
@@ -78,13 +85,14 @@ fn stopped<'a>(routine: &Routine, record: &Record<'a>) -> Option<Evidence<'a>> {
     })?;
     let ended_ns = last.request.ended_ns?;
     let idle_ns = record.healthy_time_after_ns(last.sender, ended_ns);
-    if idle_ns < RECOVERY_NS.max(3 * routine.period_ns) || record.is_still_connecting(last.sender) {
+    if idle_ns < RECOVERY_NS.max(3 * routine.period_ns)
+        || record.is_still_connecting(last.sender, RECOVERY_NS)
+    {
         return None;
     }
     // Without an error in its last round, it has only finished its work.
     let last_round = last.request.sent_ns..=ended_ns + 2 * routine.period_ns + PROMPT_NS;
-    let has_failed_request =
-        record.failed_for_good().iter().any(|(call, _)| last_round.contains(&call.request.sent_ns));
+    let has_failed_request = record.failed_for_good().iter().any(|(call, _)| std::ptr::eq(*call, last));
     let has_failed_connect = record.failed_connects().any(|(_, it)| last_round.contains(&it.sent_ns));
     if !has_failed_request && !has_failed_connect {
         return None;

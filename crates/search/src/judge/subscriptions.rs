@@ -127,7 +127,8 @@ fn lost_for<'a>(least_ns: u64, record: &Record<'a>, counts: &dyn Fn(&[u8]) -> bo
         let sender = subscription.call.sender;
         let after_leaving_ns = subscription.left_ns.map_or(0, |ns| record.healthy_time_after_ns(sender, ns));
         let away_ns = record.healthy_time_after_ns(sender, lost_ns).saturating_sub(after_leaving_ns);
-        if away_ns < least_ns || !counts(subscription.channel) || record.is_still_connecting(sender) {
+        if away_ns < least_ns || !counts(subscription.channel) || record.is_still_connecting(sender, least_ns)
+        {
             return None;
         }
         let sentence = format!(

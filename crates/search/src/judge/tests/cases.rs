@@ -100,7 +100,8 @@ fn workers() -> Vec<Case> {
             ("LLEN q = :0; LLEN q = reset hit; end = ok +15000", PASSES, "not-resumed"),
             ("LLEN q = :0; LLEN q = reset hit; end = ok +5000", PASSES, "passed"),
             ("LLEN q = :0; LLEN q = reset hit; LLEN q = :0 direct; end = ok +15000", PASSES, "passed"),
-            ("LLEN q = :1; DEL job = reset hit +1; end = ok +15000", PASSES, "not-resumed"),
+            ("LLEN q = :1; DEL job = reset hit +1; end = ok +15000", PASSES, "passed"),
+            ("LLEN q = :1; GET a = 1 hit +1; connect = refused +1; end = ok +15000", PASSES, "not-resumed"),
             ("LLEN q = :0; LLEN q = reset hit; connect = refused +14000; end = ok", PASSES, "passed"),
         ]),
         with(Reset, "LLEN q = :0; LLEN q = :0; LLEN q = :0; GET a = 1 +15000", &[
@@ -109,6 +110,9 @@ fn workers() -> Vec<Case> {
         // The set-up of each test is no poller.
         with(Reset, "LLEN q = :0; LLEN q = :0 +300; LLEN q = :0 +900", &[
             ("LLEN q = :0; LLEN q = reset hit; end = ok +15000", PASSES, "passed"),
+        ]),
+        with(Reset, "LLEN q = :0 #1; LLEN q = :0 #2; LLEN q = :0 #3", &[
+            ("LLEN q = :0 #1; LLEN q = reset hit #2; end = ok +15000", PASSES, "passed"),
         ]),
         // Nor is a loop that ends long before its program.
         with(Reset, "LLEN q = :0; LLEN q = :0; LLEN q = :0; close = ok +15000", &[
