@@ -98,7 +98,8 @@ fn stopped<'a>(routine: &Routine, record: &Record<'a>) -> Option<Evidence<'a>> {
         return None;
     }
     let sentence = format!(
-        "without faults {} is sent up to the end; here it stopped at an error, and did not come again in {} with a healthy cluster",
+        "without faults {} is sent up to the end; here it stopped at an error, and did not come again \
+         in {} with a healthy cluster",
         record.name(last),
         rounded(idle_ns)
     );

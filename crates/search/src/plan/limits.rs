@@ -143,7 +143,8 @@ pub(super) fn not_judged(calm: &Summary, backend: Backend) -> Vec<String> {
         all.push(format!("{data}, because the command changes more keys than rcsim follows"));
     }
     if backend == Backend::RealTime {
-        all.push("a worker that does not resume after a node's death, because real ports show no refused connections".to_owned());
+        let reason = "because real ports show no refused connections";
+        all.push(format!("a worker that does not resume after a node's death, {reason}"));
     }
     all
 }
