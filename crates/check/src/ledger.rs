@@ -18,6 +18,7 @@
 //! followed (`follow`) through the `history` of the copies to the event that removed it. Without such an event its loss
 //! violates S10. The nodes of a violation are the one that acknowledged the write and the one that lacks it.
 
+mod confirmations;
 mod data_set;
 mod disk;
 mod follow;
@@ -51,6 +52,7 @@ use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
 use crate::change::ValueChange;
 use crate::facts::claims::Claims;
 use crate::turn::Turn;
+use confirmations::Confirmations;
 use data_set::DataSet;
 use follow::{Missing, fate};
 use history::History;
@@ -135,6 +137,7 @@ pub struct WriteLedger {
     has_missed_eviction: bool,
     real: RealWrites,
     receipts: Receipts,
+    confirmations: Confirmations,
     data_set: DataSet,
     has_client_writes: bool,
 }
@@ -224,6 +227,7 @@ impl WriteLedger {
                     {
                         self.history.hosts[by].disk.note_write(by, (invoked_ns, told_ns), world);
                         self.has_client_writes = true;
+                        self.confirmations.note_acknowledged(replicas);
                     }
                     self.recent_writes += 1;
                     let held = self.held(key);
@@ -353,6 +357,11 @@ impl WriteLedger {
         losses.extend(self.unserved.losses.iter().cloned());
         losses.shared_sort_by_key(|(loss, _)| loss.acknowledged_ns);
         losses
+    }
+
+    /// The largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.
+    pub fn best_confirmation(&self) -> Option<u32> {
+        self.confirmations.best()
     }
 
     /// The keys that were evicted so far.

@@ -3,7 +3,7 @@
 mod sentence;
 
 use rcsim_observe::{Observer, Operation, Summary, Verdict};
-use rcsim_scenario::{Expectation, Scenario};
+use rcsim_scenario::Scenario;
 use serde_json::{Value, json};
 
 /// A goal with its result in one run.
@@ -59,8 +59,7 @@ impl GoalWatch {
         }));
         let mut fail =
             |text: &str, seen: String| goals.push(Goal { text: text.to_owned(), is_met: false, seen });
-        let limits_losses =
-            scenario.expect.iter().any(|it| matches!(it, Expectation::LostAcknowledgedWrites { .. }));
+        let limits_losses = scenario.expect.iter().any(|it| it.lost_writes().is_some());
         if limits_losses && self.has_tried_write && !self.has_written {
             fail("the cluster accepts writes", "none was acknowledged, so none could be lost".to_owned());
         }

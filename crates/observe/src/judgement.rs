@@ -27,6 +27,8 @@ pub struct Judgement {
     /// See `JudgedFacts::of`.
     pub(crate) facts: JudgedFacts,
     pub(crate) applications: Vec<Application>,
+    /// See [`Judgement::has_confirmed_write`].
+    pub(crate) best_confirmation: Option<u32>,
 }
 
 impl Judgement {
@@ -39,6 +41,7 @@ impl Judgement {
         circumstances: Circumstances::NONE,
         facts: JudgedFacts::NONE,
         applications: Vec::new(),
+        best_confirmation: None,
     };
 
     /// Combines its parts.
@@ -56,6 +59,18 @@ impl Judgement {
     #[must_use]
     pub fn of_entries(self, entries: Vec<(String, String)>) -> Judgement {
         Judgement { entries, ..self }
+    }
+
+    /// Adds the largest number of replicas that WAIT has reported for a write; `None` if no write was acknowledged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_best_confirmation(self, best_confirmation: Option<u32>) -> Judgement {
+        Judgement { best_confirmation, ..self }
+    }
+
+    /// Whether WAIT has returned at least `replicas` for a write of the run. With 0, any acknowledged write counts.
+    pub fn has_confirmed_write(&self, replicas: u32) -> bool {
+        self.best_confirmation.is_some_and(|best| best >= replicas)
     }
 
     /// The id of the timeline entry whose reply, output or exit status a finding is about; `None` for other findings.

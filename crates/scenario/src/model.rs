@@ -22,6 +22,7 @@ mod hosts;
 mod included_bugs;
 mod lesson;
 mod log;
+mod lost_writes;
 mod nemesis;
 mod origin;
 mod probe;
@@ -59,6 +60,7 @@ pub use expectation::{Anchor, Count, Edge, Expectation, FaultRef, NodeRole, Stat
 pub use extension::Extension;
 pub use lesson::{Answer, LessonStep, Moment, Question};
 pub use log::LogMoment;
+pub use lost_writes::LostWrites;
 pub use nemesis::{FaultUnit, Nemesis, NemesisFault};
 pub use origin::Origin;
 pub use probe::{LivenessProbe, ProbeCheck};

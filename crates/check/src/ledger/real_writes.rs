@@ -106,6 +106,13 @@ impl WriteLedger {
             };
         }
         self.real.count += 1;
+        if let Some(connection) = recorded.connection {
+            self.confirmations.note_writer(connection);
+            // Within one instant, a reply can be noted before its write.
+            if self.receipts.has_connection(connection) {
+                self.confirmations.note_acknowledged(None);
+            }
+        }
         self.history.hosts[recorded.place].disk.note_write(
             recorded.place,
             (recorded.at_ns, recorded.at_ns),
@@ -153,6 +160,7 @@ impl WriteLedger {
             let lost = self.real.earlier_losses.iter().map(|it| (it.connection, it.earlier_replies));
             self.receipts.prune(&writes.chain(lost).gather());
         }
+        self.confirmations.note_reply(receipt.connection, receipt.replicas);
         self.receipts.add(receipt, &self.history, world);
     }
 

@@ -414,10 +414,8 @@ fn is_failure(expectation: &Expectation) -> bool {
         | Expectation::Linearizable(false)
         | Expectation::Now { state: State::ClusterFail, node: None }
         | Expectation::Eventually { state: State::ClusterFail, node: None, .. } => true,
-        Expectation::LostAcknowledgedWrites { count, .. } | Expectation::StaleReads { count, .. } => {
-            count.at_least > 0
-        }
-        _ => false,
+        Expectation::StaleReads { count, .. } => count.at_least > 0,
+        other => other.lost_writes().is_some_and(|wanted| wanted.count.at_least > 0),
     }
 }
 

@@ -1,8 +1,8 @@
 //! Counts operations, losses and findings, and compares the numbers with the expected ones.
 
 use rcsim_check::{OperationLog, WriteLedger, stale_reads};
-use rcsim_observe::{Finding, LossCause};
-use rcsim_scenario::{ClientSpec, Count, Ratio};
+use rcsim_observe::Finding;
+use rcsim_scenario::{ClientSpec, Count, LostWrites, Ratio};
 
 use super::sentence;
 
@@ -24,10 +24,9 @@ pub(super) fn stale(
     reads.iter().filter(|read| index.is_none_or(|index| read.client == index)).count() as u64
 }
 
-/// The number of lost writes, in total or for one cause.
-pub(super) fn lost(because: Option<LossCause>, ledger: &WriteLedger) -> u64 {
-    let losses = ledger.losses();
-    losses.iter().filter(|loss| because.is_none_or(|cause| loss.cause == cause)).count() as u64
+/// The number of lost writes that an expectation counts.
+pub(super) fn lost(wanted: LostWrites, ledger: &WriteLedger) -> u64 {
+    ledger.losses().iter().filter(|loss| wanted.counts(loss)).count() as u64
 }
 
 pub(super) fn share((good, all): (u64, u64), at_least: Ratio) -> Result<String, String> {

@@ -8,6 +8,9 @@ use super::miss::Miss;
 /// far, if it is about the operations of clients.
 pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: Option<u64>) -> bool {
     match spec {
+        Expectation::Seen { count, .. } if spec.lost_writes().is_some() => {
+            number.is_some_and(|it| it < count.at_least)
+        }
         Expectation::Eventually { .. }
         | Expectation::Event { .. }
         | Expectation::Seen { .. }

@@ -223,6 +223,13 @@ impl Expectations {
                 let client = number_of(client.as_deref(), &world.scenario().clients);
                 answered(client, operations, &world.client_failures(now_ns))
             };
+            if let Some(wanted) = expectation.lost_writes() {
+                clients.ledger.count(&world.at(now_ns));
+                item.judged = Some(counted(wanted.count, lost(wanted, clients.ledger)));
+                item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
+                self.items.push(item);
+                continue;
+            }
             match expectation {
                 Expectation::Eventually { within, .. } => item.bound.arm(now_ns + within.as_nanos()),
                 Expectation::Event { .. } | Expectation::Never { .. } | Expectation::Seen { .. } => {
@@ -249,11 +256,6 @@ impl Expectations {
                         history::judge(operations, &open, &stale, evictions, history::MAX_STEPS_PER_KEY);
                     let (miss, judged) = order::judge(*wanted, &consistency);
                     (item.miss, item.judged) = (miss, Some(judged));
-                }
-                Expectation::LostAcknowledgedWrites { count, because } => {
-                    clients.ledger.count(&world.at(now_ns));
-                    item.judged = Some(counted(*count, lost(*because, clients.ledger)));
-                    item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
                 }
                 other => item.judged = instant::judge(other, world, now_ns),
             }
@@ -475,11 +477,9 @@ impl TrackedExpectation {
 
     /// The first write to which it refers, if it is about lost writes.
     fn first_loss(&self, end: &RunEnd<'_>) -> Option<Loss> {
-        let Expectation::LostAcknowledgedWrites { because, .. } = &self.spec else { return None };
+        let wanted = self.spec.lost_writes()?;
         let losses = end.ledger.losses().into_iter();
-        losses
-            .filter(|loss| because.is_none_or(|cause| loss.cause == cause))
-            .min_by_key(|loss| loss.noticed_ns)
+        losses.filter(|loss| wanted.counts(loss)).min_by_key(|loss| loss.noticed_ns)
     }
 
     /// Evaluates it for the last time.
@@ -494,6 +494,9 @@ impl TrackedExpectation {
         let now = self.checked_ns.unwrap_or(end.now_ns);
         if let Some(judged) = &self.judged {
             return (now, self.miss, judged.clone());
+        }
+        if let Some(wanted) = self.spec.lost_writes() {
+            return (now, Miss::Broken, counted(wanted.count, lost(wanted, end.ledger)));
         }
         match &self.spec {
             Expectation::Eventually { .. } => match self.bound.outcome() {
@@ -511,9 +514,7 @@ impl TrackedExpectation {
             }
             Expectation::Never { .. } => (now, Miss::Broken, seen_often(Count::NONE, self.seen)),
             Expectation::Finding(id) => (now, Miss::Broken, shown(id, end.findings)),
-            Expectation::LostAcknowledgedWrites { count, because } => {
-                (now, Miss::Broken, counted(*count, lost(*because, end.ledger)))
-            }
+            Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are counted above"),
             Expectation::Answered { client, count } => {
                 (now, Miss::Broken, counted(*count, end.answered(client.as_deref()).0))
             }
@@ -540,8 +541,10 @@ impl TrackedExpectation {
 impl RunEnd<'_> {
     /// The number of operations that an expectation counts, if it counts any.
     fn number_for(&self, spec: &Expectation) -> Option<u64> {
+        if let Some(wanted) = spec.lost_writes() {
+            return Some(lost(wanted, self.ledger));
+        }
         match spec {
-            Expectation::LostAcknowledgedWrites { because, .. } => Some(lost(*because, self.ledger)),
             Expectation::Answered { client, .. } => Some(self.answered(client.as_deref()).0),
             Expectation::StaleReads { client, .. } => {
                 Some(stale(client.as_deref(), self.clients, self.operations, self.ledger))

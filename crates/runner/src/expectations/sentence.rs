@@ -1,12 +1,15 @@
 //! Describes expectations in words.
 
 use rcsim_scenario::{
-    Anchor, Count, Edge, Expectation, FaultRef, NodeRole, PlannedEntry, ReplyPattern, SlotRange, State,
-    Target,
+    Anchor, Count, Edge, Expectation, FaultRef, LostWrites, NodeRole, PlannedEntry, ReplyPattern, SlotRange,
+    State, Target,
 };
 
 /// The expectation as a sentence.
 pub(super) fn of(spec: &Expectation) -> String {
+    if let Some(wanted) = spec.lost_writes() {
+        return lost_writes(wanted);
+    }
     match spec {
         Expectation::Eventually { state: wanted, node, within, of } => {
             format!("{} within {within} of {}", state(*wanted, node.as_ref()), since(of.as_ref()))
@@ -26,15 +29,7 @@ pub(super) fn of(spec: &Expectation) -> String {
             format!("the event `{}`{reason}{about} {seen}{}", event.name, at(event.node.as_ref()))
         }
         Expectation::Finding(id) => finding(id),
-        Expectation::LostAcknowledgedWrites { count: number, because } => {
-            let because =
-                because.map(|cause| format!(" with the cause `{}`", cause.word())).unwrap_or_default();
-            match (number.at_least, number.at_most) {
-                (0, Some(0)) => format!("no acknowledged write is lost{because}"),
-                (1, None | Some(1)) => format!("{} acknowledged write is lost{because}", range(*number)),
-                _ => format!("{} acknowledged writes are lost{because}", range(*number)),
-            }
-        }
+        Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are described above"),
         Expectation::Answered { client, count: number } => {
             format!("{} operations of {} are answered", range(*number), whose(client.as_deref()))
         }
@@ -53,6 +48,17 @@ pub(super) fn of(spec: &Expectation) -> String {
             let of = of.as_ref().map(|of| format!(" of {of}")).unwrap_or_default();
             format!("{node} is {role}{of}")
         }
+    }
+}
+
+fn lost_writes(LostWrites { count, because, confirmed_by }: LostWrites) -> String {
+    let because = because.map(|cause| format!(" with the cause `{}`", cause.word())).unwrap_or_default();
+    let confirmed =
+        confirmed_by.map(|replicas| format!(" after WAIT returned at least {replicas}")).unwrap_or_default();
+    match (count.at_least, count.at_most) {
+        (0, Some(0)) => format!("no acknowledged write is lost{confirmed}{because}"),
+        (1, None | Some(1)) => format!("{} acknowledged write is lost{confirmed}{because}", range(count)),
+        _ => format!("{} acknowledged writes are lost{confirmed}{because}", range(count)),
     }
 }
 

@@ -13,6 +13,7 @@ use super::RunEnd;
 pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEnd<'_>) -> Option<String> {
     let fact = |fact, node| end.obstacle(&[Observable::Fact(fact)], node);
     match spec {
+        _ if spec.lost_writes().is_some() => end.obstacle(WriteLedger::NEEDS, None),
         Expectation::Answered { .. }
         | Expectation::Availability { .. }
         | Expectation::StaleReads { .. }
@@ -45,12 +46,20 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
     }
 }
 
-/// Why the ledger's last count cannot decide an expectation about the lost writes of applications.
+/// Why the ledger's last count cannot decide an expectation about lost writes.
 pub(super) fn obstacle_to_losses(spec: &Expectation, ledger: &WriteLedger) -> Option<&'static str> {
-    let Expectation::LostAcknowledgedWrites { count, because } = spec else { return None };
-    ledger
-        .why_application_losses_are_unknown()
-        .filter(|_| !is_settled_by(super::lost(*because, ledger), *count))
+    let wanted = spec.lost_writes()?;
+    if is_settled_by(super::lost(wanted, ledger), wanted.count) {
+        return None;
+    }
+    if let Some(reason) = ledger.why_application_losses_are_unknown() {
+        return Some(reason);
+    }
+    let needed = wanted.confirmed_by?;
+    if ledger.best_confirmation().is_some_and(|best| best >= needed) {
+        return None;
+    }
+    Some("WAIT has confirmed no write for that many replicas; give a client a `wait`")
 }
 
 /// The first timeline entry that never acted although its trigger may have come unseen: its id, and the reason. The

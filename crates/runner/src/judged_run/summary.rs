@@ -148,6 +148,7 @@ impl Collected {
         let applicable = invariants().iter().filter(|it| has_replies || it.scope != Scope::BinaryReplies);
         let judgement = Judgement::new(judge.unjudged(&view), judge.attributions().to_vec())
             .of_entries(entries)
+            .with_best_confirmation(judge.ledger().best_confirmation())
             .of_applications(applications)
             .of_invariants(applicable.map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());

@@ -11,14 +11,16 @@
 //! | the targets of an entry | `targets-of:ID` in [`Target::Node`] |
 //! | the sender of a request | `host-of:it` in [`Target::Terminal`] |
 //! | a [`RequestFilter`] | an [`EventFilter`] named `request`, whose reason is a JSON list of the fields |
+//! | [`LostWrites`] with `confirmed-by` | an [`Expectation::Seen`] named `lost-write`, whose reason is a JSON list of the other fields |
 
 use std::collections::BTreeMap;
 
+use rcsim_observe::LossCause;
 use rcsim_protocol::{Gather, Model, Version};
 
 use super::{
-    Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, EventFilter, Extension, Origin, ROLLOUT,
-    RequestFilter, RequestMoment, Scenario, Session, Target, When,
+    Action, ActionKind, Aim, Argument, Cluster, Edge, Entry, EventFilter, Expectation, Extension, LostWrites,
+    Origin, ROLLOUT, RequestFilter, RequestMoment, Scenario, Session, Target, When,
 };
 use crate::json::Json;
 use crate::keys::KeyValue;
@@ -35,6 +37,7 @@ pub(crate) const SENDER: &str = "host-of:it";
 /// In [`Target::Node`], where no name of a node has a colon: the forked children of the next target in the list.
 const CHILDREN_OF: &str = "children-of:";
 const REQUEST: &str = "request";
+const LOST_WRITE: &str = "lost-write";
 const SESSION: &str = "session:";
 const UNTRACKED: &str = "random-";
 
@@ -69,6 +72,43 @@ impl RequestFilter {
     /// The trigger for the `nth` of these requests, from 1.
     pub fn trigger(self, nth: u32) -> When {
         When::OnEvent { event: self.encode(), nth, after: super::Span::ZERO }
+    }
+}
+
+impl From<LostWrites> for Expectation {
+    fn from(LostWrites { count, because, confirmed_by }: LostWrites) -> Expectation {
+        let Some(replicas) = confirmed_by else {
+            return Expectation::LostAcknowledgedWrites { count, because };
+        };
+        let fields = serde_json::json!([replicas, because.map(LossCause::word)]);
+        let reason = Some(fields.to_string());
+        let event = EventFilter { name: LOST_WRITE.to_owned(), node: None, about: None, reason };
+        Expectation::Seen { event, count }
+    }
+}
+
+impl From<Expectation> for LostWrites {
+    fn from(expectation: Expectation) -> LostWrites {
+        expectation.lost_writes().unwrap_or_else(|| unreachable!("{expectation:?} has other keys"))
+    }
+}
+
+impl Expectation {
+    /// What it expects of lost writes, if it is about them.
+    #[doc(hidden)]
+    pub fn lost_writes(&self) -> Option<LostWrites> {
+        match self {
+            Expectation::LostAcknowledgedWrites { count, because } => {
+                Some(LostWrites { count: *count, because: *because, confirmed_by: None })
+            }
+            Expectation::Seen { event, count } if event.name == LOST_WRITE => {
+                let fields: serde_json::Value = serde_json::from_str(event.reason.as_ref()?).ok()?;
+                let replicas = u32::try_from(fields[0].as_u64()?).ok()?;
+                let because = fields[1].as_str().and_then(LossCause::from_word);
+                Some(LostWrites { count: *count, because, confirmed_by: Some(replicas) })
+            }
+            _ => None,
+        }
     }
 }
 

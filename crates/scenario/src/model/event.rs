@@ -57,7 +57,9 @@ impl Expectation {
         match self {
             Expectation::Event { name, node, count } => Some((plain(name, node.as_ref()), *count)),
             Expectation::Never { name, node } => Some((plain(name, node.as_ref()), Count::NONE)),
-            Expectation::Seen { event, count } => Some((event.clone(), *count)),
+            Expectation::Seen { event, count } if self.lost_writes().is_none() => {
+                Some((event.clone(), *count))
+            }
             _ => None,
         }
     }

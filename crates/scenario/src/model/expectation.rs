@@ -7,7 +7,7 @@ use std::fmt;
 use rcsim_observe::LossCause;
 
 use super::event::{about, reason};
-use super::{ActionKind, EventFilter, Ratio, SlotRange, Span, Target};
+use super::{ActionKind, EventFilter, LostWrites, Ratio, SlotRange, Span, Target};
 use crate::code;
 use crate::json::Json;
 use crate::keys::{KeyValue, object, optional, required, same, variants, with_default, words};
@@ -62,11 +62,11 @@ variants! {
             String = required("finding", r#""S11""#).of(ValueKind::Finding)
         ),
         /// The expected number of lost acknowledged writes.
-        LostAcknowledgedWrites {
+        LostAcknowledgedWrites by LostWrites {
             /// The number.
-            count: Count = required("lost-acknowledged-writes", r#"{ "at-most": 50 }"#),
+            count: Count,
             /// Only writes that were lost for this reason count.
-            because: Option<LossCause> = optional("because", r#""isolated-master""#),
+            because: Option<LossCause>,
         },
         /// The expected number of successful operations.
         Answered {
@@ -182,7 +182,7 @@ same! {
         UnseenEvent { name, node, about, reason },
 }
 
-/// An [`Expectation::Seen`], which stands under `event` or `never`.
+/// An [`Expectation::Seen`], which stands under `event` or `never`, unless it only carries a [`LostWrites`].
 struct FilteredEvent(Expectation);
 
 impl From<Expectation> for FilteredEvent {
@@ -193,6 +193,9 @@ impl From<Expectation> for FilteredEvent {
 
 impl FilteredEvent {
     fn write_keys(self) -> Vec<(String, Json)> {
+        if let Some(lost_writes) = self.0.lost_writes() {
+            return lost_writes.write_keys();
+        }
         match self.0 {
             Expectation::Seen { count: Count::NONE, .. } => UnseenEvent::from(self.0).write_keys(),
             other => SeenEvent::from(other).write_keys(),
