@@ -42,7 +42,7 @@ impl Elections {
         self.has_unlogged_election
     }
 
-    /// Follows one observation. `is_manual` says whether a manual failover is ready for its election.
+    /// Follows one observation. `is_manual` says whether an election would be that of a manual failover.
     pub(super) fn observe(
         &mut self,
         observation: &Observation,

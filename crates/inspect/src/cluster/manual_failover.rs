@@ -2,7 +2,7 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::ManualFailoverKind;
-use rcsim_protocol::{NodeIx, Offset};
+use rcsim_protocol::{NodeFlags, NodeIx, Offset};
 
 use super::evidence::{EventSink, Evidence};
 use super::statement::Statement;
@@ -11,6 +11,8 @@ use super::statement::Statement;
 #[derive(Clone, Debug, Default)]
 pub(super) struct ManualFailover {
     is_in_progress: bool,
+    /// Whether this process has got the command, and so is the replica.
+    is_requested: bool,
     is_ready: bool,
     master_offset: Offset,
 }
@@ -21,10 +23,21 @@ impl ManualFailover {
         self.is_ready
     }
 
+    /// Whether an election of this replica belongs to its manual failover. One that comes too early does too, unless the
+    /// master has failed, which starts an election of its own.
+    pub(super) fn explains_election(&self, evidence: &Evidence<'_>) -> bool {
+        if self.is_ready || !self.is_requested {
+            return self.is_ready;
+        }
+        let Some(master) = evidence.before.my_master() else { return false };
+        !evidence.was_or_is(master.node, |entry| entry.flags.any(NodeFlags::FAIL))
+    }
+
     pub(super) fn observe(&mut self, statement: &Statement, evidence: &Evidence<'_>, sink: &mut EventSink) {
         match *statement {
             Statement::ManualFailoverRequested(kind) => {
                 self.begin(sink);
+                self.is_requested = true;
                 self.is_ready = matches!(kind, ManualFailoverKind::Force | ManualFailoverKind::HandOver);
                 sink.emit(Event::ManualFailoverRequested { kind });
             }

@@ -87,7 +87,7 @@ impl Protocol {
         sink: &mut EventSink,
     ) {
         self.failures.observe(observation, evidence, &self.links, sink);
-        self.elections.observe(observation, self.manual_failover.is_ready(), evidence, sink);
+        self.elections.observe(observation, self.manual_failover.explains_election(evidence), evidence, sink);
         self.epochs.observe(observation, evidence, sink);
         self.votes.observe(observation, evidence, &self.links, sink);
         match *observation {
@@ -120,7 +120,7 @@ impl Protocol {
     }
 
     fn compare_roles_and_slots(&mut self, evidence: &Evidence<'_>, is_starting: bool, sink: &mut EventSink) {
-        let promotion = roles::find_promotion(evidence, self.manual_failover.is_ready());
+        let promotion = roles::find_promotion(evidence, self.manual_failover.explains_election(evidence));
         let is_elected = matches!(promotion, Some(PromotionCause::Election | PromotionCause::ManualFailover));
         if is_elected && !roles::has_logged_win(evidence) {
             self.elections.emit_win(evidence, sink);

@@ -72,6 +72,16 @@ fn replicate_ends_a_manual_failover_even_if_the_master_stays_mf_3() {
 }
 
 #[test]
+fn an_early_election_belongs_to_the_manual_failover_unless_the_master_has_failed_mf_9() {
+    for (master, manual) in [("A master - 1 0-99", true), ("A master,fail - 1 0-99", false)] {
+        let mut bench = Bench::member(D);
+        bench.set(&[master]).log("Manual failover user request accepted.").run();
+        let events = bench.wait(1).log("Starting a failover election for epoch 4.").run();
+        assert!(events.contains(&Event::ElectionStarted { epoch: Epoch(4), manual }), "{events:?}");
+    }
+}
+
+#[test]
 fn a_takeover_is_no_election() {
     let mut bench = Bench::member(D);
     bench.log("Taking over the master (user request).").log("New configEpoch set to 4");
