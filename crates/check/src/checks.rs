@@ -167,6 +167,7 @@ impl Checks {
         self.invariants
             .iter_mut()
             .for_each(|invariant| invariant.observe_reconfiguration(place, what, scene));
+        self.deadlines.outdate();
     }
 
     /// Judges all replies of server binaries to the timeline's commands. Call it once, before [`Checks::finish`].

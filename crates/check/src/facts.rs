@@ -1,6 +1,7 @@
 //! State that several checkers need. It is updated with each record before the checkers see it.
 
 pub(crate) mod claims;
+pub(crate) mod cluster_state;
 pub(crate) mod counted_votes;
 pub(crate) mod disk_faults;
 pub(crate) mod disturbances;

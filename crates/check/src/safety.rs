@@ -11,8 +11,12 @@ pub(crate) mod elected_epoch;
 pub(crate) mod election_order;
 pub(crate) mod epochs;
 pub(crate) mod equal_data;
+pub(crate) mod founded_denial;
+pub(crate) mod founded_down;
 pub(crate) mod founded_fail;
+pub(crate) mod founded_pause;
 pub(crate) mod founded_pfail;
+pub(crate) mod founded_wait;
 pub(crate) mod key_placement;
 pub(crate) mod legal_vote;
 pub(crate) mod majority;
@@ -63,4 +67,8 @@ register! {
     wait_count => wait_count::WaitCount,
     whole_transaction => whole_transaction::WholeTransaction,
     reply_type => reply_type::ReplyType,
+    founded_down => founded_down::FoundedDown,
+    founded_denial => founded_denial::FoundedDenial,
+    founded_pause => founded_pause::FoundedPause,
+    founded_wait => founded_wait::FoundedWait,
 }

@@ -22,8 +22,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "orderly replica migration",
     kind: FindingKind::Safety,
     sentence: "A replica migrates only to a master that has had no working replica for 5 s. It leaves at \
-        least cluster-migration-barrier working replicas behind, and none with a smaller node ID.",
-    rules: &["RM-2", "RM-5", "RM-6"],
+        least cluster-migration-barrier working replicas behind, and none with a smaller node ID. It does not \
+        migrate to a failed master, or if cluster-allow-replica-migration is off.",
+    rules: &["RM-2", "RM-4", "RM-5", "RM-6"],
     cost: Cost::PerChange,
     needs: &[
         Observable::Fact(Fact::NodeTable),
@@ -55,7 +56,8 @@ const MANUAL: &str = "\
 A replica migrates only to a master that has had no working replica for 5 s. It leaves at least
 `cluster-migration-barrier` working replicas behind, none of them with a smaller node ID
 ([RM-2](rules/12-replica-migration.md#RM-2), [RM-5](rules/12-replica-migration.md#RM-5),
-[RM-6](rules/12-replica-migration.md#RM-6)).";
+[RM-6](rules/12-replica-migration.md#RM-6)). It never migrates to a master that it has flagged FAIL
+([RM-4](rules/12-replica-migration.md#RM-4)), or if `cluster-allow-replica-migration` is off.";
 
 /// The history of one process's node table.
 #[derive(Clone, Default)]
@@ -94,8 +96,9 @@ impl Invariant for ReplicaMigration {
             }
             Event::Reconfigured { master, cause, .. } => {
                 if cause == ReconfigureCause::Migration
-                    && let Some((why, case)) =
-                        table.short_wait(master, local_ns).or_else(|| table.wrong_choice(node, scene))
+                    && let Some((why, case)) = forbidden_target(node, master, scene)
+                        .or_else(|| table.short_wait(master, local_ns))
+                        .or_else(|| table.wrong_choice(node, scene))
                 {
                     let text =
                         format!("{} migrated to {} {why}.", scene.place_name(place), scene.name(master));
@@ -164,6 +167,21 @@ impl TableHistory {
     }
 }
 
+/// Why the replica may not migrate to this master at all (CR-10, RM-4).
+fn forbidden_target(node: &dyn NodeView, orphan: NodeIx, scene: Scene<'_>) -> Option<Clause> {
+    let mut events = scene.turn.earlier().chain(scene.turn.later());
+    let has_just_changed = events.any(|event| changed_node(event) == Some(orphan));
+    let has_failed = node.peer(orphan).is_some_and(|seen| seen.flags.any(NodeFlags::FAIL));
+    let why = if !node.settings().cluster_allow_replica_migration {
+        "although cluster-allow-replica-migration is off"
+    } else if has_failed && !has_just_changed {
+        "although it had flagged that master as FAIL"
+    } else {
+        return None;
+    };
+    Some((why.to_owned(), why))
+}
+
 /// The node whose role or failure flags an event has changed.
 fn changed_node(event: &Event) -> Option<NodeIx> {
     match *event {
@@ -184,6 +202,10 @@ mod tests {
 
     /// The replicas of node 1 fail, and one of the two replicas of node 0 migrates there. Returns the findings.
     fn migrate(is_smallest: bool, waited_ms: u64, barrier: i32) -> Vec<String> {
+        migrate_after(is_smallest, waited_ms, &|view| view.settings.cluster_migration_barrier = barrier as _)
+    }
+
+    fn migrate_after(is_smallest: bool, waited_ms: u64, prepare: &dyn Fn(&mut FakeNode)) -> Vec<String> {
         let mut bench = CheckBench::new(3, 6);
         let mut siblings = [3, 6];
         siblings.sort_by_key(|place| WorldView::id(&bench.world, node(*place)));
@@ -198,7 +220,7 @@ mod tests {
         bench.event(mover, Event::FailReceived { subject: node(4), from: node(0) });
         bench.advance(waited_ms * MS);
         let view = &mut bench.world.places[mover as usize].node;
-        view.settings.cluster_migration_barrier = barrier as _;
+        prepare(view);
         view.follow(node(mover), node(1));
         let cause = ReconfigureCause::Migration;
         bench.event(mover, Event::Reconfigured { master: node(1), was_master: false, cause });
@@ -214,6 +236,15 @@ mod tests {
     #[test]
     fn rm_2_the_barrier_is_kept() {
         assert!(migrate(true, 5100, 2)[0].contains("keeps only 1 working"));
+    }
+
+    #[test]
+    fn rm_4_neither_a_failed_master_nor_a_forbidden_migration_is_allowed() {
+        let to_failed = migrate_after(true, 5100, &|view| view.flag(node(1), NodeFlags::FAIL));
+        assert!(to_failed[0].contains("flagged that master as FAIL"));
+        let forbidden =
+            migrate_after(true, 5100, &|view| view.settings.cluster_allow_replica_migration = false);
+        assert!(forbidden[0].contains("is off"));
     }
 
     #[test]

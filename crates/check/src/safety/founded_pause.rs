@@ -1,0 +1,131 @@
+//! S34: a master pauses writes only for a reason.
+//!
+//! A pause has no event of its own. So the master is asked shortly after one reason has ended, unless it may have another.
+
+use litemap::LiteMap;
+use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Reconfiguration, Record};
+
+use crate::facts::Facts;
+use crate::facts::own_role::is_master_with_slots;
+use crate::invariant::{Cost, Evidence, Findings, Invariant, InvariantInfo, Scene, Scope, Violation};
+
+pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
+    id: "S34",
+    name: "paused only for a reason",
+    kind: FindingKind::Safety,
+    sentence: "A master that sees the cluster as up accepts writes within 5 cron periods after a shutdown has been \
+        cancelled, unless its process has had a CLIENT PAUSE, a manual failover or an atomic slot migration.",
+    rules: &["RB-7"],
+    cost: Cost::PerEvent,
+    needs: &[
+        Observable::Fact(Fact::NodeTable),
+        Observable::Event(EventKind::ShutdownWaits),
+        Observable::Event(EventKind::ManualFailoverPaused),
+    ],
+    events: &[
+        EventKind::Started,
+        EventKind::ShutdownWaits,
+        EventKind::ShutdownCancelled,
+        EventKind::ManualFailoverPaused,
+        EventKind::SlotMigration,
+    ],
+    scope: Scope::SingleNodes,
+    effect: "a master kept its clients paused without a reason",
+    evidence: Evidence::Last(&[&[EventKind::ShutdownCancelled], &[EventKind::ShutdownWaits]]),
+    section: "Refusing only for a reason",
+    manual: MANUAL,
+};
+
+const MANUAL: &str = "\
+A shutdown pauses writes while it waits for replicas ([RB-7](rules/16-persistence-and-startup.md#RB-7)). If it fails or
+is aborted, the master accepts writes again within five cron periods. A process is left out once it has had a CLIENT
+PAUSE, a manual failover or an atomic slot migration, because their pauses can overlap with that of the shutdown.";
+
+const CRON_PERIODS: u64 = 5;
+
+#[derive(Clone, Copy, Default)]
+struct Pauses {
+    /// Whether the process has had another reason to pause its clients.
+    has_other_reason: bool,
+    /// When its last shutdown was cancelled, in ns; `None` once that has been judged.
+    cancelled_ns: Option<u64>,
+}
+
+#[derive(Clone, Default)]
+pub(crate) struct FoundedPause {
+    processes: LiteMap<Place, Pauses>,
+}
+
+impl Invariant for FoundedPause {
+    fn observe(&mut self, record: &Record, _: Scene<'_>, _: &mut dyn Findings) {
+        let Some(place) = record.place else { return };
+        let pauses = self.processes.entry(place).or_default();
+        match record.event {
+            Event::Started { .. } => *pauses = Pauses::default(),
+            Event::ShutdownWaits => pauses.cancelled_ns = None,
+            Event::ShutdownCancelled => pauses.cancelled_ns = Some(record.at_ns),
+            _ => pauses.has_other_reason = true,
+        }
+    }
+
+    fn observe_reconfiguration(&mut self, place: Place, what: Reconfiguration, _: Scene<'_>) {
+        if what == Reconfiguration::ClientPause {
+            self.processes.entry(place).or_default().has_other_reason = true;
+        }
+    }
+
+    fn due_ns(&self, facts: &Facts) -> Option<u64> {
+        let first_ns = self.processes.values().filter_map(|pauses| pauses.cancelled_ns).min()?;
+        Some(first_ns + CRON_PERIODS * facts.timing.cron_ns)
+    }
+
+    fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
+        let allowed_ns = CRON_PERIODS * scene.facts.timing.cron_ns;
+        for (place, pauses) in self.processes.iter_mut() {
+            let Some(since_ns) =
+                pauses.cancelled_ns.take_if(|since_ns| *since_ns + allowed_ns <= scene.now_ns)
+            else {
+                continue;
+            };
+            // The event of a new reason may still wait for a blocked process.
+            if !pauses.has_other_reason && scene.has_run_freely(*place, since_ns) && is_paused(*place, scene)
+            {
+                let name = scene.place_name(*place);
+                let text = format!("{name} still pauses writes, although its shutdown was cancelled.");
+                findings.report(scene, Violation::new(&DESCRIPTION, vec![*place], text));
+            }
+        }
+    }
+}
+
+/// Whether a master that is up would not accept a write to its own slots.
+fn is_paused(place: Place, scene: Scene<'_>) -> bool {
+    let Some(node) = scene.running(place) else { return false };
+    let Some(myself) = node.peer(node.me()).filter(is_master_with_slots) else { return false };
+    node.state_ok() && myself.slots.iter().next().is_some_and(|slot| !node.accepts_write(slot))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::*;
+
+    /// The violations if n1 cancels a shutdown, and then has this event.
+    fn violations(stays_paused: bool, afterwards: Option<Event>) -> usize {
+        let mut bench = CheckBench::new(3, 1);
+        bench.advance(SECOND);
+        bench.event(0, Event::ShutdownWaits);
+        bench.event(0, Event::ShutdownCancelled);
+        bench.world.places[0].node.are_writes_paused = stays_paused;
+        bench.turn(Some(Place(0)), Vec::from_iter(afterwards));
+        bench.broken_after(SECOND, "S34")
+    }
+
+    #[test]
+    fn rb_7_the_pause_of_a_shutdown_ends_with_it() {
+        assert_eq!(violations(false, None), 0);
+        assert_eq!(violations(true, None), 1);
+        assert_eq!(violations(true, Some(Event::ShutdownWaits)), 0);
+        assert_eq!(violations(true, Some(Event::ManualFailoverPaused { replica: node(3) })), 0);
+    }
+}
