@@ -24,7 +24,10 @@ fn options(seed: u64) -> Options {
 /// Draws a scenario, and checks that the parser accepts its file and reads the same from it.
 fn valid_plan(template: &Scenario, seed: u64) -> Scenario {
     let drawn = plan(template, seed);
-    assert_eq!(parse(&drawn.to_json(), "drawn"), drawn, "seed {seed}");
+    let mut read = parse(&drawn.to_json(), "drawn");
+    // A file leaves out the usual end, which a plan has if its `until` happens to be the default.
+    read.set_end(read.end());
+    assert_eq!(read, drawn, "seed {seed}");
     drawn
 }
 

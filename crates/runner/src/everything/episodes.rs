@@ -140,9 +140,10 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
     script.start_after(calm_ms);
     for _ in 0..script.dice.between(theme.most_episodes.min(2), theme.most_episodes) {
         let episode = script.dice.pick(&swarm);
-        match script.setup.has_binaries() && theme.sequence != Sequence::Orderly && !theme.is_shift {
-            true => add_varied(script, episode),
-            false => (episode.add)(script),
+        if theme.sequence != Sequence::Orderly && !theme.is_shift {
+            add_varied(script, episode);
+        } else {
+            (episode.add)(script);
         }
         match theme.sequence {
             _ if theme.is_shift => (),
@@ -153,14 +154,17 @@ pub(super) fn draw(script: &mut Script<'_, '_>) {
     }
 }
 
-/// Adds an episode, sometimes with a fault on one of its messages, with a slip, or with a query in its wake. Starting a
-/// binary costs so much that its run should try more at once than the model's.
+/// Adds an episode, sometimes with a fault on one of its messages. Starting a binary costs so much that its run should try
+/// more at once than the model's, so it may also get a slip, or a query in its wake.
 fn add_varied(script: &mut Script<'_, '_>, episode: Episode) {
     if script.setup.members() > 1 && script.dice.one_in(4) {
         ambushes::await_procedure(script, episode.causes);
     }
     let first_entry = script.timeline_length();
     (episode.add)(script);
+    if !script.setup.has_binaries() {
+        return;
+    }
     if script.dice.one_in(4) {
         slips::make_slip(script, first_entry);
     }
