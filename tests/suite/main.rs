@@ -67,6 +67,7 @@ mod event_loop;
 mod everything;
 mod explanation_claims;
 mod explanations;
+mod failover;
 mod fetched_slots;
 mod following;
 mod functions;
@@ -88,6 +89,7 @@ mod operator;
 mod outline;
 mod outside;
 mod properties;
+mod properties_of_users;
 #[path = "../support/random.rs"]
 mod random;
 #[path = "../support/real_server.rs"]

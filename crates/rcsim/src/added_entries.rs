@@ -4,6 +4,7 @@ use rcsim_scenario::{Addition, Plan, Target};
 
 use crate::Simulation;
 
+#[doc(hidden)]
 impl Simulation {
     /// Appends entries to the timeline. The first one acts now, unless it waits for something.
     ///

@@ -14,6 +14,7 @@ pub struct HostNameError {
     name: String,
 }
 
+#[doc(hidden)]
 impl Simulation {
     /// Starts an application on the host with this name, or starts it again. Faults can name the host, and the summary
     /// lists it among the clients, with its lost writes and failed requests. A partition that is already active does not
@@ -93,7 +94,7 @@ impl Simulation {
     /// Lets time pass until a host has an event, but no longer than `limit`. Returns whether one has.
     pub fn run_until_host_event(&mut self, limit: impl Into<Span>) -> bool {
         let end_ns = self.run.now_ns().saturating_add(limit.into().as_nanos());
-        !self.run.advance(end_ns, &mut (), &mut |run| run.world().applications().has_events())
+        !self.advance(end_ns, &mut |run| run.world().applications().has_events())
     }
 
     /// For `rcsim-tokio`: the Unix time in ms that a host's clock shows at virtual time 0.

@@ -21,18 +21,26 @@ impl fmt::Debug for DurabilityError {
 /// with or without WAIT.
 ///
 /// # Errors
-/// Such a write was lost, or the run's losses are unknown, as they are for hosts that write to server binaries.
+/// Such a write was lost, or there was none to judge, or the run's losses are unknown, as they are for hosts that write to
+/// server binaries.
 pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), DurabilityError> {
     let mut lost = summary.losses.iter().filter(|loss| loss.replicas.unwrap_or(0) >= replicas);
-    let Some(first) = lost.next() else {
-        let unknown = summary.judgement().why_losses_are_unknown();
-        return unknown
-            .map_or(Ok(()), |why| Err(DurabilityError(format!("lost writes were not judged: {why}"))));
-    };
+    let Some(first) = lost.next() else { return was_judged(summary, replicas) };
     let wait = first.replicas.map(|count| format!(", for which WAIT returned {count}")).unwrap_or_default();
     let (count, client) = (counted(1 + lost.count(), "write"), summary.names.client(first.client));
     let key = first.key.escape_debug();
     Err(DurabilityError(format!(
         "confirmed writes were lost: {count}, first one by {client} to the key {key}{wait}"
     )))
+}
+
+fn was_judged(summary: &Summary, replicas: u32) -> Result<(), DurabilityError> {
+    let judgement = summary.judgement();
+    let why = match judgement.why_losses_are_unknown() {
+        Some(why) => why.to_owned(),
+        None if judgement.has_confirmed_write(replicas) => return Ok(()),
+        None if replicas == 0 => "no write was acknowledged".to_owned(),
+        None => format!("WAIT never returned {replicas} or more after a write"),
+    };
+    Err(DurabilityError(format!("lost writes were not judged: {why}")))
 }

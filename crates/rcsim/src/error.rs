@@ -3,7 +3,7 @@
 use std::fmt;
 
 use rcsim_protocol::settings::SettingError;
-use rcsim_scenario::{Colour, Diagnostics, Severity};
+use rcsim_scenario::{Colour, Diagnostics, Severity, Target, parse_target};
 use thiserror::Error;
 
 use crate::builder::check_size;
@@ -11,8 +11,8 @@ use crate::builder::check_size;
 /// An invalid argument.
 #[derive(Clone, Error)]
 pub enum Error {
-    /// There is no node with this name.
-    #[error("there is no node {name:?}; the nodes are {}", .known.join(", "))]
+    /// There is no node with this name, or a target does not select the nodes that the method needs.
+    #[error("{}; the nodes are {}", unknown_node(.name), .known.join(", "))]
     UnknownNode {
         /// The name.
         name: String,
@@ -63,6 +63,13 @@ pub struct ForkError {
 impl fmt::Debug for ForkError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, formatter)
+    }
+}
+
+fn unknown_node(text: &str) -> String {
+    match parse_target(text) {
+        None | Some(Target::Node(_)) => format!("there is no node {text:?}"),
+        Some(_) => format!("{text:?} selects no node now, or several where one is needed"),
     }
 }
 

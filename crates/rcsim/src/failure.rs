@@ -14,8 +14,8 @@ use rcsim_scenario::{Scenario, Span, When};
 
 use crate::{Simulation, rerun};
 
-/// How many simulations of one test print their report when the test panics. Forks and the shrinking of proptest may
-/// leave thousands. The smallest case prints its report in any event.
+/// How many simulations of one test print their report when the test panics. Forks and the shrinking of a state machine
+/// may leave thousands. Of generated cases, only the smallest prints its report.
 const REPORTS_PER_TEST: u32 = 3;
 
 /// A scenario must not end before its last action.
@@ -23,6 +23,8 @@ const AFTER_LAST_ACTION: Span = Span::from_millis(1);
 
 thread_local! {
     static REPORTS: Cell<u32> = const { Cell::new(0) };
+    /// The fingerprint of the run whose report is in the message of the present panic, as after `unwrap`.
+    static IN_PANIC_MESSAGE: Cell<Option<String>> = const { Cell::new(None) };
 }
 
 /// A case or an assertion that failed. Its text is the report of the run: what happened, the findings with their
@@ -99,6 +101,9 @@ fn add_assertion(summary: &mut Summary, text: &str) {
 
 impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if std::thread::panicking() {
+            _ = IN_PANIC_MESSAGE.try_with(|it| it.set(Some(self.summary.fingerprint.clone())));
+        }
         let (reproduction, binaries) = (self.command.clone(), self.servers.report.clone());
         let about = RunInfo { reproduction, binaries, ..RunInfo::default() };
         if let Some(assertion) = &self.assertion {
@@ -188,16 +193,24 @@ impl Simulation {
 
 /// Prints the report of a simulation that lives while its test panics.
 pub(crate) fn report_panic(simulation: &Simulation) {
+    let take_shown = || IN_PANIC_MESSAGE.try_with(Cell::take).ok().flatten();
+    if take_shown() == Some(simulation.fingerprint()) {
+        return;
+    }
     let number = REPORTS.get();
     REPORTS.set(number.saturating_add(1));
-    let is_shown = number < REPORTS_PER_TEST || rerun::lacks_report();
+    let is_shown = number < REPORTS_PER_TEST || rerun::has_attempt();
     // A second panic would abort the process, and with it all other tests.
     let failure = catch_unwind(AssertUnwindSafe(|| {
         let failure =
             simulation.failure(format_args!("the cluster at the time of the panic, {}", simulation.now()));
         is_shown.then(|| failure.to_string())
     }));
-    if let Ok(Some(report)) = failure {
-        eprintln!("\n{report}\n");
+    // Writing this report has marked it too, although it is in no panic's message.
+    take_shown();
+    match failure {
+        Ok(Some(report)) if rerun::has_attempt() => rerun::keep_panic_report(report),
+        Ok(Some(report)) => eprintln!("\n{report}\n"),
+        Ok(None) | Err(_) => (),
     }
 }

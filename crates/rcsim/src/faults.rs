@@ -1,4 +1,5 @@
-//! Injects faults by the name of the node. [`Simulation::act`] executes every other action of a timeline.
+//! Injects faults into a node, or into any target of a scenario, such as `master-of:{b}`.
+//! [`Simulation::act`] executes every other action of a timeline.
 //!
 //! All but `stop`, `power_off` and `restart_as` also take the name of an application's host.
 
@@ -28,10 +29,13 @@ impl Simulation {
     /// # Ok::<(), rcsim::Error>(())
     /// ```
     pub fn act(&mut self, action: Action) -> u32 {
-        self.run.act(|world, schedule| world.act_now(action, schedule))
+        let number = self.run.act(|world, schedule| world.act_now(action, schedule));
+        self.check_invariants();
+        number
     }
 
     /// The last element of [`Simulation::faults`].
+    #[doc(hidden)]
     pub fn last_fault(&self) -> Option<FaultLedger> {
         let world = self.run.world();
         world.ledger(world.fault_ledger_count().checked_sub(1)?)
@@ -39,6 +43,7 @@ impl Simulation {
 
     /// Updates an earlier result of [`Simulation::faults`] as far as the text of these events needs it: adds the new faults,
     /// and renews those that the events name. The cost does not grow with the number of earlier faults.
+    #[doc(hidden)]
     pub fn update_faults(&self, faults: &mut Vec<FaultLedger>, records: &[Record]) {
         let (world, known) = (self.run.world(), faults.len());
         faults.extend((known..world.fault_ledger_count()).filter_map(|number| world.ledger(number)));
@@ -165,7 +170,9 @@ impl Simulation {
     /// # Errors
     /// [`Error::UnknownNode`]
     pub fn cut(&mut self, from: &str, to: &str) -> Result<(), Error> {
-        let (from, to) = (self.target(from)?, self.target(to)?);
+        let end = |text| if text == "*" { Ok(Target::Rest) } else { self.target(text) };
+        let from = end(from)?;
+        let to = end(to)?;
         self.act(Action::Cut { from, to, length: None });
         Ok(())
     }
@@ -173,19 +180,5 @@ impl Simulation {
     /// Ends all partitions, cuts and network faults.
     pub fn heal(&mut self) {
         self.act(Action::Heal);
-    }
-
-    /// A node, or the host of an application, an external client or a program.
-    fn target(&self, name: &str) -> Result<Target, Error> {
-        match self.node_target(name) {
-            Err(_) if self.run.world().applications().is_terminal(name) => {
-                Ok(Target::Terminal(name.to_owned()))
-            }
-            node => node,
-        }
-    }
-
-    fn node_target(&self, node: &str) -> Result<Target, Error> {
-        self.place(node).map(|_| Target::Node(node.to_owned()))
     }
 }

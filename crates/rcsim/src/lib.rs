@@ -1,6 +1,13 @@
-//! Redis Cluster 7.0.15, simulated deterministically: the library for tests.
+//! Redis and Valkey clusters, simulated deterministically: the library for tests.
 //!
-//! There are two ways to use it. A **scenario** defines in advance what happens; [`run`] executes and judges it, like
+//! | To | Use |
+//! |---|---|
+//! | check a property under generated faults | `Property` and the strategies in the module `strategies` (feature `proptest`) |
+//! | write an invariant of your own | [`ClusterView`], [`ClusterNode`], [`ensure!`] |
+//! | crash nodes and inspect the cluster step by step | [`Simulation`], from a [`Builder`] |
+//! | run a scenario | [`parse`], [`run`], and the [`Summary`](prelude::Summary) of the run |
+//!
+//! The [`prelude`] imports what most tests need. A **scenario** defines in advance what happens; [`run`] executes and judges it, like
 //! the `rcsim` command:
 //!
 //! ```
@@ -58,11 +65,13 @@ mod application_hosts;
 pub mod binaries;
 mod boxed_run;
 mod builder;
+mod cluster_view;
 mod confirmed_writes;
 mod error;
 mod external_clients;
 mod failure;
 mod faults;
+mod invariants;
 mod outcome;
 mod programs;
 mod real_clients;
@@ -72,23 +81,33 @@ mod simulation;
 mod states;
 #[cfg(feature = "proptest")]
 pub mod strategies;
+mod targets;
 pub mod types;
 
+#[doc(hidden)]
 pub use application_hosts::HostNameError;
 pub use builder::Builder;
+pub use cluster_view::{ClusterNode, ClusterView};
 pub use confirmed_writes::{DurabilityError, keeps_confirmed_writes};
 pub use error::{Error, ForkError};
 pub use external_clients::Received;
 pub use failure::Failure;
 pub use outcome::Outcome;
-pub use rcsim_observe::application::{Application, AwaitedAnswer, PendingRequest};
-pub use rcsim_observe::{Attribution, Explanation, InvariantOutcome, Judgement, Unjudged};
-pub use rcsim_runner::{Options, require_judged, run};
-pub use rcsim_world::real_servers::{RealServer, SocketTask};
-pub use rcsim_world::{ApplicationHost, HostEvent, StreamError, StreamId};
 #[doc(hidden)]
-pub use rcsim_world::{ConnectOutcome, keys_of, may_change_keys};
-pub use rcsim_world::{ConnectionStatus, ExternalClient, StackStore};
+pub use rcsim_observe::application::{Application, AwaitedAnswer, PendingRequest};
+pub use rcsim_observe::{
+    Attribution, Explanation, InvariantOutcome, Judgement, NodeView, Unjudged, WorldView,
+};
+pub use rcsim_runner::{Options, require_judged, run};
+pub use rcsim_world::ExternalClient;
+// The plumbing of `rcsim-gateway` and `rcsim-tokio`. It is released, but no test needs it.
+#[doc(hidden)]
+pub use rcsim_world::real_servers::{RealServer, SocketTask};
+#[doc(hidden)]
+pub use rcsim_world::{
+    ApplicationHost, ConnectOutcome, ConnectionStatus, HostEvent, StackStore, StreamError, StreamId, keys_of,
+    may_change_keys,
+};
 pub use simulation::Simulation;
 pub use types::{Impact, LossCause, RespVersion, RunEnd};
 
@@ -96,7 +115,16 @@ pub use types::{Impact, LossCause, RespVersion, RunEnd};
 #[deprecated(note = "use `ExternalClient`")]
 pub type Guest = ExternalClient;
 
-/// The items that tests need. Every function that takes a [`Span`](prelude::Span) also takes a
+/// The items that tests need. Most need only these:
+///
+/// | For | Items |
+/// |---|---|
+/// | a property test | `Property`, `PropertyError`, `Covered`, [`ClusterView`], [`ClusterNode`], [`Rule`](prelude::Rule) |
+/// | a cluster | [`Simulation`], [`Version`](prelude::Version), [`State`](prelude::State), [`Reply`](prelude::Reply) |
+/// | its clients | [`ClientSpec`](prelude::ClientSpec), [`Wait`](prelude::Wait), [`Workload`](prelude::Workload) |
+/// | a scenario | [`Scenario`](prelude::Scenario), [`Options`], [`Summary`](prelude::Summary), [`Verdict`](prelude::Verdict), [`Failure`] |
+///
+/// Every function that takes a [`Span`](prelude::Span) also takes a
 /// [`Duration`](prelude::Duration).
 pub mod prelude {
     pub use std::time::Duration;
@@ -122,7 +150,11 @@ pub mod prelude {
     #[doc(hidden)]
     pub use rcsim_observe::{NodeView as NodeGlimpse, WorldView as Glimpse};
 
-    pub use crate::{Builder, ExternalClient, Failure, Options, Outcome, Received, Simulation};
+    #[cfg(feature = "proptest")]
+    pub use crate::strategies::{Covered, Property, PropertyError};
+    pub use crate::{
+        Builder, ClusterNode, ClusterView, ExternalClient, Failure, Options, Outcome, Received, Simulation,
+    };
 }
 
 /// Reads a scenario from JSON (`docs/scenario-format.md`).

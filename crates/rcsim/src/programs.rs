@@ -177,7 +177,7 @@ impl Simulation {
     /// Lets time pass until the program with this number ends.
     fn wait_for_program(&mut self, number: usize, limit: Span) -> ProgramRun {
         let end = self.run.now_ns().saturating_add(limit.as_nanos());
-        while self.programs()[number].ended.is_none() && self.run.step(end) {}
+        while self.programs()[number].ended.is_none() && self.step_until(end) {}
         self.programs()[number].clone()
     }
 }

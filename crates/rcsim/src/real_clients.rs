@@ -8,6 +8,7 @@ use rcsim_world::{ConnectOutcome, ConnectionStatus, ExternalClient, StackStore};
 
 use crate::Simulation;
 
+#[doc(hidden)]
 impl Simulation {
     /// Declares that the connections of an external client stand for real sockets. Their long scripts wait in `stacks`.
     /// From now on a node's new address is another port, and nodes refuse to announce another machine than the client's.

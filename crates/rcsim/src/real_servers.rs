@@ -10,6 +10,7 @@ use rcsim_world::real_servers::{RealServer, RealServersHandle, SocketTask};
 
 use crate::Simulation;
 
+#[doc(hidden)]
 impl Simulation {
     /// From now on nodes look for addresses outside of the simulation if no node of it is there. What they send comes out of
     /// [`Simulation::take_socket_tasks`].

@@ -18,6 +18,8 @@ pub(crate) const CASE_VARIABLE: &str = "RCSIM_CASE";
 
 thread_local! {
     static ATTEMPT: RefCell<Option<Attempt>> = const { RefCell::new(None) };
+    /// The report of the last attempt that panicked. It is the smallest case's if proptest stops shrinking early.
+    static PANIC_REPORT: RefCell<Option<String>> = const { RefCell::new(None) };
     static IS_TEST_THREAD: Cell<Option<bool>> = const { Cell::new(None) };
 }
 
@@ -57,16 +59,32 @@ pub(crate) fn note_inputs(inputs: Inputs) {
     ATTEMPT.with_borrow_mut(|attempt| attempt.iter_mut().for_each(|it| it.inputs = inputs));
 }
 
-/// Prints what the test has not shown itself, as after `prop_assert!`.
+/// Returns what a failed test has not shown itself, as after `prop_assert!` or a panic.
 #[cfg(feature = "proptest")]
-pub(crate) fn end_attempt(has_failed: bool) {
-    let Some(attempt) = ATTEMPT.take().filter(|it| has_failed && !it.is_reported) else { return };
+pub(crate) fn end_attempt(has_failed: bool) -> Option<String> {
+    let attempt = ATTEMPT.take()?;
+    let panic_report = PANIC_REPORT.take();
+    if attempt.is_reported || !has_failed && panic_report.is_none() {
+        return None;
+    }
     let command = || format!("to repeat the test:\n{}", command(Some(&attempt)).unwrap_or_else(|why| why));
-    eprintln!("\n{}\n", attempt.spare_report.clone().unwrap_or_else(command));
+    Some(attempt.spare_report.clone().or(panic_report).unwrap_or_else(command))
+}
+
+/// Whether the thread's test is running a generated case.
+pub(crate) fn has_attempt() -> bool {
+    // A simulation in another thread-local variable may be dropped after this one.
+    ATTEMPT.try_with(|it| it.borrow().is_some()).unwrap_or(false)
+}
+
+/// Keeps the report of a case that has panicked, until it is known whether a smaller one fails too.
+pub(crate) fn keep_panic_report(report: String) {
+    PANIC_REPORT.set(Some(report.clone()));
+    keep_report(report);
 }
 
 /// Whether the test runs its smallest failing case, and has no report for it yet.
-pub(crate) fn lacks_report() -> bool {
+fn lacks_report() -> bool {
     // A simulation in another thread-local variable may be dropped after this one.
     let lacks =
         ATTEMPT.try_with(|it| it.borrow().as_ref().is_some_and(|it| it.is_smallest && !it.is_reported));
@@ -80,13 +98,12 @@ pub(crate) fn note_report() {
 /// Keeps the report of a run that has ended, in case an assertion of the test fails afterwards. `failure` gets the heading.
 pub(crate) fn keep_spare_report(failure: &dyn Fn(String) -> Failure) {
     if lacks_report() {
-        let report = failure("the test has failed in this run".to_owned()).to_string();
-        ATTEMPT.set(ATTEMPT.take().map(|it| Attempt {
-            is_reported: false,
-            spare_report: Some(report),
-            ..it
-        }));
+        keep_report(failure("the test has failed in this run".to_owned()).to_string());
     }
+}
+
+fn keep_report(report: String) {
+    ATTEMPT.set(ATTEMPT.take().map(|it| Attempt { is_reported: false, spare_report: Some(report), ..it }));
 }
 
 /// The command that runs the thread's test again, with its present case.

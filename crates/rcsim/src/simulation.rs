@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use rcsim_observe::summary::{FaultLedger, NodeSummary, Summary, Verdict};
-use rcsim_observe::{Finding, Names, Operation, Place, Record, WorldView};
+use rcsim_observe::{Finding, Names, Operation, Record, WorldView};
 use rcsim_protocol::Reply;
 use rcsim_runner::JudgedRun;
 use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
 
 use crate::boxed_run::BoxedRun;
+use crate::invariants::Invariants;
 use crate::programs::OwnProgram;
 use crate::{Builder, Error, ForkError, failure, rerun};
 
@@ -21,7 +22,18 @@ const REPLY_LIMIT: Span = Span::from_secs(1);
 /// with all its side effects; [`Simulation::fork`] guards against both. Server binaries
 /// are copied by replaying their inputs, which takes as long as the run so far.
 ///
-/// The invariants are checked all the time; violations are in [`Simulation::findings`].
+/// | To | Use |
+/// |---|---|
+/// | start | [`builder`](Self::builder), [`from_scenario`](Self::from_scenario) |
+/// | let time pass | [`run_for`](Self::run_for), [`recovers_within`](Self::recovers_within), [`reaches`](Self::reaches) |
+/// | hit a process | [`crash`](Self::crash), [`restart`](Self::restart), [`pause`](Self::pause), [`resume`](Self::resume) |
+/// | break the network | [`partition`](Self::partition), [`cut`](Self::cut), [`heal`](Self::heal) |
+/// | ask a node | [`command`](Self::command), [`nodes`](Self::nodes), [`select`](Self::select) |
+/// | judge | [`invariant`](Self::invariant), [`findings`](Self::findings), [`finish`](Self::finish) |
+///
+/// A method that names a node also takes the targets of scenarios, such as `master-of:{b}` or `replica-of:n1`.
+///
+/// The invariants are checked all the time; violations of rcsim's own are in [`Simulation::findings`].
 ///
 /// If a test panics, for example by `assert!`, its simulation prints a report of the run, and saves a scenario with the
 /// same faults.
@@ -32,6 +44,7 @@ pub struct Simulation {
     /// The number of connections that external clients have opened.
     pub(crate) connections: u32,
     pub(crate) own_programs: Vec<OwnProgram>,
+    pub(crate) invariants: Invariants,
     /// Whether a failed test prints a report.
     reports_panics: bool,
     /// Whether an invariant that was not judged makes the run inconclusive.
@@ -70,6 +83,7 @@ impl Simulation {
             run: BoxedRun::new(run),
             connections: 0,
             own_programs: Vec::new(),
+            invariants: Invariants::default(),
             reports_panics: true,
             requires_judged: false,
             server_options,
@@ -103,7 +117,7 @@ impl Simulation {
 
     /// Executes the next event. Returns `false` if there is none.
     pub fn step(&mut self) -> bool {
-        self.run.step(u64::MAX)
+        self.step_until(u64::MAX)
     }
 
     /// Lets this much virtual time pass.
@@ -119,7 +133,7 @@ impl Simulation {
         mut condition: impl FnMut(&dyn WorldView) -> bool,
     ) -> bool {
         let end_ns = self.run.now_ns().saturating_add(limit.into().as_nanos());
-        !self.run.advance(end_ns, &mut (), &mut |run| condition(&run.world().at(run.now_ns())))
+        !self.advance(end_ns, &mut |run| condition(&run.world().at(run.now_ns())))
     }
 
     /// The present state: the view of every node, and the true state of processes and the network.
@@ -133,16 +147,6 @@ impl Simulation {
     /// What is in the way, in one line.
     pub fn holds(&self, state: State) -> Result<(), String> {
         self.run.world().holds(state, None, self.run.now_ns())
-    }
-
-    /// The index of the node with this name, for [`Simulation::look`].
-    ///
-    /// # Errors
-    /// [`Error::UnknownNode`]
-    pub fn place(&self, node: &str) -> Result<Place, Error> {
-        let found = self.names.iter().position(|name| name == node);
-        let unknown = || Error::UnknownNode { name: node.to_owned(), known: self.names.clone() };
-        found.map(|index| Place(index as u32)).ok_or_else(unknown)
     }
 
     /// Executes a command at the console of a node, bypassing the simulated network, and lets time pass until the
@@ -160,16 +164,16 @@ impl Simulation {
         node: &str,
         words: impl IntoIterator<Item = W>,
     ) -> Result<Option<Reply>, Error> {
-        self.place(node)?;
+        let node = self.names[self.place(node)?.index()].clone();
         let argv: Vec<Argument> = words.into_iter().map(|word| Argument::from_text(word.as_ref())).collect();
         assert!(!argv.is_empty(), "a command has at least a name");
-        let entry = self.act(Action::Command { node: Target::Node(node.to_owned()), argv, reply: None });
+        let entry = self.act(Action::Command { node: Target::Node(node), argv, reply: None });
         let end = self.run.now_ns().saturating_add(REPLY_LIMIT.as_nanos());
         loop {
             if let Some(result) = self.run.take_command_result(entry) {
                 return Ok(result.reply);
             }
-            if !self.run.step(end) {
+            if !self.step_until(end) {
                 return Ok(None);
             }
         }

@@ -2,14 +2,14 @@
 
 use rcsim_scenario::{Span, State};
 
-use crate::{Failure, Simulation};
+use crate::{ClusterView, Failure, Simulation};
 
 /// The state of the cluster is compared with the expected one at this interval of virtual time.
 const STATE_INTERVAL: Span = Span::from_millis(10);
 
 impl Simulation {
-    /// Lets time pass until the cluster has recovered: every slot has a running master that serves it, and every running
-    /// node says `cluster_state:ok`. Returns how long that took.
+    /// Lets time pass until the cluster has recovered: every slot has a running master that serves it and reaches a majority
+    /// of the masters, and every running node says `cluster_state:ok`. Returns how long that took.
     ///
     /// ```
     /// use rcsim::prelude::*;
@@ -22,13 +22,17 @@ impl Simulation {
     /// # Ok::<(), Box<dyn std::error::Error>>(())
     /// ```
     ///
-    /// A fault needs time to be noticed. While no node has noticed it, the slots of a dead master are not served, but
-    /// those of a master that is merely cut off are, for the clients on its side.
+    /// A master that is cut off has not recovered, even before any node has noticed the fault.
     ///
     /// # Errors
     /// [`Failure`]: what is in the way, and the report of the run.
     pub fn recovers_within(&mut self, limit: impl Into<Span>) -> Result<Span, Failure> {
-        self.wait_for(&[State::SlotsCovered, State::ClusterOk], limit.into(), "the cluster has not recovered")
+        let has_recovered = |sim: &Simulation| {
+            sim.holds(State::SlotsCovered)?;
+            sim.holds(State::ClusterOk)?;
+            masters_reach_majority(ClusterView::of(&sim.look()))
+        };
+        self.wait_for(&has_recovered, limit.into(), "the cluster has not recovered")
     }
 
     /// Lets time pass until the cluster is in a state, but no longer than `limit`. Returns how long that took, to 10 ms.
@@ -36,16 +40,21 @@ impl Simulation {
     /// # Errors
     /// [`Failure`]: what is in the way, and the report of the run.
     pub fn reaches(&mut self, state: State, limit: impl Into<Span>) -> Result<Span, Failure> {
-        self.wait_for(&[state], limit.into(), &format!("{} is not reached", state.word()))
+        self.wait_for(&|sim| sim.holds(state), limit.into(), &format!("{} is not reached", state.word()))
     }
 
-    fn wait_for(&mut self, states: &[State], limit: Span, otherwise: &str) -> Result<Span, Failure> {
+    fn wait_for(
+        &mut self,
+        check: &dyn Fn(&Simulation) -> Result<(), String>,
+        limit: Span,
+        otherwise: &str,
+    ) -> Result<Span, Failure> {
         let (start, end) = (self.now(), self.now().saturating_add(limit));
         loop {
             if let Some(error) = self.run.world().binaries().error() {
                 return Err(self.failure(error));
             }
-            let Err(why) = states.iter().try_for_each(|state| self.holds(*state)) else {
+            let Err(why) = check(self) else {
                 return Ok(self.now() - start);
             };
             let rest = end - self.now();
@@ -55,4 +64,21 @@ impl Simulation {
             self.run_for(rest.min(STATE_INTERVAL));
         }
     }
+}
+
+/// A master without a majority stops serving after the node timeout (ST-5), so its service until then is no recovery.
+fn masters_reach_majority(cluster: ClusterView<'_>) -> Result<(), String> {
+    // The view has no real servers, so it cannot tell who has a majority among them.
+    if cluster.world().has_real_members() {
+        return Ok(());
+    }
+    let masters: Vec<_> =
+        cluster.masters().filter(|node| node.is_running() && !node.slots().is_empty()).collect();
+    for master in &masters {
+        let reached = masters.iter().filter(|other| master.is_connected_to(**other)).count();
+        if reached <= masters.len() / 2 {
+            return Err(format!("{master} is cut off from the majority of the masters"));
+        }
+    }
+    Ok(())
 }

@@ -2,31 +2,30 @@
 //! small scenario. Feature `proptest`.
 //!
 //! ```
-//! use proptest::prelude::*;
-//! use rcsim::strategies::{self, Family};
+//! use rcsim::prelude::*;
+//! use rcsim::strategies;
 //!
-//! proptest! {
-//!     #![proptest_config(ProptestConfig::with_cases(4))]
-//!     fn one_node_at_a_time_may_suffer(
-//!         case in strategies::cases(
-//!             strategies::topologies(3..=4, 1..=1),
-//!             strategies::settings(),
-//!             strategies::workloads(0..=1),
-//!             strategies::timelines(&[Family::Crash, Family::Pause, Family::Isolate], 1..=2),
-//!         )
-//!     ) {
-//!         strategies::hold(&case)?;
-//!     }
-//! }
-//! one_node_at_a_time_may_suffer();
+//! let cases = strategies::cases(
+//!     strategies::topologies(3..=4, 1..=1),
+//!     strategies::settings(),
+//!     strategies::workloads(0..=1),
+//!     strategies::deaths(1..=1),
+//! );
+//! Property::new(cases).cases(4).needs(Covered::Failover).run()?;
+//! # Ok::<(), strategies::PropertyError>(())
 //! ```
+//!
+//! The strategies also work in `proptest!`, where [`hold`] runs a case.
 //!
 //! A failing case shrinks to few actions on a small cluster (`docs/library.md`). It is saved, and while the variable
 //! `RCSIM_CASE` has its path, every strategy for a [`Case`] gives only that one.
 
 mod case;
 mod case_tree;
+mod closing_words;
+mod coverage;
 mod fault_list;
+mod property;
 mod random_action;
 mod recovery;
 mod timeline;
@@ -38,8 +37,12 @@ pub use case::hold_with;
 pub use case::{Case, cases, everything, hold, nemesis, repeatable, small, with_faults};
 #[doc(hidden)]
 pub use case_tree::has_saved_case;
+pub use coverage::{Coverage, CoverageError, Covered};
+pub use property::{Property, PropertyError};
 pub use random_action::{Family, HostFault};
-pub use timeline::{Timeline, host_timelines, swarms, timelines};
+pub use timeline::{
+    Timeline, deaths, election_races, failover_faults, faults_at_elections, host_timelines, swarms, timelines,
+};
 pub use topology::{Settings, Topology, settings, topologies};
 pub use workload::workloads;
 

@@ -72,7 +72,8 @@ pub use rcsim_world::{
 };
 pub use replay::RunReplay;
 pub use run::{
-    run, run_observed, run_until_programs_pass, run_with_repairs, run_with_servers, run_with_transcript,
+    run, run_observed, run_until_programs_pass, run_watched, run_with_repairs, run_with_servers,
+    run_with_transcript,
 };
 pub use snapshots::{snapshot_at, snapshot_at_with_servers};
 pub use verdict::{Excuse, excuse, require_judged};

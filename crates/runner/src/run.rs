@@ -29,6 +29,9 @@ const LONGEST_DISTURBANCE_NS: u64 = 60 * SECOND_NS;
 /// Number of events between two calls of `go_on`.
 const ASK_EVERY: u64 = 4096;
 
+/// Looks at the world between two events, and returns whether the run may continue.
+type Watch<'a> = &'a mut dyn FnMut(&dyn WorldView) -> bool;
+
 /// Runs a scenario and judges it.
 pub fn run(scenario: &Scenario, options: &Options) -> Summary {
     run_observed(scenario, options, &|| true, &mut ())
@@ -44,6 +47,22 @@ pub fn run_observed(
     observer: &mut dyn Observer,
 ) -> Summary {
     with_model(|servers| run_with_servers(scenario, options, servers, go_on, observer)).0
+}
+
+/// Like [`run`], but `watch` sees the world at the start and after every event. If it returns `false`, the run ends there,
+/// and is judged like an aborted one.
+pub fn run_watched(scenario: &Scenario, options: &Options, watch: Watch<'_>) -> Summary {
+    let watched = |servers: &Servers| {
+        let run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
+        let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
+        let mut observer = ();
+        let mut driver = Driver::new(run, budget, servers, &|| true, &mut observer);
+        driver.watch = Some(&mut *watch);
+        let is_complete = driver.complete(options.until_ns);
+        driver.run.abandon_commands(&mut ());
+        finish(&mut driver.run, is_complete)
+    };
+    with_model(watched).0
 }
 
 /// Like [`run_observed`], but nodes run the binaries that `servers` selects.
@@ -75,8 +94,8 @@ pub fn run_until_programs_pass(
         return run_with_servers(scenario, options, servers, go_on, &mut ());
     }
     let run = JudgedRun::of_scenario(scenario, options, servers, &mut ())?;
-    let mut driver =
-        Driver { run, budget: EVENT_BUDGET, servers, has_passed_breakpoint: false, go_on, observer: &mut () };
+    let mut observer = ();
+    let mut driver = Driver::new(run, EVENT_BUDGET, servers, go_on, &mut observer);
     let is_open = |run: &JudgedRun| !run.has_timeline_ended() && !applications::have_passed(run.world());
     let is_complete = driver.advance_while(scenario.until.as_nanos(), is_open).is_ok()
         && (applications::have_passed(driver.run.world()) || driver.complete(None));
@@ -146,8 +165,8 @@ fn time_to_judge_sync(run: &JudgedRun, go_on: &dyn Fn() -> bool) -> Option<u64> 
         return None;
     }
     let (budget, servers) = (run.engine().handled() + repair::EVENT_BUDGET, &Servers::default());
-    let mut fork =
-        Driver { run: run.clone(), budget, servers, has_passed_breakpoint: false, go_on, observer: &mut () };
+    let mut observer = ();
+    let mut fork = Driver::new(run.clone(), budget, servers, go_on, &mut observer);
     fork.run.hand_to_operator();
     fork.run_after_period().ok()?;
     let after = fork.run.finish();
@@ -164,7 +183,7 @@ fn execute(
 ) -> Result<(JudgedRun, bool), ServerError> {
     let run = JudgedRun::of_scenario(scenario, options, servers, observer)?;
     let budget = scenario.budget.map_or(EVENT_BUDGET, |budget| budget.events);
-    let mut driver = Driver { run, budget, servers, has_passed_breakpoint: false, go_on, observer };
+    let mut driver = Driver::new(run, budget, servers, go_on, observer);
     let is_complete = driver.complete(options.until_ns);
     let Driver { mut run, observer, .. } = driver;
     check_servers(run.world())?;
@@ -197,9 +216,20 @@ struct Driver<'a> {
     has_passed_breakpoint: bool,
     go_on: &'a dyn Fn() -> bool,
     observer: &'a mut dyn Observer,
+    watch: Option<Watch<'a>>,
 }
 
-impl Driver<'_> {
+impl<'a> Driver<'a> {
+    fn new(
+        run: JudgedRun,
+        budget: u64,
+        servers: &'a Servers,
+        go_on: &'a dyn Fn() -> bool,
+        observer: &'a mut dyn Observer,
+    ) -> Driver<'a> {
+        Driver { run, budget, servers, has_passed_breakpoint: false, go_on, observer, watch: None }
+    }
+
     /// Executes the run to its end, or to `until_ns`. Returns `false` if it is undecided.
     fn complete(&mut self, until_ns: Option<u64>) -> bool {
         let scenario = self.run.world().scenario();
@@ -290,7 +320,13 @@ impl Driver<'_> {
 
     fn execute(&mut self, until_ns: u64) -> Result<(), Abort> {
         let (budget, go_on) = (self.budget, self.go_on);
+        let watch = &mut self.watch;
         let is_reached = self.run.advance(until_ns, self.observer, &mut |run| {
+            if let Some(watch) = watch
+                && !watch(&run.world().at(run.now_ns()))
+            {
+                return true;
+            }
             let handled = run.engine().handled();
             (handled >= budget
                 || (handled.is_multiple_of(ASK_EVERY) && (!go_on() || run.world().binaries().has_failed())))

@@ -9,6 +9,7 @@ use rcsim_runner::Options;
 use rcsim_scenario::{ClientSpec, RunEnd, Scenario, Span, setting_value};
 
 use super::case_tree::CaseStrategy;
+use super::closing_words::note_held;
 use super::random_action::ShrinkingChoices;
 use super::{Family, Settings, Timeline, Topology, settings, swarms, timelines, topologies, workloads};
 use crate::Failure;
@@ -21,7 +22,7 @@ const CHOICES: usize = 512;
 /// One case of a property test.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Case {
-    /// The scenario. All its faults end before the run does.
+    /// The scenario. Its faults end before the run does, except for those of [`deaths`](super::deaths).
     pub scenario: Scenario,
     /// The seed of the run.
     pub seed: u64,
@@ -30,7 +31,7 @@ pub struct Case {
 impl Case {
     /// The scenario to run and to save. In a case that the user has built, it may have no seed or another one, and may end
     /// before its recovery is judged.
-    fn scenario_to_hold(&self) -> Scenario {
+    pub(super) fn scenario_to_hold(&self) -> Scenario {
         let mut scenario = until_judged(self.scenario.clone());
         scenario.seed = Some(self.seed);
         scenario
@@ -47,6 +48,8 @@ impl fmt::Debug for Case {
 /// Runs a case and judges it by the invariants and by its own expectations. Findings that the real 7.0.15 shows as
 /// well do not count. The clients stop at the scenario's `until`, but the run continues until recovery has been judged.
 ///
+/// When a test in `proptest!` has passed, it prints the [`Coverage`](super::Coverage) of these runs.
+///
 /// # Errors
 /// [`Failure`], which a property returns with `?`. Its text is the report of the run: the findings with their causes,
 /// the verdict, and the command that repeats the run. The scenario file is in `target/rcsim/` and named after the
@@ -58,6 +61,7 @@ pub fn hold(case: &Case) -> Result<Summary, Failure> {
         return Err(Failure::new(None, summary, &scenario, UsedServers::default()));
     }
     keep_spare_report(&|text| Failure::new(Some(text), summary.clone(), &scenario, UsedServers::default()));
+    note_held(&summary);
     Ok(summary)
 }
 
@@ -81,6 +85,7 @@ pub fn hold_with(
         return Err(failure(None).into());
     }
     keep_spare_report(&|text| failure(Some(text)));
+    note_held(&run.summary);
     Ok(run)
 }
 
@@ -94,7 +99,7 @@ pub fn cases(
     // Not shrunk, because a smaller seed is not simpler.
     let seed = any::<u64>().no_shrink();
     let parts = (topology, settings, clients, timeline.no_shrink(), seed);
-    CaseStrategy(parts.prop_map(|(topology, mut settings, clients, timeline, seed)| {
+    CaseStrategy::new(parts.prop_map(|(topology, mut settings, clients, timeline, seed)| {
         settings.iter_mut().for_each(|(name, value)| *value = setting_value(name, value));
         let mut scenario = Scenario::named("a generated case");
         scenario.cluster.masters = topology.masters;
@@ -114,7 +119,7 @@ pub fn with_faults(
     cases: impl Strategy<Value = Case>,
     timeline: impl Strategy<Value = Timeline>,
 ) -> impl Strategy<Value = Case> {
-    CaseStrategy((cases, timeline.no_shrink()).prop_map(|(mut case, timeline)| {
+    CaseStrategy::new((cases, timeline.no_shrink()).prop_map(|(mut case, timeline)| {
         timeline.declare_hosts(&mut case.scenario);
         (case, Some(timeline.optional()))
     }))
@@ -122,7 +127,7 @@ pub fn with_faults(
 
 /// Makes a strategy of your own save its smallest failing case, and obey the variable `RCSIM_CASE`, as all others here do.
 pub fn repeatable(cases: impl Strategy<Value = Case>) -> impl Strategy<Value = Case> {
-    CaseStrategy(cases.prop_map(|case| (case, None)))
+    CaseStrategy::new(cases.prop_map(|case| (case, None)))
 }
 
 /// Small, mild cases: three masters with a replica each, at most one client, at most two faults of one node each.

@@ -6,20 +6,30 @@
 
 use std::cell::Cell;
 use std::io::{Write, stderr};
-use std::sync::Once;
+use std::sync::{Arc, Once};
 
 use proptest::prelude::*;
 use proptest::strategy::{NewTree, ValueTree};
 use proptest::test_runner::{RngSeed, TestRunner};
 use rcsim_scenario::Scenario;
 
+use super::closing_words::ClosingWords;
 use super::fault_list::FaultList;
 use super::{Case, Timeline};
 use crate::rerun::{self, CASE_VARIABLE, Inputs};
 
 /// Adds the faults of a timeline to each case. The timeline's strategy must not shrink.
 #[derive(Debug)]
-pub(super) struct CaseStrategy<S>(pub(super) S);
+pub(super) struct CaseStrategy<S> {
+    parts: S,
+    closing_words: Arc<ClosingWords>,
+}
+
+impl<S> CaseStrategy<S> {
+    pub(super) fn new(parts: S) -> CaseStrategy<S> {
+        CaseStrategy { parts, closing_words: Arc::default() }
+    }
+}
 
 /// Whether the variable `RCSIM_CASE` replaces all generated cases.
 #[doc(hidden)]
@@ -32,7 +42,7 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
     type Value = Case;
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        let (base_tree, saved) = (self.0.new_tree(runner)?, read_saved_case()?);
+        let (base_tree, saved) = (self.parts.new_tree(runner)?, read_saved_case()?);
         let step = if saved.is_some() { Step::Smallest } else { Step::Faults(0) };
         let (base, timeline) = saved.map_or_else(|| base_tree.current(), |case| (case, None));
         let faults = timeline.map(|it| it.faults(&base.scenario)).unwrap_or_default();
@@ -50,7 +60,9 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
             has_progress: false,
             inputs: Cell::new(if is_seeded { Inputs::Case } else { Inputs::Random }),
             reads: Cell::new(0),
+            closing_words: Arc::clone(&self.closing_words),
         };
+        self.closing_words.note_case();
         tree.announce();
         Ok(tree)
     }
@@ -69,6 +81,7 @@ pub(super) struct CaseTree<T> {
     inputs: Cell<Inputs>,
     /// How often the current candidate was read.
     reads: Cell<u32>,
+    closing_words: Arc<ClosingWords>,
 }
 
 #[derive(Clone)]
@@ -180,7 +193,11 @@ impl<T: ValueTree<Value = (Case, Option<Timeline>)>> ValueTree for CaseTree<T> {
 
 impl<T> Drop for CaseTree<T> {
     fn drop(&mut self) {
-        rerun::end_attempt(self.smallest.is_some());
+        let has_failed = self.smallest.is_some();
+        let report = rerun::end_attempt(has_failed);
+        if has_failed || report.is_some() {
+            self.closing_words.note_failure(report);
+        }
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) struct FaultList {
 
 impl FaultList {
     pub(super) fn new(faults: Vec<Fault>, fewest: usize) -> FaultList {
-        let timed = || faults.iter().filter(|fault| fault.trigger().is_none());
+        let timed = || faults.iter().filter(|fault| !fault.has_trigger());
         let mut blocks = Vec::from_iter(timed().filter(|fault| fault.delays_retransmissions()));
         blocks.shared_sort_by_key(|fault| fault.start_ms());
         // TCP keeps backing off if the next fault begins before its retransmission.
@@ -36,14 +36,17 @@ impl FaultList {
         });
         let lengths = faults.iter().map(|fault| fault.end_ms() - fault.start_ms());
         let over_ms = timed().map(Fault::end_ms).chain(lengths).fold(flowing_ms, u64::max);
-        FaultList { faults, fewest, until_ms: over_ms + QUIET_MS }
+        // An election can come as late as the end of the fault that causes it.
+        let at_elections = faults.iter().filter(|fault| fault.waits_for_election());
+        let late_ms = at_elections.map(|fault| fault.end_ms() - fault.start_ms()).max().unwrap_or(0);
+        FaultList { faults, fewest, until_ms: over_ms + late_ms + QUIET_MS }
     }
 
     pub(super) fn added_to(&self, Case { mut scenario, seed }: Case) -> Case {
         let mut timed = Vec::new();
         for fault in &self.faults {
             let mut actions = fault.actions(&scenario).into_iter();
-            if let Some(trigger) = fault.trigger()
+            if let Some(trigger) = fault.trigger(&scenario)
                 && let Some((start_ms, action)) = actions.next()
             {
                 let entry = entry_in(&scenario, trigger, action);

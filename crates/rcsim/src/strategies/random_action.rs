@@ -1,15 +1,22 @@
 //! One action against a cluster, generated before the size of the cluster is known.
 
 mod applications;
+mod course;
+mod elections;
+mod timing;
 
 use proptest::prelude::*;
 use proptest::sample::Index;
+use rcsim_protocol::key_hash::mix;
 use rcsim_runner::{Choices, FaultGenerator};
 use rcsim_scenario::{Action, Argument, CommandLine, NemesisFault, Scenario, Span, Target};
 
 use super::fault_list::BEGIN_MS;
-use applications::Course;
 pub(super) use applications::adapt_to_applications;
+use course::Course;
+use elections::Step;
+pub(super) use elections::{Scene, play_scenes};
+pub(super) use timing::fit_to_cluster;
 
 /// A kind of action: a fault that ends by itself, or an operation of an administrator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -112,6 +119,7 @@ impl HostFault {
 pub(super) enum Kind {
     Of(Family),
     Reset,
+    Step(Step),
 }
 
 /// The random numbers of one action. The kind decides which of them are used.
@@ -164,7 +172,30 @@ pub(super) fn random_action() -> impl Strategy<Value = RandomAction> + Clone {
     )
 }
 
+/// Further random numbers of an action. Taking them from proptest would change the cases of all other timelines.
+struct Dice(u64);
+
+impl Dice {
+    fn below(&mut self, count: u64) -> u64 {
+        self.0 = mix(self.0);
+        self.0 % count
+    }
+
+    /// A number from `low` to `high`, both included.
+    fn between(&mut self, low: u64, high: u64) -> u64 {
+        low + self.below(high - low + 1)
+    }
+
+    fn pick<T: Copy>(&mut self, all: &[T]) -> T {
+        all[self.below(all.len() as u64) as usize]
+    }
+}
+
 impl RandomAction {
+    fn dice(&self) -> Dice {
+        Dice(self.companions)
+    }
+
     /// The fault in this cluster, of one of these kinds. If there are `hosts`, it hits one of them.
     pub(super) fn fault(&self, at_ms: u64, kinds: &[Kind], hosts: &[String], scenario: &Scenario) -> Fault {
         let kind = *self.family.get(kinds);
@@ -236,10 +267,18 @@ impl Fault {
         if let Some(action) = self.action_of_course(&nodes[candidates[0]]) {
             return vec![(self.at_ms, action)];
         }
-        let actions = match &self.host {
-            Some(host) => self.host_actions(host, &nodes[candidates[0]]),
-            None => self.node_actions(&nodes, &candidates, shards),
+        let node = &nodes[candidates[0]];
+        let mut actions = match (self.kind, &self.host) {
+            (Kind::Step(step), _) => {
+                let master = &nodes[candidates[0] % shards];
+                vec![step.action(node, master, Span::from_millis(self.length_ms))]
+            }
+            (_, Some(host)) => self.host_actions(host, node),
+            (_, None) => self.node_actions(&nodes, &candidates, shards),
         };
+        if self.waits_for_election() {
+            replace_target(&mut actions, node, &Target::It);
+        }
         [self.at_ms, self.end_ms()].into_iter().zip(actions).collect()
     }
 
@@ -250,11 +289,7 @@ impl Fault {
             return vec![Action::Partition { groups, length: Some(Span::from_millis(self.length_ms)) }];
         }
         let mut actions = self.node_actions(&[host.to_owned(), node.to_owned()], &[0], 1);
-        for target in actions.iter_mut().flat_map(Action::targets_mut) {
-            if matches!(target, Target::Node(name) if name == host) {
-                target.clone_from(&terminal);
-            }
-        }
+        replace_target(&mut actions, host, &terminal);
         actions
     }
 
@@ -280,6 +315,14 @@ impl Fault {
         let generator = FaultGenerator { nodes, versions: &[], max_loop_delay_ms: 500, max_loss_percent: 50 };
         let fault = generator.generate(kind, candidates, Span::from_millis(self.length_ms), &mut choices);
         fault.into_iter().flat_map(|fault| std::iter::once(fault.action).chain(fault.restart)).collect()
+    }
+}
+
+fn replace_target(actions: &mut [Action], node: &str, replacement: &Target) {
+    for target in actions.iter_mut().flat_map(Action::targets_mut) {
+        if matches!(target, Target::Node(name) if name == node) {
+            target.clone_from(replacement);
+        }
     }
 }
 

@@ -33,6 +33,11 @@ impl Simulation {
 /// The time in which a silent master is replaced. The ping that times out may be sent half a node timeout late, and the
 /// failure reports may take as long to spread.
 pub(super) fn failover_ms(scenario: &Scenario) -> u64 {
+    2 * node_timeout_ms(scenario) + ELECTION_MS
+}
+
+/// The longest node timeout in the cluster.
+pub(super) fn node_timeout_ms(scenario: &Scenario) -> u64 {
     let cluster = &scenario.cluster;
     let timeout = |settings: &[(String, String)]| {
         let (name, value) = settings.iter().rfind(|(name, _)| name == NODE_TIMEOUT)?;
@@ -40,7 +45,7 @@ pub(super) fn failover_ms(scenario: &Scenario) -> u64 {
     };
     let common =
         timeout(&cluster.settings).unwrap_or(Settings::default().cluster_node_timeout.unsigned_abs());
-    2 * cluster.nodes.iter().filter_map(|node| timeout(&node.settings)).fold(common, u64::max) + ELECTION_MS
+    cluster.nodes.iter().filter_map(|node| timeout(&node.settings)).fold(common, u64::max)
 }
 
 /// The longest wait for TCP's next retransmission, after packets were dropped for this long.

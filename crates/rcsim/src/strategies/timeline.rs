@@ -7,7 +7,9 @@ use proptest::prelude::*;
 use rcsim_scenario::Scenario;
 
 use super::fault_list::{BEGIN_MS, FaultList};
-use super::random_action::{Kind, RandomAction, adapt_to_applications, random_action};
+use super::random_action::{
+    Kind, RandomAction, Scene, adapt_to_applications, fit_to_cluster, play_scenes, random_action,
+};
 use super::{Family, HostFault};
 
 /// Actions with the time between them, for a cluster of any size.
@@ -19,10 +21,21 @@ pub struct Timeline {
     fewest: usize,
     /// The hosts that the actions hit; empty if they hit nodes.
     hosts: Vec<String>,
-    is_for_applications: bool,
+    style: Style,
+}
+
+/// How the drawn actions become faults.
+#[derive(Clone, Copy, Debug)]
+enum Style {
+    ForCluster,
+    ForApplications,
+    Scenes(Scene),
 }
 
 /// Draws this many actions of these kinds. Shrinks to fewer, earlier, shorter and milder ones, and to the first kind.
+///
+/// Their lengths follow the node timeout of each case. Some end just before or after it, some around the election, and
+/// four in ten outlast a failover. Most of them hit a master.
 ///
 /// # Panics
 /// If `families` is empty.
@@ -51,7 +64,7 @@ pub fn swarms(
             chosen.push(families[0]);
         }
         let kinds = chosen.into_iter().map(Kind::Of).collect();
-        Timeline { kinds, actions, fewest, hosts: Vec::new(), is_for_applications: false }
+        Timeline { kinds, actions, fewest, hosts: Vec::new(), style: Style::ForCluster }
     })
 }
 
@@ -69,6 +82,51 @@ pub fn host_timelines(
     timelines_of(kinds.iter().map(|kind| kind.to_kind()).collect(), hosts, actions)
 }
 
+/// This many masters are killed or lose their power, and stay dead. Each is of another shard, as long as there is one, and
+/// dies only after a replica has had time to replace the one before.
+pub fn deaths(count: RangeInclusive<usize>) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    scenes(Scene::Death, &[Family::Crash], count)
+}
+
+/// This many times, a master crashes for a while, and a fault of one of these families begins during the election. It
+/// hits the candidate as it asks for votes, a voter as it votes, or the winner as it is promoted.
+///
+/// # Panics
+/// If `families` is empty.
+pub fn faults_at_elections(
+    families: &[Family],
+    count: RangeInclusive<usize>,
+) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    scenes(Scene::FaultAtElection, families, count)
+}
+
+/// This many elections, each with one of four races: a replica has missed its master's last writes, two replicas ask in the
+/// same epoch, a candidate has missed an epoch of its master, or votes arrive during the next election. Besides faults,
+/// they use `CLUSTER FAILOVER FORCE` and `CLUSTER BUMPEPOCH`.
+pub fn election_races(count: RangeInclusive<usize>) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    scenes(Scene::Contest, &[Family::Crash], count)
+}
+
+/// The faults for a test of failover. A case has up to three crashes, power losses, pauses or isolations from
+/// [`timelines`], one of [`deaths`], one of [`faults_at_elections`], or up to two [`election_races`].
+pub fn failover_faults() -> impl Strategy<Value = Timeline> + Clone {
+    let families = [Family::Crash, Family::PowerOff, Family::Pause, Family::Isolate];
+    prop_oneof![
+        3 => timelines(&families, 1..=3),
+        1 => deaths(1..=1),
+        2 => faults_at_elections(&families, 1..=1),
+        4 => election_races(1..=2),
+    ]
+}
+
+fn scenes(
+    scene: Scene,
+    families: &[Family],
+    count: RangeInclusive<usize>,
+) -> impl Strategy<Value = Timeline> + Clone + use<> {
+    timelines(families, count).prop_map(move |timeline| Timeline { style: Style::Scenes(scene), ..timeline })
+}
+
 fn timelines_of(
     kinds: Vec<Kind>,
     hosts: Vec<String>,
@@ -81,7 +139,7 @@ fn timelines_of(
         actions,
         fewest,
         hosts: hosts.clone(),
-        is_for_applications: false,
+        style: Style::ForCluster,
     })
 }
 
@@ -90,7 +148,7 @@ impl Timeline {
     #[doc(hidden)]
     #[must_use]
     pub fn for_applications(self) -> Timeline {
-        Timeline { is_for_applications: true, ..self }
+        Timeline { style: Style::ForApplications, ..self }
     }
 
     /// The same timeline, which may shrink to no action at all.
@@ -110,8 +168,10 @@ impl Timeline {
             action.fault(at_ms, &self.kinds, &self.hosts, scenario)
         });
         let mut faults = Vec::from_iter(faults);
-        if self.is_for_applications {
-            adapt_to_applications(&mut faults, &self.actions, scenario);
+        match self.style {
+            Style::ForCluster => fit_to_cluster(&mut faults, &self.actions, scenario),
+            Style::ForApplications => adapt_to_applications(&mut faults, &self.actions, scenario),
+            Style::Scenes(scene) => faults = play_scenes(scene, faults, &self.actions, scenario),
         }
         FaultList::new(faults, self.fewest)
     }

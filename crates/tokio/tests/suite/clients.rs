@@ -106,7 +106,9 @@ fn the_lost_writes_of_a_host_are_known_with_the_reply_to_wait() -> Result {
         let report = format!("{failure:#}");
         assert!(report.contains("was cut off until"), "app reached n1 throughout: {report}");
         assert!(rcsim::keeps_confirmed_writes(&summary, 0).is_err());
-        Ok(rcsim::keeps_confirmed_writes(&summary, 1)?)
+        let unconfirmed = rcsim::keeps_confirmed_writes(&summary, 1).expect_err("WAIT has returned 0");
+        assert!(unconfirmed.to_string().contains("not judged"), "{unconfirmed}");
+        Ok(())
     })
 }
 

@@ -1,0 +1,176 @@
+//! The cluster at one instant, with the accessors that an invariant needs.
+
+use std::fmt;
+use std::time::Duration;
+
+use rcsim_observe::{NodeView, PeerView, Place, Process, WorldView};
+use rcsim_protocol::{Epoch, NodeFlags, SLOT_COUNT, SlotSet, key_slot};
+
+/// The cluster at one instant, as an invariant sees it.
+#[derive(Clone, Copy)]
+pub struct ClusterView<'a> {
+    world: &'a dyn WorldView,
+}
+
+/// A node whose process runs or is paused. Its answers are its own beliefs, which may be outdated. It prints as its name.
+#[derive(Clone, Copy)]
+pub struct ClusterNode<'a> {
+    world: &'a dyn WorldView,
+    place: Place,
+    view: &'a dyn NodeView,
+}
+
+impl<'a> ClusterView<'a> {
+    /// The cluster in the result of [`Simulation::look`](crate::Simulation::look), or in a condition of `run_until`.
+    pub fn of(world: &'a dyn WorldView) -> ClusterView<'a> {
+        ClusterView { world }
+    }
+
+    /// The virtual time since the start.
+    pub fn now(self) -> Duration {
+        Duration::from_nanos(self.world.now_ns())
+    }
+
+    /// The nodes that have a process, including paused ones.
+    pub fn nodes(self) -> impl Iterator<Item = ClusterNode<'a>> + Clone {
+        (0..self.world.place_count()).filter_map(move |index| self.node_at(Place(index)))
+    }
+
+    /// Those of [`nodes`](Self::nodes) that see themselves as masters.
+    pub fn masters(self) -> impl Iterator<Item = ClusterNode<'a>> + Clone {
+        self.nodes().filter(|node| node.is_master())
+    }
+
+    /// Those of [`nodes`](Self::nodes) that see themselves as replicas.
+    pub fn replicas(self) -> impl Iterator<Item = ClusterNode<'a>> + Clone {
+        self.nodes().filter(|node| node.is_replica())
+    }
+
+    /// The node of this name, such as `n1`; `None` if it is down, or if there is no such node.
+    pub fn node(self, name: &str) -> Option<ClusterNode<'a>> {
+        self.nodes().find(|node| node.name() == name)
+    }
+
+    /// Whether each slot has a running master that claims it and reports `cluster_state:ok`. A master that is cut off
+    /// still counts until it notices.
+    pub fn serves_all_slots(self) -> bool {
+        let serving = self.masters().filter(|node| node.is_running() && node.is_cluster_ok());
+        serving.fold(SlotSet::empty(), |all, node| all.union(&node.slots())).len() == SLOT_COUNT
+    }
+
+    /// Everything else that is known about processes, disks and the network.
+    pub fn world(self) -> &'a dyn WorldView {
+        self.world
+    }
+
+    fn node_at(self, place: Place) -> Option<ClusterNode<'a>> {
+        Some(ClusterNode { world: self.world, place, view: self.world.node(place)? })
+    }
+}
+
+impl<'a> ClusterNode<'a> {
+    /// Its name, such as `n1`.
+    pub fn name(self) -> String {
+        self.world.place_name(self.place)
+    }
+
+    /// Whether its process runs; otherwise it is paused.
+    pub fn is_running(self) -> bool {
+        self.world.process(self.place) == Process::Running
+    }
+
+    /// Whether it is a master, with or without slots.
+    pub fn is_master(self) -> bool {
+        self.flags(self, NodeFlags::MASTER)
+    }
+
+    /// Whether it is a replica.
+    pub fn is_replica(self) -> bool {
+        self.flags(self, NodeFlags::SLAVE)
+    }
+
+    /// The name of the master that it replicates, which may be down.
+    pub fn master_name(self) -> Option<String> {
+        let master = self.entry_of(self)?.master?;
+        Some(self.world.place_name(self.world.place_of(master)?))
+    }
+
+    /// The slots that it claims.
+    pub fn slots(self) -> SlotSet {
+        self.entry_of(self).map(|myself| myself.slots).unwrap_or_default()
+    }
+
+    /// Whether it claims the slot of this key.
+    pub fn owns(self, key: &str) -> bool {
+        self.view.owner(key_slot(key.as_bytes())) == Some(self.view.me())
+    }
+
+    /// Whether it runs, and would accept a write to this key now.
+    pub fn accepts_write(self, key: &str) -> bool {
+        self.is_running() && self.view.accepts_write(key_slot(key.as_bytes()))
+    }
+
+    /// Whether it reports `cluster_state:ok`.
+    pub fn is_cluster_ok(self) -> bool {
+        self.view.state_ok()
+    }
+
+    /// The epoch of its claim to its slots.
+    pub fn config_epoch(self) -> Epoch {
+        self.view.config_epoch()
+    }
+
+    /// The greatest epoch that it has heard of.
+    pub fn current_epoch(self) -> Epoch {
+        self.view.current_epoch()
+    }
+
+    /// Whether it has flagged the other node as FAIL.
+    pub fn sees_as_failed(self, other: ClusterNode<'_>) -> bool {
+        self.flags(other, NodeFlags::FAIL)
+    }
+
+    /// Everything else that it knows.
+    pub fn view(self) -> &'a dyn NodeView {
+        self.view
+    }
+
+    fn entry_of(self, other: ClusterNode<'_>) -> Option<PeerView> {
+        self.view.peer(other.view.me())
+    }
+
+    fn flags(self, other: ClusterNode<'_>, flags: NodeFlags) -> bool {
+        self.entry_of(other).is_some_and(|entry| entry.flags.any(flags))
+    }
+
+    pub(crate) fn is_connected_to(self, other: ClusterNode<'_>) -> bool {
+        self == other
+            || self.world.reaches(self.place, other.place) && self.world.reaches(other.place, self.place)
+    }
+}
+
+impl PartialEq for ClusterNode<'_> {
+    fn eq(&self, other: &Self) -> bool {
+        self.place == other.place
+    }
+}
+
+impl Eq for ClusterNode<'_> {}
+
+impl fmt::Display for ClusterNode<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.name())
+    }
+}
+
+impl fmt::Debug for ClusterNode<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(self, formatter)
+    }
+}
+
+impl fmt::Debug for ClusterView<'_> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_list().entries(self.nodes()).finish()
+    }
+}

@@ -1,0 +1,134 @@
+//! The invariants that a test adds to those of rcsim.
+
+use rcsim_observe::WorldView;
+use rcsim_runner::JudgedRun;
+use rcsim_scenario::Span;
+
+use crate::{ClusterView, Simulation};
+
+/// Returns an error with this message from an invariant, unless the condition is true. The message is written as for
+/// `format!`.
+#[macro_export]
+macro_rules! ensure {
+    ($condition:expr $(,)?) => {
+        $crate::ensure!($condition, "`{}` is false", ::std::stringify!($condition))
+    };
+    ($condition:expr, $($message:tt)+) => {{
+        let is_true: bool = $condition;
+        if !is_true {
+            return ::std::result::Result::Err(::std::format!($($message)+));
+        }
+    }};
+}
+
+impl Simulation {
+    /// Adds an invariant, which is checked now and after every step. A fork gets a copy of it, with its state.
+    ///
+    /// ```
+    /// use rcsim::prelude::*;
+    ///
+    /// let mut sim = Simulation::builder().setting("cluster-node-timeout", "1s").build()?;
+    /// sim.invariant("one writable master", |cluster| {
+    ///     let count = cluster.nodes().filter(|node| node.accepts_write("b")).count();
+    ///     rcsim::ensure!(count <= 1, "{count} nodes accept writes to b");
+    ///     Ok(())
+    /// });
+    /// sim.crash("master-of:{b}")?;
+    /// sim.recovers_within(Duration::from_secs(5))?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
+    /// # Panics
+    /// If the closure returns an error, the call that has caused that step panics with its message.
+    pub fn invariant(
+        &mut self,
+        name: &str,
+        check: impl FnMut(ClusterView<'_>) -> Result<(), String> + Clone + Send + 'static,
+    ) {
+        self.invariants.add(name, check);
+        self.check_invariants();
+    }
+
+    /// Executes events until `end_ns`, or until `must_stop`. Returns whether it has reached that time.
+    pub(crate) fn advance(&mut self, end_ns: u64, must_stop: &mut dyn FnMut(&JudgedRun) -> bool) -> bool {
+        if self.invariants.0.is_empty() {
+            return self.run.advance(end_ns, &mut (), must_stop);
+        }
+        let invariants = &mut self.invariants;
+        let mut violation = None;
+        let is_reached = self.run.advance(end_ns, &mut (), &mut |run| {
+            violation = invariants.first_violation(&run.world().at(run.now_ns()));
+            violation.is_some() || must_stop(run)
+        });
+        if let Some(violation) = violation {
+            panic!("{}", violation.message);
+        }
+        is_reached
+    }
+
+    /// Executes the next event, unless it is later than `end_ns`. Returns whether there was one.
+    pub(crate) fn step_until(&mut self, end_ns: u64) -> bool {
+        let has_stepped = self.run.step(end_ns);
+        self.check_invariants();
+        has_stepped
+    }
+
+    pub(crate) fn check_invariants(&mut self) {
+        let world = self.run.world().at(self.run.now_ns());
+        if let Some(violation) = self.invariants.first_violation(&world) {
+            panic!("{}", violation.message);
+        }
+    }
+}
+
+/// The invariants of a test, each with its name.
+#[derive(Default)]
+pub(crate) struct Invariants(Vec<(String, Box<dyn Check>)>);
+
+pub(crate) struct Violation {
+    /// The index of the invariant.
+    #[cfg_attr(not(feature = "proptest"), expect(dead_code, reason = "only shrinking compares violations"))]
+    pub(crate) invariant: usize,
+    pub(crate) message: String,
+}
+
+impl Invariants {
+    pub(crate) fn add(&mut self, name: &str, check: impl Check + 'static) {
+        self.0.push((name.to_owned(), Box::new(check)));
+    }
+
+    pub(crate) fn first_violation(&mut self, world: &dyn WorldView) -> Option<Violation> {
+        for (invariant, (name, check)) in self.0.iter_mut().enumerate() {
+            if let Err(why) = check.check(ClusterView::of(world)) {
+                let at = Span::from_millis(world.now_ns() / 1_000_000);
+                return Some(Violation {
+                    invariant,
+                    message: format!("\"{name}\" is violated at {at}: {why}"),
+                });
+            }
+        }
+        None
+    }
+}
+
+impl Clone for Invariants {
+    fn clone(&self) -> Invariants {
+        Invariants(self.0.iter().map(|(name, check)| (name.clone(), check.fork())).collect())
+    }
+}
+
+/// A closure that can be copied behind a trait object.
+pub(crate) trait Check: Send {
+    fn check(&mut self, cluster: ClusterView<'_>) -> Result<(), String>;
+    fn fork(&self) -> Box<dyn Check>;
+}
+
+impl<F: FnMut(ClusterView<'_>) -> Result<(), String> + Clone + Send + 'static> Check for F {
+    fn check(&mut self, cluster: ClusterView<'_>) -> Result<(), String> {
+        self(cluster)
+    }
+
+    fn fork(&self) -> Box<dyn Check> {
+        Box::new(self.clone())
+    }
+}
