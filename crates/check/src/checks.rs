@@ -11,7 +11,7 @@ use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
     Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, FindingFacts, Operation, Place,
-    Reconfiguration, Record, RecordedWrite, Unjudged, WorldView,
+    Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
 };
 
 use self::early_recovery::EarlyRecovery;
@@ -168,6 +168,18 @@ impl Checks {
             .iter_mut()
             .for_each(|invariant| invariant.observe_reconfiguration(place, what, scene));
         self.deadlines.outdate();
+    }
+
+    /// Handles a MOVED or ASK from the node at a place that has just reached a simulated client.
+    pub fn observe_redirection(&mut self, place: Place, redirection: Redirection, world: &dyn WorldView) {
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
+        let mut has_new_deadline = false;
+        for invariant in &mut self.invariants {
+            has_new_deadline |= invariant.observe_redirection(place, redirection, scene);
+        }
+        if has_new_deadline {
+            self.find_deadline();
+        }
     }
 
     /// Judges all replies of server binaries to the timeline's commands. Call it once, before [`Checks::finish`].

@@ -5,7 +5,7 @@ pub(crate) mod replies;
 pub(crate) mod settled;
 
 use rcsim_observe::binaries::Exchange;
-use rcsim_observe::{Operation, Place, Reconfiguration, Record};
+use rcsim_observe::{Operation, Place, Reconfiguration, Record, Redirection};
 
 pub(crate) use self::settled::SettledState;
 pub(crate) use crate::catalogue::{Cost, Evidence, InvariantInfo, Scope};
@@ -85,6 +85,11 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
 
     /// Handles a CONFIG SET or CLIENT PAUSE that a node has executed.
     fn observe_reconfiguration(&mut self, _place: Place, _what: Reconfiguration, _scene: Scene<'_>) {}
+
+    /// Handles a MOVED or ASK that has reached a simulated client. Returns whether that has set a deadline.
+    fn observe_redirection(&mut self, _place: Place, _redirection: Redirection, _scene: Scene<'_>) -> bool {
+        false
+    }
 
     /// Its next deadline, in ns.
     fn due_ns(&self, _facts: &Facts) -> Option<u64> {

@@ -16,8 +16,10 @@ pub(crate) mod founded_down;
 pub(crate) mod founded_fail;
 pub(crate) mod founded_pause;
 pub(crate) mod founded_pfail;
+pub(crate) mod founded_redirect;
 pub(crate) mod founded_wait;
 pub(crate) mod key_placement;
+pub(crate) mod lasting_fail;
 pub(crate) mod legal_vote;
 pub(crate) mod majority;
 pub(crate) mod manual_gate;
@@ -71,4 +73,6 @@ register! {
     founded_denial => founded_denial::FoundedDenial,
     founded_pause => founded_pause::FoundedPause,
     founded_wait => founded_wait::FoundedWait,
+    founded_redirect => founded_redirect::FoundedRedirect,
+    lasting_fail => lasting_fail::LastingFail,
 }

@@ -66,6 +66,8 @@ pub(crate) struct FakeNode {
     pub(crate) data_received_ms: Option<i64>,
     /// When it sent an unanswered PING to every peer, in Unix ms.
     pub(crate) ping_sent_ms: Option<i64>,
+    /// When it last read a PONG from any peer, in Unix ms.
+    pub(crate) pong_read_ms: Option<i64>,
 }
 
 impl FakeNode {
@@ -160,6 +162,9 @@ impl NodeView for FakeNode {
     }
     fn ping_sent_ms(&self, _: NodeIx) -> Option<i64> {
         self.ping_sent_ms
+    }
+    fn pong_read_ms(&self, _: NodeIx) -> Option<i64> {
+        self.pong_read_ms
     }
     fn can_read_keys(&self) -> bool {
         !self.blind_spots.iter().any(|spot| spot.hides(Observable::Fact(Fact::Keys)))
@@ -388,6 +393,7 @@ fn healthy_view(place: u32, masters: u32, replicas: u32) -> FakeNode {
         keys: BTreeMap::new(),
         data_received_ms: None,
         ping_sent_ms: None,
+        pong_read_ms: None,
     };
     for master in 0..masters {
         let peer = view.peer_mut(node(master));

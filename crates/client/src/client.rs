@@ -19,6 +19,7 @@
 mod attempts;
 mod authentication;
 mod pacing;
+mod redirections;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -37,6 +38,7 @@ use crate::slot_map::SlotMap;
 use crate::workload::Workload;
 use attempts::{Attempt, Attempts};
 use pacing::Pacing;
+use redirections::Answer;
 
 /// A cluster-aware client.
 #[derive(Clone, Debug)]
@@ -54,6 +56,8 @@ pub struct Client {
     corrections: u32,
     /// The node that replied last. A client without a map sends the next operation there.
     current: Option<SocketAddr>,
+    /// The connection on which the last reply has accepted an ASKING, or has kept it in force.
+    asking_on: Option<u32>,
 }
 
 /// The context of one call of [`Client::handle`].
@@ -78,6 +82,7 @@ impl Client {
             wakes_ns: Vec::new(),
             corrections: 0,
             current: setup.seeds.first().copied(),
+            asking_on: None,
             setup,
         }
     }
@@ -153,9 +158,11 @@ impl Client {
 
     fn answered(&mut self, conn: u32, reply: &Reply, turn: &mut ClientContext<'_, impl ClientEffects>) {
         let Some((peer, request)) = self.pool.answered(conn) else { return };
+        let is_asking = self.asking_on.take() == Some(conn);
         match request {
             PendingRequest::AuthCommand => self.authenticated(conn, reply, turn),
-            PendingRequest::Prefix => (),
+            // The other prefix is READONLY, which is sent only on connections for reads from replicas.
+            PendingRequest::Prefix => self.asking_on = (!peer.readonly && !reply.is_error()).then_some(conn),
             PendingRequest::Map => {
                 let map = match self.setup.policy.map {
                     MapSource::Shards => SlotMap::parse_shards(reply, peer.address),
@@ -163,7 +170,13 @@ impl Client {
                 };
                 self.learn_map(map, reply, turn);
             }
-            PendingRequest::Operation(number) => self.operation_answered(number, peer.address, reply, turn),
+            PendingRequest::Operation(number) => {
+                if is_asking || reply.is_error() {
+                    let answer = Answer { conn, number, reply, is_asking };
+                    self.report_redirection(answer, turn.effects);
+                }
+                self.operation_answered(number, peer.address, reply, turn);
+            }
         }
     }
 

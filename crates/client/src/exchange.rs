@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use rcsim_observe::Operation;
+use rcsim_observe::{Operation, Redirection};
 use rcsim_protocol::{Command, Reply};
 
 /// An input of a client.
@@ -74,6 +74,9 @@ pub struct Unanswered {
 pub trait ClientEffects {
     /// Takes the next one.
     fn push(&mut self, effect: ClientEffect);
+
+    /// Learns that the node at the other end of a connection has replied with MOVED or ASK.
+    fn note_redirection(&mut self, _conn: u32, _redirection: Redirection) {}
 }
 
 impl ClientEffects for Vec<ClientEffect> {

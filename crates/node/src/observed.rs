@@ -192,6 +192,10 @@ impl NodeView for Observed {
         self.0.cluster.ping_sent_ms(node)
     }
 
+    fn pong_read_ms(&self, node: NodeIx) -> Option<i64> {
+        self.0.cluster.pong_read_ms(node)
+    }
+
     fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
         self.0.cluster.data_received_ms(node)
     }

@@ -358,6 +358,11 @@ pub trait NodeView {
     fn ping_sent_ms(&self, _node: NodeIx) -> Option<i64> {
         None
     }
+    /// When it last read a PONG on its outbound link to a node, in Unix ms of this node's clock (PK-13); `None` if it has
+    /// read none, or if that is no longer known. A new process may return the time of its start instead.
+    fn pong_read_ms(&self, _node: NodeIx) -> Option<i64> {
+        None
+    }
     /// When it last read a packet from a node, in Unix ms of this node's clock; `None` if it has read none (ND-10). For a
     /// server binary only PING, PONG and MEET count.
     fn data_received_ms(&self, _node: NodeIx) -> Option<i64> {

@@ -7,7 +7,7 @@ use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
 use rcsim_observe::{
     Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Place, Receipt,
-    Reconfiguration, Record, RecordedWrite, Unjudged, WorldView,
+    Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
 };
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{PlannedEntry, Scenario};
@@ -250,6 +250,10 @@ impl Judge {
     pub(crate) fn note_reconfiguration(&mut self, place: Place, what: Reconfiguration, view: &dyn WorldView) {
         self.checks.observe_reconfiguration(place, what, view);
         self.ledger.read_settings(place, view);
+    }
+
+    pub(crate) fn note_redirection(&mut self, place: Place, redirection: Redirection, view: &dyn WorldView) {
+        self.checks.observe_redirection(place, redirection, view);
     }
 
     pub(crate) fn note_receipt(&mut self, receipt: Receipt, view: &dyn WorldView) {

@@ -336,7 +336,7 @@ impl JudgedRun {
         let (world, _) = self.engine.parts();
         let operations = self.operations.unpacked_mut();
         let known = operations.len();
-        world.move_operations(operations);
+        let redirections = world.move_operations(operations);
         if operations.len() > known {
             observer.operations(&operations[known..]);
             self.judge.ledger_mut().take_in(&operations[known..], &world.at(now_ns));
@@ -356,6 +356,10 @@ impl JudgedRun {
         }
         if world.has_entry_results() {
             self.check_results(observer);
+        }
+        for (place, redirection) in redirections {
+            self.judge.note_redirection(place, redirection, &self.engine.world().at(now_ns));
+            self.update_deadline();
         }
     }
 

@@ -32,3 +32,16 @@ fn only_the_master_opens_a_slot_by_command() {
 fn two_operators_explain_every_slot_that_they_both_moved() {
     assert_eq!(about_owners(TWO_OPERATORS, &[]), ["L1 X-16", "L11 X-16", "L12 X-16"]);
 }
+
+/// The only key of the client is missing from a slot that n2 migrates to n1.
+const OPEN_SLOT: &str = r#"{ "name": "x", "until": "2s", "clients": [{ "name": "shop", "rate": "100/s", "keys": 1 }],
+    "timeline": [
+        { "at": "0s", "command": { "node": "n1", "argv": ["CLUSTER", "SETSLOT", "6580", "IMPORTING", "id-of:n2"] } },
+        { "at": "0s", "command": { "node": "n2", "argv": ["CLUSTER", "SETSLOT", "6580", "MIGRATING", "id-of:n1"] } } ] }"#;
+
+#[test]
+fn a_node_that_ignores_asking_redirects_without_a_reason_rd_9() {
+    let without_asking = ("cluster.settings.rename-command", "ASKING '' READWRITE ASKING");
+    assert_eq!(findings(&run(OPEN_SLOT, &[without_asking])), ["S36"]);
+    assert_eq!(findings(&run(OPEN_SLOT, &[])), [""; 0]);
+}

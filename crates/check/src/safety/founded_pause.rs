@@ -1,6 +1,7 @@
 //! S34: a master pauses writes only for a reason.
 //!
-//! A pause has no event of its own. So the master is asked shortly after one reason has ended, unless it may have another.
+//! A pause has no event of its own. So the master is asked shortly after one reason has ended and at the end of the
+//! run, unless it may have another.
 
 use litemap::LiteMap;
 use rcsim_observe::{Event, EventKind, Fact, FindingKind, Observable, Place, Reconfiguration, Record};
@@ -14,11 +15,13 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "paused only for a reason",
     kind: FindingKind::Safety,
     sentence: "A master that sees the cluster as up accepts writes within 5 cron periods after a shutdown has been \
-        cancelled, unless its process has had a CLIENT PAUSE, a manual failover or an atomic slot migration.",
+        cancelled, and at the end of the run. The end is not judged after a shutdown, and nothing is once the process has had a \
+        CLIENT PAUSE, a manual failover or an atomic slot migration.",
     rules: &["RB-7"],
     cost: Cost::PerEvent,
     needs: &[
         Observable::Fact(Fact::NodeTable),
+        Observable::Fact(Fact::WriteAcceptance),
         Observable::Event(EventKind::ShutdownWaits),
         Observable::Event(EventKind::ManualFailoverPaused),
     ],
@@ -38,8 +41,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 
 const MANUAL: &str = "\
 A shutdown pauses writes while it waits for replicas ([RB-7](rules/16-persistence-and-startup.md#RB-7)). If it fails or
-is aborted, the master accepts writes again within five cron periods. A process is left out once it has had a CLIENT
-PAUSE, a manual failover or an atomic slot migration, because their pauses can overlap with that of the shutdown.";
+is aborted, the master accepts writes again within five cron periods. At the end of the run, a master that has never begun
+a shutdown must accept writes too. A process is left out once it has had a CLIENT PAUSE, a manual failover or an atomic slot
+migration, because their pauses can overlap with that of the shutdown. [L7](#L7) judges the pause of a manual failover.";
 
 const CRON_PERIODS: u64 = 5;
 
@@ -47,6 +51,8 @@ const CRON_PERIODS: u64 = 5;
 struct Pauses {
     /// Whether the process has had another reason to pause its clients.
     has_other_reason: bool,
+    /// Whether it has ever waited to shut down.
+    has_had_shutdown: bool,
     /// When its last shutdown was cancelled, in ns; `None` once that has been judged.
     cancelled_ns: Option<u64>,
 }
@@ -62,7 +68,10 @@ impl Invariant for FoundedPause {
         let pauses = self.processes.entry(place).or_default();
         match record.event {
             Event::Started { .. } => *pauses = Pauses::default(),
-            Event::ShutdownWaits => pauses.cancelled_ns = None,
+            Event::ShutdownWaits => {
+                pauses.has_had_shutdown = true;
+                pauses.cancelled_ns = None;
+            }
             Event::ShutdownCancelled => pauses.cancelled_ns = Some(record.at_ns),
             _ => pauses.has_other_reason = true,
         }
@@ -93,6 +102,20 @@ impl Invariant for FoundedPause {
                 let name = scene.place_name(*place);
                 let text = format!("{name} still pauses writes, although its shutdown was cancelled.");
                 findings.report(scene, Violation::new(&DESCRIPTION, vec![*place], text));
+            }
+        }
+    }
+
+    fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
+        for place in scene.facts.places() {
+            let pauses = self.processes.get(&place).copied().unwrap_or_default();
+            let has_had_reason = pauses.has_other_reason || pauses.has_had_shutdown;
+            if !has_had_reason && scene.has_run_freely(place, 0) && is_paused(place, scene) {
+                let text = format!(
+                    "{} pauses writes, although nothing has asked for that.",
+                    scene.place_name(place)
+                );
+                findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case("no-reason"));
             }
         }
     }
@@ -127,5 +150,17 @@ mod tests {
         assert_eq!(violations(true, None), 1);
         assert_eq!(violations(true, Some(Event::ShutdownWaits)), 0);
         assert_eq!(violations(true, Some(Event::ManualFailoverPaused { replica: node(3) })), 0);
+    }
+
+    #[test]
+    fn a_pause_at_the_end_of_the_run_needs_a_reason() {
+        for (what, broken) in [(Reconfiguration::ClientPause, 0), (Reconfiguration::Settings, 1)] {
+            let mut bench = CheckBench::new(3, 1);
+            bench.checks.observe_reconfiguration(Place(0), what, &bench.world);
+            bench.world.places[0].node.are_writes_paused = true;
+            bench.advance(SECOND);
+            bench.finish();
+            assert_eq!(bench.broken("S34"), broken, "{what:?}");
+        }
     }
 }

@@ -26,6 +26,8 @@ pub(super) struct Links {
     unanswered_since: LiteMap<NodeIx, i64>,
     /// For each known node, the Unix ms at which the server last read a PING, PONG or MEET from it.
     last_heartbeat: LiteMap<NodeIx, i64>,
+    /// For each known node, the Unix ms at which the server last read a PONG from it on the outbound link.
+    last_answer: LiteMap<NodeIx, i64>,
     /// For each node, the Unix ms at which the server last filled its link to it, until a later PING is answered.
     filled: LiteMap<NodeIx, i64>,
 }
@@ -46,6 +48,9 @@ impl Links {
                     matches!(packet.message.body, Body::Ping(_) | Body::Pong(_) | Body::Meet(_));
                 if is_heartbeat && peer == packet.sender() && evidence.before.get(peer).is_some() {
                     self.last_heartbeat.insert(peer, evidence.now_ms);
+                    if packet.is_answer() {
+                        self.last_answer.insert(peer, evidence.now_ms);
+                    }
                 }
                 Some(peer)
             }
@@ -75,6 +80,7 @@ impl Links {
     pub(super) fn forget(&mut self, node: NodeIx) {
         self.unanswered_since.remove(&node);
         self.last_heartbeat.remove(&node);
+        self.last_answer.remove(&node);
         self.filled.remove(&node);
     }
 
@@ -106,6 +112,10 @@ impl Links {
 
     pub(super) fn last_heartbeat_ms(&self, node: NodeIx) -> Option<i64> {
         self.last_heartbeat.get(&node).copied()
+    }
+
+    pub(super) fn last_answer_ms(&self, node: NodeIx) -> Option<i64> {
+        self.last_answer.get(&node).copied()
     }
 
     fn on_connecting(

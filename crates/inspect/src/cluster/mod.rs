@@ -335,6 +335,10 @@ impl ClusterInspector {
         self.protocol.links.unanswered_since_ms(node)
     }
 
+    pub(crate) fn pong_read_ms(&self, node: NodeIx) -> Option<i64> {
+        self.protocol.links.last_answer_ms(node)
+    }
+
     pub(crate) fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
         self.protocol.links.last_heartbeat_ms(node)
     }

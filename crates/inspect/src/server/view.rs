@@ -196,6 +196,10 @@ impl NodeView for InspectedServer {
         self.inspectors.cluster.ping_sent_ms(node)
     }
 
+    fn pong_read_ms(&self, node: NodeIx) -> Option<i64> {
+        self.inspectors.cluster.pong_read_ms(node)
+    }
+
     fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
         self.inspectors.cluster.data_received_ms(node)
     }

@@ -310,6 +310,16 @@ impl Cluster {
         self.view.get(node).map(|peer| peer.ping_sent()).filter(|sent| *sent != 0)
     }
 
+    /// When I read the last PONG of a node, in Unix ms (PK-13). A whole second is left out, because such a time may have
+    /// come from gossip (GS-9).
+    pub(crate) fn pong_read_ms(&self, node: NodeIx) -> Option<i64> {
+        if !self.view.knows(node) {
+            return None;
+        }
+        let received_ms = self.view.pong_received(node);
+        (received_ms % 1000 != 0).then_some(received_ms)
+    }
+
     /// When the last packet from a node arrived, in Unix ms (ND-10).
     pub(crate) fn data_received_ms(&self, node: NodeIx) -> Option<i64> {
         self.view.get(node).map(|peer| peer.data_received).filter(|received| *received != 0)

@@ -9,7 +9,7 @@ use litemap::LiteMap;
 use rcsim_client::{Client, ClientEffect, ClientEffects, ClientEvent, ConnectionEnd};
 use rcsim_devices::{ConnId, End, Ended, HostIx, Label, What};
 use rcsim_engine::{Nanos, Stream};
-use rcsim_observe::{ClientFailure, ClientFailureKind, Operation, OperationOutcome, Place};
+use rcsim_observe::{ClientFailure, ClientFailureKind, Operation, OperationOutcome, Place, Redirection};
 use rcsim_protocol::Reply;
 
 use crate::event::{ClientIx, Schedule, WorldEvent};
@@ -199,6 +199,13 @@ struct EffectApplier<'a> {
 }
 
 impl ClientEffects for EffectApplier<'_> {
+    fn note_redirection(&mut self, number: u32, redirection: Redirection) {
+        let Some(&conn) = self.sockets.connections.get(&number) else { return };
+        // The connection names the node, because its address may belong to another host by now.
+        let Some((host, _)) = self.io.network.receiver(conn, End::Acceptor) else { return };
+        self.io.journal.redirections.push((Place(host.0), redirection));
+    }
+
     #[inline(always)]
     fn push(&mut self, effect: ClientEffect) {
         let EffectApplier { client, sockets, failures, io, schedule } = self;

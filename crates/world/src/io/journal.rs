@@ -9,6 +9,7 @@ use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{
     Event, Fsync, MessageStep, Operation, Packet, Place, Receipt, Reconfiguration, Record, RecordedWrite,
+    Redirection,
 };
 use rcsim_protocol::Reply;
 use rcsim_scenario::Edge;
@@ -52,6 +53,8 @@ pub(crate) struct Journal {
     /// The replies that have reached applications.
     pub(crate) receipts: Vec<Receipt>,
     pub(crate) reconfigurations: Vec<(Place, Reconfiguration)>,
+    /// The MOVED and ASK replies that have reached simulated clients, each after its sender.
+    pub(crate) redirections: Vec<(Place, Redirection)>,
     /// The input of the applications that a Rust test runs.
     pub(crate) host_events: Vec<(ApplicationHost, HostEvent)>,
     pub(crate) command_results: Vec<CommandResult>,

@@ -19,6 +19,7 @@ use rcsim_observe::audit::AuditReport;
 use rcsim_observe::summary::{FaultLedger, Names, NodeSummary, ProgramRun};
 use rcsim_observe::{
     ClientFailure, DetailKinds, Details, Operation, Packet, Place, Reconfiguration, Record, RecordedWrite,
+    Redirection,
 };
 use rcsim_protocol::Reply;
 use rcsim_protocol::resp::CommandDecoder;
@@ -70,11 +71,14 @@ impl World {
     }
 
     /// Appends the client operations that have finished since the last call to `history`.
+    ///
+    /// Returns the MOVED and ASK replies that have reached simulated clients meanwhile, each after its sender.
     #[inline]
-    pub fn move_operations(&mut self, history: &mut Vec<Operation>) {
+    pub fn move_operations(&mut self, history: &mut Vec<Operation>) -> Vec<(Place, Redirection)> {
         if !self.io.journal.operations.is_empty() {
             history.append(&mut self.io.journal.operations);
         }
+        take(&mut self.io.journal.redirections)
     }
 
     /// Takes the writes of clients without a history since the last call. Each comes with the number of records that were
