@@ -42,7 +42,8 @@ impl<S: Strategy<Value = (Case, Option<Timeline>)>> Strategy for CaseStrategy<S>
     type Value = Case;
 
     fn new_tree(&self, runner: &mut TestRunner) -> NewTree<Self> {
-        let (base_tree, saved) = (self.parts.new_tree(runner)?, read_saved_case()?);
+        let base_tree = self.parts.new_tree(runner)?;
+        let saved = read_saved_case()?;
         let step = if saved.is_some() { Step::Smallest } else { Step::Faults(0) };
         let (base, timeline) = saved.map_or_else(|| base_tree.current(), |case| (case, None));
         let faults = timeline.map(|it| it.faults(&base.scenario)).unwrap_or_default();

@@ -16,7 +16,8 @@ impl Search {
     pub fn end_runs_early(&mut self, calm: &Summary, command: CommandKind) {
         self.suite = Suite::of(&self.base, calm, command).and_then(|suite| {
             let [application] = &self.applications[..] else { return None };
-            let (last_uses, mut seen) = (last_uses(application), BTreeSet::new());
+            let last_uses = last_uses(application);
+            let mut seen = BTreeSet::new();
             let needed = |injection: &Vec<AimedFault>| {
                 // The first fault of a pair can move the second to another test.
                 let [aimed] = &injection[..] else { return None };

@@ -48,7 +48,8 @@ impl Fault {
 
     /// The action that replaces the usual ones of its kind.
     pub(super) fn action_of_course(&self, node: &str) -> Option<Action> {
-        let (node, is_harsh) = (Target::Node(node.to_owned()), self.parameters[0] > u16::MAX / 2);
+        let node = Target::Node(node.to_owned());
+        let is_harsh = self.parameters[0] > u16::MAX / 2;
         Some(match (self.course, self.kind) {
             (Course::ForGood, Kind::Of(Family::Crash)) if !is_harsh => Action::Crash(node),
             // Unlike a partition, this also applies to hosts that start later.
