@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use rcsim_protocol::Slot;
+use rcsim_protocol::{Epoch, NodeIx, Slot};
 
 use crate::judgement::Judgement;
 use crate::record::Place;
@@ -22,6 +22,13 @@ pub struct Circumstances {
     pub awaited_requests: Vec<(String, String, u32)>,
     /// The names of the variables that programs inherit. Reports mask their values.
     pub inherited_variables: Vec<String>,
+    /// The bytes that all nodes have sent on the cluster bus, without the headers of TCP and IP.
+    pub bus_bytes: u64,
+    /// The current epoch of each node at the end, by place; `None` if it has no process.
+    pub current_epochs: Vec<Option<Epoch>>,
+    /// The slots that no running node claims at the end, although other nodes list this node as their owner. Each range of
+    /// slots is represented by its first.
+    pub listed_owners: Vec<(Slot, NodeIx)>,
 }
 
 impl Circumstances {
@@ -31,6 +38,9 @@ impl Circumstances {
         values: None,
         awaited_requests: Vec::new(),
         inherited_variables: Vec::new(),
+        bus_bytes: 0,
+        current_epochs: Vec::new(),
+        listed_owners: Vec::new(),
     };
 
     /// Those of a finished run.

@@ -22,13 +22,42 @@ pub struct FindingFacts {
     pub entry: Option<String>,
     /// The [signature](crate::CrashReport::signature) of a crash. It takes the place of the case.
     pub crash: Option<String>,
+    /// How the run differed from an expectation of the scenario; `None` for other findings.
+    pub shortfall: Option<Shortfall>,
+}
+
+/// The difference between a run and an expectation that it has missed.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Shortfall {
+    /// What happened, with its number: `65 acknowledged writes were lost`.
+    pub happened: String,
+    /// What should have happened: `the scenario allows none`.
+    pub expected: String,
+    /// How large the difference is, in a unit that depends on the expectation. A sweep names the seed with the largest.
+    pub size: u64,
+}
+
+impl Shortfall {
+    /// Both parts as one clause of a verdict.
+    pub fn clause(&self) -> String {
+        format!("{}, but {}", self.happened, self.expected)
+    }
 }
 
 impl FindingFacts {
     /// The facts of a finding that has only a case.
     pub fn new(finding: &Finding, case: String) -> FindingFacts {
         let finding = (finding.id.clone(), finding.at_ns, finding.places.clone());
-        FindingFacts { finding, case, effect: None, slot: None, key: None, entry: None, crash: None }
+        FindingFacts {
+            finding,
+            case,
+            effect: None,
+            slot: None,
+            key: None,
+            entry: None,
+            crash: None,
+            shortfall: None,
+        }
     }
 
     /// The facts of one of a run's findings; `None` for one that the judge did not make.

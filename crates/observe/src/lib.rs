@@ -83,7 +83,7 @@ pub use data::{DataDigest, DataPoint, StoredData, StoredEntryId, StoredGroup, St
 pub use ending::{Ending, NoService, Outage, Unreachable};
 pub use event::{Event, EventKind, MovedSlots, event_names};
 pub use finding::{Finding, FindingKind};
-pub use finding_facts::{FindingFacts, JudgedFacts};
+pub use finding_facts::{FindingFacts, JudgedFacts, Shortfall};
 pub use fsync::{Fsync, FsyncCaller};
 pub use history::{
     CONSUMER_GROUP, FieldWrite, Operation, OperationKind, OperationOutcome, Part, StreamEntry,

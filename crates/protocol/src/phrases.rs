@@ -1,4 +1,4 @@
-//! Counts and lists in English sentences.
+//! Counts, durations and lists in English sentences.
 
 /// The singular or the plural form.
 pub fn agreeing<'a>(count: usize, one: &'a str, several: &'a str) -> &'a str {
@@ -29,6 +29,26 @@ pub fn enumerated(items: &[String], conjunction: &str) -> String {
         [] | [_] => items.concat(),
         [first @ .., last] => format!("{} {conjunction} {last}", first.join(", ")),
     }
+}
+
+/// A duration in the largest unit of s, ms and us that needs at most three decimals: `6s`, `1.5s`, `38ms`, `40us`.
+pub fn length(ns: u64) -> String {
+    let (unit, name) = match ns {
+        1_000_000_000.. => (1_000_000_000, "s"),
+        1_000_000.. => (1_000_000, "ms"),
+        _ => (1_000, "us"),
+    };
+    let decimals = format!("{:03}", ns % unit * 1000 / unit);
+    let decimals = decimals.trim_end_matches('0');
+    let point = if decimals.is_empty() { "" } else { "." };
+    format!("{}{point}{decimals}{name}", ns / unit)
+}
+
+/// A duration with three significant digits, or in whole seconds: `7.03s`, `50.1s`, `1250s`, `38.1ms`, `0s`.
+pub fn rounded(ns: u64) -> String {
+    let Some(magnitude) = ns.checked_ilog10() else { return "0s".to_owned() };
+    let unit = 10_u64.pow(magnitude.saturating_sub(2).min(9));
+    length(ns.saturating_add(unit / 2) / unit * unit)
 }
 
 #[cfg(test)]

@@ -1,6 +1,8 @@
 //! Formats virtual times.
 
 use rcsim_observe::summary::{Millis, Summary};
+pub(crate) use rcsim_protocol::phrases::length;
+pub use rcsim_protocol::phrases::rounded;
 use serde_json::Value;
 
 /// `T+25.102s`: seconds since the start of the run, with at least `digits` digits before the point, truncated to
@@ -19,26 +21,6 @@ pub(crate) fn second_digits(run: &Summary) -> usize {
 /// At least two.
 fn digits_for(ns: u64) -> usize {
     (ns / 1_000_000_000).to_string().len().max(2)
-}
-
-/// A duration in the largest unit of s, ms and us that needs at most three decimals: `6s`, `1.5s`, `38ms`, `40us`.
-pub(crate) fn length(ns: u64) -> String {
-    let (unit, name) = match ns {
-        1_000_000_000.. => (1_000_000_000, "s"),
-        1_000_000.. => (1_000_000, "ms"),
-        _ => (1_000, "us"),
-    };
-    let decimals = format!("{:03}", ns % unit * 1000 / unit);
-    let decimals = decimals.trim_end_matches('0');
-    let point = if decimals.is_empty() { "" } else { "." };
-    format!("{}{point}{decimals}{name}", ns / unit)
-}
-
-/// A duration with three significant digits, or in whole seconds: `7.03s`, `50.1s`, `1250s`, `38.1ms`, `0s`.
-pub fn rounded(ns: u64) -> String {
-    let Some(magnitude) = ns.checked_ilog10() else { return "0s".to_owned() };
-    let unit = 10_u64.pow(magnitude.saturating_sub(2).min(9));
-    length(ns.saturating_add(unit / 2) / unit * unit)
 }
 
 /// Milliseconds as a JSON number: an integer if possible, otherwise with up to three decimals.

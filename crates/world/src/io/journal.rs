@@ -75,6 +75,8 @@ pub(crate) struct Journal {
     pub(crate) coverage: Coverage,
     /// The number of cluster bus messages sent since the start of the run.
     pub(crate) bus_message_count: u64,
+    /// The bytes of those messages that were written to a connection.
+    pub(crate) bus_byte_count: u64,
     /// Every program that has started at a terminal, with its output.
     pub(crate) programs: Vec<ProgramRun>,
     /// The nodes that programs have tried to connect to, after the program's index.

@@ -234,7 +234,11 @@ impl Io {
     /// Sends a message from one end of a connection.
     #[inline(always)]
     pub(crate) fn send(&mut self, conn: ConnId, from: End, payload: Payload, schedule: &mut Schedule) {
-        let (bytes, class) = (payload.len(), payload.class());
+        let bytes = payload.len();
+        let class = payload.class();
+        if matches!(payload, Payload::Bus(_)) {
+            self.journal.bus_byte_count += bytes;
+        }
         match payload {
             Payload::Bus(message) if self.journal.packets.is_some() => {
                 self.send_bus_packet(conn, from, message.kind(), Payload::Bus(message), schedule);

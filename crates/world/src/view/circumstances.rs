@@ -3,9 +3,10 @@
 use rcsim_client::ReadFrom;
 use rcsim_observe::Place;
 use rcsim_observe::circumstances::{Block, ClientValues, KeyValues, ScenarioValues};
+use rcsim_protocol::phrases::rounded;
 use rcsim_scenario::{
     Action, Address, ClientSpec, DiskContents, Distribution, FsyncFault, LivenessProbe, NetworkSpec,
-    PlannedEntry,
+    PlannedEntry, Span,
 };
 
 use super::At;
@@ -44,7 +45,7 @@ impl At<'_> {
 }
 
 fn of_entry(entry: &PlannedEntry) -> KeyValues {
-    let length = ("for", text(entry.length));
+    let length = ("for", entry.length.map(readable));
     let Some(action) = entry.basic() else { return given(vec![length]) };
     let flag = |is_set: bool| is_set.then(|| "true".to_owned());
     let restart = |disk: DiskContents, address: Address| {
@@ -74,7 +75,7 @@ fn of_entry(entry: &PlannedEntry) -> KeyValues {
             ("write", writes_stall.then(|| "stall".to_owned())),
             ("full", flag(*full)),
         ],
-        Action::Slow { each_loop, .. } => vec![("loop", Some(each_loop.to_string()))],
+        Action::Slow { each_loop, .. } => vec![("loop", Some(readable(*each_loop)))],
         _ => Vec::new(),
     };
     if let Action::Network { drop, .. } | Action::Messages { drop, .. } = action {
@@ -135,6 +136,11 @@ fn duration(distribution: &Distribution) -> String {
             points.last().map(|(_, most)| format!("up to {most}")).unwrap_or_default()
         }
     }
+}
+
+/// A time that rcsim has picked at random has more digits than a reader needs.
+fn readable(span: Span) -> String {
+    if span.as_nanos().is_multiple_of(1_000_000) { span.to_string() } else { rounded(span.as_nanos()) }
 }
 
 fn text(value: Option<impl ToString>) -> Option<String> {

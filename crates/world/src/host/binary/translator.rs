@@ -174,6 +174,10 @@ fn send_packet(
     cx: &mut HostContext<'_>,
 ) -> Result<(), BinaryError> {
     cx.io.journal.bus_message_count += 1;
+    if is_to_binary {
+        // A decoded message is counted when it is sent, like those of the model.
+        cx.io.journal.bus_byte_count += packet.len() as u64;
+    }
     if !is_to_binary {
         let message =
             codec::decode(&packet, &mut cx.io.registry).map_err(|why| unreadable(why, conn, end, cx))?;
