@@ -35,6 +35,8 @@ pub struct Shortfall {
     pub expected: String,
     /// How large the difference is, in a unit that depends on the expectation. A sweep names the seed with the largest.
     pub size: u64,
+    /// Whether the run has neither met nor refuted the expectation, as when an expected event has not happened yet.
+    pub is_open: bool,
 }
 
 impl Shortfall {
