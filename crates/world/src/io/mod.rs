@@ -237,7 +237,7 @@ impl Io {
         let bytes = payload.len();
         let class = payload.class();
         if matches!(payload, Payload::Bus(_)) {
-            self.journal.bus_byte_count += bytes;
+            self.journal.bus_byte_count += u64::from(bytes);
         }
         match payload {
             Payload::Bus(message) if self.journal.packets.is_some() => {
