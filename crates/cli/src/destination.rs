@@ -86,6 +86,11 @@ impl Destination {
         &self.path
     }
 
+    /// Whether it is a pipe, a device or an inherited descriptor.
+    pub(crate) fn is_stream(&self) -> bool {
+        matches!(self.sink, OutputSink::Stream(_))
+    }
+
     /// Removes the old file now, for readers that wait for the new one.
     pub(crate) fn remove_old(&self) -> Result<(), CommandError> {
         let OutputSink::File { target, .. } = &self.sink else { return Ok(()) };

@@ -1,6 +1,7 @@
 //! `rcsim test`: runs the user's command without faults, and then with each fault at each kind of request.
 
 mod output;
+mod page;
 mod real_time;
 mod simulated;
 
@@ -137,7 +138,8 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
             stopwatch.millis() / 1000.0
         ));
     }
-    let exit = output.write((search.outline(), &results, due.len()), &venue.repeat(), terminal)?;
+    let rerun = Some(page::Rerun { arguments, binaries: &binaries });
+    let exit = output.write((search.outline(), &results, due.len()), &venue.repeat(), rerun, terminal)?;
     if let Some(error) = unsaved {
         return Err(CommandError::Message(error));
     }
@@ -162,7 +164,7 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     let output = Output::open(arguments.format, files, Some(&arguments.out))?;
     let (outline, results, repeat) =
         SearchFolder::merge(&arguments.parts, &arguments.out).map_err(CommandError::Message)?;
-    output.write((&outline, &results, outline.injection_count()), &repeat, terminal)
+    output.write((&outline, &results, outline.injection_count()), &repeat, None, terminal)
 }
 
 fn move_earlier_results(folder: &Path, head: &Value, terminal: &Terminal) -> Result<(), CommandError> {

@@ -1,5 +1,5 @@
-//! A sweep as a page of one file, which loads nothing and needs no script: the lines that end its report, the spread of
-//! outage and loss, the findings, and what was judged.
+//! A sweep as a page of one file, which loads nothing and needs no script: the verdict with its summary, the
+//! findings, the spread of outage and loss, and what was judged.
 
 mod histogram;
 
@@ -49,8 +49,8 @@ pub fn page(
             text(&verdict),
             answer(&crate::answer::rows(&swept.tally))
         ),
-        figures(&report, servers),
         findings(&report),
+        figures(&report, servers),
         judged(&report),
         format!("<p>To repeat or resume the sweep: {}</p>\n", code(&about.again)),
     ];

@@ -24,6 +24,8 @@ export class ApplicationPanel {
     this.first = 0;
     const { names, failure, omissions, output } = applications;
     document.body.classList.add("has-application");
+    // The requests matter more than the plots here, but the verdict stays first.
+    byId("lab").before(byId("result"));
     byId("lab").after(byId("outcome"));
     byId("application-panel").hidden = false;
     byId("application-title").textContent = failure ?? `The requests of ${names.join(", ")}`;

@@ -11,6 +11,7 @@ import { byId } from "lab/dom.js";
 import { ask } from "lab/engine.js";
 import { useGlossary } from "lab/glossary.js";
 import { drawExercise } from "lab/goals.js";
+import { gravestHarm } from "lab/harms.js";
 import { listenForKeySearch } from "lab/key-search.js";
 import { Lecture } from "lab/lecture.js";
 import { openMessage } from "lab/message-card.js";
@@ -128,7 +129,10 @@ async function openRecorded(plan, commands) {
   await screen.show(false);
   const { applications } = screen.stage.run;
   applicationPanel = applications && new ApplicationPanel(screen.stage, applications, (ms) => screen.time.seek(ms));
-  if (!(await address.open()) && !applicationPanel?.openWorst()) screen.time.step(1);
+  if ((await address.open()) || applicationPanel?.openWorst()) return;
+  const harm = gravestHarm(screen.stage.run);
+  if (harm) screen.time.seek(harm.ms);
+  else screen.time.step(1);
 }
 
 start().catch(report);

@@ -1,6 +1,7 @@
-// A run over time: its faults, when the cluster was down, the requests that were served, and their latency.
+// A run over time: its faults, findings and losses, when the cluster was down, the requests that were served, and their latency.
 
 import { add, lasting } from "lab/dom.js";
+import { harmsOf } from "lab/harms.js";
 import { axisStep } from "lab/lanes.js";
 import { widthOf } from "lab/room.js";
 
@@ -10,8 +11,8 @@ import { widthOf } from "lab/room.js";
 
 /** Sizes in px: the room for the numbers on the left, for a line of text, and for each plot. */
 const GUTTER = 58, LINE = 17, PLOT = 105;
-/** The most lines for the names of faults. A fault whose name has no room keeps its mark. */
-const FAULT_LINES = 3;
+/** The most lines for the names of faults, and for those of harms. One whose name has no room keeps its mark. */
+const NAME_LINES = 3;
 
 /**
  * @param {HTMLElement} parent
@@ -21,15 +22,18 @@ const FAULT_LINES = 3;
 export function drawPlots(parent, run, choose) {
   const { outages, over_time: overTime } = run.answer;
   const faults = faultsOf(run);
+  const harms = harmsOf(run);
   const width = Math.max(280, parent.clientWidth);
   const clientsEnd = overTime?.served.length ? overTime.served.length * overTime.interval_ms : run.end;
-  const end = Math.max(1, clientsEnd, ...outages.map((it) => it.until_ms ?? it.from_ms), ...faults.map((it) => it.from));
+  const end = Math.max(1, clientsEnd, ...outages.map((it) => it.until_ms ?? it.from_ms), ...faults.map((it) => it.from), ...harms.map((it) => it.ms));
   const right = width - 20;
   const x = (/** @type {number} */ ms) => GUTTER + Math.min(1, ms / end) * (right - GUTTER);
   parent.replaceChildren();
-  const svg = add(parent, "svg", { class: "plots", role: "img", "aria-label": "Faults, outages, requests and latency over time" });
+  const svg = add(parent, "svg", { class: "plots", role: "img", "aria-label": "Faults, losses, outages, requests and latency over time" });
   const [lasted, begun] = [add(svg, "g", { class: "lasting" }), add(svg, "g")];
-  let bottom = drawFaultNames(svg, faults, x, right);
+  const faultNames = faults.map(({ from, name }) => ({ ms: from, name }));
+  let bottom = drawNames({ svg, x, right, top: 0 }, faultNames, "⚡", "fault-name");
+  bottom = drawNames({ svg, x, right, top: bottom }, harms, "✗ ", "harm-name");
   const top = bottom;
   /** @type {(height: number, gap: number) => Strip} */
   const strip = (height, gap) => ({ svg, x, right, top: (bottom += gap), bottom: (bottom += height) });
@@ -42,6 +46,14 @@ export function drawPlots(parent, run, choose) {
     if (to > from) add(lasted, "rect", { x: x(from), y: top, width: x(to) - x(from), height: bottom - top });
     add(add(begun, "line", { class: "begins", x1: x(from), x2: x(from), y1: top, y2: bottom }), "title", {}, `${lasting(from)}: ${name}`);
   }
+  for (const { ms, name } of harms) {
+    const mark = add(svg, "g", { class: "harm" });
+    add(mark, "title", {}, `${lasting(ms)}: ${name}`);
+    // The wider line keeps the mark visible on the red of an outage.
+    for (const kind of ["halo", "core"]) add(mark, "line", { class: kind, x1: x(ms), x2: x(ms), y1: top, y2: bottom });
+  }
+  // A mark must not cut a number in two.
+  svg.append(...svg.querySelectorAll(".down-name, .head"));
   const step = axisStep(end, right - GUTTER);
   for (let ms = 0; ms <= end; ms += step) add(svg, "text", { class: "middle", x: x(ms), y: bottom + 15 }, `${ms / 1000} s`);
   svg.setAttribute("viewBox", `0 0 ${width} ${bottom + LINE + 2}`);
@@ -61,24 +73,24 @@ function faultsOf({ faults, answer, lines }) {
 }
 
 /**
- * @param {Element} svg
- * @param {ReturnType<typeof faultsOf>} faults
- * @param {Strip["x"]} x
- * @param {number} right
- * @returns {number} the height that the names take
+ * @param {Omit<Strip, "bottom">} strip
+ * @param {{ ms: number, name: string }[]} moments
+ * @param {string} sign
+ * @param {string} kind the class of the names
+ * @returns {number} where the names end
  */
-function drawFaultNames(svg, faults, x, right) {
+function drawNames({ svg, x, right, top }, moments, sign, kind) {
   /** Where the last name in each line ends. @type {number[]} */
   const ends = [];
-  for (const { from, name } of faults) {
-    const text = `⚡${name.length > 32 ? `${name.slice(0, 31)}…` : name}`;
-    const left = Math.max(0, Math.min(x(from) - 5, right - widthOf(text)));
+  for (const { ms, name } of moments) {
+    const text = `${sign}${name.length > 32 ? `${name.slice(0, 31)}…` : name}`;
+    const left = Math.max(0, Math.min(x(ms) - 5, right - widthOf(text)));
     const line = [...ends, -1].findIndex((end) => end < left);
-    if (line >= FAULT_LINES) continue;
+    if (line >= NAME_LINES) continue;
     ends[line] = left + widthOf(text) + 6;
-    add(add(svg, "text", { class: "fault-name", x: left, y: line * LINE + 13 }, text), "title", {}, name);
+    add(add(svg, "text", { class: kind, x: left, y: top + line * LINE + 13 }, text), "title", {}, name);
   }
-  return ends.length * LINE;
+  return top + ends.length * LINE;
 }
 
 /**

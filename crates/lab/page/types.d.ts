@@ -8,6 +8,8 @@ export interface Run {
   verdict: string;
   /** The reason for the verdict. */
   reason: string;
+  /** The same as in the verdict line of a report, where a pass has its reservations. */
+  headline: string;
   answer: Answer;
   fingerprint: string;
   end: number;
@@ -45,6 +47,8 @@ export interface Run {
   /** From this time on the messages are missing, because there are too many. */
   messagesEnd: number | null;
   applications?: Applications;
+  /** The finding of `rcsim test` that this run replays. */
+  subject?: { title: string; lines: string[]; isBug: boolean };
 }
 
 /** The user's own programs (crates/lab/src/applications.rs). Each is among the clients too. */
@@ -125,6 +129,8 @@ export interface Answer {
   write_outages: Outage[];
   requests: { served: number; not_served: number } | null;
   lost_writes: number | null;
+  /** The keys of the data set that were lost. */
+  data_losses: { at_ms: number; keys: number }[];
   faults: { id: string; kind: string; from_ms: number }[];
   over_time: { interval_ms: number; served: number[]; not_served: number[]; median_ms: (number | null)[]; slowest_ms: (number | null)[] } | null;
   /** The lines that end the report of `rcsim run`. */
@@ -144,6 +150,8 @@ export interface LossGroup {
   /** Whether they never reached the owner. */
   isUnreplicated: boolean;
   gone: number | null;
+  /** When the owner first served their slots without one of them. */
+  noticed: number;
   /** By number of the client: times, each with the writes that were acknowledged up to then. */
   clients: [number, [number, number][]][];
   causes: [number, string][];

@@ -1,6 +1,8 @@
-// What a run cost, and its verdict: a few words in the footer, and in full with plots. A recorded page begins with that.
+// What a run cost, and its verdict: a few words in the footer, and in full with plots. A recorded page begins with that,
+// the verdict first.
 
-import { add, byId, counted } from "lab/dom.js";
+import { add, byId, clock, counted } from "lab/dom.js";
+import { gravestHarm } from "lab/harms.js";
 import { drawPlots } from "lab/plots.js";
 import { isRecorded } from "lab/recorded-page.js";
 import { withLabTimes } from "lab/story.js";
@@ -29,29 +31,62 @@ export class Verdict {
     const { verdict, reason } = missed ? { verdict: "not passed", reason: `a goal was not met: ${missed.text}` } : run;
     const isDoubtful = verdict === "vacuous" || verdict === "unknown" || (verdict === "passed" && !answer.rows.every((row) => row.fine));
     const [sign, mark] = isDoubtful ? ["–", "warn"] : verdict === "passed" ? ["✓", "good"] : ["✗", "bad"];
-    const line = `${verdict === "vacuous" ? "inconclusive" : verdict}: ${reason}`;
-    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), verdict === "vacuous" ? line : reason].join("; ")}`;
-    byId("verdict").className = mark;
+    const word = verdict === "vacuous" ? "inconclusive" : verdict;
+    byId("verdict").textContent = `${sign} The whole run: ${[...costsOf(run), verdict === "vacuous" ? `${word}: ${reason}` : reason].join("; ")}`;
+    byId("result-words").textContent = `${sign} ${word}: ${missed ? reason : run.headline}`;
+    byId("verdict").className = byId("result-words").className = mark;
+    if (run.subject) drawSubject(run.subject);
+    this.offerHarm(run);
     byId("fingerprint").textContent = fingerprint;
     byId("outcome-title").textContent = `${run.name}, seed ${run.seed}`;
-    const list = byId("answer");
-    list.replaceChildren();
-    for (const { label, lines: [first, ...details], fine } of answer.rows) {
-      const isUnknown = label === "not judged" || first.startsWith("not measured");
-      add(list, "dt", { class: fine ? "good" : isUnknown ? "warn" : "bad" }, label);
-      const item = add(list, "dd");
-      add(item, isUnknown ? "span" : "b", {}, withLabTimes(first));
-      item.append(...details.map((line) => ` · ${withLabTimes(line)}`));
-    }
-    add(list, "dt", { class: mark }, "verdict");
-    add(list, "dd", {}, line);
+    drawRows(answer.rows);
     this.drawPlots();
+  }
+
+  /**
+   * Shows the button that leads to the finding. The page of a program has its requests in view, and opens at the worst one.
+   * @param {Run} run
+   */
+  offerHarm(run) {
+    const harm = run.applications ? undefined : gravestHarm(run);
+    const button = byId("to-harm");
+    button.hidden = !harm;
+    if (!harm) return;
+    button.textContent = `Show the cluster at ${clock(harm.ms)}`;
+    button.onclick = () => this.choose(harm.ms);
   }
 
   /** The plots take the width that they have, which is none while their box is closed. */
   drawPlots() {
     this.width = byId("plots").clientWidth;
     if (this.run && this.width) drawPlots(byId("plots"), this.run, this.choose);
+  }
+}
+
+/**
+ * Puts a finding of `rcsim test` in place of the verdict, which knows nothing of outcomes.
+ * @param {NonNullable<Run["subject"]>} subject
+ */
+function drawSubject({ title, lines, isBug }) {
+  for (const element of [byId("verdict"), byId("result-words")]) {
+    element.textContent = `${isBug ? "✗" : "–"} ${title}`;
+    element.className = isBug ? "bad" : "warn";
+  }
+  byId("result-details").textContent = lines.join("\n");
+  byId("result-details").hidden = false;
+}
+
+/** @param {Run["answer"]["rows"]} rows */
+function drawRows(rows) {
+  const list = byId("answer");
+  list.replaceChildren();
+  for (const { label, lines: [first, ...details], fine } of rows) {
+    if (label === "not judged" && fine) continue;
+    const isUnknown = label === "not judged" || first.startsWith("not measured");
+    add(list, "dt", { class: fine ? "good" : isUnknown ? "warn" : "bad" }, label);
+    const item = add(list, "dd");
+    add(item, isUnknown ? "span" : "b", {}, withLabTimes(first));
+    item.append(...details.map((line) => ` · ${withLabTimes(line)}`));
   }
 }
 

@@ -57,4 +57,4 @@ mod slot_keys;
 mod traffic;
 
 pub use lab::{Lab, Library};
-pub use recording::{Commands, Recording};
+pub use recording::{Commands, Recording, Subject};

@@ -107,6 +107,7 @@ impl LossGroup<'_> {
             "count": self.losses.len(),
             "isUnreplicated": matches!(self.fate.end, End::NotReplicated { .. }),
             "gone": self.gone_ns().map(|at_ns| millis(at_ns as i64)),
+            "noticed": self.losses.iter().map(|loss| loss.noticed_ns).min().map(|at_ns| millis(at_ns as i64)),
             "clients": clients.collect::<Value>(),
             "causes": causes.iter().map(|(cause, count)| json!([count, cause.sentence()])).collect::<Value>(),
             "example": self.losses.last().map(|loss| format!("{} by {}", loss.what(), run.names.client(loss.client))),

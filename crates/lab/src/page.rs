@@ -66,6 +66,7 @@ files! {
     "/glossary.js" SCRIPT "glossary.js"
     "/goals.js" SCRIPT "goals.js"
     "/headline.js" SCRIPT "headline.js"
+    "/harms.js" SCRIPT "harms.js"
     "/health.js" SCRIPT "health.js"
     "/key-search.js" SCRIPT "key-search.js"
     "/keys.js" SCRIPT "keys.js"

@@ -51,6 +51,19 @@ pub struct Recording {
     /// Only for a page of its own, and a small cluster.
     packets: Option<PacketLog>,
     sample_every_ns: u64,
+    subject: Option<Subject>,
+}
+
+/// A finding of `rcsim test`, which the page of its run shows in place of the verdict. The search judges the program by
+/// other rules, so the run itself may have passed.
+#[derive(Clone, Debug)]
+pub struct Subject {
+    /// The outcome and the message.
+    pub title: String,
+    /// The fault and the evidence.
+    pub lines: Vec<String>,
+    /// Whether it is a certain bug.
+    pub is_bug: bool,
 }
 
 /// The commands that the page names.
@@ -124,7 +137,13 @@ impl Recording {
             messages: (scenario.node_names().len() <= NODES_WITH_PACKETS).then(MessageLog::default),
             packets: None,
             sample_every_ns: LOOK_EVERY_NS * (scenario.node_names().len() as u64 / SMALL).pow(2).max(1),
+            subject: None,
         }
+    }
+
+    /// Makes the page the replay of a finding.
+    pub fn show_as(&mut self, subject: Subject) {
+        self.subject = Some(subject);
     }
 
     /// The page of a run that kept all its records.
@@ -135,10 +154,15 @@ impl Recording {
         report: &BinaryReport,
         commands: &Commands,
     ) -> String {
-        let (packets, of) = (self.packets.take(), RunInput { scenario, seed: run.seed });
+        let packets = self.packets.take();
+        let subject = self.subject.take();
+        let of = RunInput { scenario, seed: run.seed };
         let run = FinishedRun::of(of, run, report.clone(), self);
         let mut told = run.until(run.summary.sim_ns);
         applications::add(&run.summary, &mut told);
+        if let Some(Subject { title, lines, is_bug }) = subject {
+            told["subject"] = json!({ "title": title, "lines": lines, "isBug": is_bug });
+        }
         let mut start = plan("", &run.of.scenario, run.of.seed);
         (start["lessons"], start["pieces"]) = (json!([]), json!([]));
         start["glossary"] = glossary::to_json();

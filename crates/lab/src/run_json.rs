@@ -121,6 +121,7 @@ impl FinishedRun {
         });
         // Server binaries do not show who told them.
         told["news"] = if self.binaries.is_empty() { self.news.to_json(end_ns) } else { json!([]) };
+        told["headline"] = VerdictText::of(run).short_sentence(run).into();
         told["hits"] = hits.into_iter().map(MessageHit::to_json).collect();
         told["goals"] = self.goals.iter().map(Goal::to_json).collect();
         told["messagesEnd"] = self.messages.full_since_ns().map(|at_ns| millis(at_ns as i64)).into();

@@ -167,7 +167,7 @@ impl VerdictText {
     }
 
     /// The sentence in a report, whose rows have the other concerns.
-    pub(crate) fn short_sentence(&self, run: &Summary) -> String {
+    pub fn short_sentence(&self, run: &Summary) -> String {
         if self.verdict != Verdict::Passed {
             return self.reason.clone();
         }

@@ -31,7 +31,7 @@ mod suite;
 pub use accepted::Accepted;
 pub use observed::{Ending, Observed};
 pub use plan::{Abilities, Backend, Outline, SavedFinding, Search, node_timeout_ms};
-pub use report::{Finding, Report};
+pub use report::{Caption, Finding, Replay, Report};
 pub use result::{Failure, InjectionResult, Outcome, Results};
 pub use runs::{Extent, Runner};
 pub use suite::{CommandKind, Watch, with_runner_options};

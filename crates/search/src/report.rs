@@ -1,6 +1,7 @@
 //! The results of a search, with each finding once.
 
 mod formats;
+mod page;
 mod text;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,6 +13,7 @@ use rcsim_protocol::phrases::counted;
 
 use crate::fault::Column;
 use crate::{Accepted, Failure, InjectionResult, Outcome, Outline, Results};
+pub use page::{Caption, Replay};
 
 /// The results of a search.
 #[derive(Clone, Debug)]

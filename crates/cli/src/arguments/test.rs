@@ -67,7 +67,7 @@ pub(crate) struct TestArguments {
     /// The output format: text, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: ExploreFormat,
-    /// Also write the report to this file as a web page
+    /// Also write the report to this file as a web page, and a replay of each finding to a folder beside it
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
     #[command(flatten)]

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use rcsim_report::shell;
 use rcsim_search::{Accepted, Outline, Report, Results};
 
+use super::page::{Page, Rerun};
 use crate::arguments::ExploreFormat;
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
@@ -47,6 +48,7 @@ impl Output {
         self,
         (outline, results, due): (&Outline, &Results, usize),
         repeat: &[Option<String>],
+        rerun: Option<Rerun<'_>>,
         terminal: &Terminal,
     ) -> Result<Exit, CommandError> {
         let (mut report, mut written) = (Report::new(outline, results, due, &self.accepted), Ok(()));
@@ -68,8 +70,8 @@ impl Output {
                 terminal.exact(&checks::written(format == ExploreFormat::Junit, &title, &report.checks()))
             }
         }?;
-        self.page.map(|file| file.write(&report.page(&title, rcsim_explore::PAGE_STYLE))).transpose()?;
         self.to_accept.map(|file| file.write(&Accepted::text_for(&report.findings))).transpose()?;
+        self.page.map(|file| Page { file, title: &title, rerun }.write(&report, terminal)).transpose()?;
         written.map(|()| Exit::Judged(report.verdict().0))
     }
 }

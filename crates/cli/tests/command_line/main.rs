@@ -15,6 +15,7 @@
 //! | `testing_clients` | `rcsim test-client` |
 //! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
 //! | `program_reports` | the report of a failed program, and `--requests` |
+//! | `replays` | the pages that `rcsim test --html` writes for its findings |
 //! | `programs` | `-- PROGRAM`, `--allow-exec` and `--env` |
 //! | `programs_with_children` | subprocesses, gaps, and a seed in other surroundings |
 //! | `shrinking` | `rcsim shrink` and `rcsim pin` |
@@ -83,6 +84,8 @@ mod real_server;
 mod real_servers;
 #[cfg(target_os = "linux")]
 mod redis_conf;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod replays;
 #[cfg(target_os = "linux")]
 mod runaways;
 mod running;

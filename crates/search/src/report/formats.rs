@@ -1,16 +1,11 @@
-//! The report as JSON, as the checks of a CI service, and as a page.
+//! The report as JSON, and as the checks of a CI service.
 
 use rcsim_observe::Verdict;
 use rcsim_report::checks::{Check, FailedCheck};
-use rcsim_report::markup::{document, text};
 use serde_json::{Value, json};
 
-use super::{Cell, Finding, Report};
+use super::{Finding, Report};
 use crate::InjectionResult;
-
-const TABLE_STYLE: &str = "th, td, th + td { width: auto; padding: .15rem .6rem; text-align: left; } \
-    thead th, td.bad { font-weight: 600; } tbody tr:nth-child(odd) { background: var(--shade); } \
-    section { overflow-x: auto; } pre { margin: 0; white-space: pre-wrap; }";
 
 impl Report<'_> {
     /// One object.
@@ -82,47 +77,5 @@ impl Report<'_> {
             });
         }
         checks
-    }
-
-    /// A page of one file, in the style of a sweep's.
-    pub fn page(&self, title: &str, style: &str) -> String {
-        let class = |cell| match cell {
-            Cell::Failed(outcome) if outcome.is_bug() => "bad",
-            Cell::Failed(_) | Cell::NotJudged => "warn",
-            Cell::Passed => "good",
-            _ => "note",
-        };
-        let (columns, rows) = self.table();
-        let headings =
-            String::from_iter(columns.iter().map(|it| format!("<th>{}</th>", it.replace("- ", ""))));
-        let row = |(label, cells): &(&str, Vec<Cell>)| {
-            let cells =
-                cells.iter().map(|cell| format!("<td class=\"{}\">{}</td>", class(*cell), cell.word()));
-            format!("<tr><th><code>{}</code></th>{}</tr>\n", text(label), String::from_iter(cells))
-        };
-        let finding = |finding: &Finding<'_>| {
-            let (title, details) = (finding.title(), self.details(finding, true));
-            let class =
-                if finding.is_accepted { "note" } else { class(Cell::Failed(finding.failure.outcome)) };
-            format!(
-                "<section><h2 class=\"{class}\">{}</h2><pre>{}</pre></section>\n",
-                text(&title),
-                Vec::from_iter(details.iter().map(|line| text(line).to_string())).join("\n")
-            )
-        };
-        let body = format!(
-            "<h1>{}</h1>\n<p class=\"note\">{}</p>\n<section><h2 class=\"{}\">{}</h2>\n\
-             <table><thead><tr><th>request</th>{headings}</tr></thead><tbody>\n{}</tbody></table></section>\n{}{}",
-            text(title),
-            text(&self.head()),
-            if self.verdict().0 == Verdict::Passed { "good" } else { "bad" },
-            text(&self.verdict_line()),
-            String::from_iter(rows.iter().map(row)),
-            String::from_iter(self.findings.iter().map(finding)),
-            String::from_iter(
-                self.notes().iter().map(|note| format!("<p class=\"note\">{}</p>\n", text(note)))
-            ),
-        );
-        document(title, &format!("{style}\n{TABLE_STYLE}"), &body)
     }
 }
