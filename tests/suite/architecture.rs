@@ -109,7 +109,7 @@ const HOUSE: &[Arrows] = &[
     arrows(
         "doctor",
         &["protocol", "observe", "scenario", "report", "rcsim"],
-        &["anstream", "litemap", "petgraph", "textwrap", "thiserror"],
+        &["anstream", "litemap", "petgraph", "serde_json", "textwrap", "thiserror"],
     ),
     arrows("logs", &["protocol", "observe", "formats", "scenario", "report"], &["litemap", "serde_json"]),
     arrows(

@@ -4,6 +4,7 @@
 mod catalogues;
 mod headings;
 mod help;
+mod hints;
 mod imports;
 mod model_check;
 mod programs;
@@ -177,7 +178,7 @@ pub(crate) enum CliCommand {
     Rules(RulesArguments),
     /// List the built-in scenarios, events, faults, invariants or settings
     List(ListArguments),
-    /// Explain a code or a name in rcsim's output, such as S10, EL-11 or RC0207
+    /// Explain a code or a term in rcsim's output, such as S10 or epoch, or search for a text
     #[command(before_long_help = catalogues::LOOKUP_EXAMPLES)]
     Lookup(LookupArguments),
     /// List the known bugs of Redis Cluster and Valkey, and how to reproduce them
@@ -204,7 +205,7 @@ pub(crate) enum CliCommand {
     /// Print the manual page
     Man {
         /// Write the manual pages of all commands to this folder instead
-        #[arg(long, value_name = "FOLDER")]
+        #[arg(short, long, value_name = "FOLDER")]
         out: Option<PathBuf>,
     },
 }
@@ -338,6 +339,7 @@ impl From<KnownWeaknessMode> for KnownWeaknesses {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum RunFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     Json,
     Ndjson,
@@ -349,7 +351,9 @@ pub(crate) enum RunFormat {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum CheckFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
+    Json,
     Junit,
     Github,
 }
@@ -394,6 +398,9 @@ pub(crate) struct DoctorArguments {
     /// Show all repairs in full
     #[arg(long, conflicts_with_all = ["collect", "repair"])]
     pub(crate) all: bool,
+    /// The output format: text, or one JSON object with all repairs
+    #[arg(long, value_enum, default_value_t)]
+    pub(crate) format: TableFormat,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -413,7 +420,7 @@ pub(crate) struct CheckArguments {
     /// scenarios`
     #[arg(required_unless_present = "explain")]
     pub(crate) paths: Vec<PathBuf>,
-    /// The output format: one line per file, a JUnit file, or GitHub annotations
+    /// The output format: one line per file, one JSON object, a JUnit file, or GitHub annotations
     #[arg(long, value_enum, default_value_t)]
     pub(crate) format: CheckFormat,
     /// An older way to write `rcsim lookup CODE`
@@ -436,6 +443,9 @@ pub(crate) struct PlanArguments {
     /// Draw only the settings that this binary knows too, as `rcsim explore --baseline` does
     #[arg(long, value_name = "PATH", value_parser = ServerChoice::parse_baseline, requires = "choices")]
     pub(crate) baseline: Option<ServerChoice>,
+    /// Write the scenario to this file instead of printing it
+    #[arg(short, long, value_name = "FILE")]
+    pub(crate) out: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) program: ProgramArguments,
 }
@@ -478,6 +488,9 @@ pub(crate) struct BenchArguments {
     /// The seed for all randomness
     #[arg(long, value_parser = seed, default_value = "1")]
     pub(crate) seed: u64,
+    /// The output format: tables, or one JSON line for each of their rows
+    #[arg(long, value_enum, default_value_t)]
+    pub(crate) format: TableFormat,
 }
 
 fn bench_fault() -> impl TypedValueParser<Value = BenchFault> {

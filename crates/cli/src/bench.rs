@@ -1,5 +1,7 @@
 //! `rcsim bench`: measures the speed of simulated clusters on this machine.
 
+mod table;
+
 use rcsim_observe::EventKind;
 use rcsim_runner::{BenchCluster, BenchFault, BenchRun, Keep, Options, Servers};
 use rcsim_scenario::{Action, Entry, Scenario, Span, Target, When};
@@ -10,6 +12,7 @@ use crate::servers::OpenBinaries;
 use crate::source;
 use crate::stopwatch::{Stopwatch, thread_time};
 use crate::terminal::Terminal;
+use table::Printer;
 
 /// The default cluster sizes without clients, and with clients.
 const QUIET: &[u32] = &[6, 50, 200, 1000];
@@ -37,20 +40,21 @@ pub(crate) fn bench(arguments: &BenchArguments, terminal: &Terminal) -> Result<E
     }
     let binaries = OpenBinaries::open(&arguments.servers)?;
     let servers = binaries.servers_for(&Scenario::named("bench"))?;
+    let printer = Printer { terminal, format: arguments.format };
     if !servers.is_empty() {
-        terminal.result(&format!("{}\n", rcsim_explore::BinaryRecord::describe(&binaries.records())))?;
+        printer.text(&format!("{}\n", rcsim_explore::BinaryRecord::describe(&binaries.records())))?;
     }
     match (arguments.faults.as_deref(), arguments.clients) {
-        (Some([]), _) => with_faults(arguments, &BenchFault::ALL, &servers, terminal)?,
-        (Some(faults), _) => with_faults(arguments, faults, &servers, terminal)?,
-        (None, Some(clients)) => under_load(arguments, &servers, clients, terminal)?,
+        (Some([]), _) => with_faults(arguments, &BenchFault::ALL, &servers, printer)?,
+        (Some(faults), _) => with_faults(arguments, faults, &servers, printer)?,
+        (None, Some(clients)) => under_load(arguments, &servers, clients, printer)?,
         (None, None) => {
-            quiet(arguments, &servers, terminal)?;
+            quiet(arguments, &servers, printer)?;
             if arguments.nodes.is_none() && servers.is_empty() {
-                terminal.result("\n")?;
-                with_faults(arguments, &BenchFault::ALL, &servers, terminal)?;
+                printer.text("\n")?;
+                with_faults(arguments, &BenchFault::ALL, &servers, printer)?;
             } else if arguments.nodes.is_none() {
-                whole_runs(arguments.seed, &servers, terminal)?;
+                whole_runs(arguments.seed, &servers, printer)?;
             }
         }
     }
@@ -62,18 +66,17 @@ fn with_faults(
     arguments: &BenchArguments,
     faults: &[BenchFault],
     servers: &Servers,
-    terminal: &Terminal,
+    printer: Printer<'_>,
 ) -> Result<(), CommandError> {
-    let row = |[nodes, fault, ms, factor, events, messages, reports, saves]: [String; 8]| {
+    let row = |[nodes, fault, ms, factor, events, messages, reports, saves]: &[String; 8]| {
         format!(
             "{nodes:>6}  {fault:<15} {ms:>8} {factor:>7} {events:>10} {messages:>9} {reports:>10} {saves:>7}\n"
         )
     };
     // The processor time of binaries is not that of this thread.
     let (sizes, unit) = if servers.is_empty() { (FAULTY, "cpu ms") } else { (LOADED, "wall ms") };
-    terminal.result(&row(
-        ["nodes", "fault", unit, "x idle", "events", "messages", "reports", "saves"].map(str::to_owned)
-    ))?;
+    let names = ["nodes", "fault", unit, "x idle", "events", "messages", "reports", "saves"];
+    let table = printer.table("faults", names, row)?;
     for &nodes in arguments.nodes.as_deref().unwrap_or(sizes) {
         let mut idle_ms = None;
         for fault in [BenchFault::Idle].iter().chain(faults) {
@@ -89,7 +92,7 @@ fn with_faults(
                 watch.millis()
             };
             let count = |kind: EventKind| run.coverage.get(kind.name()).unwrap_or(&0).to_string();
-            terminal.result(&row([
+            table.row(&[
                 nodes.to_string(),
                 fault.name().to_owned(),
                 format!("{ms:.0}"),
@@ -98,15 +101,15 @@ fn with_faults(
                 run.messages.to_string(),
                 count(EventKind::FailureReport),
                 count(EventKind::ConfigSaved),
-            ]))?;
+            ])?;
         }
     }
     Ok(())
 }
 
-fn quiet(arguments: &BenchArguments, servers: &Servers, terminal: &Terminal) -> Result<(), CommandError> {
+fn quiet(arguments: &BenchArguments, servers: &Servers, printer: Printer<'_>) -> Result<(), CommandError> {
     let names = ["nodes", "virtual s", "wall ms", "events", "messages", "events/s", "virtual s/s"];
-    terminal.result(&line(&names.map(str::to_owned)))?;
+    let table = printer.table("idle", names, line)?;
     let (sizes, slowdown) = if servers.is_empty() { (QUIET, 1) } else { (QUIET_BINARIES, BINARY_SLOWDOWN) };
     for &nodes in arguments.nodes.as_deref().unwrap_or(sizes) {
         let seconds = arguments.seconds.unwrap_or(default_seconds(nodes) / slowdown);
@@ -115,7 +118,7 @@ fn quiet(arguments: &BenchArguments, servers: &Servers, terminal: &Terminal) -> 
             cluster.run(WARM_UP_MS);
         }
         let (run, wall_ms) = measure(&mut cluster, seconds)?;
-        terminal.result(&line(&[
+        table.row(&[
             nodes.to_string(),
             seconds.to_string(),
             format!("{wall_ms:.1}"),
@@ -123,7 +126,7 @@ fn quiet(arguments: &BenchArguments, servers: &Servers, terminal: &Terminal) -> 
             run.messages.to_string(),
             per_second(run.events, wall_ms),
             format!("{:.1}", f64::from(seconds) / (wall_ms / 1000.0).max(1e-9)),
-        ]))?;
+        ])?;
     }
     Ok(())
 }
@@ -132,16 +135,16 @@ fn under_load(
     arguments: &BenchArguments,
     servers: &Servers,
     clients: u32,
-    terminal: &Terminal,
+    printer: Printer<'_>,
 ) -> Result<(), CommandError> {
     let names = ["nodes", "clients", "virtual s", "wall ms", "operations", "operations/s", "events/s"];
-    terminal.result(&line(&names.map(str::to_owned)))?;
+    let table = printer.table("clients", names, line)?;
     for &nodes in arguments.nodes.as_deref().unwrap_or(LOADED) {
         let mut cluster = BenchCluster::with_servers(nodes, clients, arguments.seed, servers)?;
         cluster.run(WARM_UP_MS);
         let seconds = arguments.seconds.unwrap_or(5);
         let (run, wall_ms) = measure(&mut cluster, seconds)?;
-        terminal.result(&line(&[
+        table.row(&[
             nodes.to_string(),
             clients.to_string(),
             seconds.to_string(),
@@ -149,22 +152,23 @@ fn under_load(
             run.operations.to_string(),
             per_second(run.operations, wall_ms),
             per_second(run.events, wall_ms),
-        ]))?;
+        ])?;
     }
     Ok(())
 }
 
 /// Measures runs as a sweep makes them: with the start of all processes, the clients and the checkers.
-fn whole_runs(first_seed: u64, servers: &Servers, terminal: &Terminal) -> Result<(), CommandError> {
-    let row = |[name, seeds, virtual_s, wall_ms, rate]: [&str; 5]| {
+fn whole_runs(first_seed: u64, servers: &Servers, printer: Printer<'_>) -> Result<(), CommandError> {
+    let row = |[name, seeds, virtual_s, wall_ms, rate]: &[String; 5]| {
         format!("{name:<24}  {seeds:>5}  {virtual_s:>13}  {wall_ms:>11}  {rate:>7}\n")
     };
-    terminal
-        .result(&format!("\n{}", row(["scenario", "seeds", "virtual s/run", "wall ms/run", "runs/s"])))?;
+    printer.text("\n")?;
+    let table =
+        printer.table("runs", ["scenario", "seeds", "virtual s/run", "wall ms/run", "runs/s"], row)?;
     let mut cases = vec![("a failover, no clients", plain_failover(), FAILOVER_SEEDS)];
     for (name, seeds) in WHOLE_RUNS {
         let (scenario, _) =
-            source::scenario(&source::embedded(name), &ScenarioArguments::default(), terminal)?;
+            source::scenario(&source::embedded(name), &ScenarioArguments::default(), printer.terminal)?;
         cases.push((name, scenario, seeds));
     }
     for (name, scenario, seeds) in cases {
@@ -176,8 +180,8 @@ fn whole_runs(first_seed: u64, servers: &Servers, terminal: &Terminal) -> Result
         }
         let wall_ms = watch.millis() / seeds as f64;
         let virtual_s = (sim_ns / seeds / 1_000_000_000).to_string();
-        let (wall_ms, rate) = (format!("{wall_ms:.1}"), format!("{:.2}", 1000.0 / wall_ms));
-        terminal.result(&row([name, &seeds.to_string(), &virtual_s, &wall_ms, &rate]))?;
+        let rate = format!("{:.2}", 1000.0 / wall_ms);
+        table.row(&[name.to_owned(), seeds.to_string(), virtual_s, format!("{wall_ms:.1}"), rate])?;
     }
     Ok(())
 }

@@ -22,7 +22,7 @@ pub(crate) fn bugs(arguments: &BugsArguments, terminal: &Terminal) -> Result<Exi
         return by_version::table_of_versions(arguments.format == TableFormat::Json, terminal);
     }
     if !arguments.set.is_empty() {
-        return by_version::left_with(&arguments.set, terminal);
+        return by_version::left_with(&arguments.set, arguments.format == TableFormat::Json, terminal);
     }
     let one = match &arguments.id {
         None => None,

@@ -7,7 +7,8 @@ use std::path::{Path, PathBuf};
 
 use rcsim_protocol::SharedSort;
 use rcsim_report::checks::{Check, FailedCheck};
-use rcsim_scenario::Severity;
+use rcsim_scenario::{Diagnostic, Diagnostics, Severity};
+use serde_json::{Value, json};
 
 use crate::arguments::{CheckArguments, CheckFormat};
 use crate::exit::{CommandError, Exit};
@@ -28,47 +29,100 @@ pub(crate) fn check(arguments: &CheckArguments, terminal: &Terminal) -> Result<E
     if files.is_empty() {
         return Err(CommandError::Message("the given paths contain no .json file".to_owned()));
     }
-    let (mut wrong, mut checks) = (0, Vec::new());
+    let mut checked = Vec::new();
     for file in &files {
-        let state = check_file(file, arguments.format, &mut checks, terminal)?;
-        wrong += u32::from(state == "error");
-        let is_shown = state == "error" || terminal.level.is_some();
+        let file = CheckedFile::of(file, terminal)?;
+        let is_shown = file.state() == ERROR || terminal.level.is_some();
         if is_shown && arguments.format == CheckFormat::Human {
-            terminal.result(&format!("{state:<7}  {}\n", file.display()))?;
+            terminal.result(&format!("{:<7}  {}\n", file.state(), file.name))?;
+        }
+        checked.push(file);
+    }
+    let exit = if checked.iter().any(|file| file.state() == ERROR) { Exit::Usage } else { Exit::Done };
+    match arguments.format {
+        CheckFormat::Human => {}
+        CheckFormat::Json => {
+            let files = Value::from_iter(checked.iter().map(CheckedFile::to_json));
+            terminal.exact(&format!("{}\n", json!({ "exit": exit.code(), "files": files })))?;
+        }
+        CheckFormat::Junit | CheckFormat::Github => {
+            let is_junit = arguments.format == CheckFormat::Junit;
+            let all = Vec::from_iter(checked.iter().flat_map(|file| file.checks(is_junit)));
+            terminal.exact(&checks::written(is_junit, "rcsim check", &all))?;
         }
     }
-    if arguments.format != CheckFormat::Human {
-        let is_junit = arguments.format == CheckFormat::Junit;
-        terminal.exact(&checks::written(is_junit, "rcsim check", &checks))?;
-    }
-    Ok(if wrong == 0 { Exit::Done } else { Exit::Usage })
+    Ok(exit)
 }
 
-/// `ok`, `warning` or `error`. What is wrong is added to the checks.
-fn check_file(
-    path: &Path,
-    format: CheckFormat,
-    checks: &mut Vec<Check>,
-    terminal: &Terminal,
-) -> Result<&'static str, CommandError> {
-    let name = path.display().to_string();
-    let text = match source::readable(found(path)?, &Default::default(), terminal) {
-        Err(CommandError::AlreadyPrinted) => {
-            let message = "the file cannot be imported: see the messages on standard error".to_owned();
-            let failure = Some(FailedCheck { kind: "import".to_owned(), message, details: String::new() });
-            checks.push(Check { name: name.clone(), file: Some(name), failure, ..Check::default() });
-            return Ok("error");
+const ERROR: &str = "error";
+const NOT_IMPORTED: &str = "the file cannot be imported: see the messages on standard error";
+
+struct CheckedFile {
+    name: String,
+    /// `None` if it has another format, and cannot be imported.
+    diagnostics: Option<Diagnostics>,
+}
+
+impl CheckedFile {
+    /// Reads the file, and prints its diagnostics.
+    fn of(path: &Path, terminal: &Terminal) -> Result<CheckedFile, CommandError> {
+        let name = path.display().to_string();
+        let text = match source::readable(found(path)?, &Default::default(), terminal) {
+            Err(CommandError::AlreadyPrinted) => return Ok(CheckedFile { name, diagnostics: None }),
+            text => text?,
+        };
+        let (_, diagnostics) = source::diagnosed(&text, &rcsim_runner::vocabulary(), &[]);
+        source::show(&diagnostics, terminal);
+        Ok(CheckedFile { name, diagnostics: Some(diagnostics) })
+    }
+
+    /// `ok`, `warning` or `error`.
+    fn state(&self) -> &'static str {
+        let Some(diagnostics) = &self.diagnostics else { return ERROR };
+        diagnostics.iter().map(|diagnostic| diagnostic.severity).min().map_or("ok", severity_word)
+    }
+
+    fn checks(&self, is_junit: bool) -> Vec<Check> {
+        if let Some(diagnostics) = &self.diagnostics {
+            return checks::of_file(is_junit, &self.name, diagnostics);
         }
-        text => text?,
-    };
-    let (_, diagnostics) = source::diagnosed(&text, &rcsim_runner::vocabulary(), &[]);
-    source::show(&diagnostics, terminal);
-    checks.extend(checks::of_file(format == CheckFormat::Junit, &name, &diagnostics));
-    Ok(match diagnostics.iter().map(|diagnostic| diagnostic.severity).min() {
-        Some(Severity::Error) => "error",
-        Some(Severity::Warning) => "warning",
-        None => "ok",
+        let failure = FailedCheck {
+            kind: "import".to_owned(),
+            message: NOT_IMPORTED.to_owned(),
+            details: String::new(),
+        };
+        let name = self.name.clone();
+        vec![Check { file: Some(name.clone()), name, failure: Some(failure), ..Check::default() }]
+    }
+
+    fn to_json(&self) -> Value {
+        let messages = match &self.diagnostics {
+            Some(all) => Value::from_iter(all.iter().map(|diagnostic| message_json(all, diagnostic))),
+            None => json!([{ "severity": ERROR, "message": NOT_IMPORTED }]),
+        };
+        json!({ "file": self.name, "state": self.state(), "messages": messages })
+    }
+}
+
+fn message_json(all: &Diagnostics, diagnostic: &Diagnostic) -> Value {
+    let (file, line, column) = all.position(diagnostic);
+    json!({
+        "severity": severity_word(diagnostic.severity),
+        "code": diagnostic.code.id,
+        "message": diagnostic.message,
+        "help": diagnostic.help,
+        "file": file,
+        "line": line,
+        "column": column,
+        "pointer": diagnostic.pointer,
     })
+}
+
+const fn severity_word(severity: Severity) -> &'static str {
+    match severity {
+        Severity::Error => ERROR,
+        Severity::Warning => "warning",
+    }
 }
 
 /// What `rcsim run` would run. A path that is not text can only be a file.

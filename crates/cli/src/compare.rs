@@ -105,7 +105,7 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
         ExploreFormat::Human => TableFormat::Human,
         ExploreFormat::Json => TableFormat::Json,
         ExploreFormat::Junit | ExploreFormat::Github => {
-            let message = "a comparison has no verdict to report: use --format human or json";
+            let message = "a comparison has no verdict to report: use --format text or json";
             return Err(CommandError::Message(message.to_owned()));
         }
     };

@@ -1,7 +1,8 @@
 //! `rcsim diff`: compares two runs.
 
-use rcsim_explore::difference::part;
+use rcsim_explore::difference::part_until;
 use rcsim_report::{Difference, Interest};
+use rcsim_scenario::Span;
 
 use crate::arguments::{DiffArguments, RunArguments, ScenarioArguments, ServerArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
@@ -28,6 +29,7 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
             scenario: Some(name.to_owned()),
             common: common.clone(),
             servers: chosen.clone(),
+            until: arguments.until,
             ..RunArguments::default()
         };
         Ok::<_, CommandError>((
@@ -46,7 +48,7 @@ pub(crate) fn diff(arguments: &DiffArguments, terminal: &Terminal) -> Result<Exi
     let (other_servers, other, other_seed, other_command) =
         run(other, &other_source, &others, &arguments.servers.replaced_by(&arguments.other_servers))?;
     let sides = [(&one, one_seed, &one_servers), (&other, other_seed, &other_servers)];
-    let parted = part(sides)?;
+    let parted = part_until(sides, arguments.until.map(Span::as_nanos))?;
     let states = parted.states(sides);
     let difference = Difference {
         runs: [(&one_command, &parted.runs[0]), (&other_command, &parted.runs[1])],

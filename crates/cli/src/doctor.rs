@@ -4,7 +4,7 @@ use std::path::Path;
 
 use rcsim_doctor::{COLLECT_SCRIPT, ClusterState, Input, Layout, ShownRepairs, report_with};
 
-use crate::arguments::{DoctorArguments, NodesArguments};
+use crate::arguments::{DoctorArguments, NodesArguments, TableFormat};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::source;
@@ -22,8 +22,16 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
     let clusters: Vec<ClusterState> =
         clusters(&arguments.files)?.into_iter().map(ClusterState::named_by_id).collect();
     let number = usize::from(arguments.repair.unwrap_or(1));
-    let repairs = if arguments.all { ShownRepairs::All } else { ShownRepairs::Only(number) };
-    let (text, count) = report_with(&clusters, Layout { width: terminal.screen_width(), repairs });
+    let is_json = arguments.format == TableFormat::Json;
+    let shows_all = arguments.all || (is_json && arguments.repair.is_none());
+    let repairs = if shows_all { ShownRepairs::All } else { ShownRepairs::Only(number) };
+    let (text, count) = if is_json {
+        let (object, count) = rcsim_doctor::to_json(&clusters, repairs);
+        (format!("{object}\n"), count)
+    } else {
+        let (text, count) = report_with(&clusters, Layout { width: terminal.screen_width(), repairs });
+        (rcsim_report::escape::in_lines(&text).to_string(), count)
+    };
     if arguments.repair.is_some() && number > count {
         return Err(CommandError::Message(format!(
             "there is no repair {number}: doctor has {} for this input; leave out --repair",
@@ -31,7 +39,7 @@ pub(crate) fn doctor(arguments: &DoctorArguments, terminal: &Terminal) -> Result
         )));
     }
     // `result` would break a quoted part of a command that is wider than the terminal, and so change the command.
-    terminal.exact(&rcsim_report::escape::in_lines(&text))?;
+    terminal.exact(&text)?;
     Ok(Exit::Done)
 }
 

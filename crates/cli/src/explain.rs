@@ -31,7 +31,8 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let (scenario, seed) = programs::scenario(&source, &arguments.common, &arguments.program, terminal)?;
     let (servers, scenario) = servers::with_plan(&arguments.servers, scenario, seed)?;
     let known_weaknesses = arguments.known_weaknesses.into();
-    let options = Options { keep: Keep::All, known_weaknesses, ..Options::seeded(seed) };
+    let until_ns = arguments.until.map(|until| until.as_nanos());
+    let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
     let interrupted = interrupt::flag();
     let mut states = NodeStates::default();
     let go_on = || !interrupted.load(Ordering::Relaxed);
@@ -59,6 +60,7 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
                 scenario: arguments.scenario.clone(),
                 program: arguments.program.clone(),
                 common: arguments.common.clone(),
+                until: arguments.until,
                 servers: arguments.servers.clone(),
                 known_weaknesses: arguments.known_weaknesses,
                 ..RunArguments::default()

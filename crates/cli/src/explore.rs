@@ -13,7 +13,7 @@ use rcsim_explore::{
 use rcsim_protocol::phrases::counted_with_commas;
 use rcsim_report::shell;
 use rcsim_runner::Servers;
-use rcsim_scenario::Scenario;
+use rcsim_scenario::{Scenario, Span};
 
 use crate::arguments::{BuildArguments, ExploreArguments, ExploreFormat, MergeArguments, ServerArguments};
 use crate::exit::{CommandError, Exit};
@@ -216,6 +216,7 @@ fn prepare(
         known_weaknesses: arguments.known_weaknesses.into(),
         requires_judged: arguments.require_judged,
         requires_same: arguments.require_same,
+        until_ns: arguments.until.map(Span::as_nanos),
         binaries: records,
         baseline,
     };
@@ -279,6 +280,7 @@ fn check_same_sweep(
         (stored.known_weaknesses != given.known_weaknesses, "--known-weaknesses"),
         (stored.requires_judged != given.requires_judged, "--require-judged"),
         (stored.requires_same != given.requires_same, "--require-same"),
+        (stored.until_ns != given.until_ns, "--until"),
     ];
     let different: Vec<&str> = parts.iter().filter(|(differs, _)| *differs).map(|(_, name)| *name).collect();
     if different.is_empty() {

@@ -6,7 +6,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use rcsim_lab::exercise::{Answer, Grade, Grader};
+use rcsim_lab::exercise::{self, Answer, Grade, Grader};
 use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
 use rcsim_report::escape::in_line;
@@ -26,7 +26,7 @@ type HandedIn = (PathBuf, Result<(), String>);
 
 /// Prints a line for each answer. An invalid answer is refused, and does not keep the others from their grades.
 pub(crate) fn grade(arguments: &GradeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let source = source::find(Some(&arguments.exercise))?;
+    let source = source::find(Some(exercise_name(&arguments.exercise)?))?;
     if Answer::saved(&source.text).is_some() {
         return Err(CommandError::Message(format!("{} is an answer; name the exercise first", source.name)));
     }
@@ -60,6 +60,20 @@ pub(crate) fn grade(arguments: &GradeArguments, terminal: &Terminal) -> Result<E
         Some(payload) => resume_unwind(payload),
         None => Ok(Exit::Judged(verdict)),
     }
+}
+
+/// A number stands for a built-in exercise, unless a file has that name. Such a file may be a changed copy.
+fn exercise_name(typed: &str) -> Result<&str, CommandError> {
+    let Ok(number) = typed.parse() else { return Ok(typed) };
+    if Path::new(typed).is_file() || Path::new(&format!("{typed}.json")).is_file() {
+        return Ok(typed);
+    }
+    exercise::numbered(number).ok_or_else(|| {
+        let last = exercise::BUILT_IN.len();
+        CommandError::Message(format!(
+            "there is no exercise {number}; the built-in exercises are 1 to {last}"
+        ))
+    })
 }
 
 fn handed_in(paths: &[PathBuf]) -> Result<Vec<HandedIn>, CommandError> {

@@ -3,12 +3,14 @@
 
 mod screen;
 
+use clap::ValueEnum;
 use rcsim_observe::{Event, EventKind};
 use rcsim_protocol::settings::{Changeable, Directive, DirectiveEffect, Release, Releases, Unit};
 use rcsim_protocol::{Change, Model, Settings};
 use rcsim_scenario::action_aliases;
+use serde_json::{Value, json};
 
-use crate::arguments::{Catalogue, ListArguments};
+use crate::arguments::{Catalogue, ListArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
 use crate::{evidence, faults, library, lookup};
@@ -28,13 +30,22 @@ impl ListEntry {
         let more = if self.more.is_empty() { String::new() } else { format!("\n{}\n", self.more.trim_end()) };
         format!("{}\n{more}", self.sentence)
     }
+
+    fn to_json(&self) -> Value {
+        json!({ "id": self.id, "description": self.sentence, "details": self.more.trim_end() })
+    }
 }
 
 /// Prints a list, or one of its entries.
 pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     let width = terminal.report_width();
+    let is_json = arguments.format == TableFormat::Json;
     let Some(what) = arguments.what else {
-        terminal.result(&screen::catalogues(width))?;
+        if is_json {
+            print_json(&catalogues(), terminal)?;
+        } else {
+            terminal.result(&screen::catalogues(width))?;
+        }
         return Ok(Exit::Done);
     };
     let mut entries = entries(what);
@@ -48,6 +59,11 @@ pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exi
             )));
         }
     }
+    if is_json {
+        let chosen = arguments.explain.as_ref().map(|id| find(&entries, singular(what), id)).transpose()?;
+        print_json(chosen.map_or(&entries[..], std::slice::from_ref), terminal)?;
+        return Ok(Exit::Done);
+    }
     let text = match (&arguments.explain, terminal.size()) {
         (Some(id), _) => lookup::wrapped(
             &explain(&entries, singular(what), id)?,
@@ -58,6 +74,20 @@ pub(crate) fn list(arguments: &ListArguments, terminal: &Terminal) -> Result<Exi
     };
     terminal.result(&text)?;
     Ok(Exit::Done)
+}
+
+fn print_json(entries: &[ListEntry], terminal: &Terminal) -> Result<(), CommandError> {
+    terminal.exact(&format!("{:#}\n", Value::from_iter(entries.iter().map(ListEntry::to_json))))
+}
+
+/// An entry for each list.
+fn catalogues() -> Vec<ListEntry> {
+    let entry = |catalogue: &Catalogue| {
+        let value = catalogue.to_possible_value()?;
+        let sentence = value.get_help()?.to_string();
+        Some(ListEntry { id: value.get_name().to_owned(), sentence, more: String::new() })
+    };
+    Catalogue::value_variants().iter().filter_map(entry).collect()
 }
 
 const fn singular(catalogue: Catalogue) -> &'static str {
@@ -91,11 +121,14 @@ fn overview(entries: &[ListEntry]) -> String {
 }
 
 fn explain(entries: &[ListEntry], one: &str, id: &str) -> Result<String, CommandError> {
-    let found = entries.iter().find(|entry| entry.id.eq_ignore_ascii_case(id));
-    let unknown =
-        || CommandError::Message(format!("there is no {one} {id}; `rcsim list {one}s --all` lists them"));
-    let entry = found.ok_or_else(unknown)?;
+    let entry = find(entries, one, id)?;
     Ok(format!("{}\n{}", entry.id, entry.details()))
+}
+
+fn find<'a>(entries: &'a [ListEntry], one: &str, id: &str) -> Result<&'a ListEntry, CommandError> {
+    entries.iter().find(|entry| entry.id.eq_ignore_ascii_case(id)).ok_or_else(|| {
+        CommandError::Message(format!("there is no {one} {id}; `rcsim list {one}s --all` lists them"))
+    })
 }
 
 fn scenarios() -> Vec<ListEntry> {

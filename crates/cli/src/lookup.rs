@@ -1,21 +1,29 @@
 //! `rcsim lookup`: explains any code or name that rcsim prints. A code may have several meanings, such as `EL-11`; all
-//! are printed, each with its kind.
+//! are printed, each with its kind. Anything else is searched for in their texts.
 
+mod answer;
+mod exit_codes;
+mod ids;
 mod rule_book;
+mod search;
+mod terms;
 
-use rcsim_observe::{LossCause, Verdict};
+use rcsim_observe::LossCause;
 use rcsim_protocol::{Model, Rule, Settings, SharedSort};
 use rcsim_report::long_line::{command_lines, json_lines};
-use rcsim_report::{verdict_word, wrap};
+use rcsim_report::{Interest, wrap};
 use rcsim_scenario::{CODES, action_word, nearest};
+use serde_json::{Value, json};
 
-use crate::arguments::{Catalogue, LookupArguments};
+use crate::arguments::{Catalogue, LookupArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
 use crate::terminal::Terminal;
 use crate::{bugs, evidence, layout, list, rules, source};
+use answer::{Answer, Meaning};
 
 /// Examples of each kind of code, with the kind and its list.
-const KINDS: [(&str, &str); 12] = [
+const KINDS: [(&str, &str); 17] = [
+    ("epoch, judged", "a term of Redis Cluster or of reports"),
     ("S10, L4", "an invariant (rcsim list invariants)"),
     ("W-EL-05, tied-sort", "a known weakness or bug of real servers (rcsim bugs)"),
     ("RC0207", "an error or warning about a file (rcsim list errors)"),
@@ -24,6 +32,10 @@ const KINDS: [(&str, &str); 12] = [
     ("cluster-node-timeout", "a setting of redis.conf (rcsim list settings)"),
     ("valkey-9.1", "a server version (rcsim list versions)"),
     ("zone-loss", "a built-in scenario (rcsim list scenarios)"),
+    ("expect-1-late, crash-1", "the ID of an expectation or of a timeline entry"),
+    ("redis-conf", "a key in scenario files"),
+    ("review, ran-twice", "an outcome, a rule or a fault of `rcsim test`"),
+    ("master-hangs", "a situation, a workload or a check of `rcsim test-client`"),
     ("3, inconclusive", "an exit code or a verdict"),
     ("isolated-master", "a cause of lost writes, or another exemption"),
     ("EL-14, DV-8", "a rule of the rule book: how a server behaves"),
@@ -32,46 +44,6 @@ const KINDS: [(&str, &str); 12] = [
 
 /// A longer text before a colon is the start of a sentence, not a label. In bytes.
 const LONGEST_LABEL: usize = 19;
-
-/// Each exit code with its verdict, if it has one, and its meaning (`docs/exit-codes.md`).
-const EXIT_CODES: [(&str, Option<&str>, &str); 9] = [
-    (
-        "0",
-        Some("passed"),
-        "No invariant was violated, apart from known weaknesses and expected findings, and every expectation was \
-         met. Invariants may still be unjudged, writes lost or the cluster down: see the lines below the verdict.",
-    ),
-    (
-        "1",
-        Some("violated"),
-        "A safety invariant was violated, a server binary crashed, or an expectation of the scenario was not met.",
-    ),
-    ("2", None, "The command line or the scenario is invalid, or a server binary cannot be simulated."),
-    (
-        "3",
-        Some("liveness"),
-        "The faults ended, but the cluster did not recover in time. Or it missed the deadline of an `eventually` \
-         expectation.",
-    ),
-    ("4", Some("nondeterministic"), "Two runs of the same input differed. This is a bug in rcsim."),
-    (
-        "5",
-        Some("inconclusive"),
-        "The run did not test what it should: a fault had no effect, an expected event never happened or \
-         cannot be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The \
-         verdict line names the cause. JSON calls this verdict \"vacuous\". From `rcsim test` it means that there is no \
-         certain bug: the findings are for a person to review, or the program only gave up or depends on what Redis does \
-         not guarantee.",
-    ),
-    (
-        "6",
-        Some("unknown"),
-        "A budget ran out before there was a verdict, so repeat the command with a larger one. Or a linearizability \
-         check reached its step limit.",
-    ),
-    ("70", None, "rcsim has a bug. Please report it, with the last lines of the output."),
-    ("130", None, "The command was interrupted by Ctrl-C. The finished results were written."),
-];
 
 /// The lists of `rcsim list` whose entries can be looked up, and the kind of their entries.
 const LISTS: [(Catalogue, &str); 5] = [
@@ -85,30 +57,51 @@ const LISTS: [(Catalogue, &str); 5] = [
 /// Prints all meanings of each code; without a code, the kinds of codes. Known codes are printed even if others are
 /// unknown.
 pub(crate) fn lookup(arguments: &LookupArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
+    let is_json = arguments.format == TableFormat::Json;
     if arguments.codes.is_empty() {
-        terminal.result(&kinds(terminal.report_width()))?;
+        if is_json {
+            let kinds = KINDS.map(|(examples, kind)| json!({ "kind": kind, "examples": examples }));
+            terminal.exact(&format!("{:#}\n", json!(kinds)))?;
+        } else {
+            terminal.result(&kinds(terminal.report_width()))?;
+        }
+        return Ok(Exit::Done);
     }
-    let (mut exit, mut gap) = (Exit::Done, "");
-    for typed in &arguments.codes {
-        // A code is often copied from a report together with the punctuation around it.
-        let code = typed.trim_matches(|letter: char| !letter.is_alphanumeric());
-        match describe(code) {
-            Some(text) => {
-                terminal.result(&format!("{gap}{}", wrapped(&text, terminal.report_width())))?;
-                gap = "\n";
-            }
-            None => {
-                terminal.error(&format!("unknown code \"{typed}\"; {}", advice(code)));
-                exit = Exit::Usage;
-            }
+    let phrase = arguments.codes.join(" ");
+    let answers = answers(&arguments.codes, &phrase);
+    if is_json {
+        terminal.exact(&format!("{:#}\n", Value::from_iter(answers.iter().map(Answer::to_json))))?;
+    }
+    let mut exit = Exit::Done;
+    let mut gap = "";
+    for answer in &answers {
+        if let Some(error) = answer.error() {
+            terminal.error(&error);
+            exit = Exit::Usage;
+        } else if !is_json {
+            let text = answer.text(terminal.level > Some(Interest::Story));
+            terminal.result(&format!("{gap}{}", wrapped(&text, terminal.report_width())))?;
+            gap = "\n";
         }
     }
     Ok(exit)
 }
 
+/// An answer for each argument, or one for all if they are a phrase that was typed without quotes.
+fn answers<'a>(codes: &'a [String], phrase: &'a str) -> Vec<Answer<'a>> {
+    let each = Vec::from_iter(codes.iter().map(|code| Answer::to(code)));
+    if codes.len() == 1 {
+        return each;
+    }
+    let whole = Answer::to(phrase);
+    let is_phrase = whole.is_known() || (whole.is_quoted() && !each.iter().all(Answer::is_known));
+    if is_phrase { vec![whole] } else { each }
+}
+
 fn kinds(width: usize) -> String {
     let rows = KINDS.map(|(examples, kind)| (examples.to_owned(), kind.to_owned()));
-    let both = "Some codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.";
+    let both = "Any other word or phrase, such as a message from a server's log, is searched for in their texts. Some \
+                codes, such as EL-11, name both a rule and an unrelated weakness. W-EL-11 is always the weakness.";
     format!(
         "{}\n{}\n{}",
         layout::paragraph("`rcsim lookup CODE` explains any of these, in upper or lower case:", width),
@@ -137,32 +130,42 @@ pub(crate) fn wrapped(text: &str, width: usize) -> String {
     text.lines().flat_map(wrap_line).map(|line| line + "\n").collect()
 }
 
-/// All meanings of a code, as text; `None` if it has none.
-fn describe(code: &str) -> Option<String> {
-    let (rule, bug) = (rule_book::find(code), rcsim_runner::bug(code));
-    let mut meanings: Vec<String> = Vec::new();
-    meanings.extend(rule.as_ref().map(rule_book::BookRule::describe));
-    meanings.extend(bug.map(bugs::explain));
-    meanings.extend(Rule::named(&code.to_ascii_lowercase()).map(|rule| rules::in_full(rule.describe())));
-    meanings.extend(LISTS.into_iter().filter_map(|(catalogue, kind)| listed(catalogue, kind, code)));
-    meanings.extend(
-        [diagnostic(code), loss_cause(code).or_else(|| evidence::describe_exemption(code)), exit_code(code)]
-            .into_iter()
-            .flatten(),
-    );
+/// All meanings of a code.
+fn meanings(code: &str) -> Vec<Meaning> {
+    let mut entries: Vec<String> = Vec::new();
+    entries.extend(rule_book::find(code).map(|rule| rule.describe()));
+    entries.extend(rcsim_runner::bug(code).map(bugs::explain));
+    entries.extend(Rule::named(&code.to_ascii_lowercase()).map(|rule| rules::in_full(rule.describe())));
+    entries.extend(LISTS.into_iter().filter_map(|(catalogue, kind)| listed(catalogue, kind, code)));
+    entries.extend(diagnostic(code));
+    entries.extend(loss_cause(code).or_else(|| evidence::describe_exemption(code)));
+    let mut meanings = Vec::from_iter(entries.iter().map(|entry| Meaning::read(entry)));
+    meanings.extend(exit_codes::find(code));
     let expected = rcsim_runner::EXPECTED_RESULTS.iter().find(|it| it.id.eq_ignore_ascii_case(code));
-    meanings.extend(expected.map(|it| format!("{}: a check of generated plans\n{}\n", it.id, it.sentence)));
+    meanings.extend(
+        expected.map(|it| Meaning::new(it.id, "a check of generated plans", &format!("{}\n", it.sentence))),
+    );
     let scenario = source::built_in(code).map(|found| list::scenario(&found));
-    meanings.extend(scenario.map(|entry| format!("{}: a built-in scenario\n{}", entry.id, entry.details())));
-    let preface = match (meanings.len(), &rule, bug) {
-        (0, ..) => return None,
-        (_, Some(rule), Some(bug)) => {
+    meanings.extend(scenario.map(|entry| Meaning::new(&entry.id, "a built-in scenario", &entry.details())));
+    meanings.extend(terms::find(code));
+    meanings.extend(ids::find(code));
+    meanings.extend(ids::words().into_iter().filter(|word| word.id.eq_ignore_ascii_case(code)));
+    // Most keys are named after an action or a term, and would only repeat it.
+    if meanings.is_empty() {
+        meanings.extend(terms::scenario_keys().into_iter().filter(|key| key.id.eq_ignore_ascii_case(code)));
+    }
+    meanings
+}
+
+/// The sentence before several meanings.
+fn preface(code: &str, count: usize) -> String {
+    match (rule_book::find(code), rcsim_runner::bug(code)) {
+        (Some(rule), Some(bug)) => {
             format!("{} names two different things: a rule, and {}.\n\n", rule.id, bugs::kind_and_id(bug))
         }
-        (1, ..) => String::new(),
-        (count, ..) => format!("{code} has {count} meanings.\n\n"),
-    };
-    Some(preface + &meanings.join("\n") + &lookalike_note(code))
+        _ if count > 1 => format!("{code} has {count} meanings.\n\n"),
+        _ => String::new(),
+    }
 }
 
 fn listed(catalogue: Catalogue, kind: &str, code: &str) -> Option<String> {
@@ -189,15 +192,6 @@ fn loss_cause(code: &str) -> Option<String> {
     let exemption = evidence::describe_exemption(code).unwrap_or_default();
     let evidence = exemption.split_once('\n').map_or("", |(_, evidence)| evidence);
     Some(format!("{}: a cause of lost writes\n{}\n{evidence}", cause.word(), cause.sentence()))
-}
-
-fn exit_code(code: &str) -> Option<String> {
-    let code = code.to_ascii_lowercase();
-    let code = if code == Verdict::Vacuous.name() { verdict_word(Verdict::Vacuous) } else { &code };
-    let (number, verdict, meaning) =
-        EXIT_CODES.iter().find(|(number, verdict, _)| *number == code || *verdict == Some(code))?;
-    let verdict = verdict.map(|verdict| format!(", for the verdict \"{verdict}\"")).unwrap_or_default();
-    Some(format!("{number}: an exit code{verdict}\n{meaning}\n"))
 }
 
 /// The rule `EL-5` and the weakness `EL-05` differ only in a zero, so each mentions the other.
@@ -249,10 +243,15 @@ fn known_codes() -> Vec<String> {
         .chain(CODES.iter().map(|code| code.id))
         .chain(LossCause::ALL.iter().map(|(_, word, _)| *word))
         .chain(evidence::exemptions(None))
-        .chain(EXIT_CODES.iter().flat_map(|(number, verdict, _)| verdict.iter().copied().chain([*number])));
+        .chain(exit_codes::names());
     let listed = LISTS.into_iter().flat_map(|(catalogue, _)| list::entries(catalogue)).map(|entry| entry.id);
     let weaknesses = rcsim_runner::bugs().filter(|bug| bug.is_weakness()).map(|bug| format!("W-{}", bug.id));
-    words.map(str::to_owned).chain(listed).chain(weaknesses).collect()
+    words
+        .map(str::to_owned)
+        .chain(listed)
+        .chain(weaknesses)
+        .chain(terms::all().into_iter().map(|term| term.id))
+        .collect()
 }
 
 #[cfg(test)]
@@ -263,9 +262,14 @@ mod tests {
 
     use super::*;
 
+    /// The text of a code that has a meaning.
+    fn describe(code: &str) -> Option<String> {
+        (!meanings(code).is_empty()).then(|| Answer::to(code).text(false))
+    }
+
     fn first_line(code: &str) -> String {
-        let text = describe(code).unwrap_or_else(|| panic!("{code} is not found"));
-        text.lines().next().expect("a line").to_owned()
+        let first = meanings(code).into_iter().next().unwrap_or_else(|| panic!("{code} is not found"));
+        format!("{}: {}", first.id, first.kind)
     }
 
     #[test]
@@ -291,6 +295,24 @@ mod tests {
             ("inconclusive", "5: an exit code"),
             ("cycle-hang", "W-X-71: a known weakness"),
             ("130", "130: an exit code"),
+            ("Epochs", "epoch: a term of Redis Cluster"),
+            ("quorum", "majority: a term of Redis Cluster"),
+            ("config-epoch", "config epoch: a term of Redis Cluster"),
+            ("judged", "judged: a term of rcsim"),
+            ("linearizable", "linearizable: a term of rcsim"),
+            ("fingerprints", "fingerprint: a term of rcsim"),
+            ("no writes", "no writes: a row"),
+            ("busy-script", "busy-script: a reason why slots"),
+            ("wrong-result", "wrong result: an outcome"),
+            ("ttl-lost", "ttl-lost: a rule by which"),
+            ("node-gone", "node-gone: a fault of"),
+            ("already-voted", "already-voted: a reason of the event vote-denied"),
+            ("expect-12-unseen", "expect-12-unseen: an expectation"),
+            ("expect-reply", "expect-reply: an expectation"),
+            ("check-1-2-late", "check-1-2-late: an expectation"),
+            ("power-off-2", "power-off-2: a timeline entry"),
+            ("nemesis-4-crash", "nemesis-4-crash: a random timeline entry"),
+            ("redis-conf", "redis-conf: a key in scenario files (cluster)"),
         ] {
             assert!(first_line(code).starts_with(start), "{code}: {}", first_line(code));
         }
@@ -328,6 +350,7 @@ mod tests {
             ("el5", "did you mean EL-05 or EL-5?"),
             ("promotd", "did you mean promoted?"),
             ("L99", range.as_str()),
+            ("gosip", "did you mean gossip?"),
             ("8", "`rcsim lookup` lists the kinds of codes"),
             ("W", "`rcsim lookup` lists the kinds of codes"),
             ("", "`rcsim lookup` lists the kinds of codes"),
@@ -343,15 +366,6 @@ mod tests {
             wrapped(text, 20),
             "Seen on:  one two\n          three\n\nTry:\n  rcsim run \\\n    a-long-name\n"
         );
-    }
-
-    #[test]
-    fn exit_codes_are_those_of_the_verdicts() {
-        use Verdict::{Liveness, Nondeterministic, Passed, Unknown, Vacuous, Violated};
-        for verdict in [Passed, Violated, Liveness, Nondeterministic, Vacuous, Unknown] {
-            let text = exit_code(verdict.name()).expect("a verdict");
-            assert!(text.starts_with(&format!("{}: ", verdict.exit_code())), "{text}");
-        }
     }
 
     fn read_pages(folder: &Path, text: &mut String) {

@@ -1,6 +1,7 @@
 //! `rcsim plan`: prints the random faults for a seed as a scenario.
 
 use crate::arguments::{BuildArguments, PlanArguments, ProgramArguments};
+use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::servers::OpenBuilds;
 use crate::terminal::Terminal;
@@ -20,9 +21,14 @@ pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exi
     if scenario.nemesis.is_none() {
         terminal.note("this scenario has no nemesis (random faults), so the plan is the same for every seed");
     }
+    let out = arguments.out.as_deref().map(Destination::for_scenario).transpose()?;
     let names = BuildArguments { servers: arguments.servers.clone(), baseline: arguments.baseline.clone() };
     let (builds, _) = OpenBuilds::open(&names)?.with_plan(scenario.clone(), seed)?;
     let text = rcsim_runner::plan_for(&scenario, seed, &builds.patched)?.to_json();
-    terminal.exact(&format!("{}\n", text.trim_end()))?;
+    let text = format!("{}\n", text.trim_end());
+    match out {
+        None => terminal.exact(&text)?,
+        Some(out) => out.write(&text)?,
+    }
     Ok(Exit::Done)
 }

@@ -146,6 +146,7 @@ pub(crate) fn of_one_seed(arguments: &ExploreArguments) -> Vec<String> {
     let mut words = vec!["rcsim".to_owned(), "run".to_owned()];
     words.extend(scenario(arguments.scenario_name()));
     words.extend(changes(&arguments.common));
+    words.extend(arguments.until.iter().flat_map(|until| ["--until".to_owned(), until.to_string()]));
     words.extend(arguments.swarm.then(|| "--swarm".to_owned()));
     words.extend(known_weaknesses(arguments.known_weaknesses));
     words.extend(arguments.require_judged.then(|| "--require-judged".to_owned()));
@@ -347,6 +348,7 @@ mod tests {
             method: Method::Plain,
             known_weaknesses: KnownWeaknesses::Allow,
             requires_judged: false,
+            until_ns: None,
             requires_same: false,
             binaries: Vec::new(),
             baseline: Vec::new(),

@@ -33,7 +33,7 @@ use crate::{advice, checks, debugger, header, interrupt, programs, reproduction,
 pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     if arguments.requests && !matches!(arguments.format, RunFormat::Human | RunFormat::Json) {
         return Err(CommandError::Message(
-            "--requests needs --format human or json; with another format, use --history FILE".to_owned(),
+            "--requests needs --format text or json; with another format, use --history FILE".to_owned(),
         ));
     }
     let source = programs::find_source(

@@ -1,12 +1,14 @@
 //! Finds scenarios: files, standard input, or embedded scenarios.
 
 mod conversion;
+mod other_files;
 
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
 use rcsim_lab::exercise::{self, Answer};
+use rcsim_lab::lesson;
 use rcsim_scenario::{
     Diagnostic, Diagnostics, PublishedPort, Scenario, ScenarioFiles, Severity, Span, TextRange, Vocabulary,
     code, read_limited,
@@ -20,6 +22,8 @@ pub(crate) use conversion::{has_services, of_compose_file, of_fuzzer_file};
 
 /// The seed for scenarios without one.
 const DEFAULT_SEED: u64 = 1;
+/// An error proposes at most this many names.
+const MOST_SUGGESTIONS: usize = 3;
 
 /// The text of a scenario.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -180,11 +184,24 @@ fn not_found(wanted: &str) -> String {
     if Path::new(wanted).is_dir() {
         return format!("{wanted} is a folder; name one scenario file");
     }
-    let hint = match library::resembling(wanted).as_slice() {
+    let similar = wanted.parse().map_or_else(|_| library::resembling(wanted), numbered);
+    let hint = match similar.as_slice() {
         [] => "`rcsim list scenarios` lists the built-in scenarios".to_owned(),
+        names if names.len() > MOST_SUGGESTIONS => {
+            format!(
+                "did you mean {}? `rcsim list scenarios` lists all",
+                names[..MOST_SUGGESTIONS].join(" or ")
+            )
+        }
         names => format!("did you mean {}?", names.join(" or ")),
     };
     format!("there is no file {wanted}, and no built-in scenario of that name; {hint}")
+}
+
+/// The names of the lesson and of the exercise with this number.
+fn numbered(number: u32) -> Vec<&'static str> {
+    let lesson = library::ALL.iter().map(|it| it.name).find(|name| lesson::number_of(name) == Some(number));
+    lesson.into_iter().chain(exercise::numbered(number)).collect()
 }
 
 /// The scenario with the options of the command line applied, and its seed. Prints diagnostics.
@@ -271,6 +288,11 @@ pub(crate) fn diagnosed(
     let files = FilesBeside(Path::new(&source.name).with_file_name(""));
     let (scenario, mut diagnostics) =
         rcsim_scenario::check_with_files(&source.text, &source.name, vocabulary, overrides, Some(&files));
+    if let Some(error) = diagnostics.last().filter(|it| it.code == code::SYNTAX)
+        && let Some(help) = other_files::help(source)
+    {
+        error.help(help);
+    }
     if let Some(Err(message)) = scenario.as_ref().map(rcsim_runner::Steering::check) {
         let start = diagnostics.text_of(0).find("\"include-bugs\"").unwrap_or(0);
         diagnostics.error(code::UNKNOWN_FINDING, TextRange { source: 0, start, end: start }, message);

@@ -16,7 +16,7 @@ pub(crate) fn warn(arguments: &Arguments, typed: &[String], terminal: &Terminal)
 }
 
 fn why_unused(command: &CliCommand, option: &str) -> Option<&'static str> {
-    use CliCommand::{Ablate, Bugs, Check, Explain, Explore, Learn, List, Merge, TestClient};
+    use CliCommand::{Ablate, Bugs, Check, Doctor, Explain, Explore, Learn, List, Merge, TestClient};
     Some(match (command, option) {
         (Explore(it), "depth" | "runs") if !it.exhaustive => "without --exhaustive",
         (Explore(it), "fail-fast" | "shrink-runs") if it.baseline.is_none() => "without --baseline",
@@ -31,10 +31,11 @@ fn why_unused(command: &CliCommand, option: &str) -> Option<&'static str> {
         (Explain(it), "node" | "at") if it.event.is_none() => "without --event",
         (Ablate(it), "budget") if !it.blind => "without --blind",
         (Ablate(it), "out") if it.rules.is_empty() || it.format != AblateFormat::Human => {
-            "here: only a named safeguard with --format human gets a shrunk scenario"
+            "here: only a named safeguard with --format text gets a shrunk scenario"
         }
         (Bugs(it), "seeds" | "jobs") if it.server.is_none() => "without --server",
         (Check(it), "format") if it.explain.is_some() => "with --explain",
+        (Doctor(it), "format") if it.collect => "with --collect",
         (List(it), "all") if it.what.is_none() => "without the name of a list",
         (Learn(it), _) if it.lesson.is_none() => "without a lesson",
         (Learn(it), "ask") if it.format == LessonFormat::Markdown => "with --format markdown",

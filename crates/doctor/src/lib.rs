@@ -14,7 +14,8 @@
 //! | `hazards` | the losses of a repair that only the input shows |
 //! | `repair_scenario` | a repair as a scenario, for the lab |
 //! | `summary` | the first three lines: is it down, why, and what to do first |
-//! | `commands`, `advice`, `report`, `layout`, `words` | the answer as text |
+//! | `commands`, `advice`, `report`, `section`, `words` | the parts of the answer |
+//! | `layout`, `json` | the answer as text, and as JSON |
 
 mod advice;
 mod case;
@@ -26,6 +27,7 @@ mod end_state;
 mod hazards;
 mod health;
 mod input;
+mod json;
 mod keys;
 mod layout;
 mod loss;
@@ -38,6 +40,7 @@ mod repair;
 mod repair_scenario;
 mod report;
 mod risks;
+mod section;
 mod step;
 mod summary;
 mod trial;
@@ -46,5 +49,6 @@ mod words;
 
 pub use cluster_state::ClusterState;
 pub use input::{COLLECT_SCRIPT, Input, PasteError};
+pub use json::to_json;
 pub use layout::{Layout, ShownRepairs};
 pub use report::{report, report_with};

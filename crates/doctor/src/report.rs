@@ -1,4 +1,4 @@
-//! The answer as text: a summary, the nodes, what is wrong, what happens without intervention, and the repairs.
+//! The answer: a summary, the nodes, what is wrong, what happens without intervention, and the repairs.
 
 use rcsim_protocol::phrases::counted;
 use rcsim_report::escape::in_line;
@@ -16,7 +16,8 @@ use crate::prognosis::prognosis;
 use crate::repair::{Bench, Repair};
 use crate::repair_scenario::repair_scenario;
 use crate::risks::risks;
-use crate::summary::{first_remedy, first_step, summary};
+use crate::section::{Section, Topic};
+use crate::summary::{Summary, first_remedy, first_step, summary};
 use crate::view::Source;
 use crate::words::{about, joined, ranges};
 
@@ -27,6 +28,8 @@ const MOST_OPEN_SLOTS: usize = 2_000;
 const COLLECT: &str =
     "`rcsim doctor --collect` prints a read-only script that gathers the missing facts from all nodes";
 const COLLECT_FIRST: &str = "run the script of `rcsim doctor --collect`, and give doctor its output";
+const BY_HAND: &str = "repair it by hand: the cluster is too large to simulate";
+const UNTESTED: &str = "what helps (not simulated)";
 const COLLECT_NEEDS: &str = "the collect script gathers these facts from nodes of version 7.0 or later that answer, if its \
                              user may run EVAL, EVAL_RO, CONFIG GET and ACL LIST";
 const STALE_IMPORTER: &str = "no prognosis and no repair: a node that imports a slot does not learn of its new owner, so \
@@ -39,77 +42,97 @@ pub fn report(clusters: &[ClusterState]) -> String {
 
 /// The answer in this layout, and the most repairs that one cluster has.
 pub fn report_with(clusters: &[ClusterState], layout: Layout) -> (String, usize) {
-    let answers: Vec<_> = clusters.iter().map(|cluster| answer(cluster, layout)).collect();
-    let most = answers.iter().map(|(_, repairs)| repairs.len()).max().unwrap_or(0);
-    let mut parts: Vec<String> = answers.into_iter().map(|(text, _)| text).collect();
-    if clusters.len() > 1 {
-        let heading = format!(
+    let answers = Vec::from_iter(clusters.iter().map(|cluster| Answer::of(cluster, layout.repairs)));
+    let most = answers.iter().map(|answer| answer.repairs.len()).max().unwrap_or(0);
+    let heading = several_clusters(clusters).map(|warning| layout.wrapped("", "", &warning));
+    let texts = clusters.iter().zip(&answers).map(|(cluster, answer)| answer.text(cluster, layout));
+    (Vec::from_iter(heading.into_iter().chain(texts)).join("\n"), most)
+}
+
+/// The warning for an input with more than one cluster.
+pub(crate) fn several_clusters(clusters: &[ClusterState]) -> Option<String> {
+    (clusters.len() > 1).then(|| {
+        format!(
             "The input shows {} clusters that have no node in common, or one cluster before and after it \
              was recreated. Do not join them with CLUSTER MEET: where their slots overlap, one side \
              deletes its keys.",
             clusters.len()
-        );
-        parts.insert(0, layout.wrapped("", "", &heading));
-    }
-    (parts.join("\n"), most)
+        )
+    })
 }
 
 impl ClusterState {
     /// The answer for this cluster, and a scenario that carries out each of its repairs.
     pub fn report_with_repairs(&self) -> (String, Vec<Scenario>) {
-        let (text, repairs) = answer(self, Layout::default());
-        (
-            text,
-            repairs.iter().zip(1..).map(|(repair, number)| repair_scenario(self, repair, number)).collect(),
-        )
+        let answer = Answer::of(self, ShownRepairs::All);
+        let repairs = answer.repairs.iter().zip(1..);
+        let scenarios = repairs.map(|(repair, number)| repair_scenario(self, repair, number)).collect();
+        (answer.text(self, Layout::default()), scenarios)
     }
 }
 
-fn answer(state: &ClusterState, layout: Layout) -> (String, Vec<Repair>) {
-    let mut repairs = Vec::new();
-    let (defects, faults) = (diagnosis(state), health::faults(state));
-    let wrong = [defects.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat();
-    let mut sections = vec![nodes(state, layout), layout.section("about the input", state.notes())];
-    let is_current = state.is_partial() || state.slots_of_unseen_owner().is_empty();
-    sections.push(match wrong.is_empty() {
-        true => all_clear(state, layout),
-        false if is_current => layout.section("what is wrong", &wrong),
-        false => layout.section("what is wrong, if this table is up to date", &wrong),
-    });
-    let warnings = [risks(state), health::warnings(state)].concat();
-    sections.push(layout.section("warnings", &warnings));
-    let has_work = !defects.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
-    let remedy = faults.first().map(first_remedy);
-    sections.push(remedies(faults, has_work, layout));
-    let stray_slots: usize = state.stray_keys.iter().map(|stray| usize::from(stray.slots().len())).sum();
-    let is_too_large =
-        state.nodes.len() > MOST_SIMULATED || state.open_slots.len() + stray_slots > MOST_OPEN_SLOTS;
-    let first = if !is_current {
-        sections.push(layout.wrapped("", "", STALE_IMPORTER));
-        "change nothing yet: give doctor the CLUSTER NODES output of all masters".to_owned()
-    } else if state.is_partial() || (has_work && is_too_large) {
-        sections.push(no_advice(state, layout));
-        if state.is_partial() {
-            COLLECT_FIRST
+/// The answer for one cluster.
+pub(crate) struct Answer {
+    pub(crate) summary: Summary,
+    /// None of them is empty.
+    pub(crate) sections: Vec<Section>,
+    pub(crate) repairs: Vec<Repair>,
+}
+
+impl Answer {
+    pub(crate) fn of(state: &ClusterState, shown: ShownRepairs) -> Answer {
+        let mut repairs = Vec::new();
+        let defects = diagnosis(state);
+        let faults = health::faults(state);
+        let wrong = [defects.clone(), faults.iter().map(|it| it.text.clone()).collect()].concat();
+        let mut sections = vec![Section::list(Topic::Input, "about the input", state.notes())];
+        let is_current = state.is_partial() || state.slots_of_unseen_owner().is_empty();
+        sections.push(match wrong.is_empty() {
+            true => all_clear(state),
+            false if is_current => Section::list(Topic::Faults, "what is wrong", &wrong),
+            false => Section::list(Topic::Faults, "what is wrong, if this table is up to date", &wrong),
+        });
+        let warnings = [risks(state), health::warnings(state)].concat();
+        sections.push(Section::list(Topic::Warnings, "warnings", &warnings));
+        let has_work = !defects.is_empty() || !plan(state, Strategy::Restart, Means::ALL[0]).is_empty();
+        let remedy = faults.first().map(first_remedy);
+        sections.push(remedies(faults, has_work));
+        let stray_slots: usize = state.stray_keys.iter().map(|stray| usize::from(stray.slots().len())).sum();
+        let is_too_large =
+            state.nodes.len() > MOST_SIMULATED || state.open_slots.len() + stray_slots > MOST_OPEN_SLOTS;
+        let first = if !is_current {
+            sections.push(Section::paragraph(Topic::NoRepair, STALE_IMPORTER));
+            "change nothing yet: give doctor the CLUSTER NODES output of all masters".to_owned()
+        } else if state.is_partial() || (has_work && is_too_large) {
+            sections.push(no_advice(state));
+            if state.is_partial() { COLLECT_FIRST } else { BY_HAND }.to_owned()
+        } else if has_work && state.nodes.len() == 1 {
+            sections.push(Section::instructions(Topic::Remedies, UNTESTED, Adviser(state).for_a_lone_node()));
+            "count its keys, and give doctor the output of the other nodes, if there are any".to_owned()
+        } else if has_work {
+            let simulated;
+            (simulated, repairs) = self::simulated(state, !defects.is_empty(), shown);
+            sections.extend(simulated);
+            repairs
+                .first()
+                .map_or_else(|| without_repair(state).to_owned(), |repair| first_step(state, repair))
         } else {
-            "repair it by hand: the cluster is too large to simulate"
-        }
-        .to_owned()
-    } else if has_work && state.nodes.len() == 1 {
-        sections.push(layout.instructions("what helps (not simulated)", &Adviser(state).for_a_lone_node()));
-        "count its keys, and give doctor the output of the other nodes, if there are any".to_owned()
-    } else if has_work {
-        let simulated;
-        (simulated, repairs) = self::simulated(state, !defects.is_empty(), layout);
-        sections.extend(simulated);
-        repairs.first().map_or_else(|| without_repair(state).to_owned(), |repair| first_step(state, repair))
-    } else {
-        without_work(state, !warnings.is_empty()).to_owned()
-    };
-    sections.insert(0, summary(state, &wrong, &remedy.unwrap_or(first), layout));
-    sections.push(layout.section("not in the input", &gaps(state, has_work, wrong.is_empty())));
-    sections.retain(|section| !section.is_empty());
-    (sections.join("\n"), repairs)
+            without_work(state, !warnings.is_empty()).to_owned()
+        };
+        sections.push(Section::list(
+            Topic::Missing,
+            "not in the input",
+            &gaps(state, has_work, wrong.is_empty()),
+        ));
+        sections.retain(|section| !section.items.is_empty());
+        Answer { summary: summary(state, &wrong, remedy.unwrap_or(first)), sections, repairs }
+    }
+
+    fn text(&self, state: &ClusterState, layout: Layout) -> String {
+        let mut parts = vec![self.summary.text(layout), nodes(state, layout)];
+        parts.extend(self.sections.iter().map(|section| section.text(layout)));
+        parts.join("\n")
+    }
 }
 
 /// The first step if the simulation has found none.
@@ -130,14 +153,16 @@ fn without_work(state: &ClusterState, has_warnings: bool) -> &'static str {
 }
 
 /// The answer if no fault was found. It names what was looked at, and what was not.
-fn all_clear(state: &ClusterState, layout: Layout) -> String {
+fn all_clear(state: &ClusterState) -> Section {
     if state.is_partial() {
-        return layout.line("", "the lines that were read show no fault, but other lines seem to be missing");
+        return Section::line(
+            Topic::AllClear,
+            "the lines that were read show no fault, but other lines seem to be missing",
+        );
     }
     if let Some(error) = &state.tool_error {
-        return layout.wrapped(
-            "",
-            "",
+        return Section::paragraph(
+            Topic::AllClear,
             &format!("the node tables show no fault, and do not explain this error: {error}"),
         );
     }
@@ -152,24 +177,20 @@ fn all_clear(state: &ClusterState, layout: Layout) -> String {
             "nothing is wrong in what was checked, but the input allows only some checks: writes may still fail"
         }
     };
-    layout.section(
+    Section::list(
+        Topic::AllClear,
         title,
         &[format!("checked: {}", checked.join("; ")), format!("not checked: {}", unchecked.join("; "))],
     )
 }
 
 /// The remedies for the faults that no simulation has. They come before a repair, whose steps may need the same nodes.
-fn remedies(faults: Vec<Fault>, has_work: bool, layout: Layout) -> String {
-    let title = if has_work { "what helps first (not simulated)" } else { "what helps (not simulated)" };
-    match faults.is_empty() {
-        true => String::new(),
-        false => {
-            layout.instructions(title, &faults.into_iter().flat_map(|fault| fault.remedy).collect::<Vec<_>>())
-        }
-    }
+fn remedies(faults: Vec<Fault>, has_work: bool) -> Section {
+    let title = if has_work { "what helps first (not simulated)" } else { UNTESTED };
+    Section::instructions(Topic::Remedies, title, faults.into_iter().flat_map(|fault| fault.remedy).collect())
 }
 
-fn simulated(state: &ClusterState, is_broken: bool, layout: Layout) -> (Vec<String>, Vec<Repair>) {
+fn simulated(state: &ClusterState, is_broken: bool, shown: ShownRepairs) -> (Vec<Section>, Vec<Repair>) {
     let samples = samples(state);
     let bench = Bench::new(state, &samples);
     let cases = counted(bench.untreated.len(), "case");
@@ -183,12 +204,11 @@ fn simulated(state: &ClusterState, is_broken: bool, layout: Layout) -> (Vec<Stri
         || state.nodes.iter().any(|node| node.is_outside);
     let has_handshakes = state.views.iter().any(|view| !view.handshakes.is_empty());
     if is_broken && is_explained {
-        sections.push(
-            layout.section(
-                "what happens without intervention (simulated)",
-                &prognosis(state, &bench.untreated),
-            ),
-        );
+        sections.push(Section::list(
+            Topic::Prognosis,
+            "what happens without intervention (simulated)",
+            &prognosis(state, &bench.untreated),
+        ));
     }
     let mut repairs = bench.repairs();
     // The simulated cluster lacks a defect whose cause is unknown, so its recovery proves nothing.
@@ -196,7 +216,7 @@ fn simulated(state: &ClusterState, is_broken: bool, layout: Layout) -> (Vec<Stri
         !repair.is_waiting() || (is_explained && !has_handshakes && !state.reports_disagreement)
     });
     if repairs.is_empty() && has_handshakes {
-        sections.push(layout.instructions("what helps (not simulated)", &Adviser(state).for_handshakes()));
+        sections.push(Section::instructions(Topic::Remedies, UNTESTED, Adviser(state).for_handshakes()));
         return (sections, repairs);
     }
     if repairs.is_empty() {
@@ -206,7 +226,7 @@ fn simulated(state: &ClusterState, is_broken: bool, layout: Layout) -> (Vec<Stri
             }
             false => "rcsim has found no repair that works in the simulation",
         };
-        sections.extend(is_broken.then(|| layout.line("", none)));
+        sections.extend(is_broken.then(|| Section::line(Topic::NoRepair, none)));
         return (sections, repairs);
     }
     let choice =
@@ -215,33 +235,34 @@ fn simulated(state: &ClusterState, is_broken: bool, layout: Layout) -> (Vec<Stri
         "The input does not show everything, so each repair was simulated with test keys in {cases}. The \
          worst result is reported.{choice} Add your own password and TLS options to each call of redis-cli."
     );
-    sections.push(format!("what helps\n{}", layout.wrapped("  ", "  ", &method)));
+    sections.push(Section::indented(Topic::Method, "what helps", &method));
     if repairs.len() > 1 && state.missing_masters().len() > 1 {
         let hint = "If the checks give different results for different shards, do only the steps for one shard, and \
          then run doctor again.";
-        sections.push(layout.wrapped("  ", "  ", hint));
+        sections.push(Section::indented(Topic::Method, "", hint));
     }
-    sections.extend(shown_repairs(state, &repairs, layout));
-    sections.push(layout.instructions("afterwards", &follow_up(state, &repairs)));
+    sections.extend(shown_repairs(state, &repairs, shown));
+    sections.push(Section::instructions(Topic::Afterwards, "afterwards", follow_up(state, &repairs)));
     (sections, repairs)
 }
 
 /// The repairs that were asked for, and then the titles of the others.
-fn shown_repairs(state: &ClusterState, repairs: &[Repair], layout: Layout) -> Vec<String> {
-    let (mut sections, mut others) = (Vec::new(), String::new());
+fn shown_repairs(state: &ClusterState, repairs: &[Repair], shown: ShownRepairs) -> Vec<Section> {
+    let mut sections = Vec::new();
+    let mut others = Vec::new();
     for (repair, number) in repairs.iter().zip(1..) {
         let title = format!("repair {number}: {}", Adviser(state).title(repair));
-        match layout.repairs {
-            ShownRepairs::Only(shown) if shown != number => others += &layout.line("    ", &title),
-            _ => sections.push(layout.instructions(&title, &Adviser(state).instructions(repair))),
+        match shown {
+            ShownRepairs::Only(shown) if shown != number => others.push(title),
+            _ => sections.push(Section::instructions(
+                Topic::Repair,
+                &title,
+                Adviser(state).instructions(repair),
+            )),
         }
     }
-    if !others.is_empty() {
-        sections.push(
-            layout.line("", "other repairs; `--repair N` prints the checks, dangers and steps of one")
-                + &others,
-        );
-    }
+    let title = "other repairs; `--repair N` prints the checks, dangers and steps of one";
+    sections.push(Section::lines(Topic::OtherRepairs, title, &others));
     sections
 }
 
@@ -274,7 +295,7 @@ fn follow_up(state: &ClusterState, repairs: &[Repair]) -> Vec<Instruction> {
     advice
 }
 
-fn no_advice(state: &ClusterState, layout: Layout) -> String {
+fn no_advice(state: &ClusterState) -> Section {
     let why = if !state.is_partial() {
         format!("doctor simulates at most {MOST_SIMULATED} nodes and {MOST_OPEN_SLOTS} open slots")
     } else if state.views.iter().any(|view| view.source == Source::Check) {
@@ -289,7 +310,7 @@ fn no_advice(state: &ClusterState, layout: Layout) -> String {
         "the table seems to be incomplete. Give doctor the whole output of CLUSTER NODES together with CLUSTER INFO"
             .to_owned()
     };
-    layout.wrapped("", "", &format!("no prognosis and no repair: {why}"))
+    Section::paragraph(Topic::NoRepair, &format!("no prognosis and no repair: {why}"))
 }
 
 /// The facts that would make the answer surer.

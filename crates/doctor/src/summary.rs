@@ -16,8 +16,22 @@ use crate::words::{about, slots_text};
 /// The state of the service, with its cause unless that is the first sentence of the diagnosis.
 type Service = (String, Option<String>);
 
-/// The three lines. `wrong` has all sentences of the diagnosis.
-pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: &str, layout: Layout) -> String {
+/// The three lines.
+pub(crate) struct Summary {
+    pub(crate) down: String,
+    pub(crate) why: String,
+    pub(crate) first: String,
+}
+
+impl Summary {
+    pub(crate) fn text(&self, layout: Layout) -> String {
+        let lines = [("down?  ", &self.down), ("why    ", &self.why), ("first  ", &self.first)];
+        lines.map(|(label, text)| layout.wrapped(label, "       ", text)).concat()
+    }
+}
+
+/// `wrong` has all sentences of the diagnosis.
+pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: String) -> Summary {
     let checks = [without_overview, without_masters, divided, unusable_masters];
     let found = checks.iter().find_map(|check| check(state));
     let (down, cause) = found.unwrap_or_else(|| (without_outage(state, wrong.is_empty()).to_owned(), None));
@@ -27,8 +41,7 @@ pub(crate) fn summary(state: &ClusterState, wrong: &[String], first: &str, layou
         format!("{} may have lost data: {} has far more keys", state.names(&nodes), state.name(fullest))
     });
     let why = cause.as_deref().or(stated).or(sparse.as_deref()).unwrap_or("no fault was found");
-    let lines = [("down?  ", down.as_str()), ("why    ", why), ("first  ", first)];
-    lines.map(|(label, text)| layout.wrapped(label, "       ", text)).concat()
+    Summary { down, why: why.to_owned(), first }
 }
 
 /// The first thing to do if a fault has a remedy that is not simulated.

@@ -30,6 +30,7 @@ pub struct RunPair {
     /// The first differences.
     pub divergences: Vec<Divergence>,
     diverges_ns: Option<u64>,
+    until_ns: Option<u64>,
     /// That of the first run.
     transcript: Transcript,
 }
@@ -39,9 +40,17 @@ pub struct RunPair {
 /// # Errors
 /// The server binaries cannot run a scenario.
 pub fn part(sides: [SeededScenario<'_>; 2]) -> Result<RunPair, ServerError> {
+    part_until(sides, None)
+}
+
+/// Like [`part`], but both runs end at `until_ns` if that is given.
+///
+/// # Errors
+/// The server binaries cannot run a scenario.
+pub fn part_until(sides: [SeededScenario<'_>; 2], until_ns: Option<u64>) -> Result<RunPair, ServerError> {
     let record = |(scenario, seed, servers): SeededScenario<'_>, other: &Transcript| {
         let servers = servers.clone().keeping_transcript(other);
-        let run = run_with_transcript(scenario, &options(seed), &servers, &|| true, &mut ());
+        let run = run_with_transcript(scenario, &options(seed, until_ns), &servers, &|| true, &mut ());
         run.map(|((summary, report), transcript)| Recording { summary, report, transcript })
     };
     let one = record(sides[0], &Transcript::default())?;
@@ -53,6 +62,7 @@ pub fn part(sides: [SeededScenario<'_>; 2]) -> Result<RunPair, ServerError> {
         common,
         divergences,
         diverges_ns,
+        until_ns,
         transcript: one.transcript,
     })
 }
@@ -67,7 +77,7 @@ impl RunPair {
             let servers = servers.clone().keeping_transcript(&self.transcript);
             snapshot_at_with_servers(
                 scenario,
-                &options(seed),
+                &options(seed, self.until_ns),
                 &servers,
                 next.min(records.len().checked_sub(1)?),
             )
@@ -76,8 +86,8 @@ impl RunPair {
     }
 }
 
-fn options(seed: u64) -> Options {
-    Options { keep: Keep::All, ..Options::seeded(seed) }
+fn options(seed: u64, until_ns: Option<u64>) -> Options {
+    Options { keep: Keep::All, until_ns, ..Options::seeded(seed) }
 }
 
 #[cfg(test)]

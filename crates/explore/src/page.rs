@@ -8,7 +8,7 @@ use rcsim_protocol::phrases::with_commas;
 use rcsim_report::answer::AnswerRow;
 use rcsim_report::markup::{document, text};
 use rcsim_report::{Plain, Style, rounded};
-use rcsim_runner::{Keep, Options, Servers};
+use rcsim_runner::Servers;
 
 use crate::damage::{Damage, in_seeds};
 use crate::human::{SweepInfo, SweepReport};
@@ -128,8 +128,10 @@ fn repeated(
     description: &SweepDefinition,
     servers: &Servers,
 ) -> Option<String> {
-    let scenario = description.sweep().ok()?.resolved(seed, servers).ok()?;
-    let (options, mut rows) = (Options { keep: Keep::Nothing, ..Options::seeded(seed) }, Vec::new());
+    let sweep = description.sweep().ok()?;
+    let scenario = sweep.resolved(seed, servers).ok()?;
+    let options = sweep.options(seed);
+    let mut rows = Vec::new();
     let outcome = outcome_and_summary(&scenario, &options, servers, &|| true, &mut |run| {
         let run = &run.summary;
         rows = rcsim_report::answer::rows(run, false);

@@ -43,6 +43,8 @@ pub struct Sweep {
     pub requires_judged: bool,
     /// Whether any difference fails a [gate](crate::gate).
     pub requires_same: bool,
+    /// The time of `--until` in ns, at which every run ends.
+    pub until_ns: Option<u64>,
 }
 
 /// How the faults of each run are generated.
@@ -135,8 +137,13 @@ impl Swept {
 
 impl Sweep {
     /// The options for each run.
-    fn options(&self, seed: u64) -> Options {
-        Options { keep: Keep::Nothing, known_weaknesses: self.known_weaknesses, ..Options::seeded(seed) }
+    pub(crate) fn options(&self, seed: u64) -> Options {
+        Options {
+            keep: Keep::Nothing,
+            known_weaknesses: self.known_weaknesses,
+            until_ns: self.until_ns,
+            ..Options::seeded(seed)
+        }
     }
 
     /// The scenario for one seed with explicit faults, to reproduce it with `rcsim run`.

@@ -23,6 +23,8 @@ const FORMAT_REQUIRING_JUDGED: u64 = 3;
 const FORMAT_OF_GATE: u64 = 4;
 /// The version for a gate with `--require-same`.
 const FORMAT_REQUIRING_SAME: u64 = 5;
+/// The version for a sweep with `--until`, whose runs earlier releases would not end there.
+const FORMAT_WITH_UNTIL: u64 = 6;
 
 /// The definition of a sweep.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +48,8 @@ pub struct SweepDefinition {
     pub requires_judged: bool,
     /// Whether any difference fails a gate.
     pub requires_same: bool,
+    /// The time of `--until` in ns, at which every run ends. A gate has none.
+    pub until_ns: Option<u64>,
     /// The server binaries that make the runs; empty for the model.
     pub binaries: Vec<BinaryRecord>,
     /// The binaries of the base, if the sweep is a [gate](crate::gate); otherwise empty.
@@ -73,6 +77,7 @@ impl SweepDefinition {
             known_weaknesses: self.known_weaknesses,
             requires_judged: self.requires_judged,
             requires_same: self.requires_same,
+            until_ns: self.until_ns,
         })
     }
 
@@ -130,6 +135,10 @@ impl SweepDefinition {
             value["format"] = FORMAT_REQUIRING_SAME.into();
             value["require-same"] = true.into();
         }
+        if let Some(until_ns) = self.until_ns {
+            value["format"] = FORMAT_WITH_UNTIL.into();
+            value["until-ns"] = until_ns.into();
+        }
         format!("{value:#}")
     }
 
@@ -138,10 +147,7 @@ impl SweepDefinition {
         let path = folder.join("sweep.json");
         let value: Value = serde_json::from_str(sweep).map_err(|error| damaged(&path, &error.to_string()))?;
         let version = value["rcsim"].as_str().unwrap_or("?").to_owned();
-        if ![FORMAT, FORMAT_WITH_BINARIES, FORMAT_REQUIRING_JUDGED, FORMAT_OF_GATE, FORMAT_REQUIRING_SAME]
-            .iter()
-            .any(|known| value["format"] == *known)
-        {
+        if !value["format"].as_u64().is_some_and(|format| (FORMAT..=FORMAT_WITH_UNTIL).contains(&format)) {
             return Err(FolderError::OtherFormat { path: folder.to_owned(), version });
         }
         let parsed = rcsim_scenario::parse(scenario, "scenario.json", &rcsim_runner::vocabulary());
@@ -165,6 +171,10 @@ impl SweepDefinition {
                 known_weaknesses: from_word(value["known-weaknesses"].as_str()?)?,
                 requires_judged: value["require-judged"] == true,
                 requires_same: value["require-same"] == true,
+                until_ns: match &value["until-ns"] {
+                    Value::Null => None,
+                    until_ns => Some(until_ns.as_u64()?),
+                },
                 binaries: BinaryRecord::list_from_json(&value["binaries"])?,
                 baseline: BinaryRecord::list_from_json(&value["baseline"])?,
             })

@@ -75,6 +75,7 @@ pub(crate) fn swept(seeds: &[u64]) -> (SweepDefinition, Swept) {
         method: Method::Plain,
         known_weaknesses: KnownWeaknesses::Allow,
         requires_judged: false,
+        until_ns: None,
         requires_same: false,
         binaries: Vec::new(),
         baseline: Vec::new(),

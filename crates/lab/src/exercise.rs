@@ -38,6 +38,11 @@ pub fn built_in(name: &str) -> Option<(&'static str, &'static str)> {
     BUILT_IN.iter().find(|(known, _)| *known == name).copied()
 }
 
+/// The name of the built-in exercise with this number, counted from 1.
+pub fn numbered(number: u32) -> Option<&'static str> {
+    BUILT_IN.get((number as usize).checked_sub(1)?).map(|(name, _)| *name)
+}
+
 /// The lecturer's copy of an exercise.
 #[derive(Clone, Copy, Debug)]
 pub struct Grader<'a> {

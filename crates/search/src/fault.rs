@@ -35,6 +35,15 @@ pub(crate) enum Fault {
     NewAddresses,
 }
 
+/// The word of each fault in JSON and in file names, with a clause that describes it if the noun "request" follows.
+pub fn fault_clauses() -> impl Iterator<Item = (&'static str, String)> {
+    Fault::ALL.into_iter().map(|fault| {
+        // Only this clause has an article of its own.
+        let article = if fault == Fault::WriteLost { "" } else { " a" };
+        (fault.word(), format!("{}{article}", fault.clause()))
+    })
+}
+
 /// The columns of the report's table, in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Column {

@@ -29,6 +29,7 @@ mod runs;
 mod suite;
 
 pub use accepted::Accepted;
+pub use fault::fault_clauses;
 pub use observed::{Ending, Observed};
 pub use plan::{Abilities, Backend, Outline, SavedFinding, Search, node_timeout_ms};
 pub use report::{Caption, Finding, Replay, Report};

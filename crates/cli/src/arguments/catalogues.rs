@@ -22,14 +22,19 @@ Examples:
   rcsim lookup W-X-20                              a known weakness
   rcsim lookup RC0207                              an error in a scenario file
   rcsim lookup rollout cluster-node-timeout        an action of a timeline, and a setting
-  rcsim lookup 3                                   an exit code";
+  rcsim lookup 3                                   an exit code
+  rcsim lookup epoch expect-1-late                 a term, and the ID of a finding
+  rcsim lookup 'Failover auth denied'              search all texts, here for a server's log message";
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct LookupArguments {
-    /// An invariant, weakness, rule, error code, event, fault, setting, version, scenario, cause of lost writes or exit
-    /// code; upper or lower case [default: list the kinds of codes]
+    /// A code, an ID, a name or a term, in upper or lower case; anything else is searched for in their texts [default:
+    /// list the kinds of codes]
     #[arg(value_name = "CODE")]
     pub(crate) codes: Vec<String>,
+    /// The output format: text or one JSON array
+    #[arg(long, value_enum, default_value_t)]
+    pub(crate) format: TableFormat,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -55,6 +60,9 @@ pub(crate) struct ListArguments {
     /// An older way to write `rcsim lookup ID`
     #[arg(long, value_name = "ID", requires = "what")]
     pub(crate) explain: Option<String>,
+    /// The output format: text, or one JSON array with all entries
+    #[arg(long, value_enum, default_value_t)]
+    pub(crate) format: TableFormat,
 }
 
 #[derive(Clone, Debug, Args)]
@@ -66,7 +74,7 @@ pub(crate) struct BugsArguments {
     pub(crate) versions: bool,
     /// Run each bug's scenario with this override, such as cluster.version=valkey-9.1, and list the bugs that remain;
     /// repeatable
-    #[arg(long, value_name = "PATH=VALUE", value_parser = super::assignment, conflicts_with_all = ["id", "format"])]
+    #[arg(long, value_name = "PATH=VALUE", value_parser = super::assignment, conflicts_with = "id")]
     pub(crate) set: Vec<(String, String)>,
     /// Run each bug's scenario with this redis-server or valkey-server binary, and report which bugs appear. Needs
     /// Linux
@@ -86,6 +94,7 @@ pub(crate) struct BugsArguments {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum TableFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     Json,
 }

@@ -12,6 +12,7 @@ use rcsim_report::wrap;
 
 use super::Arguments;
 use super::headings::with_headings;
+use super::hints;
 use super::values::with_home;
 
 /// The width of help that does not go to a terminal, in characters.
@@ -36,7 +37,9 @@ pub(crate) fn parse() -> Result<(Arguments, Vec<String>), clap::Error> {
     let columns = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
     let width = columns.or_else(|| Some(terminal_size::terminal_size_of(std::io::stdout())?.0.0.into()));
     let mut command = command(width.filter(|width| *width > 0).unwrap_or(PIPE_WIDTH));
-    let matches = command.try_get_matches_from_mut(std::env::args_os())?;
+    let words = Vec::from_iter(std::env::args_os());
+    let matches =
+        command.try_get_matches_from_mut(&words).map_err(|error| hints::added_to(error, &command, &words))?;
     let arguments = Arguments::from_arg_matches(&matches).map_err(|error| error.format(&mut command))?;
     Ok((arguments, typed_options(&command, &matches)))
 }

@@ -73,6 +73,7 @@ pub(crate) struct LogsArguments {
 pub(crate) enum LogsFormat {
     /// Text
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     /// One JSON object: nodes, clocks, logged events, inferred faults with their evidence, and open questions
     Json,

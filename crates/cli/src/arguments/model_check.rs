@@ -52,7 +52,7 @@ pub(crate) struct ModelCheckArguments {
     #[arg(long, value_name = "TIME", value_parser = span, env = "RCSIM_BUDGET")]
     pub(crate) budget: Option<Span>,
     /// Write each counterexample to this folder, as a scenario
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(short, long, value_name = "FOLDER")]
     pub(crate) out: Option<PathBuf>,
     /// The output format: a report or one JSON object
     #[arg(long, value_enum, default_value_t)]

@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
+use clap::builder::ArgPredicate;
 use clap::{Args, ValueEnum};
 use rcsim_protocol::Rule;
 use rcsim_scenario::Span;
@@ -78,23 +79,24 @@ pub(super) const GRADE_EXAMPLES: &str = "\
 Examples:
   rcsim grade exercise.json ada.json bob.json          exits with 1 unless both are solutions
   rcsim grade exercise.json handed-in --format csv     a whole folder, for a gradebook
-  rcsim grade exercises/3-stop-a-failover ada.json     a built-in exercise";
+  rcsim grade 3 ada.json                               a built-in exercise";
 
 #[derive(Clone, Debug, Args)]
 pub(crate) struct GradeArguments {
-    /// Your copy of the exercise, or the name of a built-in one
+    /// Your copy of the exercise, or the name or number of a built-in one
     pub(crate) exercise: String,
     /// Saved answers, files with a link of the lab, edited copies of the exercise, or folders of these
     #[arg(required = true)]
     pub(crate) answers: Vec<PathBuf>,
     /// The output format; each has one line for each answer
-    #[arg(long, value_enum, default_value = "human")]
+    #[arg(long, value_enum, default_value = "text")]
     pub(crate) format: GradeFormat,
 }
 
 /// The output format of grades.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum GradeFormat {
+    #[value(name = "text", alias = "human")]
     Human,
     Json,
     Csv,
@@ -169,6 +171,7 @@ pub(crate) enum StartDate {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ServeFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     Json,
 }
@@ -177,6 +180,7 @@ pub(crate) enum ServeFormat {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum LessonFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     Markdown,
 }
@@ -190,6 +194,9 @@ pub(crate) struct ExplainArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
+    /// End the run at this virtual time, such as 45s, and make no reruns [default: the scenario's `until`]
+    #[arg(long, value_name = "TIME", value_parser = span, conflicts_with = "reruns")]
+    pub(crate) until: Option<Span>,
     /// The failure to explain, by its code from the report, such as S11 or 'L4 as EL-05' [default: the most serious
     /// failure; if there is none, the worst harm, or else the last promotion]
     #[arg(long, value_name = "ID", value_parser = finding, conflicts_with = "event")]
@@ -208,6 +215,8 @@ pub(crate) struct ExplainArguments {
     pub(crate) at: Option<Span>,
     /// The most reruns that test the cause, each without some timeline entries [default: 4 to 32, by the size of the run]
     #[arg(long, value_name = "N", conflicts_with = "event")]
+    // A fault that is cut off prolongs the run, so a shorter rerun without it would prove nothing.
+    #[arg(default_value_if("until", ArgPredicate::IsPresent, "0"))]
     pub(crate) reruns: Option<usize>,
     /// The output format: text or one JSON object
     #[arg(long, value_enum, default_value_t)]
@@ -229,6 +238,9 @@ pub(crate) struct DiffArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
+    /// End both runs at this virtual time, such as 45s [default: the scenario's `until`]
+    #[arg(long, value_name = "TIME", value_parser = span)]
+    pub(crate) until: Option<Span>,
     /// Like --server, but for the second run only; repeatable
     #[arg(long = "other-server", value_name = "[NODES=]PATH", value_parser = ServerChoice::parse)]
     pub(crate) other_servers: Vec<ServerChoice>,

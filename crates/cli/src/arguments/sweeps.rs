@@ -109,7 +109,7 @@ pub(crate) struct CompareArguments {
     #[arg(long, value_name = "I/N")]
     pub(crate) shard: Option<Shard>,
     /// Save finished runs in this file; repeat the same command to resume
-    #[arg(long, value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     /// Also write the comparison to this file as a web page with plots
     #[arg(long, value_name = "FILE")]
@@ -168,6 +168,9 @@ pub(crate) struct ExploreArguments {
     /// With --baseline: the number of smaller scenarios to try for each result; 0 switches shrinking off
     #[arg(long, value_name = "N", default_value_t = SHRINK_RUNS, requires = "baseline")]
     pub(crate) shrink_runs: u64,
+    /// End all runs at this virtual time, such as 45s [default: the scenario's `until`]
+    #[arg(long, value_name = "TIME", value_parser = span, conflicts_with_all = ["resume", "baseline", "exhaustive"])]
+    pub(crate) until: Option<Span>,
     /// The number of seeds, starting with --seed; with PROGRAM the default is 20
     #[arg(long, value_name = "N", default_value = "1000", conflicts_with = "resume")]
     #[arg(default_value_if("words", ArgPredicate::IsPresent, "20"))]
@@ -201,7 +204,7 @@ pub(crate) struct ExploreArguments {
     #[arg(long, value_name = "I/N", conflicts_with = "resume")]
     pub(crate) shard: Option<Shard>,
     /// Store results and failing scenarios in this folder
-    #[arg(long, value_name = "FOLDER", conflicts_with = "resume")]
+    #[arg(short, long, value_name = "FOLDER", conflicts_with = "resume")]
     pub(crate) out: Option<PathBuf>,
     /// With --out: if the folder has this sweep already, resume it; another sweep there is an error
     #[arg(long, requires = "out", conflicts_with_all = ["exhaustive", "resume"])]
@@ -244,7 +247,7 @@ pub(crate) struct MergeArguments {
     #[arg(required = true, value_name = "PATH")]
     pub(crate) parts: Vec<PathBuf>,
     /// The destination of the merged results: a folder for `explore` and `test`, a file for `compare`
-    #[arg(long, required = true, value_name = "PATH")]
+    #[arg(short, long, required = true, value_name = "PATH")]
     pub(crate) out: PathBuf,
     /// Also write the merged sweep to this file as a web page with plots
     #[arg(long, value_name = "FILE")]
@@ -348,7 +351,7 @@ pub(crate) struct AblateArguments {
     #[command(flatten)]
     pub(crate) parallel: Parallelism,
     /// Also write the shrunk scenario that shows the failure to this file
-    #[arg(long, value_name = "FILE")]
+    #[arg(short, long, value_name = "FILE")]
     pub(crate) out: Option<PathBuf>,
     /// The output format: text, table rows, or one JSON object per safeguard
     #[arg(long, value_enum, default_value_t)]
@@ -359,6 +362,7 @@ pub(crate) struct AblateArguments {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum ExploreFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     Json,
     Junit,
@@ -369,6 +373,7 @@ pub(crate) enum ExploreFormat {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum AblateFormat {
     #[default]
+    #[value(name = "text", alias = "human")]
     Human,
     Table,
     Json,

@@ -56,7 +56,7 @@ pub(crate) struct TestArguments {
     #[arg(long, value_name = "FILE")]
     pub(crate) write_expected: Option<PathBuf>,
     /// Save the runs and the findings' scenarios in this folder [default: only the scenarios, in rcsim-failures]
-    #[arg(long, value_name = "FOLDER")]
+    #[arg(short, long, value_name = "FOLDER")]
     pub(crate) out: Option<PathBuf>,
     /// Continue the search that had this --out; repeat its other arguments
     #[arg(long, value_name = "FOLDER", conflicts_with = "out")]

@@ -35,7 +35,11 @@ pub(super) fn table_of_versions(is_json: bool, terminal: &Terminal) -> Result<Ex
 
 /// Prints the weaknesses that are left if these values of their scenarios are others: those that show, and those that
 /// the version has although they do not show with that version alone.
-pub(super) fn left_with(set: &[(String, String)], terminal: &Terminal) -> Result<Exit, CommandError> {
+pub(super) fn left_with(
+    set: &[(String, String)],
+    is_json: bool,
+    terminal: &Terminal,
+) -> Result<Exit, CommandError> {
     let set: Vec<(&str, &str)> = set.iter().map(|(path, value)| (path.as_str(), value.as_str())).collect();
     let named = set.iter().rfind(|(path, _)| *path == VERSION_PATH);
     let version = named.and_then(|(_, name)| Version::typed_or_stand_in(name.trim_matches('"')));
@@ -48,8 +52,14 @@ pub(super) fn left_with(set: &[(String, String)], terminal: &Terminal) -> Result
     }
     let Some(shown) = run(&sets)? else { return interrupted(terminal) };
     let left = weaknesses().filter(|bug| shown.get(bug.id).is_some_and(|shown| is_left(bug, version, shown)));
-    let left: Vec<String> = left.map(super::overview).collect();
     let not_run: Vec<&str> = weaknesses().map(|bug| bug.id).filter(|id| !shown.contains_key(id)).collect();
+    if is_json {
+        let left = Value::from_iter(left.map(super::object));
+        let object = json!({ "remaining": left, "tested": shown.len(), "not_tested": not_run });
+        terminal.exact(&format!("{object:#}\n"))?;
+        return Ok(Exit::Done);
+    }
+    let left: Vec<String> = left.map(super::overview).collect();
     terminal.result(&format!(
         "{}\n{} of the {} weaknesses that have a scenario remain\nnot tested, because they have no scenario: {}\n",
         left.concat(),

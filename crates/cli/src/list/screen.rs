@@ -1,7 +1,5 @@
 //! The lists as a terminal shows them: first what most users look for, and then the way to the rest.
 
-use clap::ValueEnum;
-
 use super::{ListEntry, singular};
 use crate::arguments::Catalogue;
 use crate::layout::{paragraph, two_columns};
@@ -42,11 +40,8 @@ const SETTINGS: &[&str] = &[
 
 /// The names of the lists.
 pub(super) fn catalogues(width: usize) -> String {
-    let row = |catalogue: &Catalogue| {
-        let value = catalogue.to_possible_value()?;
-        Some((format!("rcsim list {}", value.get_name()), value.get_help()?.to_string()))
-    };
-    let mut rows: Vec<(String, String)> = Catalogue::value_variants().iter().filter_map(row).collect();
+    let lists = super::catalogues().into_iter();
+    let mut rows = Vec::from_iter(lists.map(|list| (format!("rcsim list {}", list.id), list.sentence)));
     rows.push(("rcsim bugs".to_owned(), "The known bugs of real servers".to_owned()));
     rows.push(("rcsim rules".to_owned(), "The safeguards that can be switched off".to_owned()));
     two_columns(&rows, "", width)
@@ -80,6 +75,8 @@ const fn most_useful(catalogue: Catalogue) -> &'static [&'static str] {
 
 #[cfg(test)]
 mod tests {
+    use clap::ValueEnum;
+
     use super::*;
     use crate::list::entries;
 

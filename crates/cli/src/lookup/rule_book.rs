@@ -88,7 +88,12 @@ impl BookRule {
         )
     }
 
-    fn text(&self) -> String {
+    /// The end of a Markdown link to the rule.
+    pub(super) fn link(&self) -> String {
+        format!("{}#{})", self.file, self.id)
+    }
+
+    pub(super) fn text(&self) -> String {
         let is_part = |line: &&str| line.is_empty() || line.starts_with(' ');
         let lines: Vec<String> = self.markdown.lines().take_while(is_part).map(without_markup).collect();
         lines.join("\n").trim().to_owned()
@@ -96,7 +101,7 @@ impl BookRule {
 }
 
 /// Replaces each link by its text, and removes bold marks outside of code.
-fn without_markup(line: &str) -> String {
+pub(super) fn without_markup(line: &str) -> String {
     let (mut plain, mut rest) = (String::new(), line);
     while let Some((before, after)) = rest.split_once("](")
         && let Some((head, label)) = before.rsplit_once('[')

@@ -26,6 +26,7 @@
 //! | `files` | pipes, new folders, two processes in one sweep |
 //! | `overwriting`, `signals` | outputs that would replace other files; SIGTERM and SIGHUP |
 //! | `options` | options without effect, and unusual combinations that work |
+//! | `consistency` | options and formats that commands share, hints, and the terms that reports print |
 //! | `grading` | `grade` with what a class hands in |
 //! | `traces` | `--trace` for Perfetto and Wireshark |
 //! | `texts` | names with control characters of terminals, shells and browsers |
@@ -49,6 +50,8 @@ mod compatibility_0_5_class;
 #[path = "../../../../tests/compatibility/0.5/search/stored.rs"]
 mod compatibility_0_5_search;
 mod compose_projects;
+#[cfg(unix)]
+mod consistency;
 mod documented;
 mod earlier_versions;
 mod exploring;

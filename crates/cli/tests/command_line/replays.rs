@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::binary::{bash, empty_folder, run_in};
+use crate::binary::{bash, empty_folder, object, run_in};
 
 /// The first fault of a search is a lost reply, after which this program counts twice.
 const SEARCH: &str = "--shard 1/99 -- ./python -S shop.py counts";
@@ -74,4 +74,21 @@ fn a_replay_replaces_no_input_and_the_page_is_still_written() {
     assert!(ended.stderr.contains(&format!("cannot write {link}")), "{ended:?}");
     assert_eq!(read(&folder.join("shop.py")), program);
     assert!(read(&folder.join("x.html")).contains("No replay: it could not be written"));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_repeat_and_lookup_name_the_outcome_of_the_search() {
+    let folder = workplace("same-outcome");
+    let search = object(&bash(&folder, &format!("rcsim test --format json {SEARCH} lenient"), 5));
+    let finding = &search["findings"][0];
+    let repeat = bash(&folder, finding["command"].as_str().expect("a command"), 5);
+    assert!(repeat.stdout.starts_with("review: ") && finding["outcome"] == "review", "{repeat:?}");
+    let fault = &search["runs"][0]["faults"][0]["fault"];
+    let words = format!("5 {} {} {fault}", finding["outcome"], finding["rule"]);
+    for answer in
+        object(&bash(&folder, &format!("rcsim lookup --format json {words}"), 0)).as_array().unwrap()
+    {
+        assert!(answer["meanings"].to_string().contains("`rcsim test`"), "{answer}");
+    }
 }

@@ -173,6 +173,7 @@ impl Gate {
             method: Method::Plain,
             known_weaknesses: KnownWeaknesses::Allow,
             requires_judged: false,
+            until_ns: None,
             requires_same: self.requires_same,
             binaries: self.patched.records.clone(),
             baseline: self.base.records.clone(),

@@ -1,0 +1,112 @@
+//! The meanings of the exit codes (`docs/exit-codes.md`).
+
+use rcsim_observe::Verdict;
+use rcsim_report::verdict_word;
+
+use super::Meaning;
+
+struct ExitCode {
+    number: &'static str,
+    verdict: Option<&'static str>,
+    meaning: &'static str,
+    /// Its meaning after `rcsim test`, which judges a program by all its runs. Empty if it is the same.
+    after_test: &'static str,
+}
+
+const ALL: [ExitCode; 9] = [
+    ExitCode {
+        number: "0",
+        verdict: Some("passed"),
+        meaning: "No invariant was violated, apart from known weaknesses and expected findings, and every expectation was \
+                  met. Invariants may still be unjudged, writes lost or the cluster down: see the lines below the verdict.",
+        after_test: "the search has no finding that fails it.",
+    },
+    ExitCode {
+        number: "1",
+        verdict: Some("violated"),
+        meaning: "A safety invariant was violated, a server binary crashed, your program failed, or an expectation of the \
+                  scenario was not met.",
+        after_test: "your program has a bug: it gives a wrong result, or never recovers.",
+    },
+    ExitCode {
+        number: "2",
+        verdict: None,
+        meaning: "The command line or the scenario is invalid, or a server binary cannot be simulated.",
+        after_test: "the arguments are invalid, or your program fails even without faults, or gets no request served.",
+    },
+    ExitCode {
+        number: "3",
+        verdict: Some("liveness"),
+        meaning: "The faults ended, but the cluster did not recover in time. Or it missed the deadline of an `eventually` \
+                  expectation.",
+        after_test: "",
+    },
+    ExitCode {
+        number: "4",
+        verdict: Some("nondeterministic"),
+        meaning: "Two runs of the same input differed. Unless they ran a program of yours, this is a bug in rcsim.",
+        after_test: "a run has shown a bug of your program, but a second run did not repeat it.",
+    },
+    ExitCode {
+        number: "5",
+        verdict: Some("inconclusive"),
+        meaning: "The run did not test what it should: a fault had no effect, an expected event never happened or cannot \
+                  be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The verdict \
+                  line names the cause. JSON calls this verdict \"vacuous\".",
+        after_test: "there is no certain bug: the findings are for a person to review, or the program only gave up or \
+                     depends on what Redis does not guarantee. Without a finding, the faults did not reach its requests.",
+    },
+    ExitCode {
+        number: "6",
+        verdict: Some("unknown"),
+        meaning: "A budget ran out before there was a verdict, so repeat the command with a larger one. Or a \
+                  linearizability check reached its step limit.",
+        after_test: "the --budget ran out before all faults were tried, or a run could not be judged.",
+    },
+    ExitCode {
+        number: "70",
+        verdict: None,
+        meaning: "rcsim has a bug. Please report it, with the last lines of the output.",
+        after_test: "",
+    },
+    ExitCode {
+        number: "130",
+        verdict: None,
+        meaning: "The command was interrupted by Ctrl-C. The finished results were written.",
+        after_test: "",
+    },
+];
+
+/// The exit code with this number or verdict.
+pub(super) fn find(code: &str) -> Option<Meaning> {
+    let code = code.to_ascii_lowercase();
+    let code = if code == Verdict::Vacuous.name() { verdict_word(Verdict::Vacuous) } else { &code };
+    let found = ALL.iter().find(|it| it.number == code || it.verdict == Some(code))?;
+    let verdict = found.verdict.map(|verdict| format!(", for the verdict \"{verdict}\"")).unwrap_or_default();
+    let mut text = format!("{}\n", found.meaning);
+    if !found.after_test.is_empty() {
+        text += &format!("\nFrom `rcsim test` it means that {}\n", found.after_test);
+    }
+    Some(Meaning::new(found.number, &format!("an exit code{verdict}"), &text))
+}
+
+/// All numbers and verdicts.
+pub(super) fn names() -> impl Iterator<Item = &'static str> {
+    ALL.iter().flat_map(|it| it.verdict.into_iter().chain([it.number]))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn exit_codes_are_those_of_the_verdicts() {
+        use Verdict::{Liveness, Nondeterministic, Passed, Unknown, Vacuous, Violated};
+        for verdict in [Passed, Violated, Liveness, Nondeterministic, Vacuous, Unknown] {
+            let meaning = find(verdict.name()).expect("a verdict");
+            assert_eq!(meaning.id, verdict.exit_code().to_string());
+            // No search ends with the verdict "liveness".
+            assert_eq!(meaning.text.contains("`rcsim test`"), verdict != Liveness, "{}", meaning.text);
+        }
+    }
+}
