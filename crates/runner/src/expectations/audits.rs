@@ -6,6 +6,7 @@ use rcsim_scenario::{AuditDemand, PlannedEntry};
 use rcsim_world::World;
 
 use super::miss::{Miss, MissedExpectation};
+use super::shortfall::plain;
 use super::{ExpectationResults, Expectations, REPLY_ID};
 use crate::judge::Judge;
 
@@ -137,6 +138,12 @@ impl Progress {
                 format!("audit {}", flaw.map_or("unfinished", |it| it.check.key())),
             )
         };
+        missed.describe(match flaw {
+            Some(flaw) => {
+                plain(format!("{} found that {}", entry.id, flaw.text), "it should find nothing".to_owned())
+            }
+            None => plain(format!("{} did not finish", entry.id), "it should".to_owned()),
+        });
         all.add_missed(text, seen.to_owned(), Miss::Broken, missed);
     }
 }

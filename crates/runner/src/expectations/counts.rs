@@ -4,7 +4,7 @@ use rcsim_check::{OperationLog, WriteLedger, stale_reads};
 use rcsim_observe::Finding;
 use rcsim_scenario::{ClientSpec, Count, LostWrites, Ratio};
 
-use super::sentence;
+use super::{Tally, sentence};
 
 /// The index of a named client.
 pub(super) fn number_of(client: Option<&str>, clients: &[ClientSpec]) -> Option<u32> {
@@ -29,7 +29,8 @@ pub(super) fn lost(wanted: LostWrites, ledger: &WriteLedger) -> u64 {
     ledger.losses().iter().filter(|loss| wanted.counts(loss)).count() as u64
 }
 
-pub(super) fn share((good, all): (u64, u64), at_least: Ratio) -> Result<String, String> {
+pub(super) fn share(tally: Tally, at_least: Ratio) -> Result<String, String> {
+    let Tally { number: good, out_of: all } = tally;
     let enough = u128::from(good) * u128::from(at_least.denominator)
         >= u128::from(all) * u128::from(at_least.numerator);
     let seen = format!("{good} of {all}");

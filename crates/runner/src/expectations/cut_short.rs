@@ -6,18 +6,16 @@ use super::miss::Miss;
 
 /// Whether more time could undo this miss of an expectation about the whole run. `number` is what it has counted so
 /// far, if it is about the operations of clients.
-pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: Option<u64>) -> bool {
+pub(super) fn may_still_hold(spec: &Expectation, miss: Miss, number: u64) -> bool {
     match spec {
-        Expectation::Seen { count, .. } if spec.lost_writes().is_some() => {
-            number.is_some_and(|it| it < count.at_least)
-        }
+        Expectation::Seen { count, .. } if spec.lost_writes().is_some() => number < count.at_least,
         Expectation::Eventually { .. }
         | Expectation::Event { .. }
         | Expectation::Seen { .. }
         | Expectation::Never { .. } => miss == Miss::Unseen,
         Expectation::LostAcknowledgedWrites { count, .. }
         | Expectation::Answered { count, .. }
-        | Expectation::StaleReads { count, .. } => number.is_some_and(|it| it < count.at_least),
+        | Expectation::StaleReads { count, .. } => number < count.at_least,
         Expectation::Linearizable(wanted) => !wanted,
         Expectation::Finding(_)
         | Expectation::Availability { .. }
@@ -41,8 +39,8 @@ mod tests {
             Expectation::Answered { count, client: None },
             Expectation::StaleReads { count, client: None },
         ] {
-            assert!(may_still_hold(&spec, Miss::Broken, Some(1)), "{spec:?}");
-            assert!(!may_still_hold(&spec, Miss::Broken, Some(6)), "{spec:?}");
+            assert!(may_still_hold(&spec, Miss::Broken, 1), "{spec:?}");
+            assert!(!may_still_hold(&spec, Miss::Broken, 6), "{spec:?}");
         }
     }
 }

@@ -2,20 +2,19 @@
 //!
 //! A program that a fault has killed has not failed. But if no program ends by itself, nothing was tested.
 
-use rcsim_observe::Application;
 use rcsim_observe::program_failure::ProgramFailure;
 use rcsim_observe::summary::ProgramRun;
+use rcsim_observe::{Application, Shortfall};
 use rcsim_scenario::{ActionKind, PlannedEntry, ProgramSpec};
 use rcsim_world::ProgramFacts;
 
-use super::programs::printed;
+use super::programs::{printed, quote, wrong_end, wrong_output};
+use super::shortfall::plain;
 use super::{ExpectationResults, Miss, MissedExpectation, REPLY_ID, RunEnd, readable};
 use crate::applications::{PATIENCE, is_foreground};
 
 /// The number of a hanging program's waits that are named.
 const WAITS_NAMED: usize = 2;
-/// The length of a quoted line, in characters.
-const LONGEST_QUOTE: usize = 200;
 
 /// How a program has missed an expectation.
 struct Failure {
@@ -25,6 +24,8 @@ struct Failure {
     seen: String,
     /// What failures with the same cause have in common. Sweeps group by it, and shrinking preserves it.
     case: String,
+    /// What happened instead; `None` if the program was not judged.
+    shortfall: Option<Shortfall>,
 }
 
 pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
@@ -61,6 +62,7 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
         add(format!("{terminal} exits with {wanted}"), result.map(str::to_owned));
         let (output, mut from) = (runs.iter().map(|run| run.standard_output()).collect::<String>(), 0);
         for text in prints.iter().filter(|_| is_output_complete) {
+            let shortfall = Some(wrong_output(terminal, &output, text));
             let (text, result) = printed(terminal, &output, &mut from, text);
             let at_ns = runs.last().and_then(|run| run.ended).map_or(end.now_ns, |ended| ended.at_ns);
             let effect = "a program printed something else";
@@ -72,6 +74,7 @@ pub(super) fn judge(end: &RunEnd<'_>, all: &mut ExpectationResults) {
                     effect,
                     seen,
                     case: "no".to_owned(),
+                    shortfall,
                 }),
             );
         }
@@ -91,13 +94,15 @@ fn add_failure(
     entry: &PlannedEntry,
     application: Option<&Application>,
     text: String,
-    Failure { miss, at_ns, effect, seen, case }: Failure,
+    Failure { miss, at_ns, effect, seen, case, shortfall }: Failure,
     all: &mut ExpectationResults,
 ) {
     let mut found = MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, miss);
     let when = if application.is_some_and(|it| it.has_met_fault) { "after" } else { "without" };
     found.facts.case = format!("expected: {text}; found {when} a fault: {case}");
-    (found.facts.entry, found.facts.effect) = (Some(entry.id.clone()), Some(effect));
+    found.facts.entry = Some(entry.id.clone());
+    found.facts.effect = Some(effect);
+    found.facts.shortfall = shortfall;
     all.add_missed(text, seen, miss, found);
 }
 
@@ -106,15 +111,14 @@ fn wrong_status(run: &ProgramRun, wanted: u8) -> Option<Failure> {
     let (status, output) = (format!("it exited with {}", ended.status), run.shown());
     let failure = ProgramFailure::all_in(&output).into_iter().next().unwrap_or_default();
     let line = &failure.line;
-    let mut quote: String = line.chars().take(LONGEST_QUOTE).collect();
-    // By this mark a report finds the beginning of a secret.
-    quote.extend((quote.len() < line.len()).then_some(rcsim_observe::request::CUT_MARK));
+    let quote = quote(line);
     Some(Failure {
         miss: Miss::Broken,
         at_ns: ended.at_ns,
         effect: "a program failed",
         seen: if line.is_empty() { status.clone() } else { format!("{status}; it printed {quote:?}") },
         case: failure.exception().map_or(status.clone(), |class| format!("{status} {class}:")),
+        shortfall: Some(wrong_end(&run.terminal, run, wanted)),
     })
 }
 
@@ -163,6 +167,7 @@ fn unfinished(run: &ProgramRun, application: Option<&Application>, end: &RunEnd<
         effect: "a program hangs",
         seen,
         case: "it hangs".to_owned(),
+        shortfall: Some(plain(format!("{} still ran at {now}", run.terminal), "it should end".to_owned())),
     }
 }
 
@@ -173,5 +178,6 @@ fn unjudged(miss: Miss, seen: String, end: &RunEnd<'_>) -> Failure {
         effect: "a program did not run to its end",
         seen,
         case: "no exit".to_owned(),
+        shortfall: None,
     }
 }

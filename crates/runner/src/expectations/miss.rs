@@ -1,7 +1,7 @@
 //! The ways in which an expectation can be missed, and the resulting verdict.
 
 use rcsim_observe::summary::Verdict;
-use rcsim_observe::{Finding, FindingFacts, FindingKind, Loss};
+use rcsim_observe::{Finding, FindingFacts, FindingKind, Loss, Shortfall};
 
 /// A missed expectation.
 #[derive(Debug)]
@@ -21,6 +21,12 @@ impl MissedExpectation {
             Finding { id, kind, at_ns, places: Vec::new(), text, known_as: None, led_by: Vec::new() };
         let facts = FindingFacts::new(&finding, format!("expected: {expected}; found: {seen}"));
         MissedExpectation { finding, facts, verdict: miss.verdict() }
+    }
+
+    /// Adds what happened instead. It comes last, because other changes replace the facts.
+    pub(super) fn describe(&mut self, shortfall: Shortfall) {
+        let is_open = self.verdict < Verdict::Liveness;
+        self.facts.shortfall = Some(Shortfall { is_open, ..shortfall });
     }
 
     /// Moves the finding to the time and place of the first loss, and adds its cause, so that its explanation starts

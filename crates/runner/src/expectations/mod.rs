@@ -3,6 +3,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | this one | all expectations of a run |
+//! | `evaluation` | one expectation at the end of the run |
 //! | `of_finding` | finds the expectation that belongs to a finding |
 //! | `time_limit` | `eventually`: a state must be reached within a time limit, and then last |
 //! | `instant` | expectations that can be evaluated immediately: states, owners, roles |
@@ -17,6 +18,7 @@
 //! | `reply` | compares replies with patterns |
 //! | `order` | linearizability of the client history |
 //! | `sentence` | describes expectations in words |
+//! | `shortfall` | says what happened instead |
 //!
 //! Expectations in `"expect"` refer to the whole run; those of a `check` entry to the moment at which it acts. A
 //! missed expectation is a finding with the id `expect-3`, followed by `-late` for a time limit, `-unseen` for
@@ -26,6 +28,7 @@ mod audits;
 mod counts;
 mod cut_short;
 mod drawn;
+mod evaluation;
 mod events;
 mod exec;
 mod instant;
@@ -35,22 +38,24 @@ mod order;
 mod programs;
 mod reply;
 mod sentence;
+mod shortfall;
 mod time_limit;
 mod unobservable;
 
 use rcsim_check::{BlindSpots, Dependence, OperationLog, WriteLedger, history, stale_reads};
 use rcsim_observe::summary::{ExpectationResult, FaultLedger};
-use rcsim_observe::{Application, Consistency, Finding, Loss, Record, Unjudged};
-use rcsim_scenario::{Action, ClientSpec, Count, Edge, EventFilter, Expectation, Scenario, Span};
+use rcsim_observe::{Application, Consistency, Finding, Record, Shortfall, Unjudged};
+use rcsim_scenario::{Action, ClientSpec, Edge, EventFilter, Expectation, Scenario, Span};
 use rcsim_world::{CommandResult, EntryEdge, World};
 
 use crate::clients::answered;
 use audits::Audits;
-use counts::{counted, lost, number_of, seen_often, share, shown, stale};
+use counts::{counted, lost, number_of, share, stale};
 use events::Sightings;
 use miss::Miss;
 pub(crate) use miss::MissedExpectation;
 pub use of_finding::{entry_of_check, expectation_of_finding};
+use shortfall::Tally;
 use time_limit::TimeLimit;
 
 /// The id of findings about the reply to a command or the output of a program.
@@ -65,6 +70,8 @@ struct TrackedExpectation {
     events: Option<EventFilter>,
     /// Their number so far.
     seen: u64,
+    /// The operations that it has counted, if it is about any.
+    tally: Tally,
     bound: TimeLimit,
     /// The result of an immediate evaluation, at a `check`.
     judged: Option<Result<String, String>>,
@@ -201,8 +208,16 @@ impl Expectations {
         };
         let text = format!("{label} replies {}", sentence::pattern(pattern));
         let dependence = entry.origin.is_drawn().then(|| drawn::dependence_of_command(argv, command, world));
+        let shortfall = verdict.as_ref().err().map(|seen| {
+            let got = if command.reply.is_some() { seen } else { "got no reply" };
+            shortfall::plain(
+                format!("{label} {got}"),
+                format!("the scenario expects {}", sentence::pattern(pattern)),
+            )
+        });
         self.replies.push(Judged {
             ended_ns: now_ns,
+            shortfall,
             dependence,
             ..Judged::new(&entry.id, text, command.at_ns, verdict)
         });
@@ -225,7 +240,8 @@ impl Expectations {
             };
             if let Some(wanted) = expectation.lost_writes() {
                 clients.ledger.count(&world.at(now_ns));
-                item.judged = Some(counted(wanted.count, lost(wanted, clients.ledger)));
+                item.tally = Tally::of(lost(wanted, clients.ledger));
+                item.judged = Some(counted(wanted.count, item.tally.number));
                 item.unknown_losses = unobservable::obstacle_to_losses(expectation, clients.ledger);
                 self.items.push(item);
                 continue;
@@ -236,15 +252,19 @@ impl Expectations {
                     item.seen = item.events.as_ref().map_or(0, |wanted| self.sightings.count(wanted, world));
                 }
                 Expectation::Answered { client, count } => {
-                    item.judged = Some(counted(*count, answered(client).0));
+                    item.tally = Tally::of(answered(client).0);
+                    item.judged = Some(counted(*count, item.tally.number));
                 }
                 Expectation::Availability { client, at_least } => {
-                    item.judged = Some(share(answered(client), *at_least));
+                    let (number, out_of) = answered(client);
+                    item.tally = Tally { number, out_of };
+                    item.judged = Some(share(item.tally, *at_least));
                 }
                 Expectation::StaleReads { client, count } => {
                     clients.ledger.count(&world.at(now_ns));
                     let stale =
                         stale(client.as_deref(), &world.scenario().clients, operations, clients.ledger);
+                    item.tally = Tally::of(stale);
                     item.judged = Some(counted(*count, stale));
                 }
                 Expectation::Linearizable(wanted) => {
@@ -304,7 +324,7 @@ impl Expectations {
             let text = item.sentence();
             let is_open = self.abort.is_some()
                 && item.checked_ns.is_none()
-                && cut_short::may_still_hold(&item.spec, miss, end.number_for(&item.spec));
+                && cut_short::may_still_hold(&item.spec, miss, item.tally.number);
             match (verdict, obstacle, excuse(is_open), item.known_cause.clone()) {
                 (_, Some(reason), ..) => all.add_unjudged(&item.label, text, reason),
                 (Ok(seen), None, ..) => all.add_held(text, seen),
@@ -316,13 +336,14 @@ impl Expectations {
                     if let Some(loss) = item.first_loss(end) {
                         found.trace_to(&loss);
                     }
+                    found.describe(shortfall::of(&item, &seen));
                     all.add_missed(text, seen, miss, found);
                 }
             }
         }
         exec::judge(end, &mut all);
         self.audits.finish(end.world, end.now_ns, &excuse, &mut all);
-        for Judged { entry, text, at_ns, ended_ns, verdict, known_cause, .. } in self.replies {
+        for Judged { entry, text, at_ns, ended_ns, verdict, known_cause, shortfall, .. } in self.replies {
             match (verdict, excuse(ended_ns == end.now_ns), known_cause) {
                 (Ok(seen), ..) => all.add_held(text, seen),
                 (Err(_), Some(reason), _) => all.add_unjudged(REPLY_ID, text, reason),
@@ -331,6 +352,7 @@ impl Expectations {
                     let mut found =
                         MissedExpectation::new(REPLY_ID.to_owned(), at_ns, &text, &seen, Miss::Broken);
                     found.facts.entry = Some(entry);
+                    found.facts.shortfall = shortfall;
                     all.add_missed(text, seen, Miss::Broken, found);
                 }
             }
@@ -398,6 +420,8 @@ struct Judged {
     /// When the result was known. The `at_ns` of a command is the time at which it was sent.
     ended_ns: u64,
     verdict: Result<String, String>,
+    /// What happened instead, if it was missed.
+    shortfall: Option<Shortfall>,
     /// The processes that it depends on, if rcsim has drawn it.
     dependence: Option<Dependence>,
     /// Why its miss does not count, as a clause for users.
@@ -412,6 +436,7 @@ impl Judged {
             at_ns,
             ended_ns: at_ns,
             verdict,
+            shortfall: None,
             dependence: None,
             known_cause: None,
         }
@@ -439,122 +464,4 @@ pub(crate) struct RunEnd<'a> {
     pub(crate) applications: &'a [Application],
     pub(crate) blind_spots: &'a BlindSpots,
     pub(crate) unjudged_invariants: &'a [Unjudged],
-}
-
-impl TrackedExpectation {
-    fn new(spec: &Expectation, label: String) -> TrackedExpectation {
-        let events = spec.events().map(|(wanted, _)| wanted);
-        TrackedExpectation {
-            spec: spec.clone(),
-            label,
-            events,
-            seen: 0,
-            bound: TimeLimit::default(),
-            judged: None,
-            miss: Miss::Broken,
-            checked_ns: None,
-            closed: None,
-            unknown_losses: None,
-            dependence: None,
-            known_cause: None,
-        }
-    }
-
-    fn sentence(&self) -> String {
-        let sentence = sentence::of(&self.spec);
-        match self.checked_ns {
-            Some(at_ns) => format!("at {}: {sentence}", readable(at_ns)),
-            None => sentence,
-        }
-    }
-
-    fn arm_after_last_fault(&mut self, at_ns: u64) {
-        if let Expectation::Eventually { within, of: None, .. } = &self.spec {
-            self.bound.disarm();
-            self.bound.arm(at_ns + within.as_nanos());
-        }
-    }
-
-    /// The first write to which it refers, if it is about lost writes.
-    fn first_loss(&self, end: &RunEnd<'_>) -> Option<Loss> {
-        let wanted = self.spec.lost_writes()?;
-        let losses = end.ledger.losses().into_iter();
-        losses.filter(|loss| wanted.counts(loss)).min_by_key(|loss| loss.noticed_ns)
-    }
-
-    /// Evaluates it for the last time.
-    fn close(&mut self, end: &RunEnd<'_>) -> Outcome {
-        if self.checked_ns.is_none() {
-            self.unknown_losses = unobservable::obstacle_to_losses(&self.spec, end.ledger);
-        }
-        self.verdict(end)
-    }
-
-    fn verdict(&self, end: &RunEnd<'_>) -> Outcome {
-        let now = self.checked_ns.unwrap_or(end.now_ns);
-        if let Some(judged) = &self.judged {
-            return (now, self.miss, judged.clone());
-        }
-        if let Some(wanted) = self.spec.lost_writes() {
-            return (now, Miss::Broken, counted(wanted.count, lost(wanted, end.ledger)));
-        }
-        match &self.spec {
-            Expectation::Eventually { .. } => match self.bound.outcome() {
-                None => (
-                    now,
-                    Miss::Unseen,
-                    Err("the event that starts the time limit did not happen in time".to_owned()),
-                ),
-                Some(Ok(seen)) => (now, Miss::Broken, Ok(seen)),
-                Some(Err((at_ns, seen))) => (at_ns, Miss::Late, Err(seen)),
-            },
-            Expectation::Event { count, .. } | Expectation::Seen { count, .. } => {
-                let miss = if self.seen < count.at_least { Miss::Unseen } else { Miss::Broken };
-                (now, miss, seen_often(*count, self.seen))
-            }
-            Expectation::Never { .. } => (now, Miss::Broken, seen_often(Count::NONE, self.seen)),
-            Expectation::Finding(id) => (now, Miss::Broken, shown(id, end.findings)),
-            Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are counted above"),
-            Expectation::Answered { client, count } => {
-                (now, Miss::Broken, counted(*count, end.answered(client.as_deref()).0))
-            }
-            Expectation::Linearizable(wanted) => {
-                let consistency = end.consistency.expect("it is judged where something is expected of it");
-                let (miss, judged) = order::judge(*wanted, consistency);
-                (now, miss, judged)
-            }
-            Expectation::StaleReads { client, count } => {
-                let stale = stale(client.as_deref(), end.clients, end.operations, end.ledger);
-                (now, Miss::Broken, counted(*count, stale))
-            }
-            Expectation::Availability { client, at_least } => {
-                (now, Miss::Broken, share(end.answered(client.as_deref()), *at_least))
-            }
-            Expectation::Now { .. } | Expectation::Owner { .. } | Expectation::Role { .. } => {
-                let judged = instant::judge(&self.spec, end.world, now);
-                (now, Miss::Broken, judged.unwrap_or_else(|| Err("it was not checked".to_owned())))
-            }
-        }
-    }
-}
-
-impl RunEnd<'_> {
-    /// The number of operations that an expectation counts, if it counts any.
-    fn number_for(&self, spec: &Expectation) -> Option<u64> {
-        if let Some(wanted) = spec.lost_writes() {
-            return Some(lost(wanted, self.ledger));
-        }
-        match spec {
-            Expectation::Answered { client, .. } => Some(self.answered(client.as_deref()).0),
-            Expectation::StaleReads { client, .. } => {
-                Some(stale(client.as_deref(), self.clients, self.operations, self.ledger))
-            }
-            _ => None,
-        }
-    }
-
-    fn answered(&self, client: Option<&str>) -> (u64, u64) {
-        let client = number_of(client, self.clients);
-        answered(client, self.operations, &self.world.client_failures(self.now_ns))
-    }
 }

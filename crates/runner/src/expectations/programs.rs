@@ -1,14 +1,18 @@
 //! Expectations about the output and the exit status of programs.
 
+use rcsim_observe::Shortfall;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_scenario::{ActionKind, ProgramSpec};
 use rcsim_world::World;
 
 use super::Judged;
 use super::drawn::dependence_of_program;
+use super::shortfall::plain;
 
 /// Number of lines that are quoted if the expected text is missing.
 const LINES_QUOTED: usize = 5;
+/// The length of a quoted line, in characters.
+const LONGEST_QUOTE: usize = 200;
 
 /// Evaluates these expectations for every redis-cli and script of the timeline.
 pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
@@ -17,26 +21,42 @@ pub(super) fn judge(world: &World, now_ns: u64) -> Vec<Judged> {
         let Some(ProgramSpec { exit, prints, .. }) = entry.program() else { continue };
         let runs = Vec::from_iter(world.programs().iter().enumerate().filter(|(_, run)| run.id == entry.id));
         if runs.is_empty() && (exit.is_some() || !prints.is_empty()) {
-            judged.push(Judged::new(
-                &entry.id,
-                format!("{} runs", entry.id),
-                now_ns,
-                Err("it never began".to_owned()),
-            ));
+            let shortfall =
+                plain(format!("{} never began", entry.id), "the scenario expects it to run".to_owned());
+            judged.push(Judged {
+                shortfall: Some(shortfall),
+                ..Judged::new(
+                    &entry.id,
+                    format!("{} runs", entry.id),
+                    now_ns,
+                    Err("it never began".to_owned()),
+                )
+            });
         }
         for (index, run) in runs {
             let at_ns = run.ended.map_or(now_ns, |end| end.at_ns);
-            let exit = exit.map(|exit| (format!("{} exits with {exit}", entry.id), status(run, exit)));
             let output = run.standard_output();
-            let prints = prints.iter().scan(0, |from, text| Some(printed(&entry.id, &output, from, text)));
-            let all = exit.into_iter().chain(prints);
-            let dependence = || {
-                entry.origin.is_drawn().then(|| dependence_of_program(&output, world.nodes_dialed_by(index)))
+            let mut add = |text: String, verdict: Result<String, String>, shortfall: Shortfall| {
+                let is_drawn = entry.origin.is_drawn();
+                judged.push(Judged {
+                    shortfall: verdict.is_err().then_some(shortfall),
+                    dependence: is_drawn
+                        .then(|| dependence_of_program(&output, world.nodes_dialed_by(index))),
+                    ..Judged::new(&entry.id, text, at_ns, verdict)
+                });
             };
-            judged.extend(all.map(|(text, verdict)| Judged {
-                dependence: dependence(),
-                ..Judged::new(&entry.id, text, at_ns, verdict)
-            }));
+            if let Some(exit) = exit {
+                add(
+                    format!("{} exits with {exit}", entry.id),
+                    status(run, exit),
+                    wrong_end(&entry.id, run, exit),
+                );
+            }
+            let mut from = 0;
+            for wanted in prints {
+                let (text, verdict) = printed(&entry.id, &output, &mut from, wanted);
+                add(text, verdict, wrong_output(&entry.id, &output, wanted));
+            }
         }
     }
     judged
@@ -48,6 +68,38 @@ fn status(run: &ProgramRun, wanted: u8) -> Result<String, String> {
         Some(end) if end.status == i32::from(wanted) => Ok("yes".to_owned()),
         Some(end) => Err(format!("it exited with {}; it printed {:?}", end.status, last_line(run))),
     }
+}
+
+/// The shortfall of a program that has not exited with this status.
+pub(super) fn wrong_end(name: &str, run: &ProgramRun, wanted: u8) -> Shortfall {
+    let happened = match run.ended {
+        Some(end) => format!("{name} exited with {}", end.status),
+        None => format!("{name} was still running at the end"),
+    };
+    plain(happened, format!("it should exit with {wanted}"))
+}
+
+/// The shortfall of a program that has not printed this text in its turn.
+pub(super) fn wrong_output(name: &str, output: &str, wanted: &str) -> Shortfall {
+    if output.contains(wanted) {
+        return plain(
+            format!("{name} printed {wanted:?} too early"),
+            "it should follow the texts before it".to_owned(),
+        );
+    }
+    let happened = match output.lines().rfind(|line| !line.trim().is_empty()) {
+        Some(last) => format!("the output of {name} ended with {:?}", quote(last)),
+        None => format!("{name} printed nothing"),
+    };
+    plain(happened, format!("it should print {wanted:?}"))
+}
+
+/// The beginning of a line that may be long.
+pub(super) fn quote(line: &str) -> String {
+    let mut quote: String = line.chars().take(LONGEST_QUOTE).collect();
+    // By this mark a report finds the beginning of a secret.
+    quote.extend((quote.len() < line.len()).then_some(rcsim_observe::request::CUT_MARK));
+    quote
 }
 
 fn last_line(run: &ProgramRun) -> String {

@@ -1,8 +1,8 @@
 //! Describes expectations in words.
 
 use rcsim_scenario::{
-    Anchor, Count, Edge, Expectation, FaultRef, LostWrites, NodeRole, PlannedEntry, ReplyPattern, SlotRange,
-    State, Target,
+    Anchor, Count, Edge, EventFilter, Expectation, FaultRef, LostWrites, NodeRole, PlannedEntry,
+    ReplyPattern, SlotRange, State, Target,
 };
 
 /// The expectation as a sentence.
@@ -20,13 +20,11 @@ pub(super) fn of(spec: &Expectation) -> String {
         }
         Expectation::Never { name, node } => format!("the event `{name}` is never seen{}", at(node.as_ref())),
         Expectation::Seen { event, count } => {
-            let about = event.about.as_ref().map(|about| format!(" about {about}")).unwrap_or_default();
-            let reason = event.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
             let seen = match *count {
                 Count::NONE => "is never seen".to_owned(),
                 count => format!("is seen {}", times(count)),
             };
-            format!("the event `{}`{reason}{about} {seen}{}", event.name, at(event.node.as_ref()))
+            format!("{} {seen}{}", event_kind(event), at(event.node.as_ref()))
         }
         Expectation::Finding(id) => finding(id),
         Expectation::LostAcknowledgedWrites { .. } => unreachable!("lost writes are described above"),
@@ -51,14 +49,31 @@ pub(super) fn of(spec: &Expectation) -> String {
     }
 }
 
-fn lost_writes(LostWrites { count, because, confirmed_by }: LostWrites) -> String {
-    let because = because.map(|cause| format!(" with the cause `{}`", cause.word())).unwrap_or_default();
-    let confirmed =
-        confirmed_by.map(|replicas| format!(" after WAIT returned at least {replicas}")).unwrap_or_default();
+/// The events that match a filter: ``the event `fail` about n1 at n2``.
+pub(super) fn event(filter: &EventFilter) -> String {
+    format!("{}{}", event_kind(filter), at(filter.node.as_ref()))
+}
+
+fn event_kind(filter: &EventFilter) -> String {
+    let about = filter.about.as_ref().map(|about| format!(" about {about}")).unwrap_or_default();
+    let reason = filter.reason.as_ref().map(|reason| format!(" ({reason})")).unwrap_or_default();
+    format!("the event `{}`{reason}{about}", filter.name)
+}
+
+/// What limits an expectation to some of the lost writes, with a leading blank; empty if it counts all.
+pub(super) fn loss_conditions(wanted: LostWrites) -> String {
+    let confirmed = wanted.confirmed_by.map(|replicas| format!(" after WAIT returned at least {replicas}"));
+    let because = wanted.because.map(|cause| format!(" with the cause `{}`", cause.word()));
+    confirmed.unwrap_or_default() + &because.unwrap_or_default()
+}
+
+fn lost_writes(wanted: LostWrites) -> String {
+    let count = wanted.count;
+    let conditions = loss_conditions(wanted);
     match (count.at_least, count.at_most) {
-        (0, Some(0)) => format!("no acknowledged write is lost{confirmed}{because}"),
-        (1, None | Some(1)) => format!("{} acknowledged write is lost{confirmed}{because}", range(count)),
-        _ => format!("{} acknowledged writes are lost{confirmed}{because}", range(count)),
+        (0, Some(0)) => format!("no acknowledged write is lost{conditions}"),
+        (1, None | Some(1)) => format!("{} acknowledged write is lost{conditions}", range(count)),
+        _ => format!("{} acknowledged writes are lost{conditions}", range(count)),
     }
 }
 

@@ -1,10 +1,13 @@
 //! `eventually`: a state must be reached within a time limit, and then last until the next timeline entry acts.
 
-use rcsim_observe::{Event, Record};
-use rcsim_scenario::Expectation;
-use rcsim_world::World;
+use rcsim_observe::{Event, Record, WorldView};
+use rcsim_scenario::{Expectation, State};
+use rcsim_world::{World, holds};
 
 use crate::expectations::instant;
+
+/// In a larger cluster it costs too much to check a state after each event, so nobody learns how late it came.
+const MOST_NODES_FOLLOWED: u32 = 100;
 
 /// The time limit of an expectation. It starts again each time its reference event happens.
 #[derive(Clone, Debug, Default)]
@@ -14,6 +17,22 @@ pub(super) struct TimeLimit {
     kept: bool,
     met: u32,
     failed: Option<(u64, String)>,
+    /// The last deadline that was met, or the first that was missed, in ns.
+    deadline_ns: u64,
+    /// At that deadline the nodes reported the cluster as up, although some slots were not served.
+    is_outage_unnoticed: bool,
+    delay: Option<Delay>,
+}
+
+/// What became of a state that missed its time limit. Times are in ns.
+#[derive(Clone, Debug)]
+pub(super) enum Delay {
+    /// It was still missing when it was last checked.
+    Open { checked_ns: u64, why: String },
+    /// It was reached too late.
+    Reached { at_ns: u64 },
+    /// It was reached in time, and ended again.
+    Relapsed { at_ns: u64, why: String },
 }
 
 impl TimeLimit {
@@ -44,25 +63,75 @@ impl TimeLimit {
         if self.due_ns.len() == due {
             return;
         }
-        match instant::state(spec, world, now_ns) {
+        let state = instant::state(spec, world, now_ns);
+        if self.failed.is_none() {
+            self.deadline_ns = now_ns;
+            self.is_outage_unnoticed =
+                matches!(spec, Expectation::Eventually { state: State::ClusterOk, .. })
+                    && holds(State::SlotsCovered, None, &world.at(now_ns)).is_err();
+        }
+        match state {
             Ok(()) => {
                 self.met += 1;
                 self.kept = true;
             }
-            Err(why) => {
-                self.failed.get_or_insert((now_ns, why));
-            }
+            Err(why) => self.fail(now_ns, why.clone(), Delay::Open { checked_ns: now_ns, why }),
         }
     }
 
-    /// Checks whether a record ended a state that must last.
+    /// Checks whether a record ended a state that must last, or brought one that is overdue.
     pub(super) fn observe(&mut self, record: &Record, spec: &Expectation, world: &World) {
+        let at_ns = record.at_ns;
+        if self.is_followed(world) && may_begin_a_state(&record.event) {
+            self.follow(spec, world, at_ns);
+        }
         if !self.kept || !may_end_a_state(&record.event) {
             return;
         }
-        if let Err(why) = instant::state(spec, world, record.at_ns) {
-            self.kept = false;
-            self.failed.get_or_insert((record.at_ns, format!("it was reached, but did not last: {why}")));
+        let Err(why) = instant::state(spec, world, at_ns) else { return };
+        self.kept = false;
+        if self.is_outage_unnoticed {
+            let seen =
+                format!("slots were still down at the deadline, and the nodes noticed that later: {why}");
+            self.fail(at_ns, seen, Delay::Open { checked_ns: at_ns, why });
+        } else {
+            self.fail(
+                at_ns,
+                format!("it was reached, but did not last: {why}"),
+                Delay::Relapsed { at_ns, why },
+            );
+        }
+    }
+
+    /// Looks at an overdue state for the last time.
+    pub(super) fn close(&mut self, spec: &Expectation, world: &World, now_ns: u64) {
+        if self.is_followed(world)
+            && let Err(why) = instant::state(spec, world, now_ns)
+        {
+            self.delay = Some(Delay::Open { checked_ns: now_ns, why });
+        }
+    }
+
+    /// The first deadline that was missed, in ns, and what became of its state.
+    pub(super) fn delay(&self) -> Option<(u64, &Delay)> {
+        Some((self.deadline_ns, self.delay.as_ref()?))
+    }
+
+    /// Only the first failure counts.
+    fn fail(&mut self, at_ns: u64, seen: String, delay: Delay) {
+        if self.failed.is_none() {
+            self.failed = Some((at_ns, seen));
+            self.delay = Some(delay);
+        }
+    }
+
+    fn is_followed(&self, world: &World) -> bool {
+        matches!(self.delay, Some(Delay::Open { .. })) && world.at(0).place_count() <= MOST_NODES_FOLLOWED
+    }
+
+    fn follow(&mut self, spec: &Expectation, world: &World, at_ns: u64) {
+        if instant::state(spec, world, at_ns).is_ok() {
+            self.delay = Some(Delay::Reached { at_ns });
         }
     }
 
@@ -75,6 +144,24 @@ impl TimeLimit {
             (None, times) => Some(Ok(format!("in time, {times} times"))),
         }
     }
+}
+
+fn may_begin_a_state(event: &Event) -> bool {
+    may_end_a_state(event)
+        || matches!(
+            event,
+            Event::PfailCleared { .. }
+                | Event::FailCleared { .. }
+                | Event::HandshakeCompleted { .. }
+                | Event::ReplicationUp { .. }
+                | Event::DataLoaded { .. }
+                | Event::Started { .. }
+                | Event::Resumed
+                | Event::Paused
+                | Event::Crashed
+                | Event::PoweredOff
+                | Event::Exited { .. }
+        )
 }
 
 fn may_end_a_state(event: &Event) -> bool {

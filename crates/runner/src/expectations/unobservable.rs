@@ -38,7 +38,9 @@ pub(super) fn obstacle_to_expectation(spec: &Expectation, seen: u64, end: &RunEn
         Expectation::LostAcknowledgedWrites { .. } | Expectation::StaleReads { .. } => {
             end.obstacle(WriteLedger::NEEDS, None)
         }
-        Expectation::Finding(id) if super::shown(id, end.findings).is_err() => obstacle_to_finding(id, end),
+        Expectation::Finding(id) if super::counts::shown(id, end.findings).is_err() => {
+            obstacle_to_finding(id, end)
+        }
         Expectation::Finding(_)
         | Expectation::Answered { .. }
         | Expectation::Availability { .. }

@@ -12,7 +12,7 @@ use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Extension, PlannedAction, Scenario};
 use rcsim_world::World;
 
-use super::JudgedRun;
+use super::{JudgedRun, final_views};
 use crate::applications;
 use crate::clients::{availability, totals};
 use crate::expectations::{ExpectationResults, Expectations, RunEnd};
@@ -127,11 +127,15 @@ impl Collected {
         }
         let (mut facts, mut entries) =
             (JudgedFacts { unchecked: unjudged.clone(), ..judge.facts() }, Vec::new());
+        let mut late = Vec::new();
         for missed in missed {
             entries.extend(missed.facts.entry.clone().map(|entry| (missed.finding.text.clone(), entry)));
-            facts.findings.push(missed.facts);
+            // The verdict names the first miss among the facts, and a missed deadline is less grave than the others.
+            let list = if missed.verdict == Verdict::Liveness { &mut late } else { &mut facts.findings };
+            list.push(missed.facts);
             findings.push(missed.finding);
         }
+        facts.findings.append(&mut late);
         findings.shared_sort_by_key(|finding| finding.at_ns);
 
         let failovers = failovers.finish(world);
@@ -156,6 +160,9 @@ impl Collected {
             blocks: view.blocks(),
             loads: view.loads(),
             values,
+            bus_bytes: view.bus_byte_count(),
+            current_epochs: final_views::current_epochs(&view),
+            listed_owners: final_views::listed_owners(&ending, &view),
             ..circumstances_of_plan(world)
         }
         .attach_to(facts.attach_to(judgement));

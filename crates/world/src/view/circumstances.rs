@@ -28,6 +28,11 @@ impl At<'_> {
         self.io.directory.places().flat_map(of).collect()
     }
 
+    /// The number of bytes sent on the cluster bus so far.
+    pub fn bus_byte_count(self) -> u64 {
+        self.io.journal.bus_byte_count
+    }
+
     /// The values of faults, devices and clients.
     pub fn scenario_values(self) -> ScenarioValues {
         let scenario = &self.io.scenario;

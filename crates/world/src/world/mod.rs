@@ -241,11 +241,6 @@ impl World {
         self.io.journal.bus_message_count
     }
 
-    /// The number of bytes sent on the cluster bus so far.
-    pub fn bus_byte_count(&self) -> u64 {
-        self.io.journal.bus_byte_count
-    }
-
     /// The settings that CONFIG SET has changed but the simulation ignores, in order and without duplicates.
     pub fn settings_without_effect(&self) -> &[&'static str] {
         &self.io.journal.settings_without_effect
