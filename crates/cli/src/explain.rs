@@ -5,13 +5,15 @@ use std::sync::atomic::Ordering;
 use rcsim_explore::coverage::Coverage;
 use rcsim_explore::omission::Omissions;
 use rcsim_explore::shrink::choose;
+use rcsim_explore::subject::{Explainer, ObservedRun};
 use rcsim_explore::{SeedResult, Signature};
-use rcsim_observe::{Finding, Place, Record, Summary};
+use rcsim_observe::{Finding, FindingFacts, Place, Record, Summary};
+use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH};
 use rcsim_report::human::joined;
 use rcsim_report::secrets::{Secrets, mask_json};
-use rcsim_report::{Explanation, ExplanationRequest, Interest, NodeStates, RecordedRun, advice};
-use rcsim_runner::{Excuse, Keep, Options};
-use rcsim_scenario::{Expectation, Scenario, State, Target};
+use rcsim_report::{Explanation, ExplanationRequest, Interest, RecordedRun, advice, wrap};
+use rcsim_runner::{Keep, Options};
+use rcsim_scenario::Scenario;
 
 use crate::arguments::{ExplainArguments, RunArguments, TableFormat};
 use crate::exit::{CommandError, Exit};
@@ -20,6 +22,9 @@ use crate::{interrupt, programs, reproduction, servers};
 
 /// The event that is explained by default if nothing bad happened.
 const DEFAULT_EVENT: &str = "promoted";
+
+/// The lines for a note before the answer, and for an empty line and the command after it.
+const LINES_AROUND: usize = 4;
 
 /// Runs the scenario and prints the explanation.
 pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
@@ -34,14 +39,14 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     let until_ns = arguments.until.map(|until| until.as_nanos());
     let options = Options { keep: Keep::All, known_weaknesses, until_ns, ..Options::seeded(seed) };
     let interrupted = interrupt::flag();
-    let mut states = NodeStates::default();
     let go_on = || !interrupted.load(Ordering::Relaxed);
-    let (mut run, _) = rcsim_runner::run_with_servers(&scenario, &options, &servers, &go_on, &mut states)?;
+    let mut observed = ObservedRun::of(&scenario, &options, &servers, &go_on)?;
     if arguments.event.is_none() && arguments.reruns != Some(0) && terminal.level.is_some() {
-        crate::advice::add(&mut run, (&source, &arguments.common), &options, &servers, &go_on);
+        crate::advice::add(&mut observed.summary, (&source, &arguments.common), &options, &servers, &go_on);
     }
-    let reruns = Omissions::new((&scenario, &options, &servers), &run, arguments.reruns, &go_on)?;
-    let recorded = RecordedRun { summary: &run, states: &states };
+    let run = &observed.summary;
+    let reruns = Omissions::new((&scenario, &options, &servers), run, arguments.reruns, &go_on)?;
+    let recorded = observed.recorded();
     let answer =
         go_on().then(|| answer(arguments, &scenario, &options, recorded, &reruns, terminal)).transpose()?;
     let Some(answer) = answer.filter(|_| go_on()) else {
@@ -51,8 +56,8 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
     match arguments.format {
         TableFormat::Json => {
             let mut object = answer.to_json();
-            object["advice"] = advice::json(&run);
-            mask_json(&mut object, &Secrets::of(&run));
+            object["advice"] = advice::json(run);
+            mask_json(&mut object, &Secrets::of(run));
             terminal.exact(&format!("{object}\n"))?;
         }
         TableFormat::Human => {
@@ -65,15 +70,29 @@ pub(crate) fn explain(arguments: &ExplainArguments, terminal: &Terminal) -> Resu
                 known_weaknesses: arguments.known_weaknesses,
                 ..RunArguments::default()
             };
-            let text =
-                answer.human_within(terminal.level > Some(Interest::Story), terminal.report_width(), &Ansi);
-            let text = Secrets::of(&run).masked(&text);
-            let advice = advice::section(&run, terminal.report_width(), &Ansi);
-            let advice = if advice.is_empty() { String::new() } else { joined(vec![advice]) + "\n" };
-            terminal.result(&format!("{text}\n{advice}{}\n", reproduction::of_run(&again, seed)))?;
+            let text = Secrets::of(run).masked(&text(&answer, run, terminal));
+            terminal.result(&format!("{text}{}\n", reproduction::of_run(&again, seed)))?;
         }
     }
     Ok(Exit::Done)
+}
+
+/// The answer and the advice, each followed by an empty line. Without `-v` they leave room for the command on one screen.
+fn text(answer: &Explanation<'_>, run: &Summary, terminal: &Terminal) -> String {
+    let width = terminal.report_width();
+    let paragraph =
+        |lines: Vec<String>| if lines.is_empty() { String::new() } else { joined(vec![lines]) + "\n" };
+    if terminal.level > Some(Interest::Story) {
+        return answer.human_within(true, width, &Ansi)
+            + "\n"
+            + &paragraph(advice::section(run, width, &Ansi));
+    }
+    let advice = |width: usize| match advice::best(run) {
+        Some(best) => paragraph(wrap(&format!("what helps: {best}"), width, "  ")),
+        None => String::new(),
+    };
+    let room = SCREEN_LINES.saturating_sub(advice(SCREEN_WIDTH).lines().count() + LINES_AROUND);
+    answer.on_screen(room, width, &Ansi) + "\n" + &advice(width)
 }
 
 /// Explains what the options ask for; without any, the most serious finding, or else the worst harm.
@@ -98,32 +117,19 @@ fn answer<'a>(
     if arguments.lost_writes {
         return explained(ExplanationRequest::LostWrites);
     }
-    if let Some(finding) = finding(arguments.finding.as_deref(), scenario, options, run) {
-        let expected = rcsim_runner::expectation_of_finding(scenario, finding);
-        let event = expected.and_then(|expected| event_of(expected, finding, run));
-        if event.is_some() {
-            let text = Secrets::of(run).masked(&finding.text);
-            terminal.note(&format!("an expectation was not met ({}): {text}", finding.id));
+    let explainer = Explainer { scenario, options, run: recorded, reruns };
+    if let Some(id) = &arguments.finding
+        && let Some(finding) = finding(id, scenario, options, run)
+    {
+        return Ok(explainer.finding(finding));
+    }
+    if arguments.finding.is_none()
+        && let Some(finding) = explainer.main_finding()
+    {
+        if let Some(shortfall) = FindingFacts::of(run, finding).and_then(|facts| facts.shortfall.as_ref()) {
+            terminal.note(&format!("{} ({})", Secrets::of(run).masked(&shortfall.clause()), finding.id));
         }
-        let is_about_state =
-            matches!(expected, Some(Expectation::Eventually { .. } | Expectation::Now { .. }));
-        if is_about_state
-            && event.is_some()
-            && arguments.finding.is_none()
-            && let Some(worst) = Explanation::of_worst(recorded, reruns)
-        {
-            return Ok(worst);
-        }
-        let weakness = finding.known_as.and_then(rcsim_runner::bug).map(|bug| bug.title);
-        let is_incidental = arguments.finding.is_none()
-            && rcsim_runner::excuse(scenario, options, finding) == Some(Excuse::KnownWeakness);
-        if is_incidental && let Some(worse) = Explanation::of_worse_than(recorded, reruns, finding) {
-            return Ok(worse);
-        }
-        return event.map_or_else(
-            || Ok(Explanation::of_worst_finding(recorded, reruns, finding, weakness)),
-            explained,
-        );
+        return Ok(explainer.main().expect("a finding has an explanation"));
     }
     let all: Vec<&str> = run.findings.iter().map(|finding| finding.id.as_str()).collect();
     match &arguments.finding {
@@ -153,33 +159,6 @@ fn answer<'a>(
     }
 }
 
-/// The event or the lost writes that a missed expectation refers to.
-fn event_of<'a>(
-    expected: &'a Expectation,
-    finding: &Finding,
-    run: &Summary,
-) -> Option<ExplanationRequest<'a>> {
-    let (name, node) = match expected {
-        Expectation::LostAcknowledgedWrites { .. } => return Some(ExplanationRequest::LostWrites),
-        Expectation::Event { name, node, .. } | Expectation::Never { name, node } => (name.as_str(), node),
-        Expectation::Eventually { state, node, .. } | Expectation::Now { state, node } => match state {
-            State::ClusterOk | State::ClusterFail | State::SlotsCovered => ("state-fail", node),
-            State::ReplicasAttached => ("replication-down", node),
-            State::Converged | State::EpochsDistinct => return None,
-        },
-        _ => return None,
-    };
-    let place = match node {
-        Some(Target::Node(name)) => run.names.places.iter().position(|place| place == name),
-        _ => None,
-    };
-    Some(ExplanationRequest::Event {
-        name,
-        place: place.map(|place| Place(place as u32)),
-        until_ns: finding.at_ns,
-    })
-}
-
 fn place(name: &str, run: &Summary) -> Result<Place, CommandError> {
     let places = &run.names.places;
     let found = places.iter().position(|place| place == name);
@@ -188,14 +167,9 @@ fn place(name: &str, run: &Summary) -> Result<Place, CommandError> {
     found.map(|index| Place(index as u32)).ok_or_else(unknown)
 }
 
-/// The first finding with the given signature, or with the most serious one.
-fn finding<'a>(
-    id: Option<&str>,
-    scenario: &Scenario,
-    options: &Options,
-    run: &'a Summary,
-) -> Option<&'a Finding> {
+/// The first finding with the given id or signature.
+fn finding<'a>(id: &str, scenario: &Scenario, options: &Options, run: &'a Summary) -> Option<&'a Finding> {
     let outcome = SeedResult::of(scenario, options, run, Coverage::default());
-    let chosen = choose(&outcome, id)?;
+    let chosen = choose(&outcome, Some(id))?;
     run.findings.iter().find(|finding| Signature::of(run, finding) == chosen.signature)
 }

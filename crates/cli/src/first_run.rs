@@ -1,7 +1,8 @@
 //! `rcsim` without a command: one failover as an introduction, and the commands to try next.
 
+use rcsim_report::brief::{SCREEN_LINES, SCREEN_WIDTH, introduction};
 use rcsim_report::table::{Align, table};
-use rcsim_report::{Interest, Paint, Style, introduction, wrap};
+use rcsim_report::{Interest, Paint, Style, wrap};
 use rcsim_runner::{Keep, Options};
 
 use crate::arguments::RunArguments;
@@ -17,7 +18,7 @@ const NEXT_STEPS: [[&str; 2]; 6] = [
     ["rcsim test -- pytest", "find failover bugs with your own tests, or any program"],
     ["rcsim lab", "break a live cluster in your browser"],
     ["rcsim learn", "learn how Redis Cluster works, lesson by lesson"],
-    ["rcsim run", "see the full report of this run, with its set-up"],
+    ["rcsim run -v", "see the full report of this run, with its set-up"],
     ["rcsim list scenarios", "find other built-in scenarios to run"],
     ["rcsim --help", "see all commands"],
 ];
@@ -32,10 +33,12 @@ pub(crate) fn first_run(terminal: &Terminal) -> Result<Exit, CommandError> {
     let summary = rcsim_runner::run(&scenario, &Options { keep: Keep::Story, ..Options::seeded(seed) });
     let width = terminal.report_width();
     let rows = NEXT_STEPS.map(|[command, purpose]| vec![format!("  {command}"), purpose.to_owned()]);
+    // The opening and the steps each have an empty line, and the steps a heading.
+    let room = SCREEN_LINES - wrap(OPENING, SCREEN_WIDTH, "").len() - NEXT_STEPS.len() - 3;
     terminal.result(&format!(
         "{}\n\n{}\n{}\n{}\n",
         wrap(OPENING, width, "").join("\n"),
-        introduction(&summary, width, &Ansi),
+        introduction(&summary, room, width, &Ansi),
         Ansi.paint(Style::Heading, "what to try next"),
         table(&rows, &[Align::Left; 2]).join("\n")
     ))?;

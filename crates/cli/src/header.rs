@@ -25,9 +25,7 @@ pub(crate) fn options(
         ("network", network(&scenario.network)),
         ("until", end(scenario, until)),
     ];
-    if scenario.cluster.version != Version::default()
-        || scenario.cluster.nodes.iter().any(|node| node.version.is_some())
-    {
+    if has_other_version(&scenario.cluster) {
         rows.insert(4, ("version", version(&scenario.cluster)));
     }
     if !scenario.cluster.is_faithful() {
@@ -41,6 +39,25 @@ pub(crate) fn options(
         rows.insert(rows.len() - 1, ("clients", clients.collect::<Vec<_>>().join(", ")));
     }
     rows.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// The same in one line, for a short report. The version is named if the model ran and is not the default one.
+pub(crate) fn heading(scenario: &Scenario, seed: u64, is_model: bool) -> String {
+    let cluster = &scenario.cluster;
+    let mut parts = vec![nodes(cluster)];
+    let timeout_ms = setting(cluster, "cluster-node-timeout").parse().ok();
+    parts.extend(timeout_ms.map(|ms| format!("node timeout {}", Span::from_millis(ms))));
+    if is_model && has_other_version(cluster) {
+        parts.push(version(cluster));
+    }
+    if !cluster.is_faithful() {
+        parts.push(format!("without {}", without(cluster)));
+    }
+    format!("{}, seed {seed}, rcsim {}: {}", scenario.name, env!("CARGO_PKG_VERSION"), parts.join(", "))
+}
+
+fn has_other_version(cluster: &Cluster) -> bool {
+    cluster.version != Version::default() || cluster.nodes.iter().any(|node| node.version.is_some())
 }
 
 fn end(scenario: &Scenario, until: Option<Span>) -> String {
@@ -94,23 +111,24 @@ fn cluster(cluster: &Cluster) -> String {
         MemberRole::Master(_) | MemberRole::Bare => None,
     });
     let follows: Vec<String> = follows.collect();
-    let nodes = match cluster.formed {
-        false => counted(members.len(), "unjoined node"),
-        true if cluster.extra > 0 => {
-            let masters = members.len() - follows.len() - usize::from(cluster.extra);
-            let extra = counted(cluster.extra.into(), "extra node");
-            format!("{}, {}, {extra}", counted(masters, "master"), counted(follows.len(), "replica"))
-        }
-        true => {
-            let masters = members.len() - follows.len();
-            format!("{}, {}", counted(masters, "master"), counted(follows.len(), "replica"))
-        }
-    };
     let named = match follows.len() {
         1..=REPLICAS_NAMED => format!(" ({})", follows.join(", ")),
         _ => String::new(),
     };
-    format!("{nodes}{named}, cluster-node-timeout {timeout} ms")
+    format!("{}{named}, cluster-node-timeout {timeout} ms", nodes(cluster))
+}
+
+/// The numbers of masters, replicas and other nodes.
+fn nodes(cluster: &Cluster) -> String {
+    let members = cluster.members();
+    if !cluster.formed {
+        return counted(members.len(), "unjoined node");
+    }
+    let replicas = members.iter().filter(|member| matches!(member.role, MemberRole::Replica(_))).count();
+    let extra = usize::from(cluster.extra);
+    let mut parts = vec![counted(members.len() - replicas - extra, "master"), counted(replicas, "replica")];
+    parts.extend((extra > 0).then(|| counted(extra, "extra node")));
+    parts.join(", ")
 }
 
 /// The value of a directive for all nodes, or its default.

@@ -83,6 +83,7 @@ mod run;
 mod schema;
 mod serve;
 mod servers;
+mod short_report;
 mod shrink;
 mod source;
 mod stopwatch;

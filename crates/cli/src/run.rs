@@ -25,6 +25,7 @@ use crate::kept_files::KeptFiles;
 use crate::log_folder::LogFolder;
 use crate::observers::Observers;
 use crate::progress::RunProgress;
+use crate::short_report::FinishedRun;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::{Ansi, Terminal};
 use crate::{advice, checks, debugger, header, interrupt, programs, reproduction, servers, source};
@@ -162,18 +163,24 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             if arguments.requests {
                 terminal.exact(&(RunRequests::of(&summary).lines().join("\n") + "\n\n"))?;
             }
-            let mut options = header::options(&scenario, &source.name, seed, arguments.until);
-            header::add_binaries(&mut options, &binaries, scenario.node_names().len());
+            let mut header = header::options(&scenario, &source.name, seed, arguments.until);
+            header::add_binaries(&mut header, &binaries, scenario.node_names().len());
             let reproduction = reproduction::of_run(arguments, seed);
             let comparison = if compared.is_empty() { Vec::new() } else { comparison::lines(&compared) };
-            let about = RunInfo { options, wall_ms, reproduction, comparison, binaries };
-            terminal.result(&human_within(
-                &summary,
-                &about,
-                terminal.level,
-                terminal.report_width(),
-                &Ansi,
-            ))?;
+            let about = RunInfo { options: header, wall_ms, reproduction, comparison, binaries };
+            let width = terminal.report_width();
+            let report = if terminal.level == Some(Interest::Story) && !is_short {
+                let run = FinishedRun {
+                    scenario: &scenario,
+                    options: &options,
+                    servers: &servers,
+                    summary: &summary,
+                };
+                run.short_report(&about, width, &go_on)
+            } else {
+                human_within(&summary, &about, terminal.level, width, &Ansi)
+            };
+            terminal.result(&report)?;
         }
         RunFormat::Json => {
             let mut object = to_json(&summary, &binaries, wall_ms);

@@ -3,6 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use rcsim_explore::gate::{Builds, Side, Unshrinkable};
+use rcsim_explore::outcome::GroupedFinding;
 use rcsim_explore::pin::pinned;
 use rcsim_explore::shrink::{choose, is_drawn_expectation, run_once};
 use rcsim_explore::{ScenarioSize, SeedResult, Shrink, ShrinkStop, Shrunk};
@@ -74,7 +75,7 @@ fn keeping_finding(
     let known_weaknesses = arguments.known_weaknesses.into();
     let pulse = Spinner::new("shrinking", terminal);
     let Some(first) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
-    let signature = signature_of(&first, arguments.finding.as_deref())?;
+    let found = chosen(&first, arguments.finding.as_deref())?;
     if scenario.runs_programs() {
         let Some(second) = run_once(scenario, known_weaknesses, &servers, go_on)? else { return Ok(None) };
         if second.fingerprint != first.fingerprint {
@@ -85,8 +86,15 @@ fn keeping_finding(
         }
         servers = servers.with_programs(crate::program_inputs::launcher().with_branches());
     }
-    pulse.note(&format!("shrinking the scenario while keeping the finding {signature}"));
-    let shrink = Shrink { signature, known_weaknesses, runs: arguments.runs, due_to: RuleSet::NONE, servers };
+    pulse.note(&format!("shrinking the scenario while keeping the finding {}", found.title()));
+    let shrink = Shrink {
+        signature: found.signature.clone(),
+        known_weaknesses,
+        runs: arguments.runs,
+        due_to: RuleSet::NONE,
+        servers,
+        keeps_mechanism: !arguments.any_mechanism,
+    };
     let Some(shrunk) = shrink.run(scenario, go_on, &mut progress_notes(&pulse)) else { return Ok(None) };
     drop(pulse);
     tell(&shrunk, terminal);
@@ -146,8 +154,8 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
         Ok(Exit::Interrupted)
     };
     let Some(outcome) = run(&scenario)? else { return too_soon() };
-    let signature = signature_of(&outcome, arguments.finding.as_deref())?;
-    let found = choose(&outcome, Some(&signature.to_string())).expect("it was chosen from these");
+    let found = chosen(&outcome, arguments.finding.as_deref())?;
+    let signature = &found.signature;
     let pinned = pinned(&scenario, &arguments.name, found);
     let Some(again) = run(&pinned)? else { return too_soon() };
     if again.ended.name() != Verdict::Passed.name() {
@@ -158,7 +166,7 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
                 signature.id
             )));
         }
-        let others: Vec<String> = again.findings.iter().map(|found| found.signature.to_string()).collect();
+        let others: Vec<String> = again.findings.iter().map(GroupedFinding::title).collect();
         let (ended, others) = (again.ended.word(), others.join("; "));
         return Err(CommandError::Message(format!(
             "even with {} expected, the run's verdict is {ended} ({others}); shrink the scenario first",
@@ -176,11 +184,11 @@ pub(crate) fn pin(arguments: &PinArguments, terminal: &Terminal) -> Result<Exit,
     Ok(Exit::Done)
 }
 
-fn signature_of(outcome: &SeedResult, id: Option<&str>) -> Result<rcsim_explore::Signature, CommandError> {
+fn chosen<'a>(outcome: &'a SeedResult, id: Option<&str>) -> Result<&'a GroupedFinding, CommandError> {
     if let Some(found) = choose(outcome, id) {
-        return Ok(found.signature.clone());
+        return Ok(found);
     }
-    let shown: Vec<String> = outcome.findings.iter().map(|found| found.signature.to_string()).collect();
+    let shown: Vec<String> = outcome.findings.iter().map(GroupedFinding::title).collect();
     Err(CommandError::Message(match (id, shown.is_empty()) {
         (_, true) => {
             format!("the run with seed {} has no finding; choose another seed with --seed", outcome.seed)
@@ -193,10 +201,15 @@ fn signature_of(outcome: &SeedResult, id: Option<&str>) -> Result<rcsim_explore:
 /// Prints how much was removed.
 fn tell(shrunk: &Shrunk, terminal: &Terminal) {
     tell_sizes(shrunk.before, shrunk.after, terminal);
-    terminal.note(&format!(
-        "the small scenario still has the finding {}. Its text is now: {}",
-        shrunk.found.signature.id, shrunk.found.example
-    ));
+    terminal.note(&format!("the small scenario still has the finding {}", shrunk.found.title()));
+    let Shrunk { original_mechanism, mechanism, .. } = shrunk;
+    if mechanism != original_mechanism {
+        terminal.warning(&format!(
+            "the mechanism has changed; leave out --any-mechanism to keep it. Before: {original_mechanism}. Now: {mechanism}"
+        ));
+    } else if mechanism.is_known() {
+        terminal.note(&format!("the mechanism is the same: {mechanism}"));
+    }
     terminal.note(&match shrunk.stop {
         ShrinkStop::Minimal if is_drawn_expectation(&shrunk.found, &shrunk.scenario) => {
             "only later drills were removed, because the expected result depends on all other steps"

@@ -17,18 +17,38 @@ pub fn rows(tally: &Tally) -> Vec<AnswerRow> {
     if tally.runs == 0 {
         return Vec::new();
     }
-    let at_the_end =
-        AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "no damage found");
+    let mut closing = closing_rows(tally);
+    closing.insert(1, findings(tally));
+    [cost_rows(tally), closing].concat()
+}
+
+/// The same for a report on one screen, without the findings and without the rows that have nothing to say.
+pub(crate) fn short_rows(tally: &Tally) -> Vec<AnswerRow> {
+    let mut rows = cost_rows(tally);
+    rows.extend(closing_rows(tally).into_iter().filter(|row| row.style != Style::Good));
+    rows
+}
+
+fn cost_rows(tally: &Tally) -> Vec<AnswerRow> {
+    if tally.runs == 0 {
+        return Vec::new();
+    }
     let mut rows = vec![down(tally)];
     rows.extend(no_writes(tally));
     rows.extend([failovers(tally), requests(tally), lost(tally)]);
     rows.extend(evicted(tally).into_iter().chain(elections(tally)));
     rows.extend(tally.damage.untested_clause().map(|line| AnswerRow::new("untested", Style::Doubt, line)));
-    rows.extend([at_the_end, findings(tally)]);
+    rows
+}
+
+/// The damage at the end, the known weaknesses, and what was not judged.
+fn closing_rows(tally: &Tally) -> Vec<AnswerRow> {
+    let mut rows =
+        vec![AnswerRow::listing("at the end", Style::Down, tally.damage.at_the_end(), "no damage found")];
     let weaknesses = tally.weakness_clauses();
-    rows.extend(
-        (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
-    );
+    if !weaknesses.is_empty() {
+        rows.push(AnswerRow::listing("weaknesses", Style::Down, weaknesses, ""));
+    }
     let unjudged = [tally.judgements.summary(), tally.unchecked_clause().into_iter().collect()].concat();
     rows.push(AnswerRow::listing("not judged", Style::Doubt, unjudged, "nothing"));
     rows

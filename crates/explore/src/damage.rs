@@ -250,6 +250,19 @@ impl DamageTotals {
         data.into_iter().chain(lost).chain(self.at_the_end()).chain(self.untested_clause()).collect()
     }
 
+    /// For a sweep that has passed, a clause for the seeds that lost data, and one for those that ended in an outage.
+    pub(crate) fn harms(&self) -> Vec<String> {
+        let kinds = [
+            (self.with_data_loss, "lost keys of the data set"),
+            (self.with_loss, "lost acknowledged writes"),
+            (self.down, "ended with the cluster down"),
+            (self.unwritable, "ended with slots that take no writes"),
+        ];
+        let clause =
+            |(runs, harm): (Option<Runs>, &str)| Some(format!("{} of them {harm}", with_commas(runs?.count)));
+        kinds.into_iter().filter_map(clause).collect()
+    }
+
     pub(crate) fn untested_clause(&self) -> Option<String> {
         self.untested.map(|runs| format!("the application met no fault {}", in_seeds(runs)))
     }

@@ -1,14 +1,18 @@
 //! The report of a sweep for users: progress, verdicts, findings by signature, known weaknesses, and coverage. The
 //! last line is the command that repeats the first failure, or the sweep.
 
+mod brief;
+mod verdict;
+
 use std::collections::BTreeMap;
 
+use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
 use rcsim_report::checks::CheckSummary;
 use rcsim_report::human::joined;
 use rcsim_report::table::{Align, table};
-use rcsim_report::verdict::{NOT_ALL_JUDGED, warning_suffix};
+use rcsim_report::verdict::{despite, warning_suffix};
 use rcsim_report::{Interest, Paint, Plain, Style, answer, wrap};
 
 use crate::binary_record::BinaryRecord;
@@ -18,6 +22,7 @@ use crate::signature::Signature;
 use crate::sweep::{Method, SweepStop, Swept};
 use crate::sweep_definition::SweepDefinition;
 use crate::tally::FindingGroup;
+use verdict::Example;
 
 /// Width of the lines for lists of names.
 const WIDTH: usize = 116;
@@ -35,7 +40,7 @@ pub struct SweepInfo<'a> {
 }
 
 /// The report as text, with a line feed after every line. With `None` as `level` it contains only the findings and
-/// the verdict; details add the unjudged invariants, the exemptions and the coverage.
+/// the verdict. At the level of the story it fits one screen, and with details it is complete.
 pub fn human(
     description: &SweepDefinition,
     swept: &Swept,
@@ -44,6 +49,9 @@ pub fn human(
     paint: &dyn Paint,
 ) -> String {
     let page = SweepReport { description, swept, about, paint };
+    if level == Some(Interest::Story) {
+        return page.brief();
+    }
     let mut sections = Vec::new();
     if level.is_some() {
         sections.extend([page.head(), page.verdicts()]);
@@ -56,8 +64,6 @@ pub fn human(
         ]);
         sections.push(page.limits_of_binaries());
         sections.push(page.section(AVOIDED_BUGS, avoided_bugs(description, about.width)));
-    }
-    if level > Some(Interest::Story) {
         let judgements = &swept.tally.judgements;
         sections
             .push(page.section("invariants (`rcsim run` says why one was not judged)", judgements.lines()));
@@ -92,10 +98,15 @@ pub(crate) fn avoided_bugs(description: &SweepDefinition, width: usize) -> Vec<S
             lines.extend(wrap(&line, width.saturating_sub(2).min(WIDTH), "  "));
         }
     }
-    if steering.included().is_empty() && !description.scenario.included_bugs().is_empty() {
-        lines.push("none included: the plans for these servers do not avoid these bugs".to_owned());
-    }
+    lines.extend(unneeded_inclusion(description));
     lines
+}
+
+/// The line for a user who has included bugs that no plan would have avoided.
+fn unneeded_inclusion(description: &SweepDefinition) -> Option<String> {
+    let is_unneeded =
+        description.steering().included().is_empty() && !description.scenario.included_bugs().is_empty();
+    is_unneeded.then(|| "none included: the plans for these servers do not avoid these bugs".to_owned())
 }
 
 pub(crate) struct SweepReport<'a> {
@@ -106,7 +117,13 @@ pub(crate) struct SweepReport<'a> {
 }
 
 impl SweepReport<'_> {
-    pub(crate) fn head(&self) -> Vec<String> {
+    /// What the seeds stand for.
+    fn unit(&self) -> &'static str {
+        if self.description.method == Method::Guided { "guided plans" } else { "seeds" }
+    }
+
+    /// The range of seeds, and how many of them have run.
+    fn progress(&self) -> String {
         let seeds = self.description.part().unwrap_or(self.description.seeds);
         let done = self.swept.tally.runs;
         let how_far = match self.swept.stop {
@@ -118,10 +135,13 @@ impl SweepReport<'_> {
             }
         };
         let shard = self.description.shard.map(|shard| format!(" (shard {shard})")).unwrap_or_default();
-        let unit = if self.description.method == Method::Guided { "guided plans" } else { "seeds" };
+        format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())
+    }
+
+    pub(crate) fn head(&self) -> Vec<String> {
         let rows = [
             ("scenario", self.description.scenario.name.clone()),
-            (unit, format!("{} to {}{shard}, {how_far}", seeds.first(), seeds.last())),
+            (self.unit(), self.progress()),
             (
                 "virtual time",
                 format!("{} s, {} events", self.swept.tally.sim_ns / 1_000_000_000, self.swept.tally.events),
@@ -229,41 +249,28 @@ impl SweepReport<'_> {
     }
 
     pub(crate) fn verdict_line(&self) -> (Style, String) {
-        let ((style, line), tally) = (self.bare_verdict_line(), &self.swept.tally);
-        let is_open = self.swept.ended().exit_code() == 0 && !tally.judgements.clauses().is_empty();
-        let open = if is_open { NOT_ALL_JUDGED } else { "" };
-        (style, format!("{line}{open}{}", warning_suffix(&tally.warning_clauses())))
+        let (style, line) = self.bare_verdict_line();
+        let tally = &self.swept.tally;
+        let has_passed = self.swept.ended().exit_code() == 0;
+        let has_unjudged = !tally.judgements.clauses().is_empty();
+        let but = if has_passed { despite(tally.damage.harms(), has_unjudged) } else { String::new() };
+        (style, format!("{line}{but}{}", warning_suffix(&tally.warning_clauses())))
     }
 
     fn bare_verdict_line(&self) -> (Style, String) {
+        let tally = &self.swept.tally;
         let ended = self.swept.ended();
-        let worst = match self.swept.tally.ended.get(&ended) {
-            Some(runs) => format!("{} had this verdict, and no run had a worse one", often(*runs)),
-            None if self.swept.tally.damage.untested.is_some() => {
-                "no run made the application meet a fault".to_owned()
-            }
-            None => "no run had a worse verdict".to_owned(),
-        };
-        let (style, meaning) = match ended {
-            RunConclusion::Judged(rcsim_observe::Verdict::Passed) => {
-                let tally = &self.swept.tally;
-                let is_clean = tally.judgements.clauses().is_empty() && tally.warnings.is_empty();
-                (if is_clean { Style::Good } else { Style::Doubt }, "every seed passed")
-            }
-            RunConclusion::Judged(rcsim_observe::Verdict::Vacuous) => (Style::Doubt, worst.as_str()),
-            RunConclusion::Judged(rcsim_observe::Verdict::Unknown)
-                if self.swept.stop != SweepStop::Complete =>
-            {
-                (Style::Doubt, "every seed that ran passed, but some seeds did not run")
-            }
-            RunConclusion::Bug => {
-                (Style::Bad, "rcsim panicked in a run, which is a bug in rcsim; please report it")
-            }
-            _ => (Style::Bad, worst.as_str()),
+        let is_clean = tally.judgements.clauses().is_empty()
+            && tally.warnings.is_empty()
+            && tally.damage.harms().is_empty();
+        let style = match ended {
+            RunConclusion::Judged(Verdict::Passed) if is_clean => Style::Good,
+            RunConclusion::Judged(Verdict::Passed | Verdict::Vacuous | Verdict::Unknown) => Style::Doubt,
+            _ => Style::Bad,
         };
         let code = if self.swept.stop == SweepStop::Interrupted { 130 } else { ended.exit_code() };
         let word = self.paint.paint(style, &format!("verdict: {}", ended.word()));
-        (style, format!("{word} (exit code {code}): {meaning}"))
+        (style, format!("{word} (exit code {code}): {}", verdict::sentence(self.swept)))
     }
 
     fn verdict(&self) -> Vec<String> {
@@ -274,11 +281,20 @@ impl SweepReport<'_> {
 
     fn last_line(&self) -> String {
         let tally = &self.swept.tally;
-        let passed = RunConclusion::Judged(rcsim_observe::Verdict::Passed);
-        match tally.ended.iter().next_back() {
-            Some((ended, runs)) if *ended != passed => (self.about.command)(runs.first_seed),
-            _ => self.about.again.clone(),
+        let Some((ended, runs)) = tally.ended.iter().next_back() else { return self.about.again.clone() };
+        match (ended, Example::all(tally).first()) {
+            (RunConclusion::Judged(Verdict::Passed), _) => self.about.again.clone(),
+            (RunConclusion::Judged(Verdict::Nondeterministic) | RunConclusion::Bug, _) | (_, None) => {
+                (self.about.command)(runs.first_seed)
+            }
+            (_, Some(example)) => self.command_for(example),
         }
+    }
+
+    /// A guided search stores only the plan of a finding's first run.
+    fn command_for(&self, example: &Example<'_>) -> String {
+        let is_guided = self.description.method == Method::Guided;
+        (self.about.command)(if is_guided { example.group.runs.first_seed } else { example.seed() })
     }
 
     fn section(&self, title: &str, lines: Vec<String>) -> Vec<String> {
@@ -332,7 +348,7 @@ mod tests {
 
     #[test]
     fn findings_are_grouped_and_weaknesses_stand_apart() {
-        let text = shown(&[3, 4, 5], Some(Interest::Story));
+        let text = shown(&[3, 4, 5], Some(Interest::Detail));
         for told in [
             "seeds         3 to 5, all 3 done\n",
             "  violated  3  first seed 3\n",
@@ -351,7 +367,7 @@ mod tests {
     #[test]
     fn quiet_says_less_and_details_more() {
         let lines = |level| shown(&[3, 4], level).lines().count();
-        assert!(lines(None) < lines(Some(Interest::Story)));
+        assert!(lines(None) < lines(Some(Interest::Detail)));
         assert!(lines(Some(Interest::Story)) < lines(Some(Interest::Detail)));
         let coverage = "  no seed after seed 4 reached a new situation (1 tried)\n";
         let has_coverage = |level| shown(&[3, 4, 5], Some(level)).contains(coverage);

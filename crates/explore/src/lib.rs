@@ -29,6 +29,7 @@
 //! | [`BinaryRecord`], [`FailedRun`] | the server binaries in stored results, and a run that they could not finish |
 //! | [`ProgramRecord`] | the user's program in stored results |
 //! | [`shrink`] | shrinks a scenario while it still shows the same finding |
+//! | [`subject`] | chooses what to explain about a run |
 //! | [`omission`] | repeats a run without some timeline entries, for `rcsim explain` |
 //! | [`pin`] | converts a scenario to a regression test |
 //! | [`human`], [`json`], [`page()`] | the report of a sweep |
@@ -67,6 +68,7 @@ pub mod shown_bugs;
 pub mod shrink;
 pub mod signature;
 pub mod spread;
+pub mod subject;
 pub mod swarm;
 pub mod sweep;
 pub mod sweep_definition;

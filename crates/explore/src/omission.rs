@@ -8,7 +8,7 @@ use rcsim_scenario::{Action, Awaited, Budget, Scenario, Span, When};
 /// By default all reruns together handle about this many events, within the limits below.
 const EVENT_BUDGET: u64 = 20_000_000;
 const FEWEST_RERUNS: u64 = 4;
-const MOST_RERUNS: u64 = 32;
+const MOST_RERUNS: u64 = 200;
 /// A rerun is given up after twice the events of the original, plus these.
 const SPARE_EVENTS: u64 = 1_000_000;
 /// Later than any run.
@@ -105,11 +105,16 @@ impl Reruns for Omissions<'_> {
         self.budget
     }
 
-    fn without(&self, omitted: &[&Suspect], until_ns: Option<u64>) -> Option<Summary> {
-        let (mut plan, events) = (self.plan_without(omitted), 2 * self.original.events + SPARE_EVENTS);
+    fn without(&self, omitted: &[&Suspect], seed_offset: u64, until_ns: Option<u64>) -> Option<Summary> {
+        let mut plan = self.plan_without(omitted);
+        // A nemesis that has drawn no fault stays in its plan, and might draw some for another seed.
+        plan.nemesis = None;
+        plan.set_end(self.plan.end());
+        let events = 2 * self.original.events + SPARE_EVENTS;
         plan.budget = Some(Budget { events });
         let until_ns = until_ns.filter(|until_ns| *until_ns < plan.until.as_nanos());
-        let options = Options { until_ns, ..self.options.clone() };
+        let options =
+            Options { seed: self.options.seed.wrapping_add(seed_offset), until_ns, ..self.options.clone() };
         let execute = |plan: &Scenario| {
             Some(rcsim_runner::run_with_servers(plan, &options, self.servers, self.go_on, &mut ()).ok()?.0)
         };

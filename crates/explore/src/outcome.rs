@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::{BinaryReport, FindingKind, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Finding, FindingFacts, FindingKind, Shortfall, Summary, Verdict};
+use rcsim_report::failed_application::in_own_words;
 use rcsim_report::secrets::Secrets;
 use rcsim_report::verdict::{Warning, WarningKind};
 use rcsim_runner::{Excuse, Options, excuse};
@@ -84,6 +85,8 @@ pub struct GroupedFinding {
     pub at_ns: u64,
     /// The text of the first one.
     pub example: String,
+    /// How the first one missed its expectation; `None` for an invariant, and in the results of earlier releases.
+    pub shortfall: Option<Shortfall>,
 }
 
 impl SeedResult {
@@ -104,6 +107,7 @@ impl SeedResult {
                 times: 0,
                 at_ns: finding.at_ns,
                 example: Secrets::of(run).masked(&finding.text),
+                shortfall: masked_shortfall(run, finding),
             });
             group.times += 1;
         }
@@ -147,6 +151,7 @@ impl SeedResult {
             times: 1,
             at_ns: 0,
             example: message.to_owned(),
+            shortfall: None,
         };
         SeedResult { findings: vec![found], ..SeedResult::empty(seed, RunConclusion::Bug) }
     }
@@ -232,6 +237,26 @@ impl SeedResult {
     }
 }
 
+fn masked_shortfall(run: &Summary, finding: &Finding) -> Option<Shortfall> {
+    let shortfall = FindingFacts::of(run, finding)?.shortfall.as_ref()?;
+    let secrets = Secrets::of(run);
+    // The report of a sweep has no other place for the words of a program.
+    let happened = match in_own_words(run, finding) {
+        Some(words) => format!("{words}; {}", secrets.masked(&shortfall.happened)),
+        None => secrets.masked(&shortfall.happened),
+    };
+    Some(Shortfall { happened, expected: secrets.masked(&shortfall.expected), ..*shortfall })
+}
+
+fn shortfall_from_json(value: &Value) -> Option<Shortfall> {
+    Some(Shortfall {
+        happened: text(value, "happened")?.to_owned(),
+        expected: text(value, "expected")?.to_owned(),
+        size: text(value, "size")?.parse().ok()?,
+        is_open: value["open"].as_bool()?,
+    })
+}
+
 /// The ids of all invariants and expectations that a run could not judge.
 pub(crate) fn unjudged_ids(report: &BinaryReport) -> impl Iterator<Item = String> {
     report.unjudged_invariants.iter().chain(&report.unjudged_expectations).map(|it| it.id.clone())
@@ -302,6 +327,15 @@ impl Weight {
 }
 
 impl GroupedFinding {
+    /// Its id, and what has happened: `L4 as EL-05`, or `S1: n3 voted twice in epoch 7.`
+    pub fn title(&self) -> String {
+        match (&self.shortfall, self.signature.weakness()) {
+            (_, Some(_)) => self.signature.to_string(),
+            (Some(shortfall), None) => format!("{}: {}", self.signature.id, shortfall.clause()),
+            (None, None) => format!("{}: {}", self.signature.id, self.example),
+        }
+    }
+
     fn to_json(&self) -> Value {
         let mut object = Map::new();
         object.insert("id".to_owned(), self.signature.id.clone().into());
@@ -315,6 +349,12 @@ impl GroupedFinding {
         object.insert("times".to_owned(), self.times.into());
         object.insert("at_ns".to_owned(), self.at_ns.into());
         object.insert("example".to_owned(), self.example.clone().into());
+        if let Some(Shortfall { happened, expected, size, is_open }) = &self.shortfall {
+            let size = size.to_string();
+            let shortfall =
+                json!({ "happened": happened, "expected": expected, "size": size, "open": is_open });
+            object.insert("shortfall".to_owned(), shortfall);
+        }
         Value::Object(object)
     }
 
@@ -334,6 +374,7 @@ impl GroupedFinding {
             times: value["times"].as_u64()?,
             at_ns: value["at_ns"].as_u64()?,
             example: text(value, "example")?.to_owned(),
+            shortfall: shortfall_from_json(&value["shortfall"]),
         })
     }
 }

@@ -53,6 +53,7 @@ mod tests {
             times: 1,
             at_ns: 0,
             example: "n1 failed and nobody has taken its slots in time.".to_owned(),
+            shortfall: None,
         };
         let once = pinned(&Scenario::named("x"), "EL-05-nobody-stands", &found);
         assert_eq!(once.name, "EL-05 nobody stands");

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::FindingKind;
+use rcsim_observe::{FindingKind, Shortfall};
 use rcsim_protocol::SharedSort;
 use rcsim_report::verdict::WarningKind;
 
@@ -62,6 +62,19 @@ pub struct FindingGroup {
     pub example: String,
     /// The time of that finding, in virtual ns.
     pub at_ns: u64,
+    /// For a missed expectation, the smallest seed among those that missed it by the most, and its shortfall.
+    pub worst: Option<(u64, Shortfall)>,
+}
+
+impl FindingGroup {
+    fn note_shortfall(&mut self, seed: u64, shortfall: &Shortfall) {
+        let is_worse = |(worst_seed, worst): &(u64, Shortfall)| {
+            shortfall.size > worst.size || shortfall.size == worst.size && seed < *worst_seed
+        };
+        if self.worst.as_ref().is_none_or(is_worse) {
+            self.worst = Some((seed, shortfall.clone()));
+        }
+    }
 }
 
 impl Tally {
@@ -81,7 +94,11 @@ impl Tally {
                 times: 0,
                 example: found.example.clone(),
                 at_ns: found.at_ns,
+                worst: None,
             });
+            if let Some(shortfall) = &found.shortfall {
+                group.note_shortfall(seed, shortfall);
+            }
             if seed < group.runs.first_seed {
                 (group.example, group.at_ns) = (found.example.clone(), found.at_ns);
             }

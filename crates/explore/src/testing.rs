@@ -26,6 +26,7 @@ pub(crate) fn failing_outcome(seed: u64) -> SeedResult {
         times: 1,
         at_ns: seed * 1_000_000,
         example,
+        shortfall: None,
     };
     let denied = if seed < 4 { json!([1, "M+"]) } else { json!([1, "M-"]) };
     let coverage = json!({ "state-ok": [3, "M+", "R+"], "vote-denied/too-soon": denied });

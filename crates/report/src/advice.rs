@@ -3,7 +3,7 @@
 use rcsim_observe::impact::{TrialCost, TriedChange};
 use rcsim_observe::summary::Millis;
 use rcsim_observe::{Impact, Summary};
-use rcsim_protocol::phrases::{counted_with_commas, with_commas};
+use rcsim_protocol::phrases::{agreeing, counted, counted_with_commas, with_commas};
 use serde_json::{Value, json};
 
 use crate::fitted::wrap_all;
@@ -19,28 +19,40 @@ pub fn section(run: &Summary, width: usize, paint: &dyn Paint) -> Vec<String> {
     wrap_all([paint.paint(Style::Heading, TITLE)].into_iter().chain(lines), width)
 }
 
-fn in_words(change: &TriedChange, run: &Summary) -> Vec<String> {
-    let (options, without) = (options(change), change.without);
-    let Some(with) = change.with else {
-        return vec![format!("not judged: {options}: the run ended in an outage, or before all faults")];
-    };
-    let seeds = if change.seeds > 1 { format!(" in {} seeds", change.seeds) } else { String::new() };
-    let figures =
-        [("key", with.lost_keys, without.lost_keys), ("write", with.lost_writes, without.lost_writes)];
-    let losses: Vec<String> = figures
-        .into_iter()
-        .filter(|(_, with, without)| with + without > 0)
-        .map(|(noun, with, without)| {
-            format!("{} instead of {}", counted_with_commas(with, noun), with_commas(without))
-        })
-        .collect();
-    let lost = format!("lost {}{seeds}", losses.join(", and "));
-    if !change.helps() {
-        return vec![format!("little or no help: {options}: {lost}")];
+/// The change that helps most, with its figures; `None` if none was tried.
+pub fn best(run: &Summary) -> Option<String> {
+    let changes = Impact::of(run).advice.as_ref()?;
+    if let Some(best) = changes.first()
+        && let Some(with) = best.with
+        && best.helps()
+    {
+        return Some(format!("{}: {}", to_do(best), gain(best, with, run)));
     }
+    let were = agreeing(changes.len(), "was", "were");
+    Some(format!("not known: {} {were} tried without a clear gain (-v)", counted(changes.len(), "change")))
+}
+
+fn in_words(change: &TriedChange, run: &Summary) -> Vec<String> {
+    match change.with {
+        None => {
+            vec![format!("not judged: {}: the run ended in an outage, or before all faults", options(change))]
+        }
+        Some(with) if change.helps() => vec![to_do(change), format!("    {}", gain(change, with, run))],
+        Some(with) => vec![format!("little or no help: {}: {}", options(change), losses(change, with))],
+    }
+}
+
+/// The options of a change, and what the application has to do for it.
+fn to_do(change: &TriedChange) -> String {
     let duty = change
         .awaited_replicas
         .map(|count| format!(", and treat a write as failed if WAIT returns less than {count}"));
+    options(change) + &duty.unwrap_or_default()
+}
+
+/// What a change saves, and what it costs.
+fn gain(change: &TriedChange, with: TrialCost, run: &Summary) -> String {
+    let without = change.without;
     let price = match run.names.clients.is_empty() {
         true => format!(
             "{} without writes instead of {}",
@@ -54,7 +66,22 @@ fn in_words(change: &TriedChange, run: &Summary) -> Vec<String> {
         ),
     };
     let doubt = if change.seeds == 1 { " with this seed alone, which may be luck" } else { "" };
-    vec![options + &duty.unwrap_or_default(), format!("    {lost}{doubt}; {price}")]
+    format!("{}{doubt}; {price}", losses(change, with))
+}
+
+fn losses(change: &TriedChange, with: TrialCost) -> String {
+    let without = change.without;
+    let seeds = if change.seeds > 1 { format!(" in {} seeds", change.seeds) } else { String::new() };
+    let figures =
+        [("key", with.lost_keys, without.lost_keys), ("write", with.lost_writes, without.lost_writes)];
+    let losses: Vec<String> = figures
+        .into_iter()
+        .filter(|(_, with, without)| with + without > 0)
+        .map(|(noun, with, without)| {
+            format!("{} instead of {}", counted_with_commas(with, noun), with_commas(without))
+        })
+        .collect();
+    format!("lost {}{seeds}", losses.join(", and "))
 }
 
 fn options(change: &TriedChange) -> String {

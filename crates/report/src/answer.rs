@@ -8,6 +8,7 @@
 //! | `lost` | lost writes, and lost and evicted keys |
 //! | `causes` | the words for the causes of outages |
 //! | `faults` | the table with the cost of each fault |
+//! | `short` | the rows of a report on one screen |
 //! | `json` | the figures and the lines as JSON |
 
 pub(crate) mod causes;
@@ -15,6 +16,7 @@ mod downtime;
 mod faults;
 mod json;
 mod lost;
+mod short;
 mod writes;
 
 use litemap::LiteMap;
@@ -38,6 +40,7 @@ pub use json::to_json;
 pub(crate) use lost::size_in_words;
 use lost::{evicted, lost};
 pub use lost::{keys_in_words, lost_data_clause};
+pub(crate) use short::{Told, short_rows};
 
 /// What competing elections mean for a result.
 pub const MILLISECONDS_DECIDE: &str =
@@ -72,6 +75,17 @@ impl AnswerRow {
         self
     }
 
+    /// Keeps only so many details, and marks the last line if there were more.
+    #[must_use]
+    pub fn shortened(mut self, details: usize) -> AnswerRow {
+        let hidden = self.lines.len().saturating_sub(1 + details);
+        if hidden > 0 {
+            self.lines.truncate(1 + details);
+            self.lines[details] += &format!(" (+{hidden} with -v)");
+        }
+        self
+    }
+
     /// A row that lists problems, or says `otherwise` if there are none.
     pub fn listing(label: &'static str, style: Style, lines: Vec<String>, otherwise: &str) -> AnswerRow {
         if lines.is_empty() {
@@ -84,19 +98,28 @@ impl AnswerRow {
 
 /// The rows for a run. Without `has_details`, only the longest of many outages are listed.
 pub fn rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
-    let weaknesses = verdict::known_weaknesses(run);
     let mut rows = vec![downtime::row(run, has_details)];
     rows.extend(writes::row(run));
     rows.extend([requests(run), lost(run)]);
-    rows.extend([evicted(run), failed(run, has_details), healed(run)].into_iter().flatten());
-    rows.extend(crate::long_operations::rows(run).chain(crate::loops::row(run)).chain(elections(run)));
-    rows.extend(crate::applications::rows(run));
+    rows.extend(occasional_rows(run, has_details));
     rows.push(at_the_end(run));
-    rows.extend(
-        (!weaknesses.is_empty()).then(|| AnswerRow::listing("weaknesses", Style::Down, weaknesses, "")),
-    );
+    rows.extend(weaknesses(run));
     rows.push(not_judged(run, has_details));
     rows
+}
+
+/// The rows that most runs do not have.
+fn occasional_rows(run: &Summary, has_details: bool) -> Vec<AnswerRow> {
+    let mut rows =
+        Vec::from_iter([evicted(run), failed(run, has_details), healed(run)].into_iter().flatten());
+    rows.extend(crate::long_operations::rows(run).chain(crate::loops::row(run)).chain(elections(run)));
+    rows.extend(crate::applications::rows(run));
+    rows
+}
+
+fn weaknesses(run: &Summary) -> Option<AnswerRow> {
+    let lines = verdict::known_weaknesses(run);
+    (!lines.is_empty()).then_some(AnswerRow { label: "weaknesses", lines, style: Style::Down })
 }
 
 /// The rows as indented lines of at most `width` characters.
@@ -152,13 +175,18 @@ fn requests(run: &Summary) -> AnswerRow {
             (counted_with_commas(impact.slow_requests, "served request"), length(SLOW_REQUEST_NS));
         format!("{count} took over {limit}, up to {}", rounded(slowest_ns))
     });
+    row.with(slow).with(request_caveats(run))
+}
+
+/// What the share of served requests does not show.
+fn request_caveats(run: &Summary) -> Vec<String> {
     let stale = (run.clients.stale_reads > 0).then(|| {
         let reads = counted_with_commas(run.clients.stale_reads, "read");
         format!("{reads} returned stale data, up to {} out of date", rounded(run.clients.stalest_ns))
     });
-    let attempts = (requests.not_served() > 0 && !run.judgement().applications().is_empty())
+    let attempts = (Impact::of(run).requests.not_served() > 0 && !run.judgement().applications().is_empty())
         .then(|| "each attempt of an application counts, even if its retry succeeded".to_owned());
-    row.with(slow).with(stale).with(attempts)
+    stale.into_iter().chain(attempts).collect()
 }
 
 /// The client with the smallest share of served requests, if there are several.
@@ -205,10 +233,7 @@ fn healed(run: &Summary) -> Option<AnswerRow> {
 
 fn at_the_end(run: &Summary) -> AnswerRow {
     let Remarks { state, lines: details, .. } = remarks(run);
-    let mut problems = stopped_nodes(run);
-    problems.extend(Membership::of(run).clauses(&run.names));
-    problems.extend(verdict::zones_at_risk(run));
-    problems.extend(crate::outline::returned_nodes(run));
+    let problems = node_problems(run);
     let state = match state {
         Some(state) => state,
         None if Impact::of(run).why_downtime_is_unknown.is_some()
@@ -223,6 +248,15 @@ fn at_the_end(run: &Summary) -> AnswerRow {
     };
     let line = [state].into_iter().chain(problems).collect::<Vec<_>>().join("; ");
     AnswerRow::new("at the end", Style::Down, line).with(details)
+}
+
+/// What is wrong with single nodes and zones at the end.
+fn node_problems(run: &Summary) -> Vec<String> {
+    let mut problems = stopped_nodes(run);
+    problems.extend(Membership::of(run).clauses(&run.names));
+    problems.extend(verdict::zones_at_risk(run));
+    problems.extend(crate::outline::returned_nodes(run));
+    problems
 }
 
 /// The clauses for the nodes that do not run.

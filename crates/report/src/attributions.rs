@@ -15,7 +15,12 @@ use crate::time::{millis_json, second_digits, stamp};
 
 /// The line under a finding that a known weakness explains: `cause: at T+20.000s, n1 crashes`.
 pub(crate) fn cause_line(run: &Summary, finding: &Finding) -> Option<String> {
-    run.judgement().attribution_of(finding).map(|it| format!("cause: {}", in_words(run, &it.cause)))
+    cause(run, finding).map(|cause| format!("cause: {cause}"))
+}
+
+/// The same without its label.
+pub(crate) fn cause(run: &Summary, finding: &Finding) -> Option<String> {
+    run.judgement().attribution_of(finding).map(|it| in_words(run, &it.cause))
 }
 
 /// One line that counts the exempt violations, and each exemption with its first cause.

@@ -1,6 +1,7 @@
 //! Describes problems at the end of a run: slots that are unserved, unwritable or open, unreachable writes, clients that
 //! still fail, and the next steps for the user.
 
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::impact::{DownCause, Downtime, FailingClient, OpenSlot, ShardDowntime};
 use rcsim_observe::summary::{Millis, ProgramRun};
 use rcsim_observe::{Impact, NoService, Outage, Place, Summary, Unreachable};
@@ -26,12 +27,16 @@ pub struct Remarks {
     pub state: Option<String>,
     /// The same as a clause after the verdict: `the cluster is down at the end: …`.
     pub clause: Option<String>,
+    /// The same without slots and times, unless the set-up has failed: `the cluster is down at the end`.
+    pub headline: Option<String>,
     /// The details.
     pub lines: Vec<String>,
     /// What the user can do. Each step that changes the cluster has been tried.
     pub next_steps: Vec<String>,
     /// Whether one of them is a longer run.
     pub advises_waiting: bool,
+    /// Whether the only one is to ask `rcsim explain`.
+    pub advises_explaining: bool,
 }
 
 impl Remarks {
@@ -42,7 +47,7 @@ impl Remarks {
             clause: Some(clause),
             lines,
             next_steps: vec![next_step],
-            advises_waiting: false,
+            ..Remarks::default()
         }
     }
 }
@@ -74,11 +79,18 @@ pub fn remarks(run: &Summary) -> Remarks {
     lines.extend(teller.unreachable());
     lines.extend(teller.open_slots());
     lines.extend(teller.failing_clients(unwritable.is_empty()));
-    let (state, clause) = teller.state(&unserved, &unwritable).unzip();
     let is_down = !unwritable.is_empty();
     let advises_waiting = is_down && teller.young_outage_ns().is_some()
         || teller.impact.repairs.iter().flatten().any(|repair| repair.steps.is_empty());
-    Remarks { state, clause, lines, next_steps: teller.next_steps(is_down), advises_waiting }
+    let repairs = crate::repairs::next_steps(run);
+    let needs_step = is_down && repairs.is_empty();
+    Remarks {
+        lines,
+        advises_waiting,
+        advises_explaining: needs_step && teller.young_outage_ns().is_none(),
+        next_steps: if needs_step { vec![teller.next_step()] } else { repairs },
+        ..teller.state(&unserved, &unwritable).unwrap_or_default()
+    }
 }
 
 fn hanging(creator: &ProgramRun, end_ns: u64) -> Remarks {
@@ -118,10 +130,14 @@ struct Teller<'a> {
 }
 
 impl Teller<'_> {
-    /// The state and the clause of [`Remarks`].
-    fn state(&self, unserved: &SlotSet, unwritable: &SlotSet) -> Option<(String, String)> {
-        let with_detail =
-            |state: &str, detail: String| (state.to_owned(), format!("{state} at the end: {detail}"));
+    /// The remarks with only the state of the slots, in its three lengths.
+    fn state(&self, unserved: &SlotSet, unwritable: &SlotSet) -> Option<Remarks> {
+        let with_detail = |state: &str, detail: String| Remarks {
+            state: Some(state.to_owned()),
+            clause: Some(format!("{state} at the end: {detail}")),
+            headline: Some(format!("{state} at the end")),
+            ..Remarks::default()
+        };
         let (down_views, open) = (&self.run.ending.down_views, self.open_slot_set());
         if !unserved.is_empty() {
             let state = if unserved.len() == SLOT_COUNT {
@@ -136,9 +152,9 @@ impl Teller<'_> {
             Some(with_detail("writes are not served", format!("{}{since}", slots_or_all(unwritable))))
         } else if let Some(first_ns) = down_views.iter().map(|(_, since_ns)| *since_ns).min() {
             let nodes = self.nodes(&down_views.iter().map(|(place, _)| *place).collect::<Vec<_>>());
-            let clause =
-                format!("{nodes} still had cluster_state:fail at the end, since {}", self.time(first_ns));
-            Some((clause.clone(), clause))
+            let headline = format!("{nodes} still had cluster_state:fail at the end");
+            let clause = Some(format!("{headline}, since {}", self.time(first_ns)));
+            Some(Remarks { state: clause.clone(), clause, headline: Some(headline), ..Remarks::default() })
         } else {
             (!open.is_empty()).then(|| with_detail("a slot move is unfinished", slots_in_words(&open)))
         }
@@ -160,7 +176,26 @@ impl Teller<'_> {
             ),
             None => "never served".to_owned(),
         };
-        format!("{}: {since}; {}", slots_in_words(&outage.slots), self.reason(outage.why, &outage.owners))
+        let reason = self.listed_owners(outage).unwrap_or_else(|| self.reason(outage.why, &outage.owners));
+        format!("{}: {since}; {reason}", slots_in_words(&outage.slots))
+    }
+
+    /// The reason for an outage of slots that nodes still assign to an owner which does not claim them.
+    fn listed_owners(&self, outage: &Outage) -> Option<String> {
+        let mut owners = Vec::new();
+        for (slot, owner) in &Circumstances::of(self.run).listed_owners {
+            let name = self.run.names.node(*owner);
+            let is_old =
+                self.run.names.nodes[owner.index()].1.is_some_and(|it| self.run.names.place(it) != name);
+            let owner = if is_old { format!("the ID of the {name}") } else { name };
+            if outage.slots.contains(*slot) && !owners.contains(&owner) {
+                owners.push(owner);
+            }
+        }
+        let has_owners = !owners.is_empty();
+        has_owners.then(|| {
+            format!("no node claims them, but others still list {} as their owner", shortened_list(owners))
+        })
     }
 
     /// Adds a line for each cause of a downtime that has not ended, without the slots that are `told` already. Returns
@@ -200,7 +235,7 @@ impl Teller<'_> {
             NoService::OwnerLoading => format!("{nodes} {is} loading data"),
             NoService::ClusterDown if owners.len() == 1 => format!("{nodes} answers CLUSTERDOWN"),
             NoService::ClusterDown => format!("{nodes} answer CLUSTERDOWN"),
-            NoService::NoOwner => "no node owns them".to_owned(),
+            NoService::NoOwner => "no node claims them".to_owned(),
             NoService::HalfMoved => {
                 format!("{nodes} redirects clients (ASK) to a node that is not importing the slot")
             }
@@ -270,12 +305,9 @@ impl Teller<'_> {
         ages_ns.max().filter(|age_ns| *age_ns < YOUNG_NS && self.impact.repairs.is_none())
     }
 
-    fn next_steps(&self, is_down: bool) -> Vec<String> {
-        let repairs = crate::repairs::next_steps(self.run);
-        if !repairs.is_empty() || !is_down {
-            return repairs;
-        }
-        vec![match self.young_outage_ns() {
+    /// What to do about an outage for which no repair is known.
+    fn next_step(&self) -> String {
+        match self.young_outage_ns() {
             Some(age_ns) => format!(
                 "the run ended only {} after the outage began; set a later `until` to see whether the cluster recovers",
                 length(age_ns)
@@ -285,7 +317,7 @@ impl Teller<'_> {
                     .to_owned()
             }
             None => "run `rcsim explain` to see the cause".to_owned(),
-        }]
+        }
     }
 
     fn nodes(&self, places: &[Place]) -> String {

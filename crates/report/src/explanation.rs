@@ -12,6 +12,7 @@ mod experiments;
 mod lines;
 mod lost_writes;
 mod measure;
+mod mechanism;
 mod obstacles;
 mod programs;
 mod refusal;
@@ -19,7 +20,7 @@ mod text;
 mod worst;
 
 use rcsim_observe::summary::Millis;
-use rcsim_observe::{EventKind, Finding, Place, Record};
+use rcsim_observe::{EventKind, Finding, Loss, Place, Record};
 use rcsim_protocol::phrases::enumerated;
 use serde_json::{Value, json};
 
@@ -32,7 +33,10 @@ use crate::time::millis_json;
 use crate::verdict::{finding_in_words, lost_writes_in_words, weakness_note};
 use cause::Cause;
 use experiments::Experiments;
-pub use experiments::{Reruns, Suspect};
+pub use experiments::{NoReruns, Reruns, Suspect};
+use measure::Measure;
+pub(crate) use measure::Topic;
+pub use mechanism::Mechanism;
 use obstacles::Obstacles;
 use worst::Incident;
 
@@ -56,12 +60,30 @@ pub enum ExplanationRequest<'a> {
     },
 }
 
+/// The harm by which a run has missed an expectation.
+#[derive(Clone, Copy)]
+pub enum ExpectedHarm<'a> {
+    /// The lost writes that the expectation counts.
+    LostWrites(&'a dyn Fn(&Loss) -> bool),
+    /// Slots were down at the time of the finding.
+    Outage,
+    /// Requests were not served.
+    FailedRequests,
+    /// Reads returned old data.
+    StaleReads,
+}
+
 /// The answer.
 #[derive(Clone, Debug)]
 pub struct Explanation<'a> {
     run: RecordedRun<'a>,
     /// What is explained, as a sentence.
     title: String,
+    /// The harm, if it is about one.
+    topic: Option<Topic>,
+    /// The causes among the remarks, the most important first.
+    causes: Vec<String>,
+    mechanism: Mechanism,
     /// Remarks before the steps.
     remarks: Vec<String>,
     /// Whether the event happened; always true for findings.
@@ -109,6 +131,29 @@ impl<'a> Explanation<'a> {
         let answer =
             (!loss.is_empty()).then(|| Explanation::of_first_incident(run, reruns, &[loss, others].concat()));
         answer.flatten().unwrap_or_else(|| Explanation::of_lost_writes(run))
+    }
+
+    /// Explains the harm behind a missed expectation, and mentions the others; `None` if the run has no such harm.
+    pub fn of_missed(
+        run: RecordedRun<'a>,
+        reruns: &dyn Reruns,
+        finding: &Finding,
+        harm: ExpectedHarm<'_>,
+    ) -> Option<Explanation<'a>> {
+        let mut incident = match harm {
+            ExpectedHarm::LostWrites(counts) => Incident::of_losses(run, counts),
+            ExpectedHarm::Outage => Incident::of_outage_at(run, finding.at_ns),
+            ExpectedHarm::FailedRequests => Incident::of_failed_requests(run),
+            ExpectedHarm::StaleReads => Incident::of_stale_reads(run),
+        }?;
+        // Every seed may have such an outage, and the question is how many have one that is too long.
+        if matches!(harm, ExpectedHarm::Outage) {
+            incident.expectation = Some(Measure::of_finding(&run, finding));
+        }
+        let mut incidents = Incident::all(run);
+        incidents.retain(|other| !other.is_same(&incident));
+        incidents.insert(0, incident);
+        Explanation::of_first_incident(run, reruns, &incidents)
     }
 
     /// Explains the worst harm if it outweighs this finding, a known weakness, which is then only mentioned.
@@ -168,21 +213,45 @@ impl<'a> Explanation<'a> {
         unknown: Option<String>,
         others: &[Incident],
     ) -> Self {
-        let (run, mut told) = (self.run, Cause::default());
+        let run = self.run;
         let mut records = [self.causality.indexes(), &incident.evidence()].concat();
         let experiments =
-            Experiments::run(run, reruns, incident.harm(), Causality::behind(run, &records).indexes());
-        self.remarks.splice(..0, incident.remarks(run, &experiments, unknown, &mut told));
-        self.remarks.extend(Incident::mentions(others, &mut told));
+            Experiments::run(run, reruns, &incident.harm(), Causality::behind(run, &records).indexes());
+        let mut told = Cause::default();
+        let causes = incident.causes_in_words(&experiments, &mut told);
+        let mut remarks = Vec::from_iter(causes.iter().map(|cause| format!("cause: {cause}")));
+        remarks.extend(incident.statement.iter().cloned());
+        if causes.is_empty() && experiments.causes().next().is_none() {
+            remarks.extend(unknown);
+        }
+        remarks.extend(incident.remarks(run, &experiments, &mut told));
+        self.remarks.splice(..0, remarks);
+        self.remarks.extend(incident.mentions(others, &mut told));
         records.extend(experiments.causes().map(|entry| entry.record));
-        let causality = Causality::without(run, &records, &experiments.bystanders());
-        Explanation { causality, experiments: experiments.to_json(), ..self }
+        Explanation {
+            topic: Some(incident.topic()),
+            causes,
+            mechanism: incident.mechanism(),
+            causality: Causality::without(run, &records, &experiments.bystanders()),
+            experiments: experiments.to_json(),
+            ..self
+        }
     }
 
     /// The answer about something that happened, with the steps that led to these records.
     fn new(run: RecordedRun<'a>, title: String, remarks: Vec<String>, records: &[usize]) -> Self {
-        let (causality, refusals, experiments) = (Causality::behind(run, records), Vec::new(), Vec::new());
-        Explanation { run, title, remarks, happened: true, causality, refusals, experiments }
+        Explanation {
+            run,
+            title,
+            topic: None,
+            causes: Vec::new(),
+            mechanism: Mechanism::default(),
+            remarks,
+            happened: true,
+            causality: Causality::behind(run, records),
+            refusals: Vec::new(),
+            experiments: Vec::new(),
+        }
     }
 
     fn of_finding(
@@ -215,6 +284,7 @@ impl<'a> Explanation<'a> {
                 let mut answer = Explanation::of_what_happened(run, last);
                 let silence = worst::why_living_master_was_replaced(run, last)
                     .and_then(|it| it.tell(&mut Cause::default(), &[]));
+                answer.causes.extend(silence.clone());
                 answer.remarks.splice(..0, silence.map(|cause| format!("cause: {cause}")));
                 // An earlier promotion does not answer why a later failure has none.
                 let open = if name == "promoted" {
@@ -296,7 +366,8 @@ impl<'a> Explanation<'a> {
             (_, Some(node)) => format!("why the event {name} did not happen at {node}"),
             (_, None) => format!("why the event {name} did not happen anywhere"),
         };
-        Explanation { happened: false, refusals, ..Explanation::new(run, title, remarks, &obstacles.records) }
+        let answer = Explanation::new(run, title, remarks, &obstacles.records);
+        Explanation { happened: false, refusals, causes: obstacles.causes(), ..answer }
     }
 
     /// Whether the event happened.

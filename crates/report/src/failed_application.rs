@@ -33,10 +33,14 @@ pub fn is_only_failure(run: &Summary) -> bool {
 /// The first failure of an application in one line.
 pub fn headline(run: &Summary) -> Option<String> {
     let finding = findings(run).next()?;
-    let program = run.programs.iter().find(|it| is_exit_of(run, finding, it));
-    let line = program
-        .and_then(|it| Some(format!("{} failed: {}", it.terminal, failures_of(run, it).first()?.line)));
-    Some(cut(&Secrets::of(run).masked(line.as_ref().unwrap_or(&finding.text))))
+    Some(in_own_words(run, finding).unwrap_or_else(|| cut(&Secrets::of(run).masked(&finding.text))))
+}
+
+/// The line with which a program has explained its error status, if the finding is about one.
+pub fn in_own_words(run: &Summary, finding: &Finding) -> Option<String> {
+    let program = run.programs.iter().find(|it| is_exit_of(run, finding, it))?;
+    let line = format!("{} failed: {}", program.terminal, failures_of(run, program).first()?.line);
+    Some(cut(&Secrets::of(run).masked(&line)))
 }
 
 /// When the last application has failed, or else the end of the run, in ns.

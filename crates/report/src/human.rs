@@ -4,10 +4,13 @@
 //! Colour never carries information alone: lines of the story have symbols (`!` fault, `^` better, `v` worse, `✗`
 //! violation, `·` others), results have ✓ (satisfied), ✗ (violated) and – (undecided).
 
+use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{ExpectationResult, FaultLedger, NodeSummary};
 use rcsim_observe::{BinaryReport, Event, Finding, FindingKind, Record, Summary};
 
-use crate::answer;
+use rcsim_protocol::Epoch;
+
+use crate::answer::{self, size_in_words};
 use crate::attributions::{cause_line, exemption_lines};
 use crate::binaries;
 use crate::checks::CheckSummary;
@@ -127,29 +130,6 @@ fn cluster_sections(page: &RunReport<'_>) -> Vec<Vec<String>> {
     sections.extend(level.map(|_| page.fault_costs()));
     sections.push([page.verdict(), page.footer()].concat());
     sections
-}
-
-/// A short report for a newcomer: the story from the first crash on, the failovers, the nodes and the verdict.
-pub fn introduction(summary: &Summary, width: usize, paint: &dyn Paint) -> String {
-    let page = RunReport {
-        summary,
-        about: &RunInfo::default(),
-        level: Some(Interest::Story),
-        width,
-        paint,
-        has_next_steps: true,
-    };
-    let crash = summary.records.iter().find(|record| record.event == Event::Crashed);
-    let outcomes = summary.failovers.iter().map(|it| failovers::outcome(it, second_digits(summary)));
-    let mut lines = short_story(summary);
-    lines.retain(|line| line.at_ns >= crash.map_or(0, |crash| crash.at_ns));
-    joined(vec![
-        page.story(&lines),
-        page.findings(),
-        page.section("failovers", outcomes.collect()),
-        page.nodes(),
-        page.verdict(),
-    ])
 }
 
 /// Joins sections with an empty line between them, and escapes line feeds in names and texts.
@@ -355,10 +335,12 @@ impl RunReport<'_> {
     fn nodes(&self) -> Vec<String> {
         let all = &self.summary.nodes;
         let shown = if self.has_details() { all.len() } else { all.len().min(NODES_SHOWN) };
-        let mut rows = vec![
-            ["node", "role", "config epoch", "state", "offset", "lag", "slots"].map(str::to_owned).to_vec(),
-        ];
-        rows.extend(all[..shown].iter().map(node_row));
+        let titles = ["node", "role", "config epoch", "current epoch", "state", "offset", "lag", "slots"];
+        let epochs = &Circumstances::of(self.summary).current_epochs;
+        let mut rows = vec![titles.map(str::to_owned).to_vec()];
+        for (index, node) in all[..shown].iter().enumerate() {
+            rows.push(node_row(node, epochs.get(index).copied().flatten()));
+        }
         let mut lines = table_within(&rows, &NODE_COLUMNS, self.width.saturating_sub(2));
         lines.extend(left_out(all.len() - shown));
         if all.is_empty() {
@@ -409,7 +391,10 @@ impl RunReport<'_> {
         // The library reads no real clock.
         let wall = if wall_ns == 0 { String::new() } else { format!(" in {wall} of wall time") };
         let lines = [
-            format!("simulated {simulated} ({events} events, {messages} bus messages){wall}"),
+            format!(
+                "simulated {simulated} ({events} events, {messages} bus messages){wall}{}",
+                bus_traffic(self.summary)
+            ),
             format!("fingerprint {fingerprint}; to repeat the run:"),
         ];
         let lines = crate::applications::inputs(self.summary).chain(lines);
@@ -434,6 +419,18 @@ impl RunReport<'_> {
     }
 }
 
+/// The average traffic of a node on the cluster bus, to be appended to a line; empty if there was none.
+pub(crate) fn bus_traffic(run: &Summary) -> String {
+    let node_ns = u128::from(run.sim_ns) * run.nodes.len() as u128;
+    let bytes = u128::from(Circumstances::of(run).bus_bytes);
+    match (bytes * 1_000_000_000).checked_div(node_ns) {
+        None | Some(0) => String::new(),
+        Some(rate) => {
+            format!("; each node sent {}/s on the cluster bus, on average", size_in_words(rate as u64))
+        }
+    }
+}
+
 /// Keeps only both ends of each long stretch between two faults. `told` has the text of each line.
 fn drop_middles(lines: &[StoryLine], told: &mut [Vec<String>]) {
     let mut start = 0;
@@ -448,7 +445,7 @@ fn drop_middles(lines: &[StoryLine], told: &mut [Vec<String>]) {
 }
 
 /// The end of a list of which so many items are not shown.
-pub(crate) fn left_out(count: usize) -> Option<String> {
+pub fn left_out(count: usize) -> Option<String> {
     (count > 0).then(|| format!("… {count} more (-v shows them)"))
 }
 
@@ -481,10 +478,18 @@ fn fault_row(fault: &FaultLedger, digits: usize) -> Vec<String> {
 }
 
 /// The alignment of the columns of [`node_row`].
-const NODE_COLUMNS: [Align; 7] =
-    [Align::Left, Align::Left, Align::Right, Align::Left, Align::Right, Align::Right, Align::Left];
+const NODE_COLUMNS: [Align; 8] = [
+    Align::Left,
+    Align::Left,
+    Align::Right,
+    Align::Right,
+    Align::Left,
+    Align::Right,
+    Align::Right,
+    Align::Left,
+];
 
-fn node_row(node: &NodeSummary) -> Vec<String> {
+fn node_row(node: &NodeSummary, current_epoch: Option<Epoch>) -> Vec<String> {
     let role = match &node.master {
         Some(master) => format!("{} of {master}", node.role),
         None => node.role.to_owned(),
@@ -496,8 +501,12 @@ fn node_row(node: &NodeSummary) -> Vec<String> {
     let dash = || "–".to_owned();
     let offset = node.offset.map_or_else(dash, |offset| offset.0.to_string());
     let lag = node.lag.map_or_else(dash, |lag| lag.to_string());
-    let [epoch, state] = [node.config_epoch.to_string(), node.state.to_owned()];
-    vec![node.name.clone(), role, epoch, state, offset, lag, slots]
+    let current_epoch = current_epoch.map_or_else(dash, |epoch| epoch.to_string());
+    // A node without a process has no view, although the summary has default values for it.
+    let has_view = node.offset.is_some();
+    let config_epoch = if has_view { node.config_epoch.to_string() } else { dash() };
+    let state = if has_view { node.state.to_owned() } else { dash() };
+    vec![node.name.clone(), role, config_epoch, current_epoch, state, offset, lag, slots]
 }
 
 #[cfg(test)]

@@ -22,6 +22,7 @@
 //! | [`stop`] | what happened between two stops of a lesson |
 //! | `results` | findings, lost writes and the output of programs, for a page |
 //! | [`difference`] | compares two runs |
+//! | [`brief`] | the default report, on one screen |
 //! | [`mod@human`] | the complete report for users |
 //! | [`failed_application`] | its start, if the user's own code has failed |
 //! | [`requests`] | the requests of applications |
@@ -63,6 +64,7 @@ pub mod aspect;
 pub mod attributions;
 pub mod binaries;
 mod blocks;
+pub mod brief;
 pub mod candidacy;
 pub mod causality;
 pub mod checks;
@@ -117,7 +119,7 @@ pub use difference::{Difference, common_events};
 pub use explanation::{Explanation, ExplanationRequest};
 pub use export::{write_history_edn, write_history_lines};
 pub use fitted::{fitted, wrap};
-pub use human::{RunInfo, human, human_within, introduction};
+pub use human::{RunInfo, human, human_within};
 pub use json::to_json;
 pub use narration::{StoryLine, narrate};
 pub use ndjson::write_ndjson;

@@ -8,7 +8,7 @@ use rcsim_protocol::phrases::counted_with_commas;
 use serde_json::{Value, json};
 
 use crate::human::left_out;
-use crate::time::{millis_json, stamp};
+use crate::time::{millis_json, second_digits, stamp};
 
 /// Lines for each cause and acknowledging node: how many writes, the period, and the last one. Of more than `most` such
 /// groups, the smallest are only counted.
@@ -64,6 +64,13 @@ pub(crate) fn described(loss: &Loss, run: &Summary) -> String {
     }
     let field = loss.field.as_ref().map(|field| format!(", field {field}")).unwrap_or_default();
     format!("the write to the key {} ({}{field}, value {})", loss.key, loss.command, loss.value)
+}
+
+/// The first write that an application has lost, which its author will look for in the code.
+pub(crate) fn of_application(run: &Summary) -> Option<String> {
+    let loss = run.losses.iter().find(|loss| run.judgement().application(loss.client).is_some())?;
+    let at = stamp(loss.noticed_ns, second_digits(run));
+    Some(format!("{} was missing on {} at {at}", described(loss, run), run.names.place(loss.owner)))
 }
 
 /// The command as users write it. The ledger has those of applications as `xgroup|create`.

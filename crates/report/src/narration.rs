@@ -20,7 +20,7 @@ use crate::paint::{Paint, Style};
 use crate::sentence::{Interest, Sentence, Symbol, WhyKind, say, sentence};
 use crate::slot_batches::SlotBatches;
 use crate::table::{Align, pad};
-use crate::time::{length, stamp};
+use crate::time::{length, rounded, stamp};
 use crate::verdict::finding_in_words;
 
 /// Lines with the same text within this time are combined, in ns.
@@ -181,7 +181,7 @@ pub(crate) fn told(summary: &Summary, level: Interest) -> Vec<StoryLine> {
     told_from(&summary.records, summary, level)
 }
 
-fn told_from(records: &[Record], summary: &Summary, level: Interest) -> Vec<StoryLine> {
+pub(crate) fn told_from(records: &[Record], summary: &Summary, level: Interest) -> Vec<StoryLine> {
     let is_told = |record: &&Record| !crate::applications::replaces(record, summary);
     let has_applications = level < Interest::Trace && !summary.judgement().applications().is_empty();
     let fewer = has_applications.then(|| Vec::from_iter(records.iter().filter(is_told).cloned()));
@@ -226,10 +226,12 @@ fn last_line(summary: &Summary) -> Option<StoryLine> {
 }
 
 pub(crate) fn finding_line(run: &Summary, finding: &Finding) -> StoryLine {
-    let who = match finding.places.is_empty() {
+    let mut who: Vec<String> = match finding.places.is_empty() {
         true => vec![WORLD.to_owned()],
         false => finding.places.iter().map(|place| run.names.place(*place)).collect(),
     };
+    // One node may have both parts in a finding, as when it has acknowledged a write and then lacks it.
+    who.dedup();
     let rest = finding_in_words(run, finding);
     let sentence = say(Symbol::Violation, Interest::Story, "", rest, &finding.text);
     StoryLine { at_ns: finding.at_ns, last_ns: finding.at_ns, who, sentence, again: 0 }
@@ -274,7 +276,7 @@ pub fn fault_ends_ns(records: &[Record]) -> BTreeMap<usize, u64> {
 /// The duration of a fault, if its end is recorded: `, for 6s`.
 fn how_long(from_ns: u64, end_ns: Option<u64>) -> String {
     let lasts = end_ns.map(|end_ns| end_ns - from_ns).filter(|lasts| *lasts > 0);
-    lasts.map(|lasts| format!(", for {}", length(lasts))).unwrap_or_default()
+    lasts.map(|lasts| format!(", for {}", rounded(lasts))).unwrap_or_default()
 }
 
 /// Merges the line into a recent one with the same text, unless that already has its nodes.

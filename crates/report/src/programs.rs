@@ -1,9 +1,12 @@
 //! Reports the output of programs, as their terminals showed it.
 
 use rcsim_observe::program_failure::without_colours;
+use rcsim_observe::request::CUT_MARK;
 use rcsim_observe::summary::ProgramRun;
 use rcsim_observe::{Summary, Verdict};
+use rcsim_protocol::phrases::counted;
 
+use crate::brief::SCREEN_WIDTH;
 use crate::paint::{Paint, Style};
 use crate::passwords::without_passwords;
 use crate::sentence::Interest;
@@ -15,6 +18,9 @@ pub(crate) const LINES_AT_EACH_END: usize = 20;
 const OF_A_SUCCESS: usize = 3;
 /// If the run passed and all programs succeeded, transcripts of more lines than this in total need `-v`.
 const OF_ALL_SUCCESSES: usize = 12;
+/// In a short report, a transcript keeps its heading and its command, and so many last lines.
+const HEAD_LINES: usize = 2;
+const OF_A_FAILURE: usize = 3;
 /// Fewer lines than this are not replaced by a placeholder.
 const LEAST_HIDDEN: usize = 5;
 /// Maximum length of a line, in characters.
@@ -35,6 +41,40 @@ pub(crate) fn sections(summary: &Summary, level: Option<Interest>, paint: &dyn P
         return vec![vec![paint.paint(Style::Heading, "programs"), count]];
     }
     transcripts
+}
+
+/// The same in at most `room` lines: all transcripts, or else the end of one: the first that failed, the user's own, or
+/// the only one. Failing that, it has only their number.
+pub(crate) fn short_sections(summary: &Summary, room: usize, paint: &dyn Paint) -> Vec<Vec<String>> {
+    let digits = second_digits(summary);
+    let programs = &summary.programs;
+    let mut transcripts =
+        Vec::from_iter(programs.iter().map(|program| transcript(program, digits, false, paint)));
+    for lines in &mut transcripts {
+        lines.retain(|line| !line.is_empty());
+        // The command of a script is its whole text.
+        let command = &mut lines[HEAD_LINES - 1];
+        if command.chars().count() > SCREEN_WIDTH {
+            *command = command.chars().take(SCREEN_WIDTH - 1).chain(CUT_MARK.chars()).collect();
+        }
+    }
+    if transcripts.iter().map(|lines| lines.len() + 1).sum::<usize>() <= room {
+        return transcripts;
+    }
+    let is_users = |program: &ProgramRun| {
+        summary.judgement().applications().iter().any(|it| it.name == program.terminal)
+    };
+    let failed = programs.iter().position(|program| !succeeded(program));
+    let only = (programs.len() == 1).then_some(0);
+    let Some(shown) = failed.or_else(|| programs.iter().rposition(is_users)).or(only) else {
+        let count = counted(programs.len(), "program");
+        return vec![vec![format!("{count} ended with exit status 0; -v shows the output")]];
+    };
+    let mut lines = transcripts[shown].clone();
+    if lines.len() > HEAD_LINES + OF_A_FAILURE + 1 {
+        lines.splice(HEAD_LINES..lines.len() - OF_A_FAILURE, ["  … (-v shows all of it)".to_owned()]);
+    }
+    vec![lines]
 }
 
 fn succeeded(program: &ProgramRun) -> bool {

@@ -4,6 +4,7 @@
 //! A run can pass and still leave invariants unjudged, lose writes, hit a known weakness or end with a damaged cluster.
 //! The sentence names each.
 
+mod expectations;
 mod idle_faults;
 mod membership;
 mod violations;
@@ -11,7 +12,7 @@ mod warnings;
 
 use std::collections::BTreeMap;
 
-use rcsim_observe::{BinaryReport, Event, FindingKind, LossCause, Summary, Verdict};
+use rcsim_observe::{BinaryReport, Event, FindingKind, Impact, LossCause, Summary, Verdict};
 use rcsim_protocol::phrases::{enumerated, with_commas};
 
 use crate::applications::{WHY_RUNS_DIFFER, untested};
@@ -19,6 +20,7 @@ use crate::ending::remarks;
 use crate::paint::Style;
 use crate::sentence::zone_risk;
 use crate::unjudged::{UnjudgedGroup, id_ranges};
+pub use expectations::shortfalls;
 pub use membership::Membership;
 pub(crate) use violations::{finding_in_words, known_weaknesses};
 pub(crate) use warnings::status_in_words;
@@ -27,8 +29,11 @@ pub use warnings::{Warning, WarningKind};
 /// With more reasons why invariants were not judged, the sentence has only the ids, and the details have the reasons.
 pub const UNJUDGED_REASONS_IN_LINE: usize = 2;
 
-/// What the verdict line of a report adds to a pass that left invariants unjudged.
-pub const NOT_ALL_JUDGED: &str = ", but not all was judged";
+/// What the verdict line adds to a pass: its harms, and that invariants were left unjudged. It is empty for a clean pass.
+pub fn despite(mut harms: Vec<String>, has_unjudged: bool) -> String {
+    harms.extend(has_unjudged.then(|| "not all was judged".to_owned()));
+    if harms.is_empty() { String::new() } else { format!(", but {}", enumerated(&harms, "and")) }
+}
 
 /// The verdict's word for readers. JSON and stored files have the released [`Verdict::name`].
 pub const fn verdict_word(verdict: Verdict) -> &'static str {
@@ -61,6 +66,8 @@ pub struct VerdictText {
     ending: Vec<String>,
     /// What the user can do next.
     steps: Vec<String>,
+    /// The steps that only lead to `rcsim explain`.
+    explain_steps: Vec<String>,
     /// Whether a step or a remedy is a longer run.
     advises_waiting: bool,
 }
@@ -71,20 +78,25 @@ impl VerdictText {
         let ending = remarks(run);
         let membership = Membership::of(run);
         let idle = idle_faults::of(run);
-        let mut concerns: Vec<String> =
-            crate::answer::lost_data_clause(rcsim_observe::Impact::of(run).lost_data())
-                .into_iter()
-                .chain(lost_writes(run))
-                .collect();
+        let mut concerns: Vec<String> = crate::answer::lost_data_clause(Impact::of(run).lost_data())
+            .into_iter()
+            .chain(lost_writes(run))
+            .collect();
         concerns.extend(known_weaknesses(run));
         concerns.extend(ending.clause);
         concerns.extend(membership.clauses(&run.names));
         concerns.extend(zones_at_risk(run));
         let (mut unjudged, why_unjudged) = unjudged(run);
         let mut steps = Vec::from_iter(idle_faults::next_step(&idle, run.verdict));
-        steps.extend(ending.next_steps);
+        let mut explain_steps = Vec::new();
+        if ending.advises_explaining {
+            explain_steps.extend(ending.next_steps);
+        } else {
+            steps.extend(ending.next_steps);
+        }
         if !run.losses.is_empty() {
-            steps.push("run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned());
+            explain_steps
+                .push("run `rcsim explain` with `--lost-writes` to see how the writes were lost".to_owned());
         }
         match run.verdict {
             Verdict::Nondeterministic
@@ -117,6 +129,7 @@ impl VerdictText {
             idle_faults: idle_faults::lines(&idle, run.verdict),
             ending: ending.lines,
             steps,
+            explain_steps,
             advises_waiting: ending.advises_waiting || idle_faults::advise_waiting(&idle),
         }
     }
@@ -145,8 +158,15 @@ impl VerdictText {
         lines
     }
 
+    /// Drops the steps that only lead to the cause, for a report that has the cause itself.
+    #[must_use]
+    pub(crate) fn without_explain_steps(mut self) -> VerdictText {
+        self.explain_steps.clear();
+        self
+    }
+
     fn step_lines(&self) -> Vec<String> {
-        self.steps.iter().map(|step| format!("next: {step}")).collect()
+        self.steps.iter().chain(&self.explain_steps).map(|step| format!("next: {step}")).collect()
     }
 
     /// The reason and the concerns as one sentence, for JSON, whose name for an inconclusive run needs explaining.
@@ -171,9 +191,14 @@ impl VerdictText {
         if self.verdict != Verdict::Passed {
             return self.reason.clone();
         }
-        let open = if run.judgement().unjudged.is_empty() { "" } else { NOT_ALL_JUDGED };
+        let mut harms = Vec::from_iter(crate::answer::lost_data_clause(Impact::of(run).lost_data()));
+        harms.extend(lost_writes_in_words(run.losses.len() as u64));
+        harms.extend(remarks(run).headline);
+        let is_unexpected = !harms.is_empty() && run.expectations.is_empty();
+        let lack = if is_unexpected { "; the scenario has no expectations" } else { "" };
+        let but = despite(harms, !run.judgement().unjudged.is_empty());
         let warnings = Vec::from_iter(Warning::all_of(run).into_iter().map(|it| it.text));
-        format!("{}{open}{}", self.reason, warning_suffix(&warnings))
+        format!("{}{but}{lack}{}", self.reason, warning_suffix(&warnings))
     }
 
     /// The start of the line, which is coloured.
@@ -226,6 +251,7 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
         Verdict::Unknown => {
             reasons.push("the run or a check reached its limit, or was interrupted".to_owned())
         }
+        Verdict::Liveness if violations.is_empty() && !shortfalls(run).is_empty() => {}
         Verdict::Liveness => reasons.push("the cluster did not recover in time after the faults".to_owned()),
         Verdict::Violated if run.findings.iter().any(|finding| finding.kind == FindingKind::Safety) => {
             reasons.push("an invariant was violated".to_owned());
@@ -234,7 +260,7 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
         Verdict::Vacuous => reasons.extend(idle_faults::clause(idle).into_iter().chain(untested(run))),
     }
     reasons.extend(violations);
-    reasons.extend(missed_expectations(run));
+    reasons.extend(expectations::clauses(run));
     reasons
 }
 
@@ -265,25 +291,6 @@ fn has_undecided_expectation(run: &Summary) -> bool {
     run.expectations.iter().any(|expectation| expectation.held.is_none())
 }
 
-/// The expectations that failed, and those that could not be judged.
-fn missed_expectations(run: &Summary) -> Vec<String> {
-    let clause = |held: Option<bool>, one: &str, many: &str| {
-        let missed: Vec<_> = run.expectations.iter().filter(|it| it.held == held).collect();
-        match missed.as_slice() {
-            [] => None,
-            [only] => Some(format!("an expectation {one}: {}", only.text)),
-            _ => Some(format!("{} expectations {many}", missed.len())),
-        }
-    };
-    let mut clauses: Vec<String> = clause(Some(false), "was not met", "were not met").into_iter().collect();
-    clauses.extend(clause(None, "could not be confirmed", "could not be confirmed"));
-    // The assertion of a test is a finding without an entry among the expectations.
-    if clauses.is_empty() && run.findings.iter().any(|finding| finding.kind == FindingKind::Expectation) {
-        clauses.push("an expectation was not met".to_owned());
-    }
-    clauses
-}
-
 fn lost_writes(run: &Summary) -> Option<String> {
     let judgement = run.judgement();
     let unknown = judgement.why_losses_are_unknown().filter(|_| !judgement.applications().is_empty());
@@ -293,11 +300,15 @@ fn lost_writes(run: &Summary) -> Option<String> {
 
 /// A remark after the number of lost writes, if Redis allows the loss; otherwise empty.
 pub(crate) fn durability_note(run: &Summary) -> &'static str {
+    if is_loss_by_design(run) { " (Redis does not guarantee durability in this case)" } else { "" }
+}
+
+/// Whether Redis allows every loss of the run.
+pub(crate) fn is_loss_by_design(run: &Summary) -> bool {
     // After a violated safety invariant the loss may be a result of that. S10 and S17 check what Redis does guarantee.
-    let is_by_design = run.losses.iter().all(|loss| is_by_design(loss.cause))
+    run.losses.iter().all(|loss| is_by_design(loss.cause))
         && run.findings.iter().all(|finding| finding.kind != FindingKind::Safety)
-        && ["S10", "S17"].iter().all(|id| run.judgement().why_unjudged(id).is_none());
-    if is_by_design { " (Redis does not guarantee durability in this case)" } else { "" }
+        && ["S10", "S17"].iter().all(|id| run.judgement().why_unjudged(id).is_none())
 }
 
 /// `1,556 acknowledged writes were lost`; `None` for 0.

@@ -79,6 +79,7 @@ impl Alarms {
         self.failing_seeds().into_iter().for_each(|seed| write(format!("{seed}.json"), &judge(seed).0));
         for (signature, seeds) in &self.unnamed {
             let shrink = Shrink {
+                keeps_mechanism: false,
                 signature: signature.clone(),
                 known_weaknesses: KnownWeaknesses::Allow,
                 runs: SHRINK_RUNS,

@@ -213,7 +213,7 @@ pub(crate) struct ExplainArguments {
     /// With --event: only consider events up to this virtual time
     #[arg(long, value_name = "TIME", value_parser = span, requires = "event")]
     pub(crate) at: Option<Span>,
-    /// The most reruns that test the cause, each without some timeline entries [default: 4 to 32, by the size of the run]
+    /// The most reruns that test the cause, each without some timeline entries or with another seed [default: 4 to 200, by the size of the run]
     #[arg(long, value_name = "N", conflicts_with = "event")]
     // A fault that is cut off prolongs the run, so a shorter rerun without it would prove nothing.
     #[arg(default_value_if("until", ArgPredicate::IsPresent, "0"))]

@@ -56,10 +56,10 @@ fn min_replicas_is_advised_against_a_partition_but_not_against_a_pause() {
     let client = json!({ "name": "app", "profile": "ioredis", "workload": "lists", "reads": "0%", "rate": "20/s", "concurrency": 200, "near": "n1" });
     let paused = scenario(json!({ "at": "3s", "pause": "n1", "for": "8s" }), client.clone());
     assert_eq!(confirmed_advice(&paused, &[]), [["clients.app.wait.replicas=1"], [&min_replicas]]);
-    let text = run_text(&paused, &[]).stdout;
+    let text = run_text(&paused, &["-v"]).stdout;
     assert!(text.contains("little or no help: --set min-replicas-to-write=1"), "{text}");
     let explained = rcsim_reading(&paused, &["explain", "-"]).stdout;
-    assert!(explained.contains("\n  --set clients.app.wait.replicas=1, and treat"), "{explained}");
+    assert!(explained.contains("\nwhat helps: --set clients.app.wait.replicas=1, and treat"), "{explained}");
     let cut = scenario(json!({ "at": "3s", "partition": [["n1"], ["*"]], "for": "15s" }), client);
     assert!(confirmed_advice(&cut, &["--set", "cluster-node-timeout=6s"])[0].contains(&min_replicas));
 }

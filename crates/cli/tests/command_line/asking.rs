@@ -49,7 +49,11 @@ fn an_event_that_was_expected_in_vain_is_explained_as_one_that_did_not_happen() 
     fs::write(&file, text).expect("a scratch file");
     let ended = rcsim(&["explain", file.to_str().expect("a path of text")]);
     assert_eq!(ended.code, 0, "{}", ended.stderr);
-    assert!(ended.stderr.contains("an expectation was not met (expect-1-unseen)"), "{}", ended.stderr);
+    assert!(
+        ended.stderr.contains("never happened, but the scenario expects it (expect-1-unseen)"),
+        "{}",
+        ended.stderr
+    );
     assert!(ended.stdout.starts_with("why n4 was not promoted"), "{}", ended.stdout);
     assert!(ended.stdout.contains("has to mark its master as failed"), "{}", ended.stdout);
     assert!(ended.stdout.contains("n4 is a replica of n1"), "{}", ended.stdout);

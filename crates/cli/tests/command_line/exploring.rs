@@ -196,7 +196,7 @@ fn a_finished_guided_sweep_is_reported_and_merged_with_its_own_plans() {
     let resumed = rcsim(&["explore", "--resume", path(&old)]);
     let joined = rcsim(&["merge", path(&old), "--out", path(&merged)]);
     for (told, out) in [(resumed, old), (joined, merged)] {
-        assert!(told.stdout.contains("guided plans  1 to 80, all 80 done"), "{}{}", told.stdout, told.stderr);
+        assert!(told.stdout.contains("guided plans 1 to 80, all 80 done"), "{}{}", told.stdout, told.stderr);
         assert_eq!((told.code, &contents(&out.join("failures"))), (1, &plans));
         assert!(told.last_line().contains("seed-31.json"), "{}", told.last_line());
         assert_eq!(rcsim(&["run", path(&out.join("failures/seed-65.json"))]).code, 1);

@@ -49,7 +49,7 @@ fn a_scenario_can_come_through_a_pipe() {
         bash.args(["-c", line]).env("BINARY", env!("CARGO_BIN_EXE_rcsim")).env("FILE", &file);
         bash.output().expect("bash starts").into()
     };
-    let ended = run("\"$BINARY\" run <(cat \"$FILE\")");
+    let ended = run("\"$BINARY\" run -v <(cat \"$FILE\")");
     assert_eq!((ended.code, ended.last_line()), (0, "rcsim run - --seed 1"), "{}", ended.stderr);
     assert!(ended.stdout.contains("quiet (<pipe>)"), "{}", ended.stdout);
     let ended = run("\"$BINARY\" diff <(cat \"$FILE\") --other-seed 2");

@@ -25,7 +25,7 @@ fn a_expectation_of_finding_is_1_and_its_finding_is_told() {
         1,
         "violated",
     );
-    assert!(ended.stdout.contains("the event `pfail` is never seen"), "{}", ended.stdout);
+    assert!(ended.stdout.contains("times, but the scenario allows none"), "{}", ended.stdout);
 }
 
 #[test]

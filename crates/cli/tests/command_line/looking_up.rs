@@ -128,7 +128,7 @@ fn a_compose_file_without_a_creator_ends_with_the_command_that_creates_its_clust
     assert!(ended.code == 5 && ended.stdout.contains(command), "{}", ended.stdout);
     let again = ended.stdout.lines().last().expect("the command for rcsim").trim();
     assert!(again.ends_with("--profile cluster --create"), "{again}");
-    let ended = rcsim(&["run", file, "--profile", "cluster", "--create"]);
+    let ended = rcsim(&["run", file, "--profile", "cluster", "--create", "-v"]);
     assert!(ended.code == 0 && ended.stdout.contains("10923-16383"), "{}", ended.stdout);
 }
 

@@ -39,6 +39,7 @@ mod answers;
 mod asking;
 mod binary;
 mod bulk;
+mod causes;
 #[path = "../../../../tests/compatibility/command_line.rs"]
 mod compatibility;
 #[path = "../../../../tests/compatibility/0.3/command_line.rs"]
@@ -68,6 +69,7 @@ mod limits;
 mod looking_up;
 mod lost_data;
 mod model_checking;
+mod one_screen;
 #[cfg(unix)]
 mod options;
 #[cfg(unix)]

@@ -104,7 +104,7 @@ raise SystemExit(token)";
     let script = "export TOKEN=$(printf 'hush%s' {1..40})
         app run --env TOKEN -vv --requests --history x.jsonl --trace x.pftrace > x.txt || grep -l 'SET.*b' x.*
         app run --env TOKEN --format json > x.json || app explore --env TOKEN --seeds 1 --out x.d --html x.html > x.log ||
-            grep -L 'it printed' x.json x.html x.log x.d/results.jsonl
+            grep -LE 'it printed|app failed' x.json x.html x.log x.d/results.jsonl
         ! grep -ra hush x.*";
     assert_eq!(run("report-secrets", "", code, script, 0).stdout, "x.jsonl\nx.pftrace\nx.txt\n");
 }

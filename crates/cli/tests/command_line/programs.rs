@@ -53,10 +53,7 @@ fn a_failure_is_repeated_explained_and_shrunk_and_a_retry_repairs_it() {
     let shrunk = bash(&folder, &format!("rcsim shrink my.json -o small.json -- {COUNTER} gives-up"), 0);
     assert_says(&shrunk, &["size after:  2 timeline entries, 0 clients, 6 nodes"]);
     bash(&folder, shrunk.last_line(), 1);
-    assert_says(
-        &bash(&folder, &format!("rcsim run small.json -- {COUNTER} retries"), 0),
-        &["prints \"counted 20\""],
-    );
+    assert_says(&bash(&folder, &format!("rcsim run small.json -- {COUNTER} retries"), 0), &["counted 20\n"]);
     let compare =
         format!("rcsim compare my.json --seeds 1 --vary timeline.app.exec.3=gives-up,retries -- {COUNTER} x");
     assert_says(&bash(&folder, &compare, 0), &["gives-up misses \"app exits with 0\" in 1 of 1"]);

@@ -77,8 +77,8 @@ fn without_arguments_a_short_introduction_begins_at_the_crash_and_ends_with_next
     let ended: CommandOutput = command(&[]).env_remove("COLUMNS").output().expect("the binary starts").into();
     let (text, lines) = (&ended.stdout, ended.stdout.lines().collect::<Vec<_>>());
     assert_eq!(ended.code, 0, "{text}{}", ended.stderr);
-    assert!(lines.len() <= 70 && lines.iter().all(|line| line.chars().count() <= 100), "{text}");
-    assert!(lines[3].contains("! fault or action, v gets worse, ^ gets better, · other"), "{text}");
+    assert!(lines.len() <= 40 && lines.iter().all(|line| line.chars().count() <= 100), "{text}");
+    assert!(lines[3].contains("! fault or action, v worse, ^ better"), "{text}");
     assert!(lines[4].contains("redis-node-1 is killed"), "{text}");
     assert!(text.contains("wins the election") && text.contains("verdict: passed (exit code 0)"), "{text}");
     let (_, next_steps) = text.split_once("what to try next\n").expect("the last section");
@@ -106,7 +106,7 @@ fn run_without_a_file_reports_the_default_scenario() {
     assert_eq!(ended.code, 0, "{}{}", ended.stdout, ended.stderr);
     for told in [
         "a first cluster, and its first failover",
-        "3 of 3 programs ended with exit status 0",
+        "3 programs ended with exit status 0",
         "wins the election",
         "verdict: passed (exit code 0)",
         "fingerprint ",
@@ -114,7 +114,7 @@ fn run_without_a_file_reports_the_default_scenario() {
         assert!(ended.stdout.contains(told), "{told} is told:\n{}", ended.stdout);
     }
     assert_eq!(ended.last_line(), "rcsim run --seed 1");
-    assert!(ended.stdout.lines().count() <= 104, "it fits on two screens:\n{}", ended.stdout);
+    assert!(ended.stdout.lines().count() <= 40, "it fits on one screen:\n{}", ended.stdout);
     assert!(rcsim(&["run", "-v"]).stdout.contains("[OK] All 16384 slots covered."));
 }
 
@@ -407,7 +407,7 @@ fn each_execution_of_a_repeating_entry_is_told_with_its_own_targets() {
             r#"{{ "name": "twice", "cluster": {{ "settings": {{ "cluster-node-timeout": "1s" }} }}, "until": "25s",
                   "timeline": [{{ "every": "12s", {action}, "for": "4s" }}] }}"#
         );
-        let story = rcsim_reading(&scenario, &["run", "-", "--seed", "1"]).stdout;
+        let story = rcsim_reading(&scenario, &["run", "-", "--seed", "1", "-v"]).stdout;
         let mut lines = story.lines().map(|line| Vec::from_iter(line.split_whitespace()).join(" "));
         for (time, words) in ["T+12.000s", "T+24.000s"].into_iter().zip(told) {
             assert!(lines.any(|line| line.starts_with(time) && line.contains(words)), "{words}: {story}");

@@ -64,7 +64,7 @@ fn control_characters_are_escaped_in_every_report() {
         assert!(is_harmless(&ended.stdout), "{arguments:?}: {:?}", ended.stdout);
     }
     let told = run_text(&scenario, &[]);
-    let line = told.stdout.lines().find(|line| line.starts_with("scenario "));
+    let line = told.stdout.lines().find(|line| line.contains(", seed 1,"));
     assert!(line.is_some_and(|line| line.contains(SHOWN)), "a name is one line: {}", told.stdout);
 }
 

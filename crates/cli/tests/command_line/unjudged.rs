@@ -65,7 +65,7 @@ fn a_sweep_gives_the_share_of_its_judged_runs() {
     {
         assert!(report.contains(wanted), "{wanted} is not in {report}");
     }
-    assert!(explore(SHORT, &["-q"]).stdout.contains("every seed passed, but not all was judged"));
+    assert!(explore(SHORT, &["-q"]).stdout.contains("all 2 seeds passed, but not all was judged"));
     assert!(
         explore(SHORT, &["--format", "junit"]).stdout.contains("<skipped message=\"not judged in 2 runs")
     );
@@ -104,7 +104,7 @@ fn a_resumed_or_merged_sweep_still_requires_judged_runs() {
     assert_eq!(explore(SHORT, &["--require-judged", "--shard", "1/2", "--out", &part]).code, 5);
     assert_eq!(rcsim(&["merge", &part, "--out", &whole]).code, 6);
     let resumed = rcsim(&["explore", "--resume", &whole]);
-    assert!(resumed.stdout.contains("inconclusive (exit code 5): 2 runs"), "{}", resumed.stdout);
+    assert!(resumed.stdout.contains("inconclusive (exit code 5): 2 of 2 seeds"), "{}", resumed.stdout);
     assert!(
         resumed.code == 5 && resumed.stdout.ends_with("--require-judged --seed 1\n"),
         "{}",

@@ -41,11 +41,12 @@ fn every_format_names_the_lost_writes() {
     let line = format!("verdict: passed (exit code 0): {sentence}");
     assert_eq!(json["verdict_text"], sentence);
     let writes = format!("{lost} acknowledged writes");
+    let but = format!("no invariant was violated, but {writes} were lost; the scenario has no expectations");
     for arguments in [&[][..], &["-q"]] {
         let ended = run_text(ISOLATED, arguments);
-        assert_eq!(verdict(&ended.stdout), "verdict: passed (exit code 0): no invariant was violated");
-        assert!(ended.row("lost").starts_with(&writes), "{}", ended.stdout);
+        assert_eq!(verdict(&ended.stdout), format!("verdict: passed (exit code 0): {but}"));
     }
+    assert!(run_text(ISOLATED, &["-q"]).row("lost").starts_with(&writes));
     let junit = run_text(ISOLATED, &["--format", "junit"]).stdout;
     assert!(
         junit.contains("failures=\"0\"") && junit.contains(&format!("  lost        {writes}")),
@@ -65,7 +66,7 @@ fn a_run_without_damage_has_no_warning() {
         "verdict: passed (exit code 0): no invariant was violated"
     );
     assert_eq!(run_text(&calm, &["--format", "github"]).stdout, "");
-    let masters_only = run_text(&scenario(r#""replicas": 0,"#, ""), &[]);
+    let masters_only = run_text(&scenario(r#""replicas": 0,"#, ""), &["-q"]);
     assert_eq!(masters_only.row("at the end"), "all slots are served, and every node is up");
 }
 
@@ -135,7 +136,7 @@ fn a_fault_without_effect_gets_its_one_cause_and_remedy() {
 #[test]
 #[ignore = "slow"]
 fn an_error_stands_after_the_cluster_went_down() {
-    let report = rcsim(&["run", "library/move-and-failover-of-the-target"]).stdout;
+    let report = rcsim(&["run", "library/move-and-failover-of-the-target", "-v"]).stdout;
     let line = |text: &str| {
         report.lines().position(|line| line.contains(text)).unwrap_or_else(|| panic!("no {text}"))
     };

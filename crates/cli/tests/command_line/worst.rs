@@ -26,7 +26,7 @@ fn command(node: &str, line: &str) -> Value {
     json!({ "at": "2s", "command": { "node": node, "argv": line.split(' ').collect::<Vec<_>>() } })
 }
 
-/// Requires these texts, in this order, in the first three lines on the screen.
+/// Requires these texts, in this order, in the first four lines on the screen.
 #[track_caller]
 fn assert_begins_with(scenario: &Value, options: &[&str], texts: &[&str]) {
     let mut explain = binary::command(&[&["explain", "-"], options].concat());
@@ -34,7 +34,7 @@ fn assert_begins_with(scenario: &Value, options: &[&str], texts: &[&str]) {
     let mut child = explain.spawn().expect("rcsim starts");
     write!(child.stdin.take().expect("a pipe"), "{scenario}").expect("rcsim reads the scenario");
     let answer = String::from_utf8(child.wait_with_output().expect("rcsim ends").stdout).expect("text");
-    let head = answer.lines().take(3).map(str::trim).collect::<Vec<_>>().join(" ");
+    let head = answer.lines().take(4).map(str::trim).collect::<Vec<_>>().join(" ");
     let mut rest = head.as_str();
     for text in texts {
         (_, rest) = rest.split_once(text).unwrap_or_else(|| panic!("no {text:?} in\n{answer}"));
@@ -270,7 +270,12 @@ fn a_weakness_has_the_partition_that_reordered_the_news() {
     assert_says(
         &late,
         &[],
-        &["; a partition cut n7 off", "CLUSTER FAILOVER", "W-X-5", "does not happen without partition-1"],
+        &[
+            "cause: a partition cut n7 off",
+            "CLUSTER FAILOVER",
+            "W-X-5",
+            "does not happen without partition-1",
+        ],
         &[],
     );
 }

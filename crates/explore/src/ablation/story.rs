@@ -33,6 +33,7 @@ pub fn shrink(
         runs: RUNS,
         due_to: rules,
         servers: Servers::default(),
+        keeps_mechanism: false,
     };
     shrink.run(&scenario, go_on, progress)
 }

@@ -179,7 +179,8 @@ fn a_wrong_reply_that_the_base_shares_hides_no_other() {
 fn violating(times: u64) -> Shown {
     let signature = Signature { id: "S12".to_owned(), cause: Cause::Case("stray keys".to_owned()) };
     let (weight, kind) = (Weight::Counts, FindingKind::Safety);
-    let found = GroupedFinding { signature, weight, kind, times, at_ns: 0, example: String::new() };
+    let found =
+        GroupedFinding { signature, weight, kind, times, at_ns: 0, example: String::new(), shortfall: None };
     let empty = SeedResult::empty(1, RunConclusion::Judged(Verdict::Violated));
     let result = SeedResult { findings: Vec::from_iter((times > 0).then_some(found)), ..empty };
     Shown::default().with_result(&result, &Scenario::named("x"))

@@ -130,11 +130,10 @@ pub(super) fn clients(bench: &mut ShrinkState<'_>) {
 /// Simplifications of a client; in each row the first one that works is used.
 const SIMPLER: [&[fn(&mut ClientSpec)]; 4] = [
     &[
-        |client| *client = ClientSpec { near: client.near.take(), ..ClientSpec::named(&client.name) },
+        |client| *client = with_default_options(client),
         |client| {
-            let (workload, group) = (client.workload, client.group);
             *client =
-                ClientSpec { near: client.near.take(), workload, group, ..ClientSpec::named(&client.name) };
+                ClientSpec { workload: client.workload, group: client.group, ..with_default_options(client) };
         },
         |client| {
             (client.profile, client.timeout, client.retries) = (Profile::default(), None, None);
@@ -144,6 +143,13 @@ const SIMPLER: [&[fn(&mut ClientSpec)]; 4] = [
     &[|client| client.keys = 1, |client| client.keys = client.keys.min(10)],
     &[|client| slow_down(client, 1), |client| slow_down(client, 10), |client| slow_down(client, 100)],
 ];
+
+/// A client keeps what later steps reduce, because they would not try the same candidates again.
+fn with_default_options(client: &ClientSpec) -> ClientSpec {
+    let default = ClientSpec::named(&client.name);
+    let rate = if client.rate.interval() > default.rate.interval() { client.rate } else { default.rate };
+    ClientSpec { near: client.near.clone(), rate, keys: client.keys.min(default.keys), ..default }
+}
 
 /// Limits the number of operations per second.
 fn slow_down(client: &mut ClientSpec, count: u32) {

@@ -66,21 +66,31 @@ impl<'a> ShrinkState<'a> {
         if rcsim_scenario::parse(&text, "candidate", &rcsim_runner::vocabulary()).is_err() {
             return false;
         }
+        let is_shown = self.run(&candidate);
+        if is_shown {
+            self.smallest = candidate;
+            (self.progress)(ScenarioSize::of(&self.smallest), self.runs);
+        }
+        is_shown
+    }
+
+    /// Whether the smallest scenario also shows the finding with another seed. It keeps its own.
+    pub(super) fn is_shown_with_seed(&mut self, seed: u64) -> bool {
+        let candidate = Scenario { seed: Some(seed), ..self.smallest.clone() };
+        candidate == self.smallest || !self.is_over() && self.run(&candidate)
+    }
+
+    fn run(&mut self, candidate: &Scenario) -> bool {
         if self.runs == self.most_runs {
             self.stop = ShrinkStop::Budget;
             return false;
         }
         self.runs += 1;
-        match (self.show)(&candidate) {
-            None => self.stop = ShrinkStop::Interrupted,
-            Some(true) => {
-                self.smallest = candidate;
-                (self.progress)(ScenarioSize::of(&self.smallest), self.runs);
-                return true;
-            }
-            Some(false) => {}
+        let is_shown = (self.show)(candidate);
+        if is_shown.is_none() {
+            self.stop = ShrinkStop::Interrupted;
         }
-        false
+        is_shown == Some(true)
     }
 
     /// Like [`ShrinkState::thin_out`], for parts that `remove` takes out of a scenario.

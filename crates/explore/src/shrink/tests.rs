@@ -115,6 +115,7 @@ fn a_real_finding_is_kept_with_its_signature() {
         runs: 500,
         due_to: RuleSet::NONE,
         servers: Servers::default(),
+        keeps_mechanism: true,
     };
     let mut told = 0;
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| told += 1).expect("it shows FD-02");
@@ -140,7 +141,14 @@ fn a_drawn_expectation_keeps_its_drill_and_the_earlier_ones() {
     let (known_weaknesses, servers) = (KnownWeaknesses::Allow, Servers::default());
     let outcome = run_once(&scenario, known_weaknesses, &servers, &|| true).unwrap().unwrap();
     let signature = outcome.findings[0].signature.clone();
-    let shrink = Shrink { signature, known_weaknesses, runs: 500, due_to: RuleSet::NONE, servers };
+    let shrink = Shrink {
+        signature,
+        known_weaknesses,
+        runs: 500,
+        due_to: RuleSet::NONE,
+        servers,
+        keeps_mechanism: true,
+    };
     let shrunk = shrink.run(&scenario, &|| true, &mut |_, _| ()).expect("it has the finding");
     assert_eq!(shrunk.scenario.timeline, scenario.timeline[..3]);
 }
@@ -176,4 +184,22 @@ fn a_reply_that_the_finding_does_not_need_is_not_left_to_go_stale() {
         let left = shrink(scenario.clone(), 500, &|scenario| scenario.to_json().contains(needed)).0;
         assert_eq!((left.timeline.len(), left.to_json().contains("reply")), (1, keeps_reply));
     }
+}
+
+/// The finding needs the crash of n1, and either the pause with seed 1 or seed 5 without it.
+#[test]
+fn a_fault_that_only_brought_luck_goes_with_another_seed() {
+    let mut scenario = Scenario { seed: Some(1), ..Scenario::named("luck") };
+    scenario.timeline = vec![crash(0, "n2", 1_000), crash(1, "n1", 2_000)];
+    let needed = scenario.timeline[1].id.clone();
+    let mut show = |candidate: &Scenario| {
+        let lucky_seed = if candidate.timeline.len() == 2 { 1 } else { 5 };
+        Some(candidate.timeline.iter().any(|entry| entry.id == needed) && candidate.seed == Some(lucky_seed))
+    };
+    let mut progress = |_, _| ();
+    let mut bench = ShrinkState::new(scenario, 500, &mut show, &mut progress);
+    parts::entries(&mut bench);
+    assert_eq!(bench.scenario().timeline.len(), 2);
+    assert!(luck::faults(&mut bench));
+    assert_eq!((bench.scenario().timeline.len(), bench.scenario().seed), (1, Some(5)));
 }

@@ -90,7 +90,7 @@ pub(super) fn row(run: &Summary, has_details: bool) -> AnswerRow {
     }
 }
 
-fn caveat(run: &Summary) -> Option<String> {
+pub(super) fn caveat(run: &Summary) -> Option<String> {
     let advice = if run.names.clients.is_empty() { ", so add a client" } else { "" };
     has_degraded_links(run).then(|| format!("{DEGRADED_LINKS}{advice}"))
 }

@@ -117,7 +117,7 @@ fn lost_writes(run: &Summary) -> AnswerRow {
 }
 
 /// The most frequent causes of the lost writes, with the nodes that acknowledged them.
-fn loss_causes(run: &Summary) -> Vec<String> {
+pub(super) fn loss_causes(run: &Summary) -> Vec<String> {
     let mut causes: LiteMap<_, (u64, Vec<Place>)> = LiteMap::new();
     for loss in &run.losses {
         let (count, nodes) = causes.entry(loss.cause).or_default();

@@ -1,5 +1,6 @@
 //! A cause as a chain of clauses, each with the records that it rests on.
 
+use super::mechanism::Link;
 use crate::causality::Execution;
 
 /// Recorded facts and timeline entries, in the order in which they are told.
@@ -16,6 +17,8 @@ struct Clause {
     /// The fault number, if it tells a timeline entry. An experiment can refute such a clause.
     entry: Option<u32>,
     records: Vec<usize>,
+    /// What it adds to the mechanism of the harm.
+    link: Option<Link>,
 }
 
 impl Cause {
@@ -26,6 +29,7 @@ impl Cause {
                 separator: "; ",
                 text,
                 entry: None,
+                link: None,
                 records: records.into_iter().collect(),
             }],
         }
@@ -36,6 +40,43 @@ impl Cause {
         let mut cause = Cause::new(format!("{text} {}", entry.tag()), [entry.record]);
         cause.clauses[0].entry = Some(entry.number);
         cause
+    }
+
+    /// Notes which link of a mechanism its first clause tells.
+    pub(super) fn telling(mut self, link: Link) -> Cause {
+        if let Some(first) = self.clauses.first_mut() {
+            first.link = Some(link);
+        }
+        self
+    }
+
+    /// Adds a record on which its first clause rests.
+    pub(super) fn citing(mut self, record: usize) -> Cause {
+        if let Some(first) = self.clauses.first_mut() {
+            first.records.push(record);
+        }
+        self
+    }
+
+    /// The fault numbers of the entries that it names.
+    pub(super) fn entries(&self) -> impl Iterator<Item = u32> {
+        self.clauses.iter().filter_map(|clause| clause.entry)
+    }
+
+    pub(super) fn links(&self) -> impl Iterator<Item = Link> {
+        self.clauses.iter().filter_map(|clause| clause.link)
+    }
+
+    /// Adds what an entry did, in front of the first whole sentence about something later.
+    pub(super) fn insert(&mut self, entry: Execution<'_>) {
+        let is_later = |clause: &Clause| clause.records.iter().any(|record| *record > entry.record);
+        let later = self.clauses.iter().position(is_later);
+        let sentence_start = later.map(|later| {
+            self.clauses[..=later].iter().rposition(|clause| clause.separator == "; ").unwrap_or(0)
+        });
+        let has_times = self.records().next().is_some();
+        let at = sentence_start.unwrap_or(if has_times { self.clauses.len() } else { 0 });
+        self.clauses.splice(at..at, entry.cause().clauses);
     }
 
     /// Appends another cause, if there is one.

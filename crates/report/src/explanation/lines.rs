@@ -3,7 +3,7 @@
 use rcsim_observe::reason::{AddressSource, Arrival};
 use rcsim_observe::{Event, Record};
 
-use super::Explanation;
+use super::{Explanation, Mechanism, Topic};
 use crate::narration::{StoryLine, narrate};
 use crate::sentence::Interest;
 
@@ -18,10 +18,29 @@ impl Explanation<'_> {
         &self.remarks
     }
 
+    /// How the harm came about, without its nodes and times.
+    pub fn mechanism(&self) -> &Mechanism {
+        &self.mechanism
+    }
+
+    /// The harm that it is about; `None` for the answer about an event.
+    pub(crate) fn topic(&self) -> Option<&Topic> {
+        self.topic.as_ref()
+    }
+
+    /// The causes, the most important first.
+    pub(crate) fn causes(&self) -> &[String] {
+        &self.causes
+    }
+
+    /// The records of the steps, in order of time.
+    pub(crate) fn step_records(&self) -> Vec<Record> {
+        (0..self.causality.len()).map(|step| self.causality.record(self.run, step).clone()).collect()
+    }
+
     /// The steps in order of time, each with the numbers of the steps that caused it, counted from 0.
     pub fn step_lines(&self) -> Vec<(StoryLine, Vec<usize>)> {
-        let records: Vec<Record> =
-            (0..self.causality.len()).map(|step| self.causality.record(self.run, step).clone()).collect();
+        let records = self.step_records();
         let mut lines = narrate(&records, &self.run.names, &self.run.faults, Interest::Trace);
         for (line, record) in lines.iter_mut().zip(&records) {
             let Some(teller) = self.run.states.teller(record) else { continue };

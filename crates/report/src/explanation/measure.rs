@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::impact::Downtime;
-use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Impact, Place, Summary};
+use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Impact, LossCause, Place, Summary};
 use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::counted_with_commas;
 
@@ -15,10 +15,30 @@ use crate::verdict::Membership;
 /// A rerun continues for this long after the period of an outage, so that an outage which has only just begun shows. In ns.
 const MARGIN_NS: u64 = 30_000_000_000;
 
+/// The harm that an explanation is about.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Topic {
+    LostWrites,
+    Outage,
+    /// Any other, in a few words.
+    Other(String),
+}
+
+impl Topic {
+    pub(crate) fn words(&self) -> &str {
+        match self {
+            Topic::LostWrites => "the lost writes",
+            Topic::Outage => "the outage",
+            Topic::Other(words) => words,
+        }
+    }
+}
+
 /// What is measured. Periods are in ns.
 #[derive(Clone, Debug)]
 pub(super) enum Measure {
-    LostWrites,
+    /// All lost writes. Those that are explained have this cause, and were acknowledged by this node.
+    LostWrites(LossCause, Option<Place>),
     LostKeys,
     EvictedKeys,
     /// The length of the outages of these slots that overlap the period, from its start on.
@@ -75,7 +95,7 @@ impl Measure {
         let impact = Impact::of(run);
         let seen = |is_seen: bool, is_judged: bool| (is_seen || is_judged).then_some(u64::from(is_seen));
         match self {
-            Measure::LostWrites => {
+            Measure::LostWrites(..) => {
                 Some(run.losses.len() as u64).filter(|it| *it > 0 || impact.why_losses_are_unknown.is_none())
             }
             Measure::LostKeys => impact.lost_client_keys.map(|_| impact.lost_data().keys),
@@ -134,6 +154,39 @@ impl Measure {
         }
     }
 
+    /// Whether a run with another seed has the same harm, of which the original has this amount; `None` if it cannot tell.
+    pub(super) fn recurs(&self, run: &Summary, amount: u64) -> Option<bool> {
+        let found = self.of(run)?;
+        Some(match self {
+            Measure::LostWrites(cause, node) => {
+                run.losses.iter().any(|loss| loss.cause == *cause && loss.acknowledged_by == *node)
+            }
+            // Any other fault may cost a few requests or milliseconds at that time.
+            _ => found > amount / 4,
+        })
+    }
+
+    /// The harm for a heading.
+    pub(super) fn topic(&self) -> Topic {
+        let words = match self {
+            Measure::LostWrites(..) => return Topic::LostWrites,
+            Measure::Down { counts_refused_writes: false, .. } => return Topic::Outage,
+            Measure::Failure(id) => return Topic::Other(format!("the failure of {id}")),
+            Measure::Violation(id, _) => return Topic::Other(format!("the violation of {id}")),
+            Measure::LostKeys => "the lost keys",
+            Measure::EvictedKeys => "the evictions",
+            Measure::Down { .. } => "the refused writes",
+            Measure::Unserved { .. } => "the failed requests",
+            Measure::StalestRead => "the stale reads",
+            Measure::SlowestRequest => "the slow requests",
+            Measure::Rounds(..) => "the loop",
+            Measure::OpenSlots => "the open slots",
+            Measure::Events(..) | Measure::Alone(_) | Measure::Unlinked(_) => "the harm to a node",
+            Measure::Missed { .. } => "the missed expectation",
+        };
+        Topic::Other(words.to_owned())
+    }
+
     /// The least reduction of an amount that counts. The time until FAIL varies by a third with the phase of the pings.
     pub(super) fn noise(&self, amount: u64) -> u64 {
         amount.div_ceil(if matches!(self, Measure::Down { .. }) { 3 } else { 10 })
@@ -153,7 +206,7 @@ impl Measure {
     pub(super) fn in_words(&self, amount: u64) -> String {
         let unit = match self {
             Measure::Down { .. } | Measure::StalestRead | Measure::SlowestRequest => return rounded(amount),
-            Measure::LostWrites => "write",
+            Measure::LostWrites(..) => "write",
             Measure::LostKeys | Measure::EvictedKeys => "key",
             Measure::Unserved { .. } => "request",
             _ => "time",

@@ -147,9 +147,14 @@ impl<'a> Obstacles<'a> {
 
     /// The obstacles as remarks, in the long wording.
     pub(super) fn reasons(&self) -> Vec<String> {
+        self.causes().iter().map(|it| format!("cause: {it}")).collect()
+    }
+
+    /// The same without their label.
+    pub(super) fn causes(&self) -> Vec<String> {
         let mut seen = BTreeSet::new();
         let all = self.found.iter().flat_map(|(replica, obstacle)| obstacle.long(*replica));
-        all.filter(|it| seen.insert(it.clone())).map(|it| format!("cause: {it}")).collect()
+        all.filter(|it| seen.insert(it.clone())).collect()
     }
 
     fn add(

@@ -9,11 +9,13 @@ use rcsim_protocol::phrases::{agreeing, enumerated};
 use rcsim_protocol::{Gather, SharedSort};
 
 use super::{Explanation, refusal};
+use crate::brief::SCREEN_WIDTH;
 use crate::escape::in_line;
 use crate::fitted::{fitted, legend, wrap, wrap_all};
+use crate::human::left_out;
 use crate::narration::{StoryLine, narrate};
 use crate::node_states::RecordedRun;
-use crate::paint::{Paint, Style};
+use crate::paint::{Paint, Plain, Style};
 use crate::reason_text;
 use crate::sentence::Interest;
 use crate::time::second_digits;
@@ -23,11 +25,16 @@ const STEPS_SHOWN: usize = 30;
 const REFUSALS_SHOWN: usize = 12;
 /// Maximum number of remarks about decisive refusals.
 const DECISIVE_SHOWN: usize = 3;
+/// On one screen, the remarks give way to at least so many steps.
+const FEWEST_STEPS: usize = 6;
 const SECOND_NS: u64 = 1_000_000_000;
+
+const MORE: [&str; 2] = [" (-v shows it)", " (-v shows them)"];
 
 /// How much of an explanation is shown, and how.
 #[derive(Clone, Copy)]
 struct TextLimits {
+    remarks: usize,
     steps: usize,
     refusals: usize,
     /// The width of the lines, in characters.
@@ -45,31 +52,65 @@ impl Explanation<'_> {
     /// The same, in lines of at most `width` characters.
     pub fn human_within(&self, details: bool, width: usize, paint: &dyn Paint) -> String {
         let most = |shown: usize| if details { usize::MAX } else { shown };
-        let more = [" (-v shows it)", " (-v shows them)"];
-        let (steps, refusals) = (most(STEPS_SHOWN), most(REFUSALS_SHOWN));
-        let blocks = self.text(TextLimits { steps, refusals, width, more }, paint);
-        let lines = blocks.join(&String::new());
-        lines.iter().map(|line| format!("{}\n", in_line(line.trim_end()))).collect()
+        let limits = TextLimits {
+            remarks: usize::MAX,
+            steps: most(STEPS_SHOWN),
+            refusals: most(REFUSALS_SHOWN),
+            width,
+            more: MORE,
+        };
+        joined(&self.text(limits, paint))
+    }
+
+    /// The same with as much as fits into so many lines of the standard width. The first remark is always there.
+    pub fn on_screen(&self, lines: usize, width: usize, paint: &dyn Paint) -> String {
+        let mut limits = TextLimits {
+            remarks: self.remarks.len(),
+            steps: STEPS_SHOWN.min(self.causality.len()),
+            refusals: REFUSALS_SHOWN,
+            width: SCREEN_WIDTH,
+            more: MORE,
+        };
+        while joined(&self.text(limits, &Plain)).lines().count() > lines {
+            // What has happened says more than what was refused on the way to it.
+            let fewest_refusals = if self.happened { 0 } else { DECISIVE_SHOWN };
+            if limits.refusals > fewest_refusals {
+                limits.refusals -= 1;
+            } else if limits.steps > FEWEST_STEPS {
+                limits.steps -= 1;
+            } else if limits.remarks > 1 {
+                limits.remarks -= 1;
+            } else {
+                break;
+            }
+        }
+        joined(&self.text(TextLimits { width, ..limits }, paint))
     }
 
     /// The answer in paragraphs, each as lines of at most `width` characters: the question with remarks, the steps, and
     /// what was refused.
     pub fn paragraphs(&self, width: usize, paint: &dyn Paint) -> Vec<Vec<String>> {
-        let limits = TextLimits { steps: STEPS_SHOWN, refusals: REFUSALS_SHOWN, width, more: [""; 2] };
+        let limits = TextLimits {
+            remarks: usize::MAX,
+            steps: STEPS_SHOWN,
+            refusals: REFUSALS_SHOWN,
+            width,
+            more: [""; 2],
+        };
         self.text(limits, paint)
     }
 
     fn text(&self, limits: TextLimits, paint: &dyn Paint) -> Vec<Vec<String>> {
         let title = wrap(&self.title, limits.width, "  ");
         let mut head: Vec<String> = title.iter().map(|line| paint.paint(Style::Heading, line)).collect();
-        head.extend(
-            self.remarks.iter().flat_map(|remark| wrap(&format!("  {remark}"), limits.width, "    ")),
-        );
+        let remarks = self.remarks.iter().take(limits.remarks).cloned();
+        let remarks = remarks.chain(left_out(self.remarks.len().saturating_sub(limits.remarks)));
+        head.extend(remarks.flat_map(|remark| wrap(&format!("  {remark}"), limits.width, "    ")));
         let mut blocks = vec![head];
         if !self.causality.is_empty() {
             blocks.push(self.steps(limits, paint));
         }
-        if !self.refusals.is_empty() {
+        if !self.refusals.is_empty() && limits.refusals > 0 {
             let mut lines = vec![paint.paint(Style::Heading, "refusals and delays along the way")];
             lines.extend(self.refused(limits, paint));
             blocks.push(lines);
@@ -119,6 +160,10 @@ impl Explanation<'_> {
         let first = (hidden > 0).then(|| format!("  … {hidden} more{}", limits.more[1]));
         first.into_iter().chain(shown.concat().into_iter().map(|line| format!("  {line}"))).collect()
     }
+}
+
+fn joined(blocks: &[Vec<String>]) -> String {
+    blocks.join(&String::new()).iter().map(|line| format!("{}\n", in_line(line.trim_end()))).collect()
 }
 
 /// The line that replaces hidden steps.

@@ -22,12 +22,13 @@ mod takeover;
 
 use std::cmp::Reverse;
 
-use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Place};
-use rcsim_protocol::SharedSort;
+use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Loss, Place};
+use rcsim_protocol::{Gather, SharedSort};
 
 use super::cause::Cause;
-use super::experiments::Experiments;
-use super::measure::Measure;
+use super::experiments::{Experiments, Harm};
+use super::measure::{Measure, Topic};
+use super::mechanism::{Link, Mechanism};
 use crate::attributions;
 use crate::node_states::RecordedRun;
 pub(super) use nodes::why_living_master_was_replaced;
@@ -86,13 +87,15 @@ pub(super) struct Incident {
     details: Vec<String>,
     /// The records that show the effect.
     records: Vec<usize>,
+    /// The expectation that it broke.
+    pub(super) expectation: Option<Measure>,
 }
 
 impl Incident {
     /// The incidents of a run, the worst first.
     pub(super) fn all(run: RecordedRun<'_>) -> Vec<Incident> {
         let mut all = Vec::from_iter(losses::of_keys(run));
-        all.extend(losses::of_writes(run));
+        all.extend(losses::of_writes(run, &|_| true));
         all.extend(outages::incidents(run));
         all.extend(clients::incident(run));
         all.extend(operations::incidents(run));
@@ -112,20 +115,56 @@ impl Incident {
     }
 
     fn new(severity: Severity, from_ns: u64, until_ns: u64, effect: String, measure: Measure) -> Incident {
-        let (places, causes, statement, details, records) = Default::default();
         Incident {
             severity,
             from_ns,
             until_ns,
-            places,
+            places: Vec::new(),
             effect,
             measure,
-            causes,
+            causes: Vec::new(),
             duration: None,
-            statement,
-            details,
-            records,
+            statement: Vec::new(),
+            details: Vec::new(),
+            records: Vec::new(),
+            expectation: None,
         }
+    }
+
+    /// The lost writes, explained by the largest group among those that count.
+    pub(super) fn of_losses(run: RecordedRun<'_>, counts: &dyn Fn(&Loss) -> bool) -> Option<Incident> {
+        losses::of_writes(run, counts)
+    }
+
+    /// The outage that was going on at a time.
+    pub(super) fn of_outage_at(run: RecordedRun<'_>, at_ns: u64) -> Option<Incident> {
+        outages::at(run, at_ns)
+    }
+
+    /// The worst incident in which requests were not served.
+    pub(super) fn of_failed_requests(run: RecordedRun<'_>) -> Option<Incident> {
+        let is_meant = |it: &Incident| matches!(it.measure, Measure::Down { .. } | Measure::Unserved { .. });
+        Incident::all(run).into_iter().find(is_meant)
+    }
+
+    /// Reads of old data: from a replica that lags, or else from a master that has lost writes.
+    pub(super) fn of_stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
+        clients::stale_reads(run).or_else(|| losses::of_writes(run, &|_| true))
+    }
+
+    /// Whether both are about the same harm.
+    pub(super) fn is_same(&self, other: &Incident) -> bool {
+        std::mem::discriminant(&self.measure) == std::mem::discriminant(&other.measure)
+            && (self.is_of_writes() || self.until_ns == other.until_ns)
+    }
+
+    pub(super) fn topic(&self) -> Topic {
+        self.measure.topic()
+    }
+
+    /// The links of its main cause, and of the reason for its length.
+    pub(super) fn mechanism(&self) -> Mechanism {
+        Mechanism(self.causes.first().into_iter().chain(&self.duration).flat_map(Cause::links).gather())
     }
 
     /// A finding as an incident. It has the causes of the incident that it is about, or else the event of its known weakness.
@@ -157,13 +196,21 @@ impl Incident {
         }
     }
 
-    /// What the experiments measure, and the time up to which an entry can have added to that.
-    pub(super) fn harm(&self) -> (Measure, u64) {
+    /// What the experiments look for.
+    pub(super) fn harm(&self) -> Harm {
         let is_of_whole_run = matches!(
             self.measure,
-            Measure::LostWrites | Measure::LostKeys | Measure::StalestRead | Measure::SlowestRequest
+            Measure::LostWrites(..) | Measure::LostKeys | Measure::StalestRead | Measure::SlowestRequest
         );
-        (self.measure.clone(), if is_of_whole_run { u64::MAX } else { self.until_ns })
+        let links = self.mechanism().0;
+        let has_beaten_failover =
+            links.contains(&Link::RestartWithoutData) && !links.contains(&Link::PromotionWithoutWrites);
+        Harm {
+            measure: self.measure.clone(),
+            until_ns: if is_of_whole_run { u64::MAX } else { self.until_ns },
+            expectation: self.expectation.clone(),
+            restarted_master: if has_beaten_failover { self.places.first().copied() } else { None },
+        }
     }
 
     /// Whether a finding is about this incident.
@@ -191,32 +238,33 @@ impl Incident {
     }
 
     pub(super) fn is_of_writes(&self) -> bool {
-        matches!(self.measure, Measure::LostWrites)
+        matches!(self.measure, Measure::LostWrites(..))
     }
 
     fn is_loss(&self) -> bool {
         matches!(self.severity, Severity::LastWrites | Severity::Loss | Severity::DataLoss)
     }
 
-    /// The causes that the experiments have left, their results, and the details. `unknown` stands in for a missing cause.
+    /// The causes that the experiments have left, each as a chain of clauses. They are added to `told`.
+    pub(super) fn causes_in_words(&self, experiments: &Experiments<'_>, told: &mut Cause) -> Vec<String> {
+        let bystanders = experiments.bystanders();
+        let mut causes = self.causes.iter().cloned();
+        let first = causes.next().unwrap_or_default().join("; ", self.duration.clone());
+        let all = [experiments.complete(first)].into_iter().chain(causes);
+        all.filter_map(|cause| cause.tell(told, &bystanders)).collect()
+    }
+
+    /// What follows the causes: the results of the experiments, and the details.
     pub(super) fn remarks(
         &self,
         run: RecordedRun<'_>,
         experiments: &Experiments<'_>,
-        unknown: Option<String>,
         told: &mut Cause,
     ) -> Vec<String> {
-        let (mut causes, bystanders) = (self.causes.iter().cloned(), experiments.bystanders());
-        let first = causes.next().unwrap_or_default().join("; ", self.duration.clone());
-        let mut tell = |cause: Cause| Some(format!("cause: {}", cause.tell(told, &bystanders)?));
-        let mut remarks: Vec<String> =
-            [experiments.complete(first)].into_iter().chain(causes).filter_map(&mut tell).collect();
-        let unknown = unknown.filter(|_| remarks.is_empty() && experiments.causes().next().is_none());
-        remarks.extend(self.statement.iter().cloned().chain(unknown));
-        remarks.extend(experiments.remarks(told));
-        remarks.extend(
-            quotes::network(run).filter(|_| experiments.needs_no_entry()).and_then(|it| it.tell(told, &[])),
-        );
+        let mut remarks = experiments.remarks(told);
+        if experiments.needs_no_entry() {
+            remarks.extend(quotes::network(run).and_then(|network| network.tell(told, &[])));
+        }
         [remarks, self.details.clone()].concat()
     }
 
@@ -226,8 +274,8 @@ impl Incident {
         of_causes.chain(self.records.iter().copied()).collect()
     }
 
-    /// A remark for each of the worst of these incidents. A cause that `told` has in full is not repeated.
-    pub(super) fn mentions(others: &[Incident], told: &mut Cause) -> Vec<String> {
+    /// A remark for each of the worst of the other incidents. A cause that `told` has in full is not repeated.
+    pub(super) fn mentions(&self, others: &[Incident], told: &mut Cause) -> Vec<String> {
         let mention = |other: &Incident| {
             let cause = other.causes.first().cloned().unwrap_or_default().join("; ", other.duration.clone());
             let facts = cause
@@ -237,6 +285,9 @@ impl Incident {
                 .unwrap_or_default();
             format!("also: {}{facts}", other.effect)
         };
-        others.iter().filter(|it| it.severity > Severity::Hiccup).take(OTHERS_SHOWN).map(mention).collect()
+        // Hiccups are worth a word only in a run that had nothing worse.
+        let is_notable =
+            |other: &&Incident| other.severity > Severity::Hiccup || self.severity == Severity::Hiccup;
+        others.iter().filter(is_notable).take(OTHERS_SHOWN).map(mention).collect()
     }
 }

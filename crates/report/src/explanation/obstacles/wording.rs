@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use rcsim_observe::reason::{CannotFailover, PromotionCause, VoteDenied};
+use rcsim_observe::reason::{CannotFailover, Departure, PromotionCause, VoteDenied};
 use rcsim_observe::{ActionKind, Event, Place};
 use rcsim_protocol::phrases::counted;
 use rcsim_protocol::{Epoch, NodeIx, Offset, SharedSort};
@@ -12,8 +12,9 @@ use super::Replica;
 use crate::candidacy::Candidacy;
 use crate::causality::Execution;
 use crate::explanation::cause::Cause;
+use crate::explanation::mechanism::Link;
 use crate::explanation::text;
-use crate::explanation::worst::quotes::settings;
+use crate::explanation::worst::quotes::{self, settings};
 use crate::explanation::worst::{SECOND_NS, links, silence};
 use crate::narration::{named, shortened_list};
 use crate::node_states::{Absence, Electorate, PasswordMismatch};
@@ -142,6 +143,9 @@ impl Obstacle<'_> {
             Obstacle::FailUnheard { master, marked } => {
                 format!("{} was marked FAIL at {}, but {name} did not hear of it", node(master), time(marked))
             }
+            Obstacle::NoMajority(it) if it.voters.len() == 1 => {
+                format!("only masters vote, and {} was the only master", node(&it.voters[0].0))
+            }
             Obstacle::NoMajority(it) => format!(
                 "no majority of the masters was left: at {} {name} could reach {} of the {} masters with slots, and a failover needs {}{}",
                 run.time(it.at_ns),
@@ -217,6 +221,7 @@ impl Obstacle<'_> {
         let as_long = |records: Option<usize>| Cause::new(self.long(replica).concat(), records);
         Some(match self {
             Obstacle::Down(stop) => Cause::new(format!("the replica of {of}, {name}, was down too"), [])
+                .telling(Link::ReplicaDown)
                 .join(": ", Some(silence::of_stop(run, place, *stop))),
             Obstacle::NewIdentity(mismatch) => {
                 let Event::IdMismatch { got, .. } = run.records[*mismatch].event else { return None };
@@ -226,18 +231,21 @@ impl Obstacle<'_> {
                 let text = format!(
                     "another node ID answered at the address of {of}, so {name} dropped that address and did not suspect the old ID"
                 );
-                Cause::new(text, [*mismatch]).after(
+                Cause::new(text, [*mismatch]).telling(Link::NewIdentity).after(
                     Execution::last(run, run.records[*mismatch].at_ns, &is_restart).map(Execution::cause),
                 )
             }
+            Obstacle::NoMajority(it) if it.voters.len() == 1 => as_long(None).telling(Link::NoMajority),
             Obstacle::NoMajority(it) => {
-                let (reached, all, needed) =
-                    (it.reachable(), counted(it.voters.len(), "master"), it.needed());
+                let reached = it.reachable();
+                let all = counted(it.voters.len(), "master");
+                let needed = it.needed();
                 let moved = it.voters.iter().any(|(_, absence)| *absence == Some(Absence::Moved));
                 Cause::new(
                     format!("no majority: {name} reached {reached} of {all}, and a failover needs {needed}"),
                     [],
                 )
+                .telling(Link::NoMajority)
                 .join("; ", moved.then(|| Cause::new(format!("{name} had outdated addresses"), [])))
                 .join("; ", silent(&it.absent(), it.at_ns))
             }
@@ -249,6 +257,7 @@ impl Obstacle<'_> {
                     });
                     let at_ns = started.map_or(from_ns.saturating_sub(1), |it| run.records[it].at_ns);
                     Cause::new(format!("{name} was too stale to elect{factor}"), [*ban])
+                        .telling(Link::StaleReplica)
                         .join("; ", links::why_behind(run, place, master, at_ns))
                 }
                 _ => as_long(Some(*ban)),
@@ -296,7 +305,31 @@ fn lost_election(replica: Replica<'_>, started: usize, refusals: &[usize]) -> Op
             let timeout = settings(run, place, at_ns, &["cluster-node-timeout"]);
             Cause::new(format!("{name} asked again after {}{timeout}", rounded(it.at_ns - at_ns)), [])
         });
-    Some(Cause::new(text, [*refusals.first().unwrap_or(&started)]).join("; ", retry))
+    let behind = refusals.iter().find_map(|refusal| behind_refusal(replica, *refusal));
+    let lost = Cause::new(text, [*refusals.first().unwrap_or(&started)]).telling(Link::LostElection);
+    Some(lost.after(behind).join("; ", retry))
+}
+
+/// The entry that gave a voter its reason to refuse, where the records show one.
+fn behind_refusal(replica: Replica<'_>, refusal: usize) -> Option<Cause> {
+    let run = replica.run;
+    let record = &run.records[refusal];
+    let voter = record.place?;
+    let Event::VoteDenied { why, .. } = record.event else { return None };
+    match why {
+        VoteDenied::UnknownMaster => {
+            let master = run.states.at(replica.place, record.at_ns)?.master?;
+            let forgets =
+                |event: &Event| *event == Event::NodeRemoved { node: master, why: Departure::Forget };
+            let forgotten = run.last_at(voter, 0..refusal, forgets)?;
+            Some(quotes::command(run, voter, &["forget"], run.records[forgotten].at_ns)?.citing(forgotten))
+        }
+        VoteDenied::Starting => {
+            let is_restart = |it: Execution<'_>| it.kind == ActionKind::Restart && it.hits(voter);
+            Execution::last(run, record.at_ns, &is_restart).map(Execution::cause)
+        }
+        _ => None,
+    }
 }
 
 fn master_away(replica: Replica<'_>, master: Place, stop: usize, back: Option<usize>) -> String {

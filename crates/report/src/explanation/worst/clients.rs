@@ -85,7 +85,7 @@ fn failing(run: RecordedRun<'_>) -> Option<Incident> {
     Some(incident)
 }
 
-fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
+pub(super) fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
     let (count, stalest_ns) = (run.clients.stale_reads, run.clients.stalest_ns);
     let reader = values(run)?.clients.iter().position(|it| it.reads_from_replicas).filter(|_| count > 0)?;
     let text =

@@ -14,10 +14,14 @@ use crate::answer::lost_data_clause;
 use crate::causality::{Execution, Silence, down, ends_process};
 use crate::ending::slots_in_words;
 use crate::explanation::lost_writes::{self, LossGroup};
+use crate::explanation::mechanism::Link;
 use crate::node_states::RecordedRun;
 use crate::reason_text;
 use crate::time::rounded;
 use crate::verdict::lost_writes_in_words;
+
+/// Lost writes by their cause and the node that acknowledged them.
+type LossGroups<'a> = LiteMap<(LossCause, Option<Place>), Vec<&'a Loss>>;
 
 /// The lost keys of the data set, with the cause of the largest loss.
 pub(super) fn of_keys(run: RecordedRun<'_>) -> Option<Incident> {
@@ -59,10 +63,10 @@ pub(super) fn of_keys(run: RecordedRun<'_>) -> Option<Incident> {
     })
 }
 
-/// The lost writes, with the cause of their largest group.
-pub(super) fn of_writes(run: RecordedRun<'_>) -> Option<Incident> {
-    let mut groups: LiteMap<(LossCause, Option<Place>), Vec<&Loss>> = LiteMap::new();
-    for loss in &run.summary.losses {
+/// The lost writes, with the cause of the largest group among those that count.
+pub(super) fn of_writes(run: RecordedRun<'_>, counts: &dyn Fn(&Loss) -> bool) -> Option<Incident> {
+    let mut groups: LossGroups<'_> = LiteMap::new();
+    for loss in run.summary.losses.iter().filter(|loss| counts(loss)) {
         groups.entry((loss.cause, loss.acknowledged_by)).or_default().push(loss);
     }
     let losses = groups.values().max_by_key(|losses| losses.len())?;
@@ -72,13 +76,35 @@ pub(super) fn of_writes(run: RecordedRun<'_>) -> Option<Incident> {
     let effect = lost_writes_in_words(run.losses.len() as u64)?;
     let evidence = lost_writes::of(run, run.losses.iter(), Some(last.cause));
     let class = || Cause::new(format!("{} ({})", last.cause.sentence(), last.cause.word()), []);
+    let main = cause(LossGroup { run, first, last }).unwrap_or_else(class);
+    let measure = Measure::LostWrites(last.cause, last.acknowledged_by);
     Some(Incident {
         places: last.acknowledged_by.into_iter().chain([last.owner]).collect(),
-        causes: vec![cause(LossGroup { run, first, last }).unwrap_or_else(class)],
+        causes: vec![main.clone().join("; ", share(run, &groups, last, &main))],
         details: evidence.remarks,
         records: evidence.records,
-        ..Incident::new(severity, first.acknowledged_ns, last.noticed_ns, effect, Measure::LostWrites)
+        ..Incident::new(severity, first.acknowledged_ns, last.noticed_ns, effect, measure)
     })
+}
+
+/// How many of the lost writes the cause of this one explains, unless that is all of them. It also explains the groups
+/// that the same entries have lost in the same way.
+fn share(run: RecordedRun<'_>, groups: &LossGroups<'_>, example: &Loss, main: &Cause) -> Option<Cause> {
+    use LossCause as C;
+    // One replaced master loses its last writes in all of these ways.
+    let is_of_failover = |cause| matches!(cause, C::ReplicationWindow | C::IsolatedMaster | C::LastWords);
+    let is_alike = |losses: &&Vec<&Loss>| {
+        let group = LossGroup { run, first: losses[0], last: losses[losses.len() - 1] };
+        let has_same_class = group.last.cause == example.cause
+            || is_of_failover(group.last.cause) && is_of_failover(example.cause);
+        has_same_class
+            && (group.last.acknowledged_by == example.acknowledged_by
+                || cause(group).unwrap_or_default().entries().eq(main.entries()))
+    };
+    let count = groups.values().filter(is_alike).map(|losses| losses.len() as u64).sum();
+    let all = run.losses.len() as u64;
+    let text = format!("this explains {} of the {} lost writes", with_commas(count), with_commas(all));
+    (count < all).then(|| Cause::new(text, []))
 }
 
 fn cause(group: LossGroup<'_>) -> Option<Cause> {
@@ -101,7 +127,11 @@ fn cause(group: LossGroup<'_>) -> Option<Cause> {
                 ),
                 false => format!("{name} still took writes{time}{limits}, and {winner} replaced it"),
             };
-            Some(Cause::new(text, [promotion]).after(why_replaced(run, promotion)))
+            Some(
+                Cause::new(text, [promotion])
+                    .telling(Link::WritesOfReplacedMaster)
+                    .after(why_replaced(run, promotion)),
+            )
         }
         C::ReplicationWindow | C::StaleSuccessor | C::ForeignSuccessor | C::ForcedFailover => {
             takeover(run, group.promotion(acker)?, at_ns)
@@ -170,7 +200,8 @@ fn takeover(run: RecordedRun<'_>, promotion: usize, held_ns: u64) -> Option<Caus
     let took = Cause::new(
         format!("{} took over {data}{}", run.names.place(winner), settings(run, winner, at_ns, names)),
         taken.into_iter().chain([promotion]),
-    );
+    )
+    .telling(Link::PromotionWithoutWrites);
     Some(match lag {
         Some(lag) => took.join(": ", Some(lag)).join("; ", why_replaced(run, promotion)),
         None => took
@@ -216,18 +247,30 @@ fn restart(run: RecordedRun<'_>, place: Place, started: usize) -> Option<Cause> 
     });
     let back =
         entry.map_or_else(|| Cause::new(text.clone(), [started]), |entry| Cause::of_entry(entry, &text));
-    let is_master = run.states.at(place, back_ns)?.has_slots
-        && Vacancy { run, master: place, from_ns, until_ns: back_ns }.promotion().is_none();
-    let copied = links::replicas_of(run, place, back_ns).into_iter().find_map(|replica| {
+    let vacancy = Vacancy { run, master: place, from_ns, until_ns: back_ns };
+    let is_master = run.states.at(place, back_ns)?.has_slots && vacancy.promotion().is_none();
+    let kept = if is_master { ahead_of_failover(vacancy, life, loaded.unwrap_or(started)) } else { None };
+    let back = back.telling(Link::RestartWithoutData);
+    Some(silence::of_stop(run, place, ended).join("; ", Some(back)).join(", ", kept))
+}
+
+/// That a master was back before a replica took over, and which replica then copied it; `None` if it has no replica. `life`
+/// has the records of its new process, which got its data with the record `loaded`.
+fn ahead_of_failover(vacancy: Vacancy<'_>, life: Range<usize>, loaded: usize) -> Option<Cause> {
+    let Vacancy { run, master, until_ns, .. } = vacancy;
+    let replicas = links::replicas_of(run, master, until_ns);
+    if replicas.is_empty() {
+        return None;
+    }
+    let copied = replicas.into_iter().find_map(|replica| {
         let synced = run.first_at(replica, life.clone(), |it| matches!(it, Event::ReplicationUp { .. }))?;
         snapshot(run, replica, synced..synced + 1)
-            .filter(|it| *it > started && run.records[*it].place == Some(place))?;
-        Some(Cause::new(format!("{} copied its data", run.names.place(replica)), [synced]))
+            .filter(|it| *it > life.start && run.records[*it].place == Some(master))?;
+        let text = format!("its replica {} then dropped its own data to copy it", run.names.place(replica));
+        Some(Cause::new(text, [synced]).telling(Link::ReplicaCopiesLoss))
     });
-    let kept = is_master.then(|| {
-        Cause::new("before any failover".to_owned(), [loaded.unwrap_or(started)]).join(", and ", copied)
-    });
-    Some(silence::of_stop(run, place, ended).join("; ", Some(back)).join(", ", kept))
+    let records = [loaded].into_iter().chain(vacancy.suspicion());
+    Some(Cause::new("before any failover".to_owned(), records).join("; ", copied))
 }
 
 /// A master is down at a time, and neither its disk nor a replica has the data.
@@ -238,7 +281,8 @@ fn no_copy(run: RecordedRun<'_>, master: Place, at_ns: u64) -> Option<Cause> {
         .is_none()
         .then(|| origin(run, master, ended..run.count_until(at_ns), from_ns));
     let lacks =
-        Cause::new(format!("no node or disk has a usable copy{}", persistence(run, master, from_ns)), []);
+        Cause::new(format!("no node or disk has a usable copy{}", persistence(run, master, from_ns)), [])
+            .telling(Link::NoCopyLeft);
     let obstacle = Vacancy { run, master, from_ns, until_ns: at_ns }.obstacle();
     Some(
         silence::of_stop(run, master, ended)
@@ -250,16 +294,43 @@ fn no_copy(run: RecordedRun<'_>, master: Place, at_ns: u64) -> Option<Cause> {
 
 /// A command emptied the node with one of these records.
 fn flush(run: RecordedRun<'_>, place: Place, records: Range<usize>) -> Option<Cause> {
-    let flushed =
-        run.first_at(place, records, |it| matches!(it, Event::KeysChanged { slot: None, gone: 1.., .. }))?;
-    let at_ns = run.records[flushed].at_ns;
-    ["FLUSHALL", "FLUSHDB"].into_iter().find_map(|command| {
-        let entry = Execution::last(run, at_ns, &|it| it.sends(place, &[command]))?;
-        Some(Cause::of_entry(
-            entry,
-            &format!("{command} deleted the keys of {} at {}", run.names.place(place), run.time(at_ns)),
-        ))
-    })
+    let flush = Flush::at(run, place, records)?;
+    let masters = quotes::few_nodes(run, &flush.masters(run));
+    let text = format!("{} deleted the keys of {masters} at {}", flush.command, run.time(flush.at_ns));
+    Some(Cause::of_entry(flush.entry, &text).telling(Link::Flush))
+}
+
+/// An entry that has emptied a node.
+struct Flush<'a> {
+    command: &'static str,
+    entry: Execution<'a>,
+    place: Place,
+    at_ns: u64,
+}
+
+impl<'a> Flush<'a> {
+    fn at(run: RecordedRun<'a>, place: Place, records: Range<usize>) -> Option<Flush<'a>> {
+        let at_ns = run.records[run.first_at(place, records, is_flush)?].at_ns;
+        ["FLUSHALL", "FLUSHDB"].into_iter().find_map(|command| {
+            let entry = Execution::last(run, at_ns, &|it| it.sends(place, &[command]))?;
+            Some(Flush { command, entry, place, at_ns })
+        })
+    }
+
+    /// All masters that this execution of the entry has emptied.
+    fn masters(&self, run: RecordedRun<'_>) -> Vec<Place> {
+        let since = self.entry.record..run.records.len();
+        let is_hit = |place: &Place| {
+            let Some(other) = Flush::at(run, *place, since.clone()) else { return false };
+            let was_master = run.states.at(*place, other.at_ns).is_some_and(|state| state.has_slots);
+            other.entry.record == self.entry.record && was_master
+        };
+        (0..run.nodes.len() as u32).map(Place).filter(|place| *place == self.place || is_hit(place)).collect()
+    }
+}
+
+fn is_flush(event: &Event) -> bool {
+    matches!(event, Event::KeysChanged { slot: None, gone: 1.., .. })
 }
 
 fn persistence(run: RecordedRun<'_>, place: Place, at_ns: u64) -> String {

@@ -30,8 +30,21 @@ pub(super) fn incidents(run: RecordedRun<'_>) -> Vec<Incident> {
 
 fn outage(run: RecordedRun<'_>) -> Option<Incident> {
     let all = &Impact::of(run.summary).downtimes;
-    let downtime =
-        all.iter().max_by_key(|it| (!it.has_ended && it.length_ns() >= SECOND_NS, it.length_ns()))?;
+    let worst = all.iter().max_by_key(|it| (!it.has_ended && it.length_ns() >= SECOND_NS, it.length_ns()))?;
+    let mut incident = of_downtime(run, worst)?;
+    if all.len() > 1 {
+        incident.effect += &format!(" (the worst of {} outages)", all.len());
+    }
+    Some(incident)
+}
+
+/// The outage that was going on at a time.
+pub(super) fn at(run: RecordedRun<'_>, at_ns: u64) -> Option<Incident> {
+    let all = &Impact::of(run.summary).downtimes;
+    of_downtime(run, all.iter().find(|it| (it.from_ns..=it.until_ns).contains(&at_ns))?)
+}
+
+fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
     // The other masters only follow with CLUSTERDOWN.
     let is_own = |shard: &&ShardDowntime| {
         shard.cause != DownCause::ClusterDown || shard.cause == downtime.shards[0].cause
@@ -45,9 +58,7 @@ fn outage(run: RecordedRun<'_>) -> Option<Incident> {
         _ if downtime.has_ended && whole.is_some_and(Vacancy::is_short) => Severity::Interruption,
         _ => Severity::Outage,
     };
-    let of_several =
-        if all.len() > 1 { format!(" (the worst of {} outages)", all.len()) } else { String::new() };
-    let effect = format!("{} down {}{of_several}", subject(downtime, &shards), period(run, downtime));
+    let effect = format!("{} down {}", subject(downtime, &shards), period(run, downtime));
     let mut incident = Incident::new(
         severity,
         downtime.from_ns,

@@ -135,7 +135,12 @@ pub(super) fn fault_between(
 }
 
 /// The last entry up to a time that sent a command with one of these words to a node.
-pub(super) fn command(run: RecordedRun<'_>, place: Place, words: &[&str], until_ns: u64) -> Option<Cause> {
+pub(in crate::explanation) fn command(
+    run: RecordedRun<'_>,
+    place: Place,
+    words: &[&str],
+    until_ns: u64,
+) -> Option<Cause> {
     Execution::last(run, until_ns, &|it| it.sends(place, words)).map(Execution::cause)
 }
 

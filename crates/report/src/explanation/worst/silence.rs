@@ -158,6 +158,15 @@ pub(super) fn blocked(run: RecordedRun<'_>, blocks: &BlockGroup) -> Cause {
     if matches!(blocks.cause, BlockCause::Fsync(ServerFile::Aof) | BlockCause::Write(ServerFile::Aof)) {
         text += &settings(run, place, blocks.from_ns, &["appendfsync"]);
     }
+    // Nobody has asked for a fork, so its length is the whole surprise.
+    if blocks.cause == BlockCause::Fork
+        && blocks.longest_ns > quotes::node_timeout_ns(run, place, blocks.from_ns)
+    {
+        text += &format!(
+            ", longer than the node timeout{}",
+            settings(run, place, blocks.from_ns, &["cluster-node-timeout"])
+        );
+    }
     let entry = Silence::Blocked(blocks.clone()).beginning(run).and_then(|it| Execution::of(run, it));
     let behind = match (entry, blocks.cause) {
         (Some(stop), _) if stop.kind == ActionKind::Stop && stop.hits(place) => {

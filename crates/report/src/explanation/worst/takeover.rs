@@ -3,12 +3,13 @@
 use std::ops::Range;
 
 use rcsim_observe::reason::{ExitCause, PromotionCause, StateHold};
-use rcsim_observe::{Event, Place};
+use rcsim_observe::{ActionKind, Event, Place};
 use rcsim_protocol::NodeIx;
 
 use super::quotes::{self, few_nodes, node_timeout_ns, settings};
 use super::{Cause, SECOND_NS, links, silence};
-use crate::causality::down;
+use crate::causality::{Execution, down};
+use crate::explanation::mechanism::Link;
 use crate::explanation::obstacles::Obstacles;
 use crate::node_states::RecordedRun;
 use crate::reason_text;
@@ -62,11 +63,40 @@ impl Vacancy<'_> {
         let running = replicas.iter().find(|replica| down(run, **replica, self.until_ns).is_none());
         match running.or(replicas.first()) {
             Some(replica) => self.obstacle_of(*replica),
-            None => Some(
-                Cause::new(format!("{} had no replica", self.name()), [])
-                    .join("; ", self.departure().or_else(|| self.predecessor())),
-            ),
+            None => {
+                Some(Cause::new(format!("{} had no replica", self.name()), []).telling(Link::NoReplica).join(
+                    "; ",
+                    self.lost_replica().or_else(|| self.departure()).or_else(|| self.predecessor()),
+                ))
+            }
         }
+    }
+
+    /// The last replica that had left the cluster, by a start without its nodes.conf or by a reset.
+    fn lost_replica(self) -> Option<Cause> {
+        let run = self.run;
+        run.records[..self.records().start].iter().enumerate().rev().find_map(|(index, record)| {
+            let is_reset = match record.event {
+                Event::Started { fresh: true, .. } => false,
+                Event::Promoted { cause: PromotionCause::Reset, .. } => true,
+                _ => return None,
+            };
+            let place = record.place?;
+            let was_own = links::master_of(run, place, record.at_ns.saturating_sub(1)) == Some(self.master);
+            if !was_own || links::master_of(run, place, self.from_ns).is_some() {
+                return None;
+            }
+            let how = if is_reset { "been reset" } else { "come back empty, with a new node ID," };
+            let text = format!("its replica {} had {how} and had not rejoined", run.names.place(place));
+            let is_behind = |it: Execution<'_>| match is_reset {
+                true => it.sends(place, &["reset"]),
+                false => it.kind == ActionKind::Restart && it.hits(place),
+            };
+            Some(match Execution::last(run, record.at_ns, &is_behind) {
+                Some(entry) => Cause::of_entry(entry, &text).citing(index),
+                None => Cause::new(text, [index]),
+            })
+        })
     }
 
     /// The last replica that had left for another master.
@@ -116,7 +146,11 @@ impl Vacancy<'_> {
             self.timeout(),
             run.names.place(winner)
         );
-        Some(Cause::new(text, [promotion]).after(silence::loading(run, self.master, fail_ns)))
+        Some(Cause::new(text, [promotion]).telling(Link::Failover).after(silence::loading(
+            run,
+            self.master,
+            fail_ns,
+        )))
     }
 
     /// That a master which refused requests stayed in contact with the other nodes, if it did.
@@ -188,11 +222,11 @@ impl Vacancy<'_> {
                 few_nodes(run, &doubters)
             ),
         };
-        Cause::new(text, self.fail().or_else(|| self.suspicion()))
+        Cause::new(text, self.fail().or_else(|| self.suspicion())).telling(Link::NoFailFlag)
     }
 
     /// The first PFAIL of the master at any node.
-    fn suspicion(self) -> Option<usize> {
+    pub(super) fn suspicion(self) -> Option<usize> {
         self.first(&|event| matches!(event, Event::Pfail { subject } if self.is_master(*subject)))
     }
 

@@ -1,0 +1,48 @@
+//! Missed expectations as clauses of the verdict: what happened first, then what was expected.
+
+use rcsim_observe::{Finding, FindingFacts, FindingKind, JudgedFacts, Shortfall, Summary};
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::agreeing;
+
+/// The findings that say how an expectation was missed, the gravest first.
+pub fn shortfalls(run: &Summary) -> Vec<(&Finding, &Shortfall)> {
+    let all_facts = &JudgedFacts::of(run).findings;
+    let mut all = Vec::new();
+    for finding in run.findings.iter().filter(|finding| finding.kind == FindingKind::Expectation) {
+        let Some(facts) = FindingFacts::of(run, finding) else { continue };
+        let Some(shortfall) = &facts.shortfall else { continue };
+        let rank = all_facts.iter().position(|other| std::ptr::eq(other, facts));
+        all.push(((shortfall.is_open, rank), finding, shortfall));
+    }
+    all.shared_sort_by_key(|(key, ..)| *key);
+    all.into_iter().map(|(_, finding, shortfall)| (finding, shortfall)).collect()
+}
+
+/// The gravest miss in full, and the numbers of the others.
+pub(super) fn clauses(run: &Summary) -> Vec<String> {
+    let first = shortfalls(run).first().map(|(_, shortfall)| *shortfall);
+    let mut clauses = Vec::from_iter(first.map(Shortfall::clause));
+    for held in [Some(false), None] {
+        let missed = Vec::from_iter(run.expectations.iter().filter(|result| result.held == held));
+        let is_first_among_them = first.is_some_and(|first| first.is_open == held.is_none());
+        let count = missed.len().saturating_sub(usize::from(is_first_among_them));
+        let noun = agreeing(count, "expectation", "expectations");
+        let predicate = match held {
+            Some(_) => agreeing(count, "was not met", "were not met"),
+            None => "could not be confirmed",
+        };
+        match (count, missed.as_slice()) {
+            (0, _) => {}
+            (_, [only]) if first.is_none() => {
+                clauses.push(format!("an expectation {predicate}: {}", only.text))
+            }
+            _ if first.is_some() => clauses.push(format!("{count} more {noun} {predicate}")),
+            _ => clauses.push(format!("{count} {noun} {predicate}")),
+        }
+    }
+    // The assertion of a test is a finding without an entry among the expectations.
+    if clauses.is_empty() && run.findings.iter().any(|finding| finding.kind == FindingKind::Expectation) {
+        clauses.push("an expectation was not met".to_owned());
+    }
+    clauses
+}
