@@ -2,9 +2,9 @@
 
 use rcsim_explore::subject::{Explainer, ObservedRun};
 use rcsim_observe::Summary;
-use rcsim_report::RunInfo;
 use rcsim_report::brief::{Brief, needs_explanation};
 use rcsim_report::explanation::NoReruns;
+use rcsim_report::{Explanation, RunInfo};
 use rcsim_runner::{Options, Servers};
 use rcsim_scenario::Scenario;
 
@@ -29,11 +29,20 @@ impl FinishedRun<'_> {
     pub(crate) fn short_report(&self, about: &RunInfo, width: usize, go_on: &dyn Fn() -> bool) -> String {
         let FinishedRun { scenario, options, summary, .. } = *self;
         let observed = self.observe(go_on);
-        let explanation = observed
-            .as_ref()
-            .and_then(|run| Explainer { scenario, options, run: run.recorded(), reruns: &NoReruns }.main());
+        let explainer = observed.as_ref().map(|run| Explainer {
+            scenario,
+            options,
+            run: run.recorded(),
+            reruns: &NoReruns,
+        });
+        let mut explanation = explainer.and_then(Explainer::main);
+        let is_indirect = explanation.as_ref().is_some_and(Explanation::is_empty);
+        if is_indirect {
+            explanation = explainer.and_then(Explainer::harm_beside_failure);
+        }
         let heading = header::heading(scenario, options.seed, about.binaries.is_empty());
-        Brief { run: summary, about, heading: &heading, explanation: explanation.as_ref() }.text(width, &Ansi)
+        Brief { run: summary, about, heading: &heading, explanation: explanation.as_ref(), is_indirect }
+            .text(width, &Ansi)
     }
 
     /// Repeats a run that has gone wrong. Recording all that an explanation needs would slow down every other run.

@@ -209,6 +209,10 @@ fn tell(shrunk: &Shrunk, terminal: &Terminal) {
         ));
     } else if mechanism.is_known() {
         terminal.note(&format!("the mechanism is the same: {mechanism}"));
+    } else if shrunk.found.shortfall.is_some() {
+        terminal.note(
+            "rcsim does not know how this failure comes about, so check that its cause is still the same",
+        );
     }
     terminal.note(&match shrunk.stop {
         ShrinkStop::Minimal if is_drawn_expectation(&shrunk.found, &shrunk.scenario) => {

@@ -84,6 +84,13 @@ impl<'a> Explainer<'a, '_> {
         Some(worse.unwrap_or_else(|| self.finding(finding)))
     }
 
+    /// For a failure whose own cause is unknown: the outage at its time, or else the worst harm of the run.
+    pub fn harm_beside_failure(self) -> Option<Explanation<'a>> {
+        let outage =
+            Explanation::of_missed(self.run, self.reruns, self.main_finding()?, ExpectedHarm::Outage);
+        outage.or_else(|| Explanation::of_worst(self.run, self.reruns))
+    }
+
     /// Explains one finding. A missed expectation is explained by the harm or the event that it is about.
     pub fn finding(self, finding: &Finding) -> Explanation<'a> {
         let expected = rcsim_runner::expectation_of_finding(self.scenario, finding);

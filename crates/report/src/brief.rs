@@ -58,6 +58,8 @@ pub struct Brief<'a> {
     pub heading: &'a str,
     /// The explanation of its failure or its worst harm, if there is one.
     pub explanation: Option<&'a Explanation<'a>>,
+    /// Whether the explanation is about another harm, because the cause of the failure is unknown.
+    pub is_indirect: bool,
 }
 
 impl Brief<'_> {
@@ -96,8 +98,11 @@ impl Brief<'_> {
         let run = self.run;
         let text = VerdictText::of(run);
         let sentence = text.short_sentence(run);
-        let cause = findings::cause(run, self.explanation);
+        let mut cause = findings::cause(run, self.explanation);
         let explained = cause.as_ref().and(self.explanation).and_then(Explanation::topic);
+        if let (true, Some(row), Some(topic)) = (self.is_indirect, &mut cause, explained) {
+            row.lines[0].insert_str(0, &format!("not known for the failure itself; of {}: ", topic.words()));
+        }
         let is_said = |clause: Option<String>| clause.is_some_and(|clause| sentence.contains(&clause));
         let told = Told {
             loss_count: is_said(lost_writes_in_words(run.losses.len() as u64)),
@@ -109,7 +114,11 @@ impl Brief<'_> {
         let first = [findings::invariants(run, &self.about.binaries), findings::further_misses(run), cause];
         let mut rows = Vec::from_iter(first.into_iter().flatten());
         rows.extend(answer::short_rows(run, told).into_iter().map(|row| row.shortened(cut.details)));
-        rows.extend(advice::best(run).map(|best| AnswerRow::new("what helps", Style::Heading, best)));
+        if let Some(best) = advice::best(run) {
+            let is_about_failure = run.verdict == Verdict::Passed || told.loss_cause;
+            let line = if is_about_failure { best } else { format!("against the loss alone, {best}") };
+            rows.push(AnswerRow::new("what helps", Style::Heading, line));
+        }
         let line = format!("{} {}", paint.paint(text.style(), &text.head()), text.tail(&sentence));
         [wrap_all([line], width), answer::lines(&rows, width, paint)].concat()
     }
@@ -149,7 +158,7 @@ pub fn needs_explanation(run: &Summary) -> bool {
 
 /// The main failover of a run and its verdict, for a newcomer, in at most `room` lines of the standard width.
 pub fn introduction(run: &Summary, room: usize, width: usize, paint: &dyn Paint) -> String {
-    let brief = Brief { run, about: &RunInfo::default(), heading: "", explanation: None };
+    let brief = Brief { run, about: &RunInfo::default(), heading: "", explanation: None, is_indirect: false };
     let story_room = room.saturating_sub(brief.verdict(CUTS[0], SCREEN_WIDTH, &Plain).len() + 1);
     let story = Excerpt::of_main_failover(run, story_room).map(|story| story.text(run, width, paint));
     joined(vec![story.unwrap_or_default(), brief.verdict(CUTS[0], width, paint)])

@@ -152,6 +152,9 @@ impl<'a> Explanation<'a> {
         }
         let mut incidents = Incident::all(run);
         incidents.retain(|other| !other.is_same(&incident));
+        if matches!(harm, ExpectedHarm::Outage | ExpectedHarm::FailedRequests) {
+            incident.add_loop(&incidents);
+        }
         incidents.insert(0, incident);
         Explanation::of_first_incident(run, reruns, &incidents)
     }

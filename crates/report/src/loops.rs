@@ -2,7 +2,7 @@
 
 use litemap::LiteMap;
 use rcsim_observe::reason::{ExitCause, ReplicaDropped, ReplicationDown};
-use rcsim_observe::{Event, Place, Summary};
+use rcsim_observe::{Event, Place, Record, Summary};
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::counted;
 
@@ -77,7 +77,11 @@ impl Loop {
     pub(crate) fn effect(&self, run: &Summary) -> String {
         let (name, count) = (run.names.place(self.place), self.rounds.len());
         let is_sync = |round: &usize| matches!(run.records[*round].event, Event::SyncAborted { .. });
+        let is_start =
+            |it: &Record| it.place == Some(self.place) && matches!(it.event, Event::Started { .. });
+        let is_back = run.records[self.last()..].iter().any(is_start);
         match self.setback {
+            Setback::Probe { .. } if !is_back => format!("{name} was stopped {count} times"),
             Setback::Probe { .. } => format!("{name} was restarted {count} times"),
             Setback::Exit(_) => format!("{name} exited {count} times"),
             _ if self.rounds.iter().all(is_sync) => format!("the full sync of {name} failed {count} times"),

@@ -253,6 +253,8 @@ fn reasons(run: &Summary, idle: &[idle_faults::IdleFault]) -> Vec<String> {
         }
         Verdict::Liveness if violations.is_empty() && !shortfalls(run).is_empty() => {}
         Verdict::Liveness => reasons.push("the cluster did not recover in time after the faults".to_owned()),
+        // A known weakness beside a missed expectation has its own row.
+        Verdict::Violated if violations.is_empty() && !shortfalls(run).is_empty() => {}
         Verdict::Violated if run.findings.iter().any(|finding| finding.kind == FindingKind::Safety) => {
             reasons.push("an invariant was violated".to_owned());
         }

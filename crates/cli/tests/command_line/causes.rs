@@ -206,3 +206,67 @@ fn shrinking_keeps_a_slow_failover_instead_of_a_master_without_replica() {
     let small = rcsim_reading(&scenario.to_string(), &["shrink", "-"]);
     assert!(cause(&explain(&small.stdout, &[])).contains("took over"), "{}", small.stdout);
 }
+
+#[test]
+#[ignore = "slow"]
+fn a_failed_disk_is_part_of_the_cause_of_a_loss_and_a_second_loss_has_its_own() {
+    let mut scenario = with_timeline(json!([
+        { "at": "1s", "disk": { "node": "n1", "fsync": "lie" } },
+        { "at": "8s", "disk": { "node": "n2", "fsync": "lie" } },
+        { "at": "5s", "power-off": "n1", "for": "100ms" },
+        { "at": "9900ms", "power-off": "n2", "for": "100ms" },
+    ]));
+    scenario["cluster"] = json!({ "replicas": 0, "settings": { "appendonly": "yes" } });
+    scenario["clients"][0]["rate"] = json!("100/s");
+    scenario["until"] = json!("14s");
+    let row = run_text(&scenario.to_string(), &[]).row("cause");
+    assert!(row.contains("n1 had a faulty disk [disk-1: fsync lie]; n1 lost power"), "{row}");
+    assert!(row.contains("n2 lost power") && row.matches("this explains").count() == 2, "{row}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn missed_availability_leads_to_the_fault_that_cost_the_most_requests() {
+    let mut scenario = with_timeline(json!([
+        { "at": "1s", "crash": "n4" },
+        { "at": "3s", "pause": "n2", "for": "700ms" },
+        { "at": "5s", "crash": "n3" },
+    ]));
+    scenario["clients"][0]["timeout"] = json!("100ms");
+    scenario["expect"] = json!([{ "availability": "99%" }]);
+    let row = run_text(&scenario.to_string(), &[]).row("cause");
+    assert!(
+        row.starts_with("n3 was killed") && row.contains("unserved requests were due from T+05"),
+        "{row}"
+    );
+}
+
+#[test]
+#[ignore = "slow"]
+fn stale_reads_lead_to_the_fault_that_held_up_replication() {
+    let mut scenario = with_timeline(json!([
+        { "at": "1s", "cut": { "from": "n5", "to": "n2" }, "for": "5s" },
+        { "at": "2s", "cut": { "from": "n1", "to": "n4" }, "for": "3s" },
+    ]));
+    scenario["clients"] = json!([{ "name": "app", "rate": "40/s", "keys": 10, "reads-from": "replica" }]);
+    scenario["expect"] = json!([{ "stale-reads": 0 }]);
+    let row = run_text(&scenario.to_string(), &[]).row("cause");
+    assert!(row.contains("[cut-2: for 3s], which held up the writes of n1 to its replica n4"), "{row}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_cluster_in_a_loop_of_restarts_is_not_said_to_have_converged() {
+    let mut scenario = with_timeline(json!([{ "at": "2s", "pause": ["n1", "n2"], "for": "6s" }]));
+    scenario["cluster"]["liveness-probe"] = json!({ "check": "cluster-ok", "every": "500ms", "failures": 2 });
+    scenario["expect"] = json!([{ "eventually": "converged", "within": "1s", "of": "pause" }]);
+    scenario["until"] = json!("60s");
+    let ended = run_text(&scenario.to_string(), &[]);
+    assert!(!ended.stdout.contains("until the views agreed"), "{}", ended.stdout);
+    let row = ended.row("cause");
+    assert!(
+        row.starts_with("not known for the failure itself; of the outage: ")
+            && row.contains("liveness probe"),
+        "{row}"
+    );
+}

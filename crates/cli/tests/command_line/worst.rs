@@ -126,11 +126,7 @@ fn a_loop_of_restarts_has_its_probe() {
     looping["cluster"]["liveness-probe"] = json!({ "every": "1s", "failures": 2, "grace": "100ms" });
     looping["process"] = json!({ "load-per-key": "1s" });
     let cause = "the liveness probe restarted n4 before it had loaded";
-    assert_begins_with(
-        &looping,
-        &[],
-        &["n4 was restarted 2 times", cause, "failures 2", "load-per-key is 1s"],
-    );
+    assert_begins_with(&looping, &[], &["n4 was stopped 2 times", cause, "failures 2", "load-per-key is 1s"]);
     assert_closes_with(&looping, "loop", cause);
 }
 

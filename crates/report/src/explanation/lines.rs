@@ -28,6 +28,11 @@ impl Explanation<'_> {
         self.topic.as_ref()
     }
 
+    /// Whether it has neither a cause nor steps.
+    pub fn is_empty(&self) -> bool {
+        self.causes.is_empty() && self.causality.is_empty()
+    }
+
     /// The causes, the most important first.
     pub(crate) fn causes(&self) -> &[String] {
         &self.causes

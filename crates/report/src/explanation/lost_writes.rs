@@ -41,7 +41,7 @@ pub(super) fn of<'a>(
     groups.shared_sort_by_key(|losses| (losses[0].cause, losses[0].acknowledged_ns));
     let mut evidence = LossEvidence::default();
     for losses in &groups {
-        let group = LossGroup { run, first: losses[0], last: losses[losses.len() - 1] };
+        let group = LossGroup::of(run, losses);
         let cause = format!("cause: {} ({})", group.first.cause.sentence(), group.first.cause.word());
         if told != Some(group.first.cause) && !evidence.remarks.contains(&cause) {
             evidence.remarks.push(cause);
@@ -51,7 +51,9 @@ pub(super) fn of<'a>(
     }
     if !others.is_empty() {
         let count = with_commas(others.iter().map(|losses| losses.len() as u64).sum());
-        evidence.remarks.push(format!("{count} more writes were lost in other ways; `rcsim run` lists them"));
+        evidence.remarks.push(format!(
+            "{count} more writes were lost on other nodes or in other ways; `rcsim run -v` lists them"
+        ));
     }
     evidence
 }
@@ -64,7 +66,12 @@ pub(super) struct LossGroup<'a> {
     pub(super) last: &'a Loss,
 }
 
-impl LossGroup<'_> {
+impl<'a> LossGroup<'a> {
+    /// The group of these losses, of which there is at least one.
+    pub(super) fn of(run: RecordedRun<'a>, losses: &[&'a Loss]) -> LossGroup<'a> {
+        LossGroup { run, first: losses[0], last: losses[losses.len() - 1] }
+    }
+
     fn summary(self, losses: &[&Loss]) -> Vec<String> {
         let LossGroup { run, first, last } = self;
         let by = first.acknowledged_by.map_or("an unknown node".to_owned(), |place| run.names.place(place));

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::impact::Downtime;
-use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Impact, LossCause, Place, Summary};
+use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Impact, Loss, LossCause, Place, Summary};
 use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::counted_with_commas;
 
@@ -34,11 +34,32 @@ impl Topic {
     }
 }
 
+/// The lost writes whose cause is told.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct ExplainedLoss {
+    pub(super) cause: LossCause,
+    pub(super) acknowledged_by: Option<Place>,
+    /// Whether the run has lost others for another reason. They are not measured then.
+    pub(super) is_part: bool,
+}
+
+impl ExplainedLoss {
+    pub(super) fn has_class_of(self, loss: &Loss) -> bool {
+        use LossCause as C;
+        // One replaced master loses its last writes in all of these ways.
+        let is_of_failover = |cause| matches!(cause, C::ReplicationWindow | C::IsolatedMaster | C::LastWords);
+        loss.cause == self.cause || is_of_failover(loss.cause) && is_of_failover(self.cause)
+    }
+
+    pub(super) fn includes(self, loss: &Loss) -> bool {
+        self.has_class_of(loss) && loss.acknowledged_by == self.acknowledged_by
+    }
+}
+
 /// What is measured. Periods are in ns.
 #[derive(Clone, Debug)]
 pub(super) enum Measure {
-    /// All lost writes. Those that are explained have this cause, and were acknowledged by this node.
-    LostWrites(LossCause, Option<Place>),
+    LostWrites(ExplainedLoss),
     LostKeys,
     EvictedKeys,
     /// The length of the outages of these slots that overlap the period, from its start on.
@@ -53,7 +74,7 @@ pub(super) enum Measure {
         why: Arc<str>,
         period: Range<u64>,
     },
-    StalestRead,
+    StaleReads,
     SlowestRequest,
     /// The rounds of a node's loop.
     Rounds(Place, Setback),
@@ -95,8 +116,10 @@ impl Measure {
         let impact = Impact::of(run);
         let seen = |is_seen: bool, is_judged: bool| (is_seen || is_judged).then_some(u64::from(is_seen));
         match self {
-            Measure::LostWrites(..) => {
-                Some(run.losses.len() as u64).filter(|it| *it > 0 || impact.why_losses_are_unknown.is_none())
+            Measure::LostWrites(explained) => {
+                let count =
+                    run.losses.iter().filter(|loss| !explained.is_part || explained.includes(loss)).count();
+                (count > 0 || impact.why_losses_are_unknown.is_none()).then_some(count as u64)
             }
             Measure::LostKeys => impact.lost_client_keys.map(|_| impact.lost_data().keys),
             Measure::EvictedKeys => impact.evicted_keys().map(|it| it.keys),
@@ -116,7 +139,7 @@ impl Measure {
                         .sum(),
                 )
             }
-            Measure::StalestRead => Some(run.clients.stalest_ns),
+            Measure::StaleReads => Some(run.clients.stale_reads),
             Measure::SlowestRequest => impact.slowest_ns(),
             Measure::Rounds(place, setback) => {
                 let same =
@@ -158,9 +181,7 @@ impl Measure {
     pub(super) fn recurs(&self, run: &Summary, amount: u64) -> Option<bool> {
         let found = self.of(run)?;
         Some(match self {
-            Measure::LostWrites(cause, node) => {
-                run.losses.iter().any(|loss| loss.cause == *cause && loss.acknowledged_by == *node)
-            }
+            Measure::LostWrites(explained) => run.losses.iter().any(|loss| explained.includes(loss)),
             // Any other fault may cost a few requests or milliseconds at that time.
             _ => found > amount / 4,
         })
@@ -177,7 +198,7 @@ impl Measure {
             Measure::EvictedKeys => "the evictions",
             Measure::Down { .. } => "the refused writes",
             Measure::Unserved { .. } => "the failed requests",
-            Measure::StalestRead => "the stale reads",
+            Measure::StaleReads => "the stale reads",
             Measure::SlowestRequest => "the slow requests",
             Measure::Rounds(..) => "the loop",
             Measure::OpenSlots => "the open slots",
@@ -205,7 +226,8 @@ impl Measure {
     /// An amount with its unit.
     pub(super) fn in_words(&self, amount: u64) -> String {
         let unit = match self {
-            Measure::Down { .. } | Measure::StalestRead | Measure::SlowestRequest => return rounded(amount),
+            Measure::Down { .. } | Measure::SlowestRequest => return rounded(amount),
+            Measure::StaleReads => "read",
             Measure::LostWrites(..) => "write",
             Measure::LostKeys | Measure::EvictedKeys => "key",
             Measure::Unserved { .. } => "request",

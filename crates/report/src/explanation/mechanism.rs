@@ -9,6 +9,7 @@ use rcsim_protocol::phrases::enumerated;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Link {
     Flush,
+    DiskFault,
     RestartWithoutData,
     ReplicaCopiesLoss,
     WritesOfReplacedMaster,
@@ -28,6 +29,7 @@ impl Link {
     const fn clause(self) -> &'static str {
         match self {
             Link::Flush => "a command flushes a master",
+            Link::DiskFault => "a disk fails",
             Link::RestartWithoutData => "a node restarts without its data",
             Link::ReplicaCopiesLoss => "its replica copies it",
             Link::WritesOfReplacedMaster => "a master takes writes while it is replaced",

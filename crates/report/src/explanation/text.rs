@@ -66,7 +66,7 @@ impl Explanation<'_> {
     pub fn on_screen(&self, lines: usize, width: usize, paint: &dyn Paint) -> String {
         let mut limits = TextLimits {
             remarks: self.remarks.len(),
-            steps: STEPS_SHOWN.min(self.causality.len()),
+            steps: STEPS_SHOWN,
             refusals: REFUSALS_SHOWN,
             width: SCREEN_WIDTH,
             more: MORE,

@@ -141,10 +141,23 @@ impl Incident {
         outages::at(run, at_ns)
     }
 
-    /// The worst incident in which requests were not served.
+    /// The outage after the fault that cost the most requests, or else the worst incident in which some were not served.
     pub(super) fn of_failed_requests(run: RecordedRun<'_>) -> Option<Incident> {
         let is_meant = |it: &Incident| matches!(it.measure, Measure::Down { .. } | Measure::Unserved { .. });
-        Incident::all(run).into_iter().find(is_meant)
+        outages::costliest(run).or_else(|| Incident::all(run).into_iter().find(is_meant))
+    }
+
+    /// Adds the cause of a loop that went on during this incident, because that is what kept it from ending.
+    pub(super) fn add_loop(&mut self, others: &[Incident]) {
+        let is_meant = |other: &&Incident| {
+            matches!(other.measure, Measure::Rounds(..))
+                && other.from_ns <= self.until_ns
+                && self.from_ns <= other.until_ns
+        };
+        if let Some(found) = others.iter().find(is_meant) {
+            let cause = Cause::new(found.effect.clone(), []).join(": ", found.causes.first().cloned());
+            self.causes.insert(self.causes.len().min(1), cause);
+        }
     }
 
     /// Reads of old data: from a replica that lags, or else from a master that has lost writes.
@@ -200,7 +213,7 @@ impl Incident {
     pub(super) fn harm(&self) -> Harm {
         let is_of_whole_run = matches!(
             self.measure,
-            Measure::LostWrites(..) | Measure::LostKeys | Measure::StalestRead | Measure::SlowestRequest
+            Measure::LostWrites(..) | Measure::LostKeys | Measure::StaleReads | Measure::SlowestRequest
         );
         let links = self.mechanism().0;
         let has_beaten_failover =

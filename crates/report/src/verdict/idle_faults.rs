@@ -90,6 +90,12 @@ fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
     if let Some((node, at_ns)) = last_restart
         && let Some(why) = exit_since(run, node, at_ns)
     {
+        if was_stopped_by_probe(run, node, at_ns) {
+            return stalled(
+                format!("the liveness probe stopped {node} after its restart"),
+                "relax the probe",
+            );
+        }
         let cause = format!("{node} exited after its restart ({why})");
         return stalled(cause, "check that its new version and settings fit the data on its disk");
     }
@@ -102,6 +108,14 @@ fn unfinished_rollout(run: &Summary, rollout: &str) -> IdleFault {
     };
     let remedy = "set a later `until`, or see in the story why the node did not become ready";
     IdleFault { needs_time: true, ..stalled(cause, remedy) }
+}
+
+/// Whether the liveness probe has ended the last process of a node, after `since_ns`.
+fn was_stopped_by_probe(run: &Summary, node: &String, since_ns: u64) -> bool {
+    let place = places(run, std::slice::from_ref(node)).first().copied();
+    let here = run.records.iter().rev().filter(|record| record.place == place && record.at_ns >= since_ns);
+    let mut last_life = here.take_while(|record| !matches!(record.event, Event::Started { .. }));
+    last_life.any(|record| matches!(record.event, Event::ProbeFailed { restarts: true, .. }))
 }
 
 /// The cause of the exit of a node that is down at the end, if it exited after `since_ns`.

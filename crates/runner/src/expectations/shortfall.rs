@@ -164,7 +164,7 @@ impl Limit<'_> {
         let start_ns = deadline_ns.saturating_sub(within_ns);
         let start = match checked_ns {
             Some(at_ns) if at_ns == start_ns => format!("the check at {}", rounded(at_ns)),
-            _ => self.start(),
+            _ => self.start(start_ns),
         };
         match delay {
             Delay::Reached { at_ns } => {
@@ -188,8 +188,10 @@ impl Limit<'_> {
     }
 
     /// The event with which the time limit began.
-    fn start(&self) -> String {
-        let Some(anchor) = self.anchor else { return "the last fault".to_owned() };
+    fn start(&self, at_ns: u64) -> String {
+        let Some(anchor) = self.anchor else {
+            return format!("the last fault had ended at {}", rounded(at_ns));
+        };
         let fault = match &anchor.fault {
             FaultRef::Kind(kind) => format!("a {}", kind.word()),
             FaultRef::Id(id) => id.clone(),

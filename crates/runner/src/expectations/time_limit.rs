@@ -130,7 +130,10 @@ impl TimeLimit {
     }
 
     fn follow(&mut self, spec: &Expectation, world: &World, at_ns: u64) {
-        if instant::state(spec, world, at_ns).is_ok() {
+        // The few nodes that run in a broken cluster agree with each other for a moment, which is no recovery.
+        let wants_outage = matches!(spec, Expectation::Eventually { state: State::ClusterFail, .. });
+        let is_meaningful = || wants_outage || holds(State::SlotsCovered, None, &world.at(at_ns)).is_ok();
+        if instant::state(spec, world, at_ns).is_ok() && is_meaningful() {
             self.delay = Some(Delay::Reached { at_ns });
         }
     }

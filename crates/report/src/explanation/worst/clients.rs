@@ -97,9 +97,30 @@ pub(super) fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
     );
     let severity = if stalest_ns < SECOND_NS { Severity::Hiccup } else { Severity::Interruption };
     Some(Incident {
-        causes: vec![Cause::new(text, [])],
-        ..Incident::new(severity, 0, stalest_ns, effect, Measure::StalestRead)
+        causes: vec![Cause::new(text, []).after(hindered_replication(run, reader as u32))],
+        ..Incident::new(severity, 0, stalest_ns, effect, Measure::StaleReads)
     })
+}
+
+/// The longest fault that kept writes from a replica, while the reader could still reach its master.
+fn hindered_replication(run: RecordedRun<'_>, reader: u32) -> Option<Cause> {
+    let reader = run.names.client(reader);
+    let hindered = |entry: Execution<'_>| {
+        (0..run.nodes.len() as u32).map(Place).find_map(|replica| {
+            let master = run.names.place(links::master_of(run, replica, entry.start_ns())?);
+            let replica = run.names.place(replica);
+            // A cut towards the master holds up only the acknowledgements.
+            let is_downstream = entry.kind != ActionKind::Cut || entry.sides()[0].contains(&master);
+            let is_hindered =
+                entry.separates(&master, &replica) && is_downstream && !entry.separates(&master, &reader);
+            is_hindered.then(|| format!("which held up the writes of {master} to its replica {replica}"))
+        })
+    };
+    let entries = (0..run.records.len()).filter_map(|record| Execution::of(run, record));
+    let (entry, text) = entries
+        .filter_map(|entry| Some((entry, hindered(entry)?)))
+        .max_by_key(|(it, _)| it.end_ns() - it.start_ns())?;
+    Some(entry.cause().join(", ", Some(Cause::new(text, []))))
 }
 
 /// Slow requests, and the blocks that were about as long.

@@ -14,6 +14,7 @@ use crate::answer::lost_data_clause;
 use crate::causality::{Execution, Silence, down, ends_process};
 use crate::ending::slots_in_words;
 use crate::explanation::lost_writes::{self, LossGroup};
+use crate::explanation::measure::ExplainedLoss;
 use crate::explanation::mechanism::Link;
 use crate::node_states::RecordedRun;
 use crate::reason_text;
@@ -75,36 +76,58 @@ pub(super) fn of_writes(run: RecordedRun<'_>, counts: &dyn Fn(&Loss) -> bool) ->
     let severity = if is_usual { Severity::LastWrites } else { Severity::Loss };
     let effect = lost_writes_in_words(run.losses.len() as u64)?;
     let evidence = lost_writes::of(run, run.losses.iter(), Some(last.cause));
-    let class = || Cause::new(format!("{} ({})", last.cause.sentence(), last.cause.word()), []);
-    let main = cause(LossGroup { run, first, last }).unwrap_or_else(class);
-    let measure = Measure::LostWrites(last.cause, last.acknowledged_by);
+    let mut others: Vec<LossGroup<'_>> = groups.values().map(|losses| LossGroup::of(run, losses)).collect();
+    let (main, count) = explain_with_alike(LossGroup { run, first, last }, &mut others);
+    let is_part = count < run.losses.len();
+    let mut causes = vec![if is_part { with_share(run, main, count) } else { main }];
+    if let Some(next) = others.iter().copied().max_by_key(|group| size(*group)) {
+        let (cause, count) = explain_with_alike(next, &mut others);
+        causes.push(with_share(run, cause, count));
+    }
+    let explained = ExplainedLoss { cause: last.cause, acknowledged_by: last.acknowledged_by, is_part };
     Some(Incident {
         places: last.acknowledged_by.into_iter().chain([last.owner]).collect(),
-        causes: vec![main.clone().join("; ", share(run, &groups, last, &main))],
+        causes,
         details: evidence.remarks,
         records: evidence.records,
-        ..Incident::new(severity, first.acknowledged_ns, last.noticed_ns, effect, measure)
+        ..Incident::new(
+            severity,
+            first.acknowledged_ns,
+            last.noticed_ns,
+            effect,
+            Measure::LostWrites(explained),
+        )
     })
 }
 
-/// How many of the lost writes the cause of this one explains, unless that is all of them. It also explains the groups
-/// that the same entries have lost in the same way.
-fn share(run: RecordedRun<'_>, groups: &LossGroups<'_>, example: &Loss, main: &Cause) -> Option<Cause> {
-    use LossCause as C;
-    // One replaced master loses its last writes in all of these ways.
-    let is_of_failover = |cause| matches!(cause, C::ReplicationWindow | C::IsolatedMaster | C::LastWords);
-    let is_alike = |losses: &&Vec<&Loss>| {
-        let group = LossGroup { run, first: losses[0], last: losses[losses.len() - 1] };
-        let has_same_class = group.last.cause == example.cause
-            || is_of_failover(group.last.cause) && is_of_failover(example.cause);
-        has_same_class
-            && (group.last.acknowledged_by == example.acknowledged_by
-                || cause(group).unwrap_or_default().entries().eq(main.entries()))
+/// The cause of a group, and the number of writes that it explains. Those include the groups that the same entries have
+/// lost in the same way, which are removed from `groups`.
+fn explain_with_alike<'a>(group: LossGroup<'a>, groups: &mut Vec<LossGroup<'a>>) -> (Cause, usize) {
+    let example = group.last;
+    let class = || Cause::new(format!("{} ({})", example.cause.sentence(), example.cause.word()), []);
+    let main = cause(group).unwrap_or_else(class);
+    let explained =
+        ExplainedLoss { cause: example.cause, acknowledged_by: example.acknowledged_by, is_part: true };
+    let is_alike = |other: &mut LossGroup<'_>| {
+        explained.includes(other.last)
+            || explained.has_class_of(other.last)
+                && cause(*other).unwrap_or_default().entries().eq(main.entries())
     };
-    let count = groups.values().filter(is_alike).map(|losses| losses.len() as u64).sum();
-    let all = run.losses.len() as u64;
-    let text = format!("this explains {} of the {} lost writes", with_commas(count), with_commas(all));
-    (count < all).then(|| Cause::new(text, []))
+    let count = groups.extract_if(.., is_alike).map(size).sum();
+    (main, count)
+}
+
+/// The number of writes with the cause and the node of a group.
+fn size(group: LossGroup<'_>) -> usize {
+    let is_member =
+        |loss: &&Loss| loss.cause == group.last.cause && loss.acknowledged_by == group.last.acknowledged_by;
+    group.run.losses.iter().filter(is_member).count()
+}
+
+fn with_share(run: RecordedRun<'_>, cause: Cause, count: usize) -> Cause {
+    let all = with_commas(run.losses.len() as u64);
+    let text = format!("this explains {} of the {all} lost writes", with_commas(count as u64));
+    cause.join("; ", Some(Cause::new(text, [])))
 }
 
 fn cause(group: LossGroup<'_>) -> Option<Cause> {
@@ -151,7 +174,7 @@ fn origin(run: RecordedRun<'_>, master: Place, records: Range<usize>, held_ns: u
         matches!(it, Event::Promoted { .. } | Event::Started { .. })
     })?;
     let Event::Promoted { old_master, .. } = run.records[last].event else {
-        return restart(run, master, last);
+        return restart(run, master, last, held_ns);
     };
     // A replica may have copied the loss from its master.
     let old = run.place_of(old_master?)?;
@@ -188,7 +211,7 @@ fn takeover(run: RecordedRun<'_>, promotion: usize, held_ns: u64) -> Option<Caus
     };
     let started = run.last_at(winner, since, |it| matches!(it, Event::Started { .. }));
     let lag = started
-        .and_then(|it| restart(run, winner, it))
+        .and_then(|it| restart(run, winner, it, held_ns))
         .or_else(|| links::why_behind(run, winner, old, held_ns));
     let has_no_limit =
         run.states.settings(winner, at_ns).is_some_and(|it| it.cluster_replica_validity_factor == 0);
@@ -221,8 +244,8 @@ fn why_replaced(run: RecordedRun<'_>, promotion: usize) -> Option<Cause> {
     }
 }
 
-/// The end of a process, and the data with which the next one started at this record.
-fn restart(run: RecordedRun<'_>, place: Place, started: usize) -> Option<Cause> {
+/// The end of a process, and the data with which the next one started at this record. The lost data existed at `held_ns`.
+fn restart(run: RecordedRun<'_>, place: Place, started: usize, held_ns: u64) -> Option<Cause> {
     let ended = run.last_at(place, 0..started, ends_process)?;
     let life =
         started..run.first_at(place, started..run.records.len(), ends_process).unwrap_or(run.records.len());
@@ -251,7 +274,13 @@ fn restart(run: RecordedRun<'_>, place: Place, started: usize) -> Option<Cause> 
     let is_master = run.states.at(place, back_ns)?.has_slots && vacancy.promotion().is_none();
     let kept = if is_master { ahead_of_failover(vacancy, life, loaded.unwrap_or(started)) } else { None };
     let back = back.telling(Link::RestartWithoutData);
-    Some(silence::of_stop(run, place, ended).join("; ", Some(back)).join(", ", kept))
+    // A disk matters only to a node that reads its data from it.
+    let disk = match loaded {
+        Some(_) => quotes::fault_at(run, ActionKind::Disk, place, held_ns.min(from_ns)..=from_ns),
+        None => None,
+    };
+    let end = silence::of_stop(run, place, ended).after(disk.map(|it| it.telling(Link::DiskFault)));
+    Some(end.join("; ", Some(back)).join(", ", kept))
 }
 
 /// That a master was back before a replica took over, and which replica then copied it; `None` if it has no replica. `life`

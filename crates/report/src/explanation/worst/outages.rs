@@ -1,10 +1,12 @@
 //! The longest period in which slots were down, the longest in which they took only reads, and evictions.
 
+use std::cmp::Reverse;
+
 use rcsim_observe::impact::{DownCause, DownPhase, Downtime, ShardDowntime};
 use rcsim_observe::reason::{FailCleared, SlotMark, StateCause};
 use rcsim_observe::{Event, Impact, Place};
-use rcsim_protocol::phrases::{agreeing, counted_with_commas};
-use rcsim_protocol::{SLOT_COUNT, SlotSet};
+use rcsim_protocol::phrases::{agreeing, counted_with_commas, with_commas};
+use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
 
 use super::quotes::{self, settings};
 use super::takeover::Vacancy;
@@ -42,6 +44,36 @@ fn outage(run: RecordedRun<'_>) -> Option<Incident> {
 pub(super) fn at(run: RecordedRun<'_>, at_ns: u64) -> Option<Incident> {
     let all = &Impact::of(run.summary).downtimes;
     of_downtime(run, all.iter().find(|it| (it.from_ns..=it.until_ns).contains(&at_ns))?)
+}
+
+/// The outage after the fault that cost the most requests, with the cause of the next one. `None` if that fault had none.
+pub(super) fn costliest(run: RecordedRun<'_>) -> Option<Incident> {
+    let impact = Impact::of(run.summary);
+    let mut faults = Vec::from_iter(impact.faults.iter().filter(|fault| fault.not_served > 0));
+    faults.shared_sort_by_key(|fault| Reverse(fault.not_served));
+    let mut incidents = faults.into_iter().map(|fault| {
+        let overlap_ns =
+            |it: &Downtime| it.until_ns.min(fault.until_ns).saturating_sub(it.from_ns.max(fault.from_ns));
+        let downtime =
+            impact.downtimes.iter().filter(|it| overlap_ns(it) > 0).max_by_key(|it| overlap_ns(it))?;
+        let mut incident = of_downtime(run, downtime)?;
+        let all = impact.requests.not_served();
+        if fault.not_served < all {
+            let share =
+                format!("{} of the {} unserved requests", with_commas(fault.not_served), with_commas(all));
+            let text =
+                format!("{share} were due from {} to {}", run.time(fault.from_ns), run.time(fault.until_ns));
+            incident.duration =
+                Some(incident.duration.unwrap_or_default().join("; ", Some(Cause::new(text, []))));
+        }
+        Some(incident)
+    });
+    let mut first = incidents.next()??;
+    if let Some(next) = incidents.next().flatten().filter(|next| !next.is_same(&first)) {
+        let cause = next.causes.first().cloned().unwrap_or_default().join("; ", next.duration);
+        first.causes.insert(first.causes.len().min(1), cause);
+    }
+    Some(first)
 }
 
 fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
