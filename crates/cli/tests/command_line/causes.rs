@@ -214,11 +214,11 @@ fn a_failed_disk_is_part_of_the_cause_of_a_loss_and_a_second_loss_has_its_own() 
         { "at": "1s", "disk": { "node": "n1", "fsync": "lie" } },
         { "at": "8s", "disk": { "node": "n2", "fsync": "lie" } },
         { "at": "5s", "power-off": "n1", "for": "100ms" },
-        { "at": "9900ms", "power-off": "n2", "for": "100ms" },
+        { "at": "11s", "power-off": "n2", "for": "100ms" },
     ]));
     scenario["cluster"] = json!({ "replicas": 0, "settings": { "appendonly": "yes" } });
     scenario["clients"][0]["rate"] = json!("100/s");
-    scenario["until"] = json!("14s");
+    scenario["until"] = json!("16s");
     let row = run_text(&scenario.to_string(), &[]).row("cause");
     assert!(row.contains("n1 had a faulty disk [disk-1: fsync lie]; n1 lost power"), "{row}");
     assert!(row.contains("n2 lost power") && row.matches("this explains").count() == 2, "{row}");
