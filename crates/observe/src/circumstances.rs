@@ -29,6 +29,8 @@ pub struct Circumstances {
     /// The slots that no running node claims at the end, although other nodes list this node as their owner. Each range of
     /// slots is represented by its first.
     pub listed_owners: Vec<(Slot, NodeIx)>,
+    /// Where and when reads were stale. A run that keeps no records has none.
+    pub stale_series: Vec<StaleSeries>,
 }
 
 impl Circumstances {
@@ -41,6 +43,7 @@ impl Circumstances {
         bus_bytes: 0,
         current_epochs: Vec::new(),
         listed_owners: Vec::new(),
+        stale_series: Vec::new(),
     };
 
     /// Those of a finished run.
@@ -52,6 +55,21 @@ impl Circumstances {
     pub fn attach_to(self, judgement: Judgement) -> Judgement {
         Judgement { circumstances: self, ..judgement }
     }
+}
+
+/// Stale reads that one node has answered without a long break.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct StaleSeries {
+    /// The node.
+    pub node: Place,
+    /// The number of reads.
+    pub count: u64,
+    /// When the oldest write that the first read missed was acknowledged, in ns.
+    pub missed_ns: u64,
+    /// When the first reply arrived, in ns.
+    pub first_ns: u64,
+    /// When the last one arrived, in ns.
+    pub last_ns: u64,
 }
 
 /// A period in which a process was in one blocking call, or in several of one kind with hardly a break.

@@ -102,6 +102,7 @@ impl Brief<'_> {
         let explained = cause.as_ref().and(self.explanation).and_then(Explanation::topic);
         if let (true, Some(row), Some(topic)) = (self.is_indirect, &mut cause, explained) {
             row.lines[0].insert_str(0, &format!("not known for the failure itself; of {}: ", topic.words()));
+            row.lines.extend(findings::cause_of_lasting_weakness(run));
         }
         let is_said = |clause: Option<String>| clause.is_some_and(|clause| sentence.contains(&clause));
         let told = Told {

@@ -282,9 +282,14 @@ impl<'a> Explanation<'a> {
     }
 
     fn of_event(run: RecordedRun<'a>, name: &str, place: Option<Place>, until_ns: u64) -> Explanation<'a> {
-        match event_sequences::last_occurrence(run, name, place, until_ns) {
+        let occurrences = event_sequences::occurrences(run, name, place, until_ns);
+        match occurrences.last().copied() {
             Some(last) => {
                 let mut answer = Explanation::of_what_happened(run, last);
+                answer.topic = Some(Topic::Other(match occurrences.len() {
+                    1 => format!("the event `{name}`"),
+                    count => format!("the last of {count} events `{name}`"),
+                }));
                 let silence = worst::why_living_master_was_replaced(run, last)
                     .and_then(|it| it.tell(&mut Cause::default(), &[]));
                 answer.causes.extend(silence.clone());

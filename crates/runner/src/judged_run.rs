@@ -9,6 +9,7 @@
 
 mod final_views;
 mod period;
+mod stale_series;
 mod summary;
 
 use rcsim_check::OperationLog;

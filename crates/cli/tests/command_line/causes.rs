@@ -251,7 +251,66 @@ fn stale_reads_lead_to_the_fault_that_held_up_replication() {
     scenario["clients"] = json!([{ "name": "app", "rate": "40/s", "keys": 10, "reads-from": "replica" }]);
     scenario["expect"] = json!([{ "stale-reads": 0 }]);
     let row = run_text(&scenario.to_string(), &[]).row("cause");
-    assert!(row.contains("[cut-2: for 3s], which held up the writes of n1 to its replica n4"), "{row}");
+    assert!(row.contains("[cut-2: for 3s]; n4 answered"), "{row}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_longer_fault_of_a_replica_that_nobody_reads_from_is_not_the_cause_of_stale_reads() {
+    let mut scenario = with_timeline(json!([
+        { "at": "1s", "partition": [["n5"], ["n1", "n2", "n3", "n4", "n6", "app"]], "for": "5s" },
+        { "at": "9s", "cut": { "from": "n1", "to": "n4" }, "for": "2s" },
+    ]));
+    scenario["clients"] = json!([{ "name": "app", "rate": "40/s", "keys": 10, "reads-from": "replica" }]);
+    scenario["expect"] = json!([{ "stale-reads": 0 }]);
+    scenario["until"] = json!("12s");
+    let row = run_text(&scenario.to_string(), &[]).row("cause");
+    assert!(row.contains("[cut-1: for 2s]; n4 answered") && !row.contains("partition-1"), "{row}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn several_short_refusals_outweigh_one_longer_refusal_for_another_reason() {
+    let mut scenario = with_timeline(json!([
+        { "at": "1s", "crash": "n5", "for": "3s" },
+        { "at": "2s", "disk": { "node": "n1", "full": true }, "for": "5s" },
+        { "at": "4s", "crash": "n6", "for": "3s" },
+        { "at": "8s", "crash": "n4", "for": "3s" },
+    ]));
+    scenario["cluster"]["settings"] = json!({ "appendonly": "yes", "min-replicas-to-write": 1 });
+    scenario["expect"] = json!([{ "availability": "99%" }]);
+    scenario["until"] = json!("14s");
+    let row = run_text(&scenario.to_string(), &[]).row("cause");
+    let (first, second) = row.split_once("the longest of 3 such refusals").expect(&row);
+    assert!(first.contains("NOREPLICAS") && second.contains("MISCONF"), "{row}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_manual_failover_that_its_master_never_heard_of_is_not_said_to_have_lagged() {
+    let scenario = with_timeline(json!([
+        { "at": "1s", "cut": { "from": "n4", "to": "n1" }, "for": "7s" },
+        { "at": "1100ms", "failover": "n4" },
+    ]));
+    let answer = explain(&scenario.to_string(), &[]);
+    assert!(answer.contains("n1 did not pause its clients") && !answer.contains("catch up"), "{answer}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_expired_failure_report_is_not_among_the_steps_to_a_failover() {
+    let scenario = json!({
+        "name": "x",
+        "cluster": { "replicas": 1, "settings": { "cluster-node-timeout": "1s", "save": "" } },
+        "timeline": [
+            { "at": "1s", "partition": [["n2"], ["n3", "n6"]], "for": "3s" },
+            { "at": "3s", "crash": "n2" },
+            { "at": "15s", "crash": "n3" },
+        ],
+        "until": "20s",
+    });
+    let answer = explain(&scenario.to_string(), &["--event", "promoted"]);
+    assert!(answer.contains("crash-2") && !answer.contains("n2 suspects"), "{answer}");
 }
 
 #[test]

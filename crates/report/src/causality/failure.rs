@@ -2,7 +2,7 @@
 
 use rcsim_observe::Event;
 use rcsim_observe::reason::{StateCause, StateHold};
-use rcsim_protocol::NodeIx;
+use rcsim_protocol::{NodeIx, SharedSort};
 
 use super::past::Past;
 
@@ -18,7 +18,9 @@ pub(super) fn causes(event: &Event, past: &Past<'_>) -> Vec<usize> {
             *reporter,
             |event| matches!(event, Event::PfailCleared { subject: other } | Event::FailCleared { subject: other, .. } if other == subject),
         )),
-        Event::Fail { subject, .. } | Event::FailQuorumMissing { subject, .. } => reports(*subject, past),
+        Event::Fail { subject, reports: count, .. } | Event::FailQuorumMissing { subject, have: count, .. } => {
+            reports(*subject, *count, past)
+        }
         Event::FailReceived { subject, from } => one(past.last_of(*from, |event| fails(event, *subject))),
         Event::StateFail { cause } => state_fail(*cause, past),
         Event::StateHeld { why } => one(past.last_here(|event| match why {
@@ -49,10 +51,12 @@ pub(super) fn fails(event: &Event, node: NodeIx) -> bool {
     matches!(event, Event::Fail { subject, .. } | Event::FailReceived { subject, .. } if *subject == node)
 }
 
-/// The node's own PFAIL and the failure reports of others, since the subject last responded (FD-6).
-fn reports(node: NodeIx, past: &Past<'_>) -> Vec<usize> {
+/// The node's own PFAIL and at most `count` failure reports of others, since the subject last responded (FD-6).
+fn reports(node: NodeIx, count: u32, past: &Past<'_>) -> Vec<usize> {
     let reporter = |event: &Event| match event {
-        Event::FailureReport { subject, reporter } if *subject == node => Some(*reporter),
+        Event::FailureReport { subject, reporter } | Event::FailureReportWithdrawn { subject, reporter } => {
+            (*subject == node).then_some(*reporter)
+        }
         _ => None,
     };
     let is_before = |event: &Event| match event {
@@ -60,7 +64,13 @@ fn reports(node: NodeIx, past: &Past<'_>) -> Vec<usize> {
         _ => false,
     };
     let own = past.last_here(|event| matches!(event, Event::Pfail { subject } if *subject == node));
-    past.tellers(reporter, is_before).into_iter().chain(own).collect()
+    let event = |record: &usize| &past.run.records[*record].event;
+    let mut reports = past.tellers(reporter, is_before);
+    reports.retain(|record| matches!(event(record), Event::FailureReport { .. }));
+    // A report expires without an event, so those that counted are the newest from nodes that are still masters.
+    reports.shared_sort_by_key(|record| reporter(event(record)).is_some_and(|it| past.is_replica(it)));
+    reports.truncate(count as usize);
+    reports.into_iter().chain(own).collect()
 }
 
 /// The nodes that are down in this view: the last flag or report for each, since it last responded.

@@ -170,15 +170,15 @@ const SEQUENCES: &[EventSequence] = &[
     },
 ];
 
-/// The last event with this name.
-pub(super) fn last_occurrence(
+/// The events with this name, in order of time.
+pub(super) fn occurrences(
     run: RecordedRun<'_>,
     wanted: &str,
     place: Option<Place>,
     until_ns: u64,
-) -> Option<usize> {
+) -> Vec<usize> {
     let is_it = |record: &Record| (place.is_none() || record.place == place) && record.event.name() == wanted;
-    run.records[..run.count_until(until_ns)].iter().rposition(is_it)
+    Vec::from_iter((0..run.count_until(until_ns)).filter(|index| is_it(&run.records[*index])))
 }
 
 /// The last step towards an event with this name.

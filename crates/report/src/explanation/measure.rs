@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use rcsim_observe::impact::Downtime;
+use rcsim_observe::impact::{Downtime, ShardDowntime};
 use rcsim_observe::{EventKind, Finding, FindingFacts, FindingKind, Impact, Loss, LossCause, Place, Summary};
 use rcsim_protocol::SlotSet;
 use rcsim_protocol::phrases::counted_with_commas;
@@ -202,7 +202,11 @@ impl Measure {
             Measure::SlowestRequest => "the slow requests",
             Measure::Rounds(..) => "the loop",
             Measure::OpenSlots => "the open slots",
-            Measure::Events(..) | Measure::Alone(_) | Measure::Unlinked(_) => "the harm to a node",
+            Measure::Events(_, EventKind::ManualFailoverTimedOut) => "the failed manual failover",
+            Measure::Events(_, EventKind::Promoted) => "the failover",
+            Measure::Events(_, kind) => return Topic::Other(format!("the event `{}`", kind.name())),
+            Measure::Alone(_) => "the node outside of the cluster",
+            Measure::Unlinked(_) => "the missing replication link",
             Measure::Missed { .. } => "the missed expectation",
         };
         Topic::Other(words.to_owned())
@@ -240,7 +244,9 @@ impl Measure {
 fn time_down(downtimes: &[Downtime], slots: &SlotSet, period: &Range<u64>) -> u64 {
     let (mut total_ns, mut counted_ns) = (0, period.start);
     for downtime in downtimes.iter().filter(|it| it.from_ns <= period.end) {
-        for shard in downtime.shards.iter().filter(|it| !it.slots.intersection(slots).is_empty()) {
+        let is_meant =
+            |it: &&ShardDowntime| it.from_ns <= period.end && !it.slots.intersection(slots).is_empty();
+        for shard in downtime.shards.iter().filter(is_meant) {
             // Runs end at different times, and what is down at the end would stay down.
             let until_ns = shard.until_ns.unwrap_or(period.end);
             total_ns += until_ns.saturating_sub(shard.from_ns.max(counted_ns));

@@ -2,7 +2,7 @@
 //!
 //! | Module | Contents |
 //! |---|---|
-//! | `losses`, `outages`, `clients`, `nodes`, `operations` | each finds one kind of harm |
+//! | `losses`, `outages`, `refused_writes`, `clients`, `nodes`, `operations` | each finds one kind of harm |
 //! | `refusals` | why a running master refused requests |
 //! | `takeover` | why a master was replaced late, or not at all |
 //! | `links` | why a replica had no replication link |
@@ -17,6 +17,7 @@ mod operations;
 mod outages;
 pub(super) mod quotes;
 mod refusals;
+mod refused_writes;
 pub(super) mod silence;
 mod takeover;
 

@@ -156,7 +156,12 @@ impl Collected {
             .of_applications(applications)
             .of_invariants(applicable.map(|invariant| invariant.id).collect());
         let values = (options.keep != Keep::Nothing).then(|| view.scenario_values());
+        let stale_series = match options.keep {
+            Keep::Nothing => Vec::new(),
+            _ => super::stale_series::of(&stale, &operations),
+        };
         let judgement = Circumstances {
+            stale_series,
             blocks: view.blocks(),
             loads: view.loads(),
             values,

@@ -132,7 +132,7 @@ fn disagreement(view: &dyn WorldView, views: [(Place, &Beliefs); 2]) -> String {
         };
         format!("{} {belief}", view.place_name(place))
     });
-    format!("the nodes disagree about {}: {one}, but {other}", name_of(view, subject))
+    format!("the nodes disagree about {}: {one}, while {other}", name_of(view, subject))
 }
 
 fn name_of(view: &dyn WorldView, node: NodeIx) -> String {

@@ -268,10 +268,15 @@ impl Obstacle<'_> {
                 as_long(Some(*marked))
             }
             Obstacle::Loading(_) => as_long(None),
-            Obstacle::NotCaughtUp { .. } => {
+            Obstacle::NotCaughtUp { has_paused, offset, .. } => {
+                let text = match (offset, has_paused) {
+                    (Some(_), _) => format!("{name} did not catch up with {of} in time"),
+                    (None, true) => format!("{name} did not learn the offset at which {of} had paused"),
+                    (None, false) => format!("{of} did not pause its clients for the failover of {name}"),
+                };
                 let behind = silence::of(run, master, &name, from_ns..=until_ns)
                     .or_else(|| links::why_behind(run, place, master, until_ns));
-                Cause::new(format!("{name} did not catch up with {of} in time"), []).join(": ", behind)
+                Cause::new(text, []).join(": ", behind)
             }
             _ => return None,
         })

@@ -1,11 +1,13 @@
 //! Requests that failed, were slow or read stale data, although their slots were served.
 
+use std::cmp::Reverse;
 use std::ops::RangeInclusive;
 
-use rcsim_observe::circumstances::ClientValues;
+use rcsim_observe::circumstances::{Circumstances, ClientValues, StaleSeries};
 use rcsim_observe::reason::SlotMark;
 use rcsim_observe::{ActionKind, ClientFailure, Event, Impact, Place};
-use rcsim_protocol::phrases::counted_with_commas;
+use rcsim_protocol::SharedSort;
+use rcsim_protocol::phrases::{counted_with_commas, with_commas};
 
 use super::quotes::{self, values};
 use super::takeover::Vacancy;
@@ -19,6 +21,8 @@ use crate::time::{length, rounded};
 const AFTERMATH_NS: u64 = 3 * SECOND_NS;
 /// A request that takes this long is a harm even if no node was blocked, in ns.
 const SLOW_NS: u64 = SECOND_NS / 4;
+/// The most series of stale reads whose causes are searched.
+const SERIES_SHOWN: usize = 3;
 
 pub(super) fn incident(run: RecordedRun<'_>) -> Option<Incident> {
     failing(run).or_else(|| stale_reads(run)).or_else(|| slow(run))
@@ -96,31 +100,43 @@ pub(super) fn stale_reads(run: RecordedRun<'_>) -> Option<Incident> {
         rounded(stalest_ns)
     );
     let severity = if stalest_ns < SECOND_NS { Severity::Hiccup } else { Severity::Interruption };
-    Some(Incident {
-        causes: vec![Cause::new(text, []).after(hindered_replication(run, reader as u32))],
-        ..Incident::new(severity, 0, stalest_ns, effect, Measure::StaleReads)
-    })
+    let mut series = Circumstances::of(&run).stale_series.clone();
+    series.shared_sort_by_key(|it| Reverse(it.count));
+    let mut causes = Vec::from_iter(series.iter().take(SERIES_SHOWN).map(|it| stale_series(run, it)));
+    match causes.first_mut() {
+        Some(first) => *first = first.clone().join("; ", Some(Cause::new(text, []))),
+        None => causes.push(Cause::new(text, [])),
+    }
+    Some(Incident { causes, ..Incident::new(severity, 0, stalest_ns, effect, Measure::StaleReads) })
 }
 
-/// The longest fault that kept writes from a replica, while the reader could still reach its master.
-fn hindered_replication(run: RecordedRun<'_>, reader: u32) -> Option<Cause> {
-    let reader = run.names.client(reader);
-    let hindered = |entry: Execution<'_>| {
-        (0..run.nodes.len() as u32).map(Place).find_map(|replica| {
-            let master = run.names.place(links::master_of(run, replica, entry.start_ns())?);
-            let replica = run.names.place(replica);
-            // A cut towards the master holds up only the acknowledgements.
-            let is_downstream = entry.kind != ActionKind::Cut || entry.sides()[0].contains(&master);
-            let is_hindered =
-                entry.separates(&master, &replica) && is_downstream && !entry.separates(&master, &reader);
-            is_hindered.then(|| format!("which held up the writes of {master} to its replica {replica}"))
-        })
+/// Which node answered these reads, and what kept the writes of its master from it at that time.
+fn stale_series(run: RecordedRun<'_>, series: &StaleSeries) -> Cause {
+    let share = match run.clients.stale_reads {
+        all if all == series.count => "the stale reads".to_owned(),
+        all => format!("{} of the {} stale reads", with_commas(series.count), with_commas(all)),
     };
-    let entries = (0..run.records.len()).filter_map(|record| Execution::of(run, record));
-    let (entry, text) = entries
-        .filter_map(|entry| Some((entry, hindered(entry)?)))
-        .max_by_key(|(it, _)| it.end_ns() - it.start_ns())?;
-    Some(entry.cause().join(", ", Some(Cause::new(text, []))))
+    let text = format!(
+        "{} answered {share} from {} to {}",
+        run.names.place(series.node),
+        run.time(series.first_ns),
+        run.time(series.last_ns)
+    );
+    let at_ns = series.first_ns.midpoint(series.last_ns);
+    let behind = links::master_of(run, series.node, at_ns).and_then(|master| {
+        links::why_behind(run, series.node, master, at_ns).or_else(|| earlier_fault(run, series, master))
+    });
+    Cause::new(text, []).after(behind)
+}
+
+/// The network fault after which the writes of a master may still have waited for their retransmission. That wait doubles,
+/// so it is shorter than the fault was.
+fn earlier_fault(run: RecordedRun<'_>, series: &StaleSeries, master: Place) -> Option<Cause> {
+    let replica = run.names.place(series.node);
+    let master = run.names.place(master);
+    let fault = Execution::last(run, series.missed_ns, &|it| it.separates(&master, &replica))?;
+    let length_ns = fault.end_ns() - fault.start_ns();
+    (series.missed_ns <= fault.end_ns() + length_ns).then(|| fault.cause())
 }
 
 /// Slow requests, and the blocks that were about as long.

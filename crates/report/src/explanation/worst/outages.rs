@@ -1,8 +1,8 @@
-//! The longest period in which slots were down, the longest in which they took only reads, and evictions.
+//! The longest period in which slots were down, and evictions.
 
 use std::cmp::Reverse;
 
-use rcsim_observe::impact::{DownCause, DownPhase, Downtime, ShardDowntime};
+use rcsim_observe::impact::{DownCause, Downtime, ShardDowntime};
 use rcsim_observe::reason::{FailCleared, SlotMark, StateCause};
 use rcsim_observe::{Event, Impact, Place};
 use rcsim_protocol::phrases::{agreeing, counted_with_commas, with_commas};
@@ -10,7 +10,7 @@ use rcsim_protocol::{SLOT_COUNT, SharedSort, SlotSet};
 
 use super::quotes::{self, settings};
 use super::takeover::Vacancy;
-use super::{Cause, Incident, Measure, SECOND_NS, Severity, refusals, silence};
+use super::{Cause, Incident, Measure, SECOND_NS, Severity, refusals, refused_writes, silence};
 use crate::blocks::BlockGroup;
 use crate::causality::{Execution, stops_process};
 use crate::ending::slots_in_words;
@@ -19,15 +19,9 @@ use crate::time::rounded;
 
 /// The most further shards of one outage whose causes are searched.
 const SHARDS_EXAMINED: usize = 2;
-/// Every manual failover pauses writes for a few ms, which is no harm. In ns.
-const SHORTEST_REFUSAL_NS: u64 = SECOND_NS / 10;
-/// Retries can bridge a shorter refusal, in ns.
-const LONG_REFUSAL_NS: u64 = 2 * SECOND_NS;
-/// A manual failover or a shutdown pauses writes for less than this by default, in ns.
-const LONG_PAUSE_NS: u64 = 11 * SECOND_NS;
 
 pub(super) fn incidents(run: RecordedRun<'_>) -> Vec<Incident> {
-    [outage(run), refused_writes(run), evictions(run)].into_iter().flatten().collect()
+    [outage(run), refused_writes::incident(run), evictions(run)].into_iter().flatten().collect()
 }
 
 fn outage(run: RecordedRun<'_>) -> Option<Incident> {
@@ -115,47 +109,6 @@ fn of_downtime(run: RecordedRun<'_>, downtime: &Downtime) -> Option<Incident> {
     Some(incident)
 }
 
-fn refused_writes(run: RecordedRun<'_>) -> Option<Incident> {
-    use DownCause::{ClientPause, ClusterDown, DiskError, NoReplicas, OutOfMemory};
-    let impact = Impact::of(run.summary);
-    let with_reads_ns = |phase: &DownPhase<'_>| {
-        phase.ns.end - phase.ns.start - Downtime::time_within(&impact.downtimes, phase.ns.clone())
-    };
-    let phases = impact.write_downtimes.iter().flat_map(|downtime| {
-        downtime
-            .shards
-            .iter()
-            .rev()
-            .flat_map(|shard| shard.phases(downtime.until_ns))
-            .map(move |phase| (downtime, phase))
-    });
-    let refusing = phases.filter(|(_, it)| {
-        matches!(it.cause, ClientPause | ClusterDown | DiskError | NoReplicas | OutOfMemory)
-    });
-    let (downtime, phase) = refusing.max_by_key(|(_, phase)| with_reads_ns(phase))?;
-    let severity = match (with_reads_ns(&phase), phase.cause) {
-        (..SHORTEST_REFUSAL_NS, _) => return None,
-        (..SECOND_NS, _) => Severity::Hiccup,
-        (..LONG_PAUSE_NS, ClientPause) | (..LONG_REFUSAL_NS, _) => Severity::Interruption,
-        _ => Severity::Outage,
-    };
-    let refuses = |shard: &&ShardDowntime| shard.phases(downtime.until_ns).any(|it| it.cause == phase.cause);
-    let shards: Vec<&ShardDowntime> = downtime.shards.iter().filter(refuses).collect();
-    let effect = format!("{} without writes {}", subject(downtime, &shards), period(run, downtime));
-    let mut incident = Incident::new(
-        severity,
-        downtime.until_ns - with_reads_ns(&phase),
-        downtime.until_ns,
-        effect,
-        measure(downtime, &shards, true),
-    );
-    let vacancy = Vacancy { run, master: phase.master?, from_ns: phase.ns.start, until_ns: phase.ns.end };
-    incident.causes.extend(why_unserved(vacancy, phase.cause));
-    incident.duration = (phase.cause == DiskError).then(|| vacancy.unsuspected()).flatten();
-    incident.details.extend(final_heal(run, &incident));
-    Some(incident)
-}
-
 fn evictions(run: RecordedRun<'_>) -> Option<Incident> {
     let evictions = Impact::of(run.summary).evictions.as_ref()?;
     let master = run.records.iter().find(|it| matches!(it.event, Event::KeyEvicted { .. }))?.place?;
@@ -194,13 +147,17 @@ fn evictions(run: RecordedRun<'_>) -> Option<Incident> {
     })
 }
 
-fn measure(downtime: &Downtime, shards: &[&ShardDowntime], counts_refused_writes: bool) -> Measure {
+pub(super) fn measure(
+    downtime: &Downtime,
+    shards: &[&ShardDowntime],
+    counts_refused_writes: bool,
+) -> Measure {
     let slots = shards.iter().fold(SlotSet::empty(), |all, shard| all.union(&shard.slots));
     Measure::Down { slots, period: downtime.from_ns..downtime.until_ns, counts_refused_writes }
 }
 
 /// `slots 0-5460 were`.
-fn subject(downtime: &Downtime, shards: &[&ShardDowntime]) -> String {
+pub(super) fn subject(downtime: &Downtime, shards: &[&ShardDowntime]) -> String {
     let slots = shards.iter().fold(SlotSet::empty(), |all, shard| all.union(&shard.slots));
     let is_throughout = |shard: &&ShardDowntime| {
         let length_ns = shard.until_ns.unwrap_or(downtime.until_ns) - shard.from_ns;
@@ -214,7 +171,7 @@ fn subject(downtime: &Downtime, shards: &[&ShardDowntime]) -> String {
     }
 }
 
-fn period(run: RecordedRun<'_>, downtime: &Downtime) -> String {
+pub(super) fn period(run: RecordedRun<'_>, downtime: &Downtime) -> String {
     match downtime.has_ended {
         true => format!("for {} from {}", rounded(downtime.length_ns()), run.time(downtime.from_ns)),
         false => format!("from {} to the end", run.time(downtime.from_ns)),
@@ -240,7 +197,7 @@ fn trigger(run: RecordedRun<'_>, shard: &ShardDowntime) -> Option<Cause> {
     why_unserved(vacancy, if is_script { DownCause::BusyScript } else { shard.cause })
 }
 
-fn why_unserved(vacancy: Vacancy<'_>, cause: DownCause) -> Option<Cause> {
+pub(super) fn why_unserved(vacancy: Vacancy<'_>, cause: DownCause) -> Option<Cause> {
     let Vacancy { run, master, from_ns, until_ns } = vacancy;
     match cause {
         DownCause::Loading => silence::loading(run, master, from_ns)
@@ -348,7 +305,7 @@ fn spread(run: RecordedRun<'_>, downtime: &Downtime) -> Option<String> {
 }
 
 /// That rcsim ended the fault behind an incident.
-fn final_heal(run: RecordedRun<'_>, incident: &Incident) -> Option<String> {
+pub(super) fn final_heal(run: RecordedRun<'_>, incident: &Incident) -> Option<String> {
     let impact = Impact::of(run.summary);
     let healed_ns = impact.healed_ns.filter(|healed_ns| *healed_ns <= incident.until_ns)?;
     let mut entries = incident.evidence().into_iter().filter_map(|record| Execution::of(run, record));
