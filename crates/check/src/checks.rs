@@ -9,6 +9,7 @@ mod early_recovery;
 
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
+use rcsim_observe::impact::Refusals;
 use rcsim_observe::{
     Attribution, BlindSpot, EventKind, Explanation, Fact, Finding, FindingFacts, Operation, Place,
     Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
@@ -187,6 +188,15 @@ impl Checks {
         let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
         for invariant in &mut self.invariants {
             invariant.observe_exchanges(exchanges, scene, &mut self.attributor);
+        }
+    }
+
+    /// Judges all changes in what a node would refuse as a master, each with its time in ns. Call it once for each place,
+    /// before [`Checks::finish`].
+    pub fn observe_refusals(&mut self, place: Place, changes: &[(u64, Refusals)], world: &dyn WorldView) {
+        let scene = Scene { facts: &self.facts, world, now_ns: world.now_ns(), turn: Turn::default() };
+        for invariant in &mut self.invariants {
+            invariant.observe_refusals(place, changes, scene, &mut self.attributor);
         }
     }
 

@@ -5,6 +5,7 @@ pub(crate) mod replies;
 pub(crate) mod settled;
 
 use rcsim_observe::binaries::Exchange;
+use rcsim_observe::impact::Refusals;
 use rcsim_observe::{Operation, Place, Reconfiguration, Record, Redirection};
 
 pub(crate) use self::settled::SettledState;
@@ -78,6 +79,16 @@ pub(crate) trait Invariant: Described + ForkInvariant + Send {
     fn observe_exchanges(
         &mut self,
         _exchanges: &[Exchange],
+        _scene: Scene<'_>,
+        _findings: &mut dyn Findings,
+    ) {
+    }
+
+    /// Handles all changes in what a node would refuse as a master, each with its time in ns, once at the end of the run.
+    fn observe_refusals(
+        &mut self,
+        _place: Place,
+        _changes: &[(u64, Refusals)],
         _scene: Scene<'_>,
         _findings: &mut dyn Findings,
     ) {

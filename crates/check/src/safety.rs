@@ -14,6 +14,8 @@ pub(crate) mod equal_data;
 pub(crate) mod founded_denial;
 pub(crate) mod founded_down;
 pub(crate) mod founded_fail;
+pub(crate) mod founded_misconf;
+pub(crate) mod founded_move;
 pub(crate) mod founded_pause;
 pub(crate) mod founded_pfail;
 pub(crate) mod founded_redirect;
@@ -75,4 +77,6 @@ register! {
     founded_wait => founded_wait::FoundedWait,
     founded_redirect => founded_redirect::FoundedRedirect,
     lasting_fail => lasting_fail::LastingFail,
+    founded_move => founded_move::FoundedMove,
+    founded_misconf => founded_misconf::FoundedMisconf,
 }

@@ -5,6 +5,7 @@
 use rcsim_check::{BlindSpots, Checks, Dependence, OperationLog, Setup, SlotService, WriteLedger};
 use rcsim_observe::audit::Flaw;
 use rcsim_observe::binaries::Exchange;
+use rcsim_observe::impact::Refusals;
 use rcsim_observe::{
     Attribution, Crash, Ending, Event, Explanation, Finding, JudgedFacts, Loss, Place, Receipt,
     Reconfiguration, Record, RecordedWrite, Redirection, Unjudged, WorldView,
@@ -162,6 +163,11 @@ impl Judge {
     /// Judges the replies of server binaries, once, before [`Judge::finish`].
     pub(crate) fn check_replies(&mut self, exchanges: &[Exchange], view: &dyn WorldView) {
         self.checks.observe_exchanges(exchanges, view);
+    }
+
+    /// Judges the history of a node's refusals, once, before [`Judge::finish`].
+    pub(crate) fn check_refusals(&mut self, place: Place, changes: &[(u64, Refusals)], view: &dyn WorldView) {
+        self.checks.observe_refusals(place, changes, view);
     }
 
     /// Ends the run: does the final checks and returns all findings, in order of time.

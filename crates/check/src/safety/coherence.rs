@@ -14,9 +14,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     name: "table coherence",
     kind: FindingKind::Safety,
     sentence: "On every node, the slot map agrees with the slots listed for each node, and only masters own slots. \
-        A master that becomes a replica closes its open slots, in versions where they do not belong to the shard. In \
+        A promoted replica has no master any more. A master that becomes a replica closes its open slots, in versions where they do not belong to the shard. In \
         versions that know shards, slots do not lose their owner when that master begins to follow its own replica.",
-    rules: &["ND-5", "PK-14", "DV-8"],
+    rules: &["ND-5", "ND-7", "PK-14", "DV-8"],
     cost: Cost::PerChange,
     needs: &[Observable::Fact(Fact::NodeTable)],
     events: &[
@@ -40,7 +40,8 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
 };
 
 const MANUAL: &str = "\
-On every node, the table of slot owners agrees with the slot bitmaps of the members, and only masters own slots. A Redis
+On every node, the table of slot owners agrees with the slot bitmaps of the members, and only masters own slots. A node
+that sees a replica become a master no longer lists a master for it ([ND-7](rules/02-view.md#ND-7)). A Redis
 master that becomes a replica closes its open slots; in Valkey they belong to the shard
 ([DV-12](rules/20-later-versions.md#DV-12)).
 
@@ -60,6 +61,13 @@ impl Invariant for Coherence {
         let Some((place, view)) = scene.node_of(record) else { return };
         if let Event::Reconfigured { was_master: true, .. } = record.event {
             judge_open_slots(place, view, scene, findings);
+        }
+        match record.event {
+            Event::Promoted { .. } => judge_promoted(place, view, view.me(), scene, findings),
+            Event::RoleSeen { node, is_master: true, was_master: false, .. } => {
+                judge_promoted(place, view, node, scene, findings);
+            }
+            _ => (),
         }
         if let Event::SlotsMoved { from: Some(owner), to: None, cause: BindCause::OwnerDemoted, .. } =
             record.event
@@ -110,6 +118,28 @@ fn judge_open_slots(place: Place, node: &dyn NodeView, scene: Scene<'_>, finding
         let case = "N became a replica, but still marks slot # as migrating or importing.";
         findings.report(scene, Violation::new(&DESCRIPTION, vec![place], text).in_case(case));
     }
+}
+
+/// A promotion removes the node's master (PK-14). Other entries are left out, because a damaged nodes.conf can give a master
+/// a master.
+fn judge_promoted(
+    place: Place,
+    view: &dyn NodeView,
+    promoted: NodeIx,
+    scene: Scene<'_>,
+    findings: &mut dyn Findings,
+) {
+    let seen = view.peer(promoted).filter(|seen| seen.flags.any(NodeFlags::MASTER));
+    let Some(master) = seen.and_then(|seen| seen.master) else { return };
+    let what = (
+        format!(
+            "{} has become a master, but still has the master {}",
+            scene.name(promoted),
+            scene.name(master)
+        ),
+        "N has become a master, but still has the master N",
+    );
+    findings.report(scene, violation(place, &what, scene));
 }
 
 /// A failover within a shard leaves the slots with the demoted master or its successor (DV-8).
@@ -226,6 +256,17 @@ mod tests {
         seen.flags = NodeFlags::SLAVE;
         bench.event(2, role_seen(0, Some(3)));
         assert_eq!(bench.broken("S7"), 1);
+    }
+
+    #[test]
+    fn nd_7_a_promoted_replica_has_no_master() {
+        for (master, broken) in [(None, 0), (Some(node(0)), 1)] {
+            let mut bench = CheckBench::new(3, 3);
+            bench.world.places[2].node.lead(node(3));
+            bench.world.places[2].node.peer_mut(node(3)).master = master;
+            bench.event(2, role_seen(3, None));
+            assert_eq!(bench.broken("S7"), broken, "{master:?}");
+        }
     }
 
     #[test]

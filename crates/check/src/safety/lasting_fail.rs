@@ -18,9 +18,9 @@ pub(crate) const DESCRIPTION: InvariantInfo = InvariantInfo {
     id: "S37",
     name: "FAIL stays only for a reason",
     kind: FindingKind::Safety,
-    sentence: "While a fault is active, a node that reads a PONG on its link to a peer clears that peer's FAIL flag, unless the peer is a \
+    sentence: "A node that reads a PONG on its link to a peer clears that peer's FAIL flag, unless the peer is a \
         master with slots and the flag is at most 2 node timeouts + 3 cron periods old. Flags that were loaded from \
-        nodes.conf are left out.",
+        nodes.conf are left out. It is judged while a fault is active, and if the run ends before the time limit of L5.",
     rules: &["FD-14", "PK-13"],
     cost: Cost::PerEvent,
     // A binary shows failure reports only if its log and its packets can be read. Without the log, a flag that is cleared
@@ -51,8 +51,8 @@ const MANUAL: &str = "\
 A node that reads a PONG on its link to a peer clears that peer's FAIL flag. The only reason to keep it is that the peer
 is a master with slots, and the flag is at most two node timeouts old by the node's own clock
 ([FD-14](rules/07-failure-detection.md#FD-14)). The limit is three cron periods longer, and uses the longest node timeout
-of the run. S37 is judged only while a fault is active, because [L5](#L5) covers the rest of the run. Flags
-that were loaded from nodes.conf are left out.";
+of the run. S37 is judged while a fault is active, and at the end of a run that is too short for [L5](#L5), which
+covers the time after the faults. Flags that were loaded from nodes.conf are left out.";
 
 /// The cron periods by which the known time of a PONG may be late, because a binary shows it at the end of its turn.
 const CRON_PERIODS: u64 = 3;
@@ -107,7 +107,10 @@ impl Invariant for LastingFail {
     }
 
     fn judge(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
-        self.look(scene, findings);
+        // Without a fault, L5 reports the flag, and the run keeps the verdict of a liveness violation.
+        if !scene.facts.disturbances.is_quiet() {
+            self.look(scene, findings);
+        }
         let may_get_pong = |flag: &Flag| {
             scene.find_running(flag.subject).is_some_and(|(home, _)| scene.connected(flag.place, home))
         };
@@ -121,7 +124,11 @@ impl Invariant for LastingFail {
     }
 
     fn finish(&mut self, scene: Scene<'_>, findings: &mut dyn Findings) {
-        self.look(scene, findings);
+        let Facts { disturbances, timing, .. } = scene.facts;
+        let first_limit_of_l5_ns = disturbances.limited_start(0, *timing) + timing.pardon(false);
+        if !disturbances.is_quiet() || scene.now_ns < first_limit_of_l5_ns {
+            self.look(scene, findings);
+        }
         self.next_look_ns = None;
     }
 }
@@ -171,10 +178,6 @@ impl LastingFail {
     }
 
     fn look(&self, scene: Scene<'_>, findings: &mut dyn Findings) {
-        // Without a fault, L5 reports the flag, and the run keeps the verdict of a liveness violation.
-        if scene.facts.disturbances.is_quiet() {
-            return;
-        }
         for (flag, history) in &self.flags {
             let Some(case) = missed_clearing(*flag, *history, scene) else { continue };
             let text = format!(
@@ -231,6 +234,10 @@ mod tests {
 
     /// The violations if n2 reads a PONG after this long.
     fn violations_after_pong(mut bench: CheckBench, after_ms: u64) -> usize {
+        violations_after_pong_in(&mut bench, after_ms)
+    }
+
+    fn violations_after_pong_in(bench: &mut CheckBench, after_ms: u64) -> usize {
         bench.advance(after_ms * MS);
         bench.world.places[1].node.pong_read_ms = Some((bench.world.now_ns / MS).cast_signed());
         bench.broken_after(2 * SECOND, "S37")
@@ -249,6 +256,19 @@ mod tests {
         bench.world.places[1].node.pong_read_ms = Some(999);
         assert_eq!(bench.broken_after(60 * SECOND, "S37"), 0);
         assert!(!bench.unjudged("S37"));
+    }
+
+    #[test]
+    fn fd_14_after_the_faults_a_flag_is_left_to_l5_unless_the_run_ends_too_early() {
+        for (run_s, broken) in [(1, [1, 0]), (60, [0, 1])] {
+            let mut bench = flagged(3);
+            bench.world_event(Event::FaultEnded { fault: 0 });
+            bench.world_event(Event::Healed);
+            assert_eq!(violations_after_pong_in(&mut bench, 1000), 0);
+            bench.advance(run_s * SECOND);
+            bench.finish();
+            assert_eq!([bench.broken("S37"), bench.broken("L5")], broken, "after {run_s} s");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use rcsim_engine::Engine;
 use rcsim_observe::binaries::{BinaryReport, Unjudged};
 use rcsim_observe::circumstances::Circumstances;
 use rcsim_observe::summary::{Names, Summary, Verdict};
-use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Record};
+use rcsim_observe::{ClientFailure, JudgedFacts, Judgement, Place, Record, WorldView};
 use rcsim_protocol::SharedSort;
 use rcsim_scenario::{Expectation, Extension, PlannedAction, Scenario};
 use rcsim_world::World;
@@ -84,6 +84,9 @@ impl Collected {
         world.assert_bookkeeping();
         let (scenario, view) = (world.scenario(), world.at(now_ns));
         judge.check_replies(world.binaries().exchanges(), &view);
+        for place in (0..view.place_count()).map(Place) {
+            judge.check_refusals(place, view.refusals(place), &view);
+        }
         let mut findings = judge.finish(&operations, &view);
         let lost_keys = judge.ledger_mut().lost_keys(&view);
         let (losses, ending, evictions) = (judge.losses(), judge.ending(&view), judge.ledger().evictions());

@@ -4,6 +4,7 @@
 //! are reported.
 
 use litemap::LiteMap;
+use rcsim_observe::reason::SlotMark;
 use rcsim_observe::{Event, NodeView, Place};
 use rcsim_protocol::{Epoch, NodeIx, Slot, SlotSet};
 
@@ -22,7 +23,14 @@ struct SavedView {
     is_outdated: bool,
     is_master: bool,
     owners: Owners,
-    open_slots: Vec<(Slot, NodeIx)>,
+    open_slots: Vec<OpenSlot>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct OpenSlot {
+    slot: Slot,
+    mark: SlotMark,
+    other: NodeIx,
 }
 
 /// The masters with slots. Each save updates them in place, because copying a set of slots takes an atomic operation.
@@ -129,13 +137,11 @@ impl SavedView {
             return Some((format!("that it is a {role}"), case));
         }
         let still_open = open_slots(node);
-        if let Some((slot, _)) =
+        if let Some(OpenSlot { slot, mark, .. }) =
             self.open_slots.iter().find(|open| self.is_master && !still_open.contains(open))
         {
-            return Some((
-                format!("that slot {slot} is migrating or importing"),
-                "that slot # is migrating or importing",
-            ));
+            let state = if *mark == SlotMark::Migrating { "migrating" } else { "importing" };
+            return Some((format!("that slot {slot} is {state}"), "that slot # is migrating or importing"));
         }
         let Owners { nodes, slots } = &self.owners;
         nodes.iter().find_map(|(owner, epoch)| match node.stray_slot(&slots[owner.index()], *owner) {
@@ -152,8 +158,12 @@ impl SavedView {
     }
 }
 
-fn open_slots(node: &dyn NodeView) -> Vec<(Slot, NodeIx)> {
-    [node.migrating(), node.importing()].concat()
+fn open_slots(node: &dyn NodeView) -> Vec<OpenSlot> {
+    let mut open = Vec::new();
+    for (mark, slots) in [(SlotMark::Migrating, node.migrating()), (SlotMark::Importing, node.importing())] {
+        open.extend(slots.into_iter().map(|(slot, other)| OpenSlot { slot, mark, other }));
+    }
+    open
 }
 
 #[cfg(test)]
@@ -179,6 +189,11 @@ mod tests {
         assert_eq!(violations(SECOND, |view| view.migrating.clear()), 1);
         assert_eq!(violations(SECOND, |view| view.move_slots(1, 2, Epoch(9))), 1);
         assert_eq!(violations(SECOND, |view| view.set_epoch(node(1), Epoch::ZERO)), 1);
+    }
+
+    #[test]
+    fn nc_3_a_restart_keeps_the_direction_of_an_open_slot() {
+        assert_eq!(violations(SECOND, |view| view.importing = std::mem::take(&mut view.migrating)), 1);
     }
 
     #[test]
