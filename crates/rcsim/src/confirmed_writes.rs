@@ -4,6 +4,9 @@ use std::fmt;
 
 use rcsim_observe::Summary;
 use rcsim_protocol::phrases::counted;
+use rcsim_scenario::{Count, LostWrites};
+
+use crate::rerun;
 
 /// A confirmed write was lost, or the run cannot tell whether one was.
 #[derive(Clone, thiserror::Error)]
@@ -20,12 +23,17 @@ impl fmt::Debug for DurabilityError {
 /// Checks that no write is lost for which WAIT returned at least `replicas`. With 0, every acknowledged write counts,
 /// with or without WAIT.
 ///
+/// If the summary is that of a generated case from `strategies::hold`, a loss becomes a missed expectation of the saved
+/// scenario, so `rcsim run` fails on it too.
+///
 /// # Errors
 /// Such a write was lost, or there was none to judge, or the run's losses are unknown, as they are for hosts that write to
 /// server binaries.
 pub fn keeps_confirmed_writes(summary: &Summary, replicas: u32) -> Result<(), DurabilityError> {
     let mut lost = summary.losses.iter().filter(|loss| loss.replicas.unwrap_or(0) >= replicas);
     let Some(first) = lost.next() else { return was_judged(summary, replicas) };
+    let confirmed_by = (replicas > 0).then_some(replicas);
+    rerun::report_missed_expectation(summary, LostWrites { count: Count::NONE, because: None, confirmed_by });
     let wait = first.replicas.map(|count| format!(", for which WAIT returned {count}")).unwrap_or_default();
     let (count, client) = (counted(1 + lost.count(), "write"), summary.names.client(first.client));
     let key = first.key.escape_debug();

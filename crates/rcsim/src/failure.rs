@@ -12,19 +12,21 @@ use rcsim_report::requests::RunRequests;
 use rcsim_report::{Interest, Plain, RunInfo, human, shell};
 use rcsim_scenario::{Scenario, Span, When};
 
-use crate::{Simulation, rerun};
+use crate::{Simulation, foreign_cases, rerun};
 
-/// How many simulations of one test print their report when the test panics. Forks and the shrinking of a state machine
-/// may leave thousands. Of generated cases, only the smallest prints its report.
-const REPORTS_PER_TEST: u32 = 3;
+/// How many simulations of one test print their report when the test panics. Forks may leave thousands. Of the cases of a
+/// property test, only the smallest prints its reports.
+const REPORTS_PER_TEST: usize = 3;
 
 /// A scenario must not end before its last action.
 const AFTER_LAST_ACTION: Span = Span::from_millis(1);
 
 thread_local! {
-    static REPORTS: Cell<u32> = const { Cell::new(0) };
+    static REPORTS: Cell<usize> = const { Cell::new(0) };
     /// The fingerprint of the run whose report is in the message of the present panic, as after `unwrap`.
     static IN_PANIC_MESSAGE: Cell<Option<String>> = const { Cell::new(None) };
+    /// Whether the panic that has not reached the panic hook yet has a report in its message.
+    static HAS_REPORT_IN_MESSAGE: Cell<bool> = const { Cell::new(false) };
 }
 
 /// A case or an assertion that failed. Its text is the report of the run: what happened, the findings with their
@@ -103,6 +105,7 @@ impl fmt::Display for Failure {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         if std::thread::panicking() {
             _ = IN_PANIC_MESSAGE.try_with(|it| it.set(Some(self.summary.fingerprint.clone())));
+            HAS_REPORT_IN_MESSAGE.set(true);
         }
         let (reproduction, binaries) = (self.command.clone(), self.servers.report.clone());
         let about = RunInfo { reproduction, binaries, ..RunInfo::default() };
@@ -191,14 +194,19 @@ impl Simulation {
     }
 }
 
+/// Whether the message of the present panic has a report. The panic hook asks this once.
+pub(crate) fn take_report_in_message() -> bool {
+    HAS_REPORT_IN_MESSAGE.take()
+}
+
 /// Prints the report of a simulation that lives while its test panics.
 pub(crate) fn report_panic(simulation: &Simulation) {
     let take_shown = || IN_PANIC_MESSAGE.try_with(Cell::take).ok().flatten();
     if take_shown() == Some(simulation.fingerprint()) {
         return;
     }
-    let number = REPORTS.get();
-    REPORTS.set(number.saturating_add(1));
+    let kept_reports = if rerun::has_attempt() { None } else { foreign_cases::kept_reports() };
+    let number = kept_reports.unwrap_or_else(|| REPORTS.replace(REPORTS.get().saturating_add(1)));
     let is_shown = number < REPORTS_PER_TEST || rerun::has_attempt();
     // A second panic would abort the process, and with it all other tests.
     let failure = catch_unwind(AssertUnwindSafe(|| {
@@ -208,8 +216,10 @@ pub(crate) fn report_panic(simulation: &Simulation) {
     }));
     // Writing this report has marked it too, although it is in no panic's message.
     take_shown();
+    take_report_in_message();
     match failure {
         Ok(Some(report)) if rerun::has_attempt() => rerun::keep_panic_report(report),
+        Ok(Some(report)) if kept_reports.is_some() => foreign_cases::keep_report(report),
         Ok(Some(report)) => eprintln!("\n{report}\n"),
         Ok(None) | Err(_) => (),
     }

@@ -71,6 +71,7 @@ mod error;
 mod external_clients;
 mod failure;
 mod faults;
+mod foreign_cases;
 mod invariants;
 mod outcome;
 mod programs;

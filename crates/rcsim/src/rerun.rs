@@ -8,10 +8,13 @@ use std::backtrace::Backtrace;
 use std::cell::{Cell, RefCell};
 use std::path::{Path, PathBuf};
 
+use rcsim_observe::Summary;
 use rcsim_report::shell;
-use rcsim_scenario::{Colour, Scenario};
+use rcsim_runner::Options;
+use rcsim_scenario::{Colour, LostWrites, Scenario};
 
 use crate::Failure;
+use crate::failure::UsedServers;
 
 /// The variable with the path of a saved case, which the strategies then give instead of random ones.
 pub(crate) const CASE_VARIABLE: &str = "RCSIM_CASE";
@@ -47,11 +50,24 @@ struct Attempt {
     is_reported: bool,
     /// The report to show otherwise.
     spare_report: Option<String>,
+    /// The last run that has passed `hold`, if this is the smallest case.
+    held_run: Option<HeldRun>,
+}
+
+/// A run that can be repeated with a further expectation.
+#[derive(Clone)]
+#[cfg_attr(not(feature = "proptest"), allow(dead_code, reason = "only strategies hold runs"))]
+struct HeldRun {
+    /// It has the run's seed.
+    scenario: Scenario,
+    fingerprint: String,
 }
 
 #[cfg(feature = "proptest")]
 pub(crate) fn begin_attempt(case: Scenario, inputs: Inputs, is_smallest: bool) {
-    ATTEMPT.set(Some(Attempt { case, inputs, is_smallest, is_reported: false, spare_report: None }));
+    let attempt =
+        Attempt { case, inputs, is_smallest, is_reported: false, spare_report: None, held_run: None };
+    ATTEMPT.set(Some(attempt));
 }
 
 #[cfg(feature = "proptest")]
@@ -100,6 +116,30 @@ pub(crate) fn keep_spare_report(failure: &dyn Fn(String) -> Failure) {
     if lacks_report() {
         keep_report(failure("the test has failed in this run".to_owned()).to_string());
     }
+}
+
+/// Remembers a run that has passed `hold`, for [`report_missed_expectation`].
+#[cfg(feature = "proptest")]
+pub(crate) fn note_held_run(scenario: &Scenario, summary: &Summary) {
+    if lacks_report() {
+        let run = HeldRun { scenario: scenario.clone(), fingerprint: summary.fingerprint.clone() };
+        ATTEMPT.with_borrow_mut(|attempt| attempt.iter_mut().for_each(|it| it.held_run = Some(run.clone())));
+    }
+}
+
+/// Repeats the smallest case with an expectation that a check of the test has found missed in this summary. The saved
+/// scenario then fails on the command line too, and the report explains the finding.
+pub(crate) fn report_missed_expectation(summary: &Summary, expectation: LostWrites) {
+    if !lacks_report() {
+        return;
+    }
+    let run = ATTEMPT.with_borrow(|attempt| attempt.as_ref()?.held_run.clone());
+    let Some(HeldRun { mut scenario, .. }) = run.filter(|run| run.fingerprint == summary.fingerprint) else {
+        return;
+    };
+    scenario.expect.push(expectation.into());
+    let summary = rcsim_runner::run(&scenario, &Options::seeded(summary.seed));
+    keep_report(Failure::new(None, summary, &scenario, UsedServers::default()).to_string());
 }
 
 fn keep_report(report: String) {

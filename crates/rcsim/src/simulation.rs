@@ -12,7 +12,7 @@ use rcsim_scenario::{Action, Argument, Scenario, Span, State, Target};
 use crate::boxed_run::BoxedRun;
 use crate::invariants::Invariants;
 use crate::programs::OwnProgram;
-use crate::{Builder, Error, ForkError, failure, rerun};
+use crate::{Builder, Error, ForkError, failure, foreign_cases, rerun};
 
 /// Reply timeout of [`Simulation::command`].
 const REPLY_LIMIT: Span = Span::from_secs(1);
@@ -77,6 +77,7 @@ impl Simulation {
     }
 
     pub(crate) fn from_run(run: JudgedRun, server_options: Vec<String>) -> Simulation {
+        foreign_cases::watch_panics();
         let names = run.world().scenario().node_names();
         Simulation {
             names,

@@ -14,7 +14,7 @@ use super::random_action::ShrinkingChoices;
 use super::{Family, Settings, Timeline, Topology, settings, swarms, timelines, topologies, workloads};
 use crate::Failure;
 use crate::failure::UsedServers;
-use crate::rerun::keep_spare_report;
+use crate::rerun::{keep_spare_report, note_held_run};
 
 /// More random numbers than any scenario of [`everything`] needs.
 const CHOICES: usize = 512;
@@ -61,6 +61,7 @@ pub fn hold(case: &Case) -> Result<Summary, Failure> {
         return Err(Failure::new(None, summary, &scenario, UsedServers::default()));
     }
     keep_spare_report(&|text| Failure::new(Some(text), summary.clone(), &scenario, UsedServers::default()));
+    note_held_run(&scenario, &summary);
     note_held(&summary);
     Ok(summary)
 }

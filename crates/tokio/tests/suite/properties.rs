@@ -122,6 +122,68 @@ fn a_lost_confirmed_write_shrinks_to_one_fault_and_keeps_its_wait() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn the_saved_case_of_a_lost_confirmed_write_fails_without_the_test() {
+    if role().is_some() {
+        let wait = Some(Wait { replicas: 1, timeout: ms(100).into() });
+        let client = ClientSpec {
+            wait,
+            rate: Rate { count: 10, per: Span::from_secs(1) },
+            ..ClientSpec::named("app")
+        };
+        let cases = cases(vec![client], &[Family::Crash]);
+        let (why, _) = smallest(cases, |case| Ok(rcsim::keeps_confirmed_writes(&hold(&case)?, 1)?));
+        panic!("{why}");
+    }
+    let (_, output) = run_self("lost write");
+    let path = output.split_whitespace().rfind(|word| word.contains(".json")).expect(&output);
+    let text = std::fs::read_to_string(path.trim_matches(['\'', '"'])).expect("the file exists");
+    assert!(text.contains("confirmed-by"), "{text}");
+    let saved = rcsim::parse(&text).expect("a scenario");
+    let summary = rcsim::run(&saved, &Options::seeded(saved.seed.expect("it has its seed")));
+    assert_eq!(summary.verdict, Verdict::Violated);
+}
+
+/// A test with a strategy of its own, which fails in the manner of its role if it runs for at least 70 ms.
+fn fail_with_own_strategy(role: &str) {
+    let config = ProptestConfig {
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    };
+    proptest!(config, |(length_ms in 1..1000_u64)| {
+        let mut cluster = Simulation::builder().build().expect("the default cluster");
+        cluster.run_for(ms(length_ms));
+        let is_short = length_ms < 70;
+        match role {
+            "unwrap" if !is_short => panic!("{}", cluster.failure(format!("too long: {length_ms} ms"))),
+            "smallest returns an error" if length_ms == 70 => prop_assert!(is_short, "an error instead of a panic"),
+            _ => assert!(is_short, "too long: {length_ms} ms"),
+        }
+    });
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_test_with_its_own_strategy_prints_only_the_report_of_its_smallest_case() {
+    if let Some(role) = role() {
+        return fail_with_own_strategy(&role);
+    }
+    let count_reports = |output: &str| output.lines().filter(|line| line.starts_with("fingerprint ")).count();
+    let (passed, output) = run_self("assert");
+    assert!(!passed && count_reports(&output) == 1, "{output}");
+    let (_, after_message) = output.split_once("Test failed: too long: 70 ms").expect(&output);
+    assert!(after_message.contains("the cluster at the time of the panic, 70ms"), "{output}");
+
+    let (_, output) = run_self("unwrap");
+    let (_, after_message) = output.split_once("Test failed: too long: 70 ms").expect(&output);
+    assert_eq!([count_reports(&output), count_reports(after_message)], [1, 1], "{output}");
+
+    let (_, output) = run_self("smallest returns an error");
+    assert!(output.contains("an error instead of a panic") && count_reports(&output) == 0, "{output}");
+}
+
+#[test]
 fn a_summary_has_only_events_as_records_and_keeps_its_judgement_without_them() -> Result<(), rcsim::Error> {
     let mut cluster = Simulation::builder().build()?;
     cluster.crash("n1")?;
