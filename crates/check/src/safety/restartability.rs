@@ -53,7 +53,8 @@ const MANUAL: &str = "\
 After a crash at any instant, a node can load its `nodes.conf` and keeps its ID. The epochs and the last vote in that
 file are at least as high as those of every vote that it gave and every election that it won. If only the process was
 killed, it also gets back the role, the slot owners, their config epochs and the open slots that it last saved, each
-still migrating or importing as before. That part is checked only for simulated nodes, and only if the last save was complete.
+still migrating or importing as before. Of a slot with both marks, only the migrating one is saved. That part is checked
+only for simulated nodes, and only if the last save was complete.
 
 Unless the server itself wrote a bad file ([W-X-24](known-weaknesses.md#W-X-24), [W-X-57](known-weaknesses.md#W-X-57)),
 damage counts as a known weakness only at the first start after a power loss that hit unsynced changes. A forgotten vote

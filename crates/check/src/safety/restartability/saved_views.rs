@@ -158,9 +158,13 @@ impl SavedView {
     }
 }
 
+/// The marks that nodes.conf has room for. Of a slot with both, the file has only the migrating one.
 fn open_slots(node: &dyn NodeView) -> Vec<OpenSlot> {
+    let migrating = node.migrating();
+    let mut importing = node.importing();
+    importing.retain(|(slot, _)| migrating.iter().all(|(other_slot, _)| other_slot != slot));
     let mut open = Vec::new();
-    for (mark, slots) in [(SlotMark::Migrating, node.migrating()), (SlotMark::Importing, node.importing())] {
+    for (mark, slots) in [(SlotMark::Migrating, migrating), (SlotMark::Importing, importing)] {
         open.extend(slots.into_iter().map(|(slot, other)| OpenSlot { slot, mark, other }));
     }
     open
@@ -194,6 +198,23 @@ mod tests {
     #[test]
     fn nc_3_a_restart_keeps_the_direction_of_an_open_slot() {
         assert_eq!(violations(SECOND, |view| view.importing = std::mem::take(&mut view.migrating)), 1);
+    }
+
+    #[test]
+    fn nc_3_of_two_marks_on_a_slot_only_the_migrating_one_must_survive() {
+        for (keeps_migrating, broken) in [(true, 0), (false, 1)] {
+            let mut bench = CheckBench::new(3, 1);
+            bench.world.places[0].node.migrating.insert(Slot::FIRST, node(1));
+            bench.world.places[0].node.importing.insert(Slot::FIRST, node(2));
+            bench.event(0, SAVED);
+            bench.advance(SECOND);
+            bench.crash(0);
+            let view = &mut bench.world.places[0].node;
+            let lost = if keeps_migrating { &mut view.importing } else { &mut view.migrating };
+            lost.clear();
+            bench.restart(0);
+            assert_eq!(bench.broken("S15"), broken, "{keeps_migrating}");
+        }
     }
 
     #[test]
