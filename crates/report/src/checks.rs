@@ -55,16 +55,16 @@ pub struct FailedCheck {
     pub details: String,
 }
 
-/// A file of JUnit with one suite.
+/// A file of JUnit with one suite. It has only the attributes that Jenkins' xUnit plugin allows, which is the strictest
+/// of its readers.
 pub fn junit(suite: &str, checks: &[Check]) -> String {
     let failures = checks.iter().filter(|check| check.failure.is_some()).count();
-    let (suite, mut counts) = (text(suite), format!("tests=\"{}\" failures=\"{failures}\"", checks.len()));
-    if let skipped @ 1.. = checks.iter().filter(|check| check.skipped.is_some()).count() {
-        let _ = write!(counts, " skipped=\"{skipped}\"");
-    }
+    let suite = text(suite);
+    let counts = format!("tests=\"{}\" failures=\"{failures}\" errors=\"0\"", checks.len());
     let mut file = format!(
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  \
-         <testsuite name=\"{suite}\" {counts}>\n"
+         <testsuite name=\"{suite}\" {counts}{}>\n",
+        further_attributes(checks)
     );
     let servers: BTreeSet<&String> = checks.iter().flat_map(|check| &check.servers).gather();
     if !servers.is_empty() {
@@ -75,9 +75,6 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
     }
     for check in checks {
         let _ = write!(file, "    <testcase classname=\"{suite}\" name=\"{}\"", text(&check.name));
-        if let Some(path) = &check.file {
-            let _ = write!(file, " file=\"{}\"", text(path));
-        }
         let Some(FailedCheck { kind, message, details }) = &check.failure else {
             match (&check.skipped, check.output.as_ref().or(check.warning.as_ref())) {
                 (Some(why), _) => {
@@ -102,6 +99,21 @@ pub fn junit(suite: &str, checks: &[Check]) -> String {
     }
     file.push_str("  </testsuite>\n</testsuites>\n");
     file
+}
+
+/// The number of skipped checks, and the file that the checks are about, unless there are several.
+fn further_attributes(checks: &[Check]) -> String {
+    let mut attributes = String::new();
+    if let skipped @ 1.. = checks.iter().filter(|check| check.skipped.is_some()).count() {
+        let _ = write!(attributes, " skipped=\"{skipped}\"");
+    }
+    let mut paths = checks.iter().filter_map(|check| check.file.as_ref());
+    if let Some(path) = paths.next()
+        && paths.all(|other| other == path)
+    {
+        let _ = write!(attributes, " file=\"{}\"", text(path));
+    }
+    attributes
 }
 
 /// A GitHub workflow command for each failure, warning and skipped check, which GitHub shows beside the file.
@@ -162,10 +174,10 @@ mod tests {
         assert_eq!(
             junit("a \"suite\"", &checks()),
             r#"<?xml version="1.0" encoding="UTF-8"?>
-<testsuites tests="2" failures="1">
-  <testsuite name="a &quot;suite&quot;" tests="2" failures="1">
+<testsuites tests="2" failures="1" errors="0">
+  <testsuite name="a &quot;suite&quot;" tests="2" failures="1" errors="0" file="a,b.json">
     <testcase classname="a &quot;suite&quot;" name="seed 1"/>
-    <testcase classname="a &quot;suite&quot;" name="seed 2" file="a,b.json">
+    <testcase classname="a &quot;suite&quot;" name="seed 2">
       <failure type="violated" message="n1 &lt;lost&gt; 5 %">first &amp; last
 \u001b[2J\uffff</failure>
     </testcase>
@@ -190,7 +202,8 @@ mod tests {
     fn what_was_not_judged_is_skipped() {
         let check = [Check { name: "L1".into(), skipped: Some("a < b".into()), ..Check::default() }];
         let file = junit("x", &check);
-        assert!(file.contains(r#"name="x" tests="1" failures="0" skipped="1">"#), "{file}");
+        assert!(file.contains(r#"name="x" tests="1" failures="0" errors="0" skipped="1">"#), "{file}");
+        assert!(file.contains(r#"<testsuites tests="1" failures="0" errors="0">"#), "{file}");
         assert!(file.contains(r#"<skipped message="a &lt; b"/>"#), "{file}");
         assert_eq!(annotations(&check), "::notice title=not judged%3A L1::a < b\n");
     }

@@ -115,7 +115,7 @@ fn continuous_integration_can_show_a_run_a_sweep_and_a_wrong_file() {
     let run = run_text(late, &["--format", "junit"]);
     assert_eq!(run.code, 3);
     for part in [
-        r#"<testsuite name="a &lt;late&gt; one" tests="2" failures="1" skipped="1">"#,
+        r#"<testsuite name="a &lt;late&gt; one" tests="2" failures="1" errors="0" skipped="1""#,
         r#"name="seed 1">"#,
         r#"<failure type="liveness" message="verdict: liveness (exit code 3): "#,
         "rcsim run - --seed 1</failure>",
