@@ -121,10 +121,7 @@ impl Destination {
         scenario: &Scenario,
         write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
     ) -> Result<(), CommandError> {
-        self.write_by(|sink| {
-            let mut sink = program_inputs::secrets(scenario).hidden_from(sink);
-            write(&mut sink).and_then(|()| sink.flush())
-        })
+        self.write_by(|sink| program_inputs::write_without_secrets(scenario, sink, write))
     }
 
     /// A writer for the new contents. Flush it, and then call [`Destination::complete`].

@@ -27,7 +27,7 @@ pub(crate) fn plan(arguments: &PlanArguments, terminal: &Terminal) -> Result<Exi
     let text = rcsim_runner::plan_for(&scenario, seed, &builds.patched)?.to_json();
     let text = format!("{}\n", text.trim_end());
     match out {
-        None => terminal.exact(&text)?,
+        None => terminal.scenario(&text)?,
         Some(out) => out.write(&text)?,
     }
     Ok(Exit::Done)

@@ -146,7 +146,7 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             );
         }
         let write = if is_edn { write_history_edn } else { write_history_lines };
-        history.write_by(|sink| write(sink, &summary))?;
+        history.write_trace(&scenario, &|sink| write(sink, &summary))?;
     }
     if let (Some(page), Some(recording)) = (page, observers.recording) {
         let commands = Commands {
@@ -193,7 +193,9 @@ pub(crate) fn run(arguments: &RunArguments, terminal: &Terminal) -> Result<Exit,
             }
             terminal.exact(&format!("{object}\n"))?;
         }
-        RunFormat::Ndjson => terminal.exactly(|stream| write_ndjson(stream, &summary, &binaries, wall_ms))?,
+        RunFormat::Ndjson => {
+            terminal.trace(&scenario, &|sink| write_ndjson(sink, &summary, &binaries, wall_ms))?
+        }
         RunFormat::Junit | RunFormat::Github => {
             let reproduction = reproduction::of_run(arguments, seed);
             let identities = binaries.binaries.iter().map(rcsim_report::binaries::identity).collect();

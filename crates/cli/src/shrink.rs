@@ -46,7 +46,7 @@ pub(crate) fn shrink(arguments: &ShrinkArguments, terminal: &Terminal) -> Result
         return Ok(Exit::Interrupted);
     };
     match out {
-        None => terminal.exact(&format!("{}\n", small.to_json().trim_end()))?,
+        None => terminal.scenario(&format!("{}\n", small.to_json().trim_end()))?,
         Some(out) => {
             let path = out.path().to_owned();
             out.write(&small.to_json())?;

@@ -274,6 +274,7 @@ pub(crate) fn with_programs(
     scenario.cluster.without = scenario.cluster.without.union(arguments.without.iter().copied().collect());
     arguments.include_bug.iter().for_each(|name| scenario.include_bug(name));
     rcsim_runner::Steering::check(&scenario).map_err(CommandError::Message)?;
+    crate::program_inputs::hide_secrets(&scenario, &[]);
     let seed = arguments.seed.or(scenario.seed).unwrap_or(DEFAULT_SEED);
     Ok((scenario, seed))
 }

@@ -6,6 +6,8 @@
 //! written unchanged, except to a terminal: JSON may contain raw control characters above U+007E, and means the same
 //! with their escapes.
 //!
+//! Both kinds lose the [secrets](outgoing) of the user's programs here.
+//!
 //! At a terminal, text for users is [fitted](rcsim_report::screen) to its width. In a pipe or a file, only reports are
 //! wrapped, and commands stay on one line.
 //!
@@ -19,11 +21,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use anstream::{AutoStream, ColorChoice};
 use anstyle::{AnsiColor, Effects};
 use rcsim_report::escape::{in_line, in_lines};
+use rcsim_report::secrets::outgoing;
 use rcsim_report::{Interest, Paint, Style, screen};
-use rcsim_scenario::{Colour, Diagnostics};
+use rcsim_scenario::{Colour, Diagnostics, Scenario};
 
 use crate::arguments::{Arguments, ColorMode};
 use crate::exit::CommandError;
+use crate::program_inputs;
 
 /// The width of reports that do not go to a terminal, and the least width of any report, in characters.
 const PIPE_WIDTH: usize = 100;
@@ -75,7 +79,7 @@ impl Terminal {
             ColorChoice::Auto => AutoStream::choice(&io::stdout()),
             chosen => chosen,
         };
-        let text = fitted(coloured(text), result_width());
+        let text = fitted(coloured(&outgoing::text(text)), result_width());
         self.write(&mut AutoStream::new(io::stdout().lock(), colour), |stream| {
             stream.write_all(text.as_bytes())
         })
@@ -101,9 +105,23 @@ impl Terminal {
         if self.level.is_some() || result_width().is_some() { width.max(LEAST_WIDTH) } else { usize::MAX }
     }
 
-    /// Prints a result for programs, unchanged.
+    /// Prints a result for programs, unchanged apart from secrets.
     pub(crate) fn exact(&self, text: &str) -> Result<(), CommandError> {
+        self.exactly(|stream| stream.write_all(outgoing::result(text).as_bytes()))
+    }
+
+    /// Prints a scenario. It has nothing that a program has said, and a mask would change its meaning.
+    pub(crate) fn scenario(&self, text: &str) -> Result<(), CommandError> {
         self.exactly(|stream| stream.write_all(text.as_bytes()))
+    }
+
+    /// Prints a trace without the secrets of the scenario's programs.
+    pub(crate) fn trace(
+        &self,
+        scenario: &Scenario,
+        write: &dyn Fn(&mut dyn Write) -> io::Result<()>,
+    ) -> Result<(), CommandError> {
+        self.exactly(|stream| program_inputs::write_without_secrets(scenario, stream, write))
     }
 
     /// Prints a result for programs with a function.
@@ -222,7 +240,7 @@ impl Terminal {
 
     fn beside(&self, text: &str) {
         if !self.silent {
-            let text = fitted(text.to_owned(), error_width());
+            let text = fitted(outgoing::text(text).into_owned(), error_width());
             // If standard error is closed, there is no other way to report it.
             let _ = AutoStream::new(io::stderr().lock(), self.colour).write_all(text.as_bytes());
         }

@@ -169,10 +169,11 @@ impl Recording {
         let binaries: Vec<String> = report.binaries.iter().map(rcsim_report::binaries::identity).collect();
         let programs = rcsim_report::applications::command_lines(&run.summary);
         start["recorded"] = json!({ "again": commands.again, "live": commands.live, "binaries": binaries, "programs": programs });
-        let packets = packets.map_or(Value::Null, |packets| packets.to_json(&seconds(&told)));
+        let mut packets = packets.map_or(Value::Null, |packets| packets.to_json(&seconds(&told)));
         let mut why = answers(&run, told["lines"].as_array().map(Vec::as_slice).unwrap_or_default());
         let secrets = Secrets::of(&run.summary);
         [&mut told, &mut why].into_iter().for_each(|it| rcsim_report::secrets::mask_json(it, &secrets));
+        rcsim_report::secrets::outgoing::json(&mut packets);
         let data = object_of([("start", start), ("why", why), ("packets", packets), ("run", told)]);
         let engine = include_str!("../page/recorded.js");
         page::one_file(&[("engine.js", engine)], &[("run", &to_bytes(&data))], Packing::Quick)

@@ -1,6 +1,7 @@
 //! What pages share: their frame, text from users inside HTML, and colours.
 
 use crate::escape::in_line;
+use crate::secrets::outgoing;
 
 /// The colours of all pages as CSS variables, for light and dark screens.
 pub const COLORS: &str = include_str!("colors.css");
@@ -21,10 +22,11 @@ pub fn document(title: &str, style: &str, content: &str) -> String {
     )
 }
 
-/// Text for an element or a quoted attribute of HTML. Control characters are [escaped](crate::escape).
+/// Text for an element or a quoted attribute of HTML. Control characters are [escaped](crate::escape), and secrets
+/// are masked.
 pub fn text(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len() + 8);
-    for letter in in_line(text).chars() {
+    for letter in in_line(&outgoing::text(text)).chars() {
         match letter {
             '&' => escaped.push_str("&amp;"),
             '<' => escaped.push_str("&lt;"),

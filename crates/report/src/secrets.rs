@@ -1,5 +1,10 @@
 //! Keeps the values that a user's program has inherited out of reports, pages and traces. In a trace each byte becomes `*`,
 //! so all lengths stay valid.
+//!
+//! Code that cuts or rewrites a program's text masks it first, with [`Secrets::of`] its run. Whatever that has missed is
+//! caught by [`outgoing`], through which all output of the command passes.
+
+pub mod outgoing;
 
 use std::io::{self, Write};
 
@@ -23,6 +28,12 @@ impl Secrets {
     /// These values, and the password of each that is a URL, because a client sends only that part.
     pub fn new(mut values: Vec<Vec<u8>>) -> Secrets {
         values.extend(Vec::from_iter(values.iter().filter_map(|value| password_of_url(value))));
+        // Errors and reports quote an output line by line, so a key file never appears in one piece.
+        let lines =
+            values.iter().flat_map(|value| value.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii));
+        let new_lines =
+            lines.filter(|line| line.len() >= DISTINCTIVE_LENGTH && !values.iter().any(|it| it == line));
+        values.extend(Vec::from_iter(new_lines.map(<[u8]>::to_vec)));
         // Programs and findings quote them.
         let long = values.iter().filter(|value| value.len() >= DISTINCTIVE_LENGTH);
         values.extend(Vec::from_iter(long.filter_map(|value| Some(escaped(value)).filter(|it| it != value))));
