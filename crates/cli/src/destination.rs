@@ -115,7 +115,16 @@ impl Destination {
         self.complete()
     }
 
-    /// The same without the secrets of the scenario's programs.
+    /// Writes one of many files, which was opened after [`program_inputs::protect_all_read`].
+    pub(crate) fn write_protected(mut self, bytes: &[u8]) -> Result<(), CommandError> {
+        let mut sink = self.stream()?;
+        sink.write_all(bytes)
+            .and_then(|()| sink.flush())
+            .map_err(|error| cannot_write(&self.path, &error))?;
+        self.replace()
+    }
+
+    /// Writes the contents with a function, and without the secrets of the scenario's programs.
     pub(crate) fn write_trace(
         self,
         scenario: &Scenario,
@@ -138,8 +147,14 @@ impl Destination {
 
     /// Replaces the file by what was written.
     pub(crate) fn complete(self) -> Result<(), CommandError> {
+        if let OutputSink::File { target, draft: Some(_) } = &self.sink {
+            program_inputs::protect_from(target)?;
+        }
+        self.replace()
+    }
+
+    fn replace(self) -> Result<(), CommandError> {
         let OutputSink::File { target, draft: Some(draft) } = self.sink else { return Ok(()) };
-        program_inputs::protect_from(&target)?;
         draft.replace(&target).map_err(|error| cannot_write(&self.path, &error))
     }
 

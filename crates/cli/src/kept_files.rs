@@ -13,7 +13,7 @@ use rcsim_scenario::{ActionKind, Plan, Scenario};
 use crate::destination::{Destination, cannot_write};
 use crate::exit::CommandError;
 use crate::terminal::Terminal;
-use crate::{program_inputs, used_files};
+use crate::{interrupt, program_inputs, used_files};
 
 /// The folder for files outside the working directory.
 const OUTSIDE: &str = "_root";
@@ -58,9 +58,16 @@ impl KeptFiles {
                 contents.insert((disk.host_name().to_owned(), path), bytes);
             }
         }
+        program_inputs::protect_all_read()?;
+        // After a signal that has ended the run, the files are still wanted. A signal from now on is meant for this work.
+        let was_run_interrupted = interrupt::was_pressed();
         let mut applications = run.judgement().applications().to_vec();
         for application in &mut applications {
             for path in std::mem::take(&mut application.discarded_files) {
+                if interrupt::was_pressed() && !was_run_interrupted {
+                    application.discarded_files.push(path);
+                    continue;
+                }
                 let bytes = contents.get(&(application.name.clone(), path.clone()));
                 match bytes.map(|bytes| self.save_file(&application.name, &path, bytes)) {
                     Some(Ok(())) => count += 1,
@@ -83,6 +90,9 @@ impl KeptFiles {
             contents.extend(
                 disk.written().into_iter().map(|(path, bytes)| ((disk.host_name().to_owned(), path), bytes)),
             );
+        }
+        if let Err(CommandError::Message(text)) = program_inputs::protect_all_read() {
+            return terminal.warning(&text);
         }
         for ((host, path), bytes) in contents {
             if let Err(CommandError::Message(text)) = self.save_file(&host, &path, &bytes) {
@@ -109,6 +119,6 @@ impl KeptFiles {
         if used_files::is_same_file(&target, Path::new(path)) {
             used_files::protect(&target, "a file of the program")?;
         }
-        Destination::open(&target)?.write_by(|sink| sink.write_all(bytes))
+        Destination::open(&target)?.write_protected(bytes)
     }
 }

@@ -46,6 +46,14 @@ pub(crate) fn protect_from(output: &Path) -> Result<(), CommandError> {
     }))
 }
 
+/// Protects all files that the programs have read. For many outputs, that is faster than [`protect_from`] for each.
+pub(crate) fn protect_all_read() -> Result<(), CommandError> {
+    protect(&mut launcher().dependencies().iter().filter_map(|it| match it {
+        Dependency::Path(path) => Some(Path::new(path)),
+        _ => None,
+    }))
+}
+
 /// Protects the files of the program whose results are stored at `path`, and warns of what could not be compared.
 pub(crate) fn accept_stored(
     record: &ProgramRecord,

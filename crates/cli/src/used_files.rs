@@ -4,6 +4,7 @@
 //! The later of two calls for the same file fails, so their order does not matter. Both come before the work,
 //! except for the files that a user's program opens.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -13,7 +14,7 @@ use crate::exit::CommandError;
 /// The limit of Linux for the symbolic links in one path.
 const MOST_LINKS: u32 = 40;
 
-static USES: Mutex<Vec<FileUse>> = Mutex::new(Vec::new());
+static USES: Mutex<Uses> = Mutex::new(Uses { by_path: BTreeMap::new(), by_identity: BTreeMap::new() });
 
 /// Keeps outputs away from an input, or from a file or folder that the command only adds to. `role` describes it in the
 /// error, as in "a server binary".
@@ -51,16 +52,54 @@ pub(crate) fn is_descriptor(path: &Path) -> bool {
 }
 
 /// Whether both paths lead to the same existing file, as hard links do.
-#[cfg(unix)]
 pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
-    use std::os::unix::fs::MetadataExt;
-    let identity = |path| fs::metadata(path).ok().map(|file| (file.dev(), file.ino()));
     identity(one).is_some_and(|one| Some(one) == identity(other))
 }
 
+/// The device and the inode.
+#[cfg(unix)]
+type Identity = (u64, u64);
 #[cfg(not(unix))]
-pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
-    one.canonicalize().is_ok_and(|one| Some(one) == other.canonicalize().ok())
+type Identity = PathBuf;
+
+#[cfg(unix)]
+fn identity(path: &Path) -> Option<Identity> {
+    use std::os::unix::fs::MetadataExt;
+    fs::metadata(path).ok().map(|file| (file.dev(), file.ino()))
+}
+
+#[cfg(not(unix))]
+fn identity(path: &Path) -> Option<Identity> {
+    path.canonicalize().ok()
+}
+
+/// They are indexed, because `--keep-files` can have many thousands.
+struct Uses {
+    by_path: BTreeMap<PathBuf, Vec<FileUse>>,
+    /// The resolved paths of the files that existed at their first use.
+    by_identity: BTreeMap<Identity, Vec<PathBuf>>,
+}
+
+impl Uses {
+    /// The uses of the same file, of the folders above it, and of the files below it.
+    fn related<'a>(&'a self, path: &'a Path) -> impl Iterator<Item = &'a FileUse> {
+        let links = identity(path).and_then(|it| self.by_identity.get(&it)).into_iter().flatten();
+        let others =
+            path.ancestors().chain(links.map(PathBuf::as_path)).filter_map(|it| self.by_path.get(it));
+        let below = self.by_path.range(path.to_owned()..).take_while(move |(it, _)| it.starts_with(path));
+        others.chain(below.map(|(_, uses)| uses)).flatten()
+    }
+
+    fn insert(&mut self, new: FileUse) {
+        let same_path = self.by_path.entry(new.resolved.clone()).or_default();
+        if same_path.contains(&new) {
+            return;
+        }
+        if let Some(identity) = identity(&new.resolved) {
+            self.by_identity.entry(identity).or_default().push(new.resolved.clone());
+        }
+        same_path.push(new);
+    }
 }
 
 #[derive(PartialEq)]
@@ -88,7 +127,7 @@ impl FileUse {
 
 fn add(new: FileUse) -> Result<(), CommandError> {
     let mut uses = USES.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(known) = uses.iter().find(|known| known.collides_with(&new)) {
+    if let Some(known) = uses.related(&new.resolved).find(|known| known.collides_with(&new)) {
         let (output, other) = if new.is_replaced { (&new, known) } else { (known, &new) };
         return Err(CommandError::Message(format!(
             "cannot write {}: this command also uses {} as {}; choose another name for the output",
@@ -97,9 +136,7 @@ fn add(new: FileUse) -> Result<(), CommandError> {
             other.role
         )));
     }
-    if !uses.contains(&new) {
-        uses.push(new);
-    }
+    uses.insert(new);
     Ok(())
 }
 
