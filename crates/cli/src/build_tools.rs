@@ -6,6 +6,12 @@ use rcsim_report::shell::quoted;
 
 /// If a program's command line compiles, fails with the line that runs only the result under rcsim.
 pub(crate) fn check(words: &[String]) -> Result<(), String> {
+    if let Some(plugin) = cargo_plugin(words) {
+        return Err(format!(
+            "cargo compiles, which must happen outside the simulation, and `cargo {plugin}` cannot start its programs \
+             inside; use `cargo test` or `cargo run` instead, or `rcsim test --real-time`"
+        ));
+    }
     let own = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
     // The tools start tests in the folder of their package.
     let absolute = |word: String| match std::path::absolute(&word) {
@@ -19,6 +25,24 @@ pub(crate) fn check(words: &[String]) -> Result<(), String> {
         }
         None => Ok(()),
     }
+}
+
+/// The subcommand of cargo, unless it is one that passes its programs to the runner of `--config`. With any other, the
+/// advised line would run them on the real machine.
+fn cargo_plugin(words: &[String]) -> Option<&str> {
+    let (tool, rest) = words.split_first()?;
+    if Path::new(tool).file_name()? != "cargo" {
+        return None;
+    }
+    let mut rest = rest.iter().map(String::as_str);
+    while let Some(word) = rest.next() {
+        if ["--color", "--config", "-C", "-Z"].contains(&word) {
+            rest.next();
+        } else if !word.starts_with(['+', '-']) {
+            return Some(word).filter(|word| !["test", "t", "run", "r", "bench"].contains(word));
+        }
+    }
+    None
 }
 
 fn replacement(own: &[String], words: &[String]) -> Option<String> {
@@ -49,4 +73,22 @@ fn replacement(own: &[String], words: &[String]) -> Option<String> {
         _ => return None,
     };
     Some(whole.trim_end().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_subcommand_that_obeys_the_runner_gets_a_line_to_run() {
+        for (command, has_line) in [
+            ("cargo test nextest", true),
+            ("cargo +stable --color never run", true),
+            ("cargo nextest run", false),
+            ("/bin/cargo -q llvm-cov test", false),
+        ] {
+            let error = check(&Vec::from_iter(command.split(' ').map(str::to_owned))).unwrap_err();
+            assert_eq!(error.contains("runner="), has_line, "{error}");
+        }
+    }
 }

@@ -105,6 +105,7 @@ pub(crate) fn variant(
             replaced.as_ref().is_some_and(|(_, variables)| !variables.iter().all(is_passed));
         common.set.splice(position..position, overrides(program, start(source), replaced));
         common.set.splice(0..0, source.defaults.clone());
+        default_faults::apply_null(&mut common.set, source);
     }
     let (mut scenario, seed) =
         source::with_programs(source, &common, &rcsim_runner::vocabulary(), shown, terminal)?;

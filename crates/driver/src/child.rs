@@ -11,6 +11,8 @@ static RUNNING: Mutex<Vec<u32>> = Mutex::new(Vec::new());
 #[derive(Debug)]
 pub struct ChildProcess {
     child: Option<Child>,
+    #[cfg(unix)]
+    guard: Option<Child>,
     #[cfg(windows)]
     job: Option<std::os::windows::io::OwnedHandle>,
 }
@@ -71,6 +73,8 @@ impl ChildProcess {
             unreachable!("all three streams are pipes")
         };
         let process = ChildProcess {
+            #[cfg(unix)]
+            guard: start_guard(child.id()),
             child: Some(child),
             #[cfg(windows)]
             job,
@@ -97,6 +101,10 @@ impl ChildProcess {
         kill_group(child.id());
         running().retain(|id| *id != child.id());
         let _ = child.kill();
+        #[cfg(unix)]
+        if let Some(mut guard) = self.guard.take() {
+            let _ = guard.wait();
+        }
         #[cfg(windows)]
         drop(self.job.take());
         child.wait().ok()
@@ -111,6 +119,17 @@ impl Drop for ChildProcess {
 
 fn running() -> MutexGuard<'static, Vec<u32>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Starts a shell in the program's group, which kills that group when its input ends. Only this process has the other end
+/// of that pipe, so the programs do not outlive even its SIGKILL. `None` if the system has no shell.
+#[cfg(unix)]
+fn start_guard(leader: u32) -> Option<Child> {
+    let mut command = Command::new("/bin/sh");
+    command.args(["-c", "read -r line; kill -s KILL 0"]).env_clear();
+    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+    std::os::unix::process::CommandExt::process_group(&mut command, leader.cast_signed());
+    command.spawn().ok()
 }
 
 /// Leaves the process a zombie, so that no other group gets its number before its own is killed.

@@ -30,13 +30,20 @@ pub(crate) fn read_open_results(file: &File) -> io::Result<String> {
 
 /// As [`BufRead::read_line`], but refuses a line that is too long.
 pub(crate) fn read_line(reader: &mut impl BufRead, line: &mut String) -> io::Result<usize> {
-    let length = reader.take(LONGEST_LINE as u64).read_line(line)?;
+    let mut bytes = Vec::new();
+    let length = reader.take(LONGEST_LINE as u64).read_until(b'\n', &mut bytes)?;
     if length == LONGEST_LINE {
         let why = format!(
             "a line exceeds the limit of {} MiB, so rcsim did not write this file",
             LONGEST_LINE >> 20
         );
         return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
+    }
+    match str::from_utf8(&bytes) {
+        Ok(text) => line.push_str(text),
+        // A killed process may have stopped within a character. Readers drop a last line that has no line feed.
+        Err(error) if error.error_len().is_none() => line.push_str(&String::from_utf8_lossy(&bytes)),
+        Err(error) => return Err(io::Error::new(io::ErrorKind::InvalidData, error)),
     }
     Ok(length)
 }

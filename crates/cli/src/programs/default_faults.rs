@@ -20,6 +20,7 @@ const FAULT_MS: [u64; 2] = [3_000, 9_000];
 /// The least time from one's end to the next one, which is enough for a full sync.
 const REST_MS: u64 = 18_000;
 const LATEST_FIRST_FAULT_MS: u64 = 8_000;
+const REQUEST_FAULTS: &str = "request-faults";
 const NODE_TIMEOUT: &str = "cluster-node-timeout";
 
 /// Keys of a scenario, with their values.
@@ -51,6 +52,15 @@ pub(super) fn added_to(
         source.defaults.extend(keys);
     }
     Ok(source)
+}
+
+/// Lets `--set request-faults=null` remove that default. A file's own value has to be removed from the file.
+pub(super) fn apply_null(set: &mut Keys, source: &ScenarioSource) {
+    let is_null =
+        set.iter().rfind(|(path, _)| path == REQUEST_FAULTS).is_some_and(|(_, value)| value == "null");
+    if is_null && !source.text.contains(REQUEST_FAULTS) {
+        set.retain(|(path, _)| path != REQUEST_FAULTS);
+    }
 }
 
 /// Whether a program can meet a fault or an operator's command. Scripts before its `start` create the cluster.
@@ -89,7 +99,7 @@ fn measure(
     let mut keys = vec![("nemesis".to_owned(), nemesis.to_string())];
     let requests = run.judgement().applications().iter().flat_map(|it| it.requests.all());
     let writes = requests.filter(|it| it.has_changed_data.unwrap_or(it.keys().next().is_some())).count();
-    keys.extend((writes > 0).then(|| ("request-faults".to_owned(), writes.to_string())));
+    keys.extend((writes > 0).then(|| (REQUEST_FAULTS.to_owned(), writes.to_string())));
     Ok((calm, Some((until, keys))))
 }
 
