@@ -3,8 +3,10 @@
 //! | Module | Contents |
 //! |---|---|
 //! | `runners` | the failed tests in the output of test runners |
+//! | `names` | the file and the suites of a failed test |
 //! | `traces` | exceptions and panics, with their stack traces |
 
+mod names;
 mod runners;
 mod traces;
 
@@ -16,6 +18,8 @@ use std::ops::Range;
 pub struct ProgramFailure {
     /// The test's name, if a runner has printed one.
     pub test: Option<String>,
+    /// Where that test is, as far as its name does not say so.
+    pub address: TestAddress,
     /// The line that says most: `AssertionError: counted twice`.
     pub line: String,
     /// `file:line`, outside of libraries if the trace has such a frame.
@@ -29,6 +33,41 @@ pub struct ProgramFailure {
     pub earlier_messages: Vec<String>,
     /// The lines of the output that it sums up, counted from 0.
     pub span: Range<usize>,
+}
+
+/// What tells a test from others with the same name.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct TestAddress {
+    /// The runner that has printed the failure.
+    pub runner: TestRunner,
+    /// The test's file as it was printed, which may be an absolute path.
+    pub file: Option<String>,
+    /// Its suites and its own name. The cases of a parametrised pytest test have the same one.
+    pub name: String,
+}
+
+/// The formats in which failed tests are recognised.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum TestRunner {
+    /// pytest.
+    Pytest,
+    /// The TAP reporter of `node --test`.
+    Tap,
+    /// The default reporter of `node --test`.
+    NodeSpec,
+    /// Jest.
+    Jest,
+    /// Mocha.
+    Mocha,
+    /// `go test` or `cargo test`, which print no file beside a test's name.
+    Compiled,
+    /// Rust tests that print their panics as they occur: with nextest, with `--nocapture`, or before an abort.
+    Uncaptured,
+    /// unittest, Vitest or JUnit, whose names have the module, the file or the class; or no runner at all.
+    #[default]
+    Other,
 }
 
 /// What kind of failure the text describes.
@@ -65,8 +104,9 @@ impl ProgramFailure {
     pub fn all_in(output: &str) -> Vec<ProgramFailure> {
         let output = without_colours(output);
         let lines = Vec::from_iter(output.lines().map(str::trim_end));
-        let tests = runners::failed_tests(&lines);
+        let mut tests = runners::failed_tests(&lines);
         if !tests.is_empty() {
+            names::complete(&mut tests, &lines);
             return tests;
         }
         Vec::from_iter(traces::last_in(&lines).or_else(|| {
@@ -81,6 +121,12 @@ impl ProgramFailure {
         let output = without_colours(output);
         let lines = Vec::from_iter(output.lines().map(str::trim_end));
         traces::last_assertion_in(&lines)
+    }
+
+    /// The last exception or panic in an output, whichever test it belongs to.
+    pub fn last_exception_in(output: &str) -> Option<ProgramFailure> {
+        let output = without_colours(output);
+        traces::last_in(&Vec::from_iter(output.lines().map(str::trim_end)))
     }
 
     /// Its line, after the earlier messages that may be the failure instead.

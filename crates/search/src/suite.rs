@@ -13,12 +13,14 @@ mod options;
 mod progress;
 mod watch;
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use rcsim_observe::Summary;
 use rcsim_observe::summary::Said;
 use rcsim_scenario::{ActionKind, Scenario};
 
+use options::IN_BAND;
 pub use options::{CommandKind, with_runner_options};
 pub(crate) use progress::marks_failed_test;
 pub use watch::Watch;
@@ -41,6 +43,10 @@ enum Runner {
     Vitest,
     Go,
     Cargo,
+    /// It prints a result for each file, so a file counts as one test.
+    Jest,
+    Mocha,
+    Unittest,
 }
 
 #[derive(Clone, Debug)]
@@ -63,17 +69,24 @@ impl Suite {
         let run = calm.programs.last().filter(|run| run.id == entry.id)?;
         let is_alone = base.expect.is_empty() && of_kind(ActionKind::Check).next().is_none();
         let command = entry.action.program()?.title;
-        (is_alone && run.ended?.status == 0).then(|| Suite::read(&command, kind, &run.output))?
+        let requests = calm.judgement().applications().iter().flat_map(|it| it.requests.all());
+        let requests = Vec::from_iter(requests.filter_map(|it| Some(it.sent_ns..it.ended_ns?)));
+        (is_alone && run.ended?.status == 0).then(|| Suite::read(&command, kind, &run.output, &requests))?
     }
 
-    fn read(command: &str, kind: CommandKind, printed: &[Said]) -> Option<Suite> {
+    /// `requests` has the time of each, in ns.
+    fn read(command: &str, kind: CommandKind, printed: &[Said], requests: &[Range<u64>]) -> Option<Suite> {
         let output = String::from_iter(printed.iter().map(|said| &*said.text));
         // These hold back the results of tests that run side by side.
         let signs = ["--test-concurrency", " workers [", "bringing up nodes"];
         if signs.iter().any(|sign| command.contains(sign) || output.contains(sign)) {
             return None;
         }
-        let (runner, tests) = progress::read(&output, printed)?;
+        let (runner, tests) = progress::read(&output, printed, requests)?;
+        // Jest's output is the same with workers. `npm test` prints the command that it runs.
+        if runner == Runner::Jest && !command.contains(IN_BAND) && !output.contains(IN_BAND) {
+            return None;
+        }
         Some(Suite { runner, tests, output, is_failure_final: kind != CommandKind::Other })
     }
 
@@ -82,8 +95,9 @@ impl Suite {
         let last = self.tests.iter().rposition(|test| test.earliest_ns <= at_ns)?;
         // Between two tests, it is the next one that needs the request. Before the first result, it may set up all.
         let next = self.tests.iter().position(|test| test.printed_ns > at_ns).filter(|next| *next > 0)?;
-        // pytest prints a result before the teardown, which can still fail.
-        let count = last.max(next) + 1 + usize::from(self.runner == Runner::Pytest);
+        // These print a result before the teardown of the test or its class, which can still fail.
+        let has_late_teardown = matches!(self.runner, Runner::Pytest | Runner::Mocha | Runner::Unittest);
+        let count = last.max(next) + 1 + usize::from(has_late_teardown);
         (count < self.tests.len()).then_some(count)
     }
 

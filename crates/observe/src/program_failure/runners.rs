@@ -1,12 +1,9 @@
-//! Reads the failed tests of pytest, unittest, go test, node --test, Vitest, Jest, JUnit and cargo test.
+//! Reads the failed tests of pytest, unittest, go test, node --test, Vitest, Jest, Mocha, JUnit, cargo test and nextest.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::traces::{self, is_own, place_at_start};
-use super::{ProgramFailure, indentation, trimmed};
-
-/// Reads the lines below a test's heading.
-type Reader = fn(&[&str]) -> Option<ProgramFailure>;
+use super::{ProgramFailure, TestRunner, indentation, trimmed};
 
 /// The beginnings of the lines that end the text of a failed test.
 const ENDS: [&str; 7] = ["===", "⎯", "failures:", "Test Suites:", "ℹ ", "# Subtest", "1.."];
@@ -25,29 +22,53 @@ pub(super) fn failed_tests(lines: &[&str]) -> Vec<ProgramFailure> {
     };
     let mut failures = go_tests(lines);
     for at in first..lines.len() {
-        let Some((name, read)) = heading(lines, at) else { continue };
+        let Some((name, runner)) = heading(lines, at) else { continue };
         // Vitest lists the tests that have the same error above it.
         let start = (at + 1..lines.len()).find(|it| !lines[*it].starts_with(" FAIL ")).unwrap_or(lines.len());
         let end = (start..lines.len()).find(is_end).unwrap_or(lines.len());
-        let (test, span) = (Some(name.trim().to_owned()), at..end);
-        failures.extend(read(&lines[start..end]).map(|it| ProgramFailure { test, span, ..it }));
+        let failure = read(runner, &lines[start..end]);
+        failures
+            .extend(failure.map(|it| ProgramFailure { span: at..end, ..of_test(it, name.trim(), runner) }));
     }
     if failures.is_empty() {
         failures.extend(lines.iter().filter_map(|line| pytest_summary(line)));
     }
+    if failures.is_empty() {
+        failures = mocha_tests(lines);
+    }
+    if failures.is_empty() {
+        failures = uncaptured_panics(lines);
+    }
     failures
 }
 
-fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, Reader)> {
+fn of_test(mut failure: ProgramFailure, name: &str, runner: TestRunner) -> ProgramFailure {
+    failure.test = Some(name.to_owned());
+    failure.address.runner = runner;
+    failure
+}
+
+/// Reads the lines below a test's heading.
+fn read(runner: TestRunner, lines: &[&str]) -> Option<ProgramFailure> {
+    match runner {
+        TestRunner::Pytest => pytest(lines),
+        TestRunner::Tap => tap(lines),
+        TestRunner::Jest => first_line_with_frames(lines),
+        _ => traces::last_in(lines),
+    }
+}
+
+fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, TestRunner)> {
     let line = lines[at].trim_start();
     if line.starts_with('_') && line.ends_with('_') && line.contains(char::is_alphanumeric) {
-        return Some((line.trim_matches('_').strip_prefix(' ')?.strip_suffix(' ')?, pytest));
+        return Some((line.trim_matches('_').strip_prefix(' ')?.strip_suffix(' ')?, TestRunner::Pytest));
     }
-    if let Some(rest) = line.strip_prefix("not ok ").filter(|it| !it.contains("# TODO")) {
-        return Some((rest.split_once(" - ")?.1, tap));
+    // A `#` in a name is escaped, so only a directive has a space before it.
+    if let Some(rest) = line.strip_prefix("not ok ").filter(|it| !it.contains(" # TODO")) {
+        return Some((rest.split_once(" - ")?.1, TestRunner::Tap));
     }
     if let Some(name) = lines[at].strip_prefix("  ● ").filter(|it| *it != "Console") {
-        return Some((name, jest));
+        return Some((name, TestRunner::Jest));
     }
     let is_below_rule = at > 0 && lines[at - 1].starts_with("======");
     let unittest = line.strip_prefix("FAIL: ").or(line.strip_prefix("ERROR: ")).filter(|_| is_below_rule);
@@ -64,7 +85,11 @@ fn heading<'a>(lines: &[&'a str], at: usize) -> Option<(&'a str, Reader)> {
         numbered.map(|it| it.1).or(line.strip_prefix("JUnit Jupiter:"))
     };
     let vitest = lines[at].strip_prefix(" FAIL  ");
-    Some((unittest.or(vitest).or_else(node).or_else(cargo).or_else(maven).or_else(junit)?, traces::last_in))
+    let whole_name = unittest.or(vitest).or_else(maven).or_else(junit);
+    whole_name
+        .map(|name| (name, TestRunner::Other))
+        .or_else(|| Some((node()?, TestRunner::NodeSpec)))
+        .or_else(|| Some((cargo()?, TestRunner::Compiled)))
 }
 
 fn pytest(lines: &[&str]) -> Option<ProgramFailure> {
@@ -94,12 +119,56 @@ fn pytest(lines: &[&str]) -> Option<ProgramFailure> {
 fn pytest_summary(line: &str) -> Option<ProgramFailure> {
     let rest = line.strip_prefix("FAILED ")?.split_once(".py::")?.1;
     let (test, message) = rest.split_once(" - ").unwrap_or((rest, line));
-    Some(ProgramFailure { test: Some(test.replace("::", ".")), ..ProgramFailure::saying(message) })
+    Some(of_test(ProgramFailure::saying(message), &test.replace("::", "."), TestRunner::Pytest))
 }
 
-fn jest(lines: &[&str]) -> Option<ProgramFailure> {
+fn first_line_with_frames(lines: &[&str]) -> Option<ProgramFailure> {
     let at = lines.iter().position(|it| !it.is_empty())?;
     Some(traces::with_frames(lines[at], lines, at))
+}
+
+/// Mocha numbers its failures below its totals. A heading has one line for each suite, and ends with a colon.
+fn mocha_tests(lines: &[&str]) -> Vec<ProgramFailure> {
+    let is_total = |line: &&str| {
+        let count = line.strip_prefix("  ").and_then(|it| it.strip_suffix(" failing"));
+        count.is_some_and(|it| it.parse::<u32>().is_ok())
+    };
+    let mut starts = Vec::new();
+    for (at, line) in lines.iter().enumerate().skip_while(|(_, line)| !is_total(line)) {
+        if line.starts_with(&format!("  {}) ", starts.len() + 1)) {
+            starts.push(at);
+        }
+    }
+    let failure = |(number, &start): (usize, &usize)| {
+        let end = starts.get(number + 1).copied().unwrap_or(lines.len());
+        let last = (start..end).find(|at| lines[*at].ends_with(':'))?;
+        let heading = trimmed(&mut lines[start..=last].iter().copied()).join(" > ");
+        let name = heading.split_once(") ")?.1.strip_suffix(':')?;
+        let failure = first_line_with_frames(&lines[last + 1..end])?;
+        Some(ProgramFailure { span: start..end, ..of_test(failure, name, TestRunner::Mocha) })
+    };
+    starts.iter().enumerate().filter_map(failure).collect()
+}
+
+/// All panics, if one is in a test. Rust names the thread of a test after it.
+fn uncaptured_panics(lines: &[&str]) -> Vec<ProgramFailure> {
+    let tests = BTreeSet::from_iter(lines.iter().filter_map(|line| {
+        let (name, result) = line.trim_start().strip_prefix("test ")?.split_once(" ...")?;
+        (result != " ok").then_some(name)
+    }));
+    let mut failures = Vec::new();
+    for at in 0..lines.len() {
+        // The runtime's own panic only says that a clean-up has panicked too.
+        let Some(panic) = traces::rust(lines, at).filter(|it| !it.line.starts_with("panic in a destructor"))
+        else {
+            continue;
+        };
+        failures.push(match lines[at].split('\'').nth(1).filter(|thread| tests.contains(thread)) {
+            Some(test) => of_test(panic, test, TestRunner::Uncaptured),
+            None => panic,
+        });
+    }
+    if failures.iter().any(|it| it.test.is_some()) { failures } else { Vec::new() }
 }
 
 /// The YAML below a test, as Node.js writes it.
@@ -152,7 +221,7 @@ fn go_tests(lines: &[&str]) -> Vec<ProgramFailure> {
             }
             None => ProgramFailure::saying(lines[result]),
         };
-        Some(ProgramFailure { test: Some(name.to_owned()), ..failure })
+        Some(of_test(failure, name, TestRunner::Compiled))
     };
     failed.iter().filter_map(failure).collect()
 }

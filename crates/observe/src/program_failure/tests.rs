@@ -156,3 +156,75 @@ fn a_log_line_after_the_error_of_a_go_test_does_not_hide_it() {
     let output = "--- FAIL: TestA (0.00s)\n    a_test.go:16: credited twice\n    a_test.go:17: cleaning up\n";
     assert_eq!(ProgramFailure::all_in(output)[0].quote(), "credited twice / cleaning up");
 }
+
+const MOCHA: &str = "  shop
+    1) saves
+
+  0 passing (9ms)
+  2 failing
+
+  1) saves:
+     Error: lost
+      at send (/a/node_modules/b.js:3:6)
+
+  2) shop
+       cart
+         [x] adds once:
+
+      AssertionError [ERR_ASSERTION]: twice
+      at exports.check (t/help.js:1:43)
+      at Context.<anonymous> (t/a.js:2:14)
+      at process.processImmediate (node:internal/timers:483:21)
+";
+
+#[test]
+fn each_failed_test_of_mocha_is_found() {
+    let second = "shop > cart > [x] adds once|AssertionError [ERR_ASSERTION]: twice|t/help.js:1|true";
+    check(MOCHA, &["saves|Error: lost|/a/node_modules/b.js:3|false", second]);
+}
+
+#[test]
+fn only_a_directive_of_tap_excuses_a_failed_test() {
+    let output = "not ok 1 - a \\# TODO\n  ---\n  error: 'no'\nnot ok 2 - b # TODO\n  ---\n  error: 'no'";
+    check(output, &["a \\# TODO|no||false"]);
+}
+
+#[test]
+fn a_test_has_its_own_file_and_suites_although_it_fails_in_a_helper() {
+    let pytest = "___ ERROR at teardown of T.test_a[x - y] ___\nhelp.py:5: in f\nE   assert 0\n\
+        ___ T.test_a[1] ___\nhelp.py:5: in f\nE   assert 0\n___ T.test_a ___\nhelp.py:5: in f\nE   assert 0\n\
+        === short test summary info ===\nFAILED t/a.py::T::test_a[1] - assert 0\nFAILED t/b.py::T::test_a\n\
+        ERROR t/c.py::T::test_a[x - y] - assert 0";
+    let tap = "# Subtest: other\nok 1 - other\n# Subtest: shop\n    # Subtest: first\n    ok 1 - first\n    \
+        # Subtest: [x] a\n    not ok 2 - [x] a\n      ---\n      location: '/p/a.js:3:7'\n      error: 'no'\n      \
+        stack: |-\n        f (/p/help.js:1:4)";
+    let spec = "✖ failing tests:\n\ntest at t/a.js:3:7\n✖ a (1ms)\n  Error: no\n      at f (/p/help.js:1:4)";
+    let jest = "FAIL ./a.js\nFAIL t/b.js (5.1 s)\n  ● shop › a\n\n    no\n\n      at f (help.js:3:1)";
+    for (output, expected) in [
+        (pytest, &["t/c.py|T.test_a", "t/a.py|T.test_a", "t/b.py|T.test_a"][..]),
+        ("FAILED t/a.py::T::test_a[1] - assert 0", &["t/a.py|T.test_a"]),
+        (tap, &["/p/a.js|shop > [x] a"]),
+        (spec, &["t/a.js|a"]),
+        (jest, &["t/b.js|shop › a"]),
+        (MOCHA, &["|saves", "t/a.js|shop > cart > [x] adds once"]),
+        ("--- FAIL: TestA (0.00s)\n    a_test.go:16: no", &["a_test.go|TestA"]),
+        ("---- a stdout ----\nthread 'a' panicked at tests/b.rs:3:5:\nno", &["tests/b.rs|a"]),
+        (" FAIL  b.ts > a\nError: no\n ❯ help.ts:2:34", &["|b.ts > a"]),
+    ] {
+        let addresses = ProgramFailure::all_in(output).into_iter().map(|it| it.address);
+        let found =
+            Vec::from_iter(addresses.map(|it| format!("{}|{}", it.file.unwrap_or_default(), it.name)));
+        assert_eq!(found, expected, "{output}");
+    }
+}
+
+#[test]
+fn a_panic_that_is_printed_at_once_has_its_test_and_an_abort_does_not_hide_it() {
+    let aborted = "test a ... \nthread 'a' (7) panicked at a.rs:7:5:\nfirst\n\nthread 'a' (7) panicked at a.rs:9:5:\n\
+        assertion failed: x\n\nthread 'a' (7) panicked at library/core/src/panicking.rs:233:5:\n\
+        panic in a destructor during cleanup";
+    check(aborted, &["a|first|a.rs:7|false", "a|assertion failed: x|a.rs:9|true"]);
+    let nextest =
+        "    test m::b ... FAILED\n\n    thread 'm::b' panicked at src/lib.rs:3:5:\n    no\n\nerror: failed";
+    check(nextest, &["m::b|no|src/lib.rs:3|false"]);
+}

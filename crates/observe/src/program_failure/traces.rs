@@ -145,7 +145,7 @@ fn python(lines: &[&str]) -> Option<ProgramFailure> {
     Some(ProgramFailure { place, details, span: start..at + 1, ..ProgramFailure::saying(lines[at]) })
 }
 
-fn rust(lines: &[&str], at: usize) -> Option<ProgramFailure> {
+pub(super) fn rust(lines: &[&str], at: usize) -> Option<ProgramFailure> {
     // nextest indents what a test has printed.
     let place =
         place_at_start(lines[at].trim_start().strip_prefix("thread '")?.split_once(" panicked at ")?.1);

@@ -1,11 +1,14 @@
 //! The options that make a test runner print each result at once, and stop at its first failure.
 
+/// The option with which Jest runs one file after the other.
+pub(super) const IN_BAND: &str = "--runInBand";
+
 /// What is known of a command from its words.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CommandKind {
-    /// A test runner, as it was typed.
+    /// A test runner that runs the same tests as it was typed to.
     Runner,
-    /// A test runner that has got further options.
+    /// A test runner that has got further options, so that it may stop at a failure.
     RunnerWithAddedOptions,
     /// A script, `npm test`, or any other program.
     Other,
@@ -31,6 +34,15 @@ pub fn with_runner_options(
         ["vitest", ..] | ["npx", "vitest", ..] if !names.contains(&"--") => {
             (words.len(), &[("--reporter=verbose", &["--reporter"]), ("--bail=1", &["--bail"])])
         }
+        // With `--bail`, Jest would exit although the program hangs.
+        ["jest", ..] | ["npx", "jest", ..] if !names.contains(&"--") => {
+            (words.len(), &[(IN_BAND, &[IN_BAND, "-i", "--maxWorkers", "-w"])])
+        }
+        // With `--bail`, it would skip the hooks that close the clients of later files, and so seem to hang.
+        ["mocha", ..] | ["npx", "mocha", ..] => (words.len(), &[]),
+        _ if names.windows(2).any(|pair| pair == ["-m", "unittest"]) => {
+            (words.len(), &[("-v", &["-v", "--verbose", "-q", "--quiet"]), ("-f", &["-f", "--failfast"])])
+        }
         ["node", ..] if names.contains(&"--test") && variables.iter().all(|it| it != "NODE_OPTIONS") => {
             (1, &[("--test-reporter=tap", &["--test-reporter"])])
         }
@@ -41,9 +53,10 @@ pub fn with_runner_options(
     };
     let is_given = |start: &&str| words.iter().any(|word| word.starts_with(start));
     let missing = options.iter().filter(|(_, rivals)| !rivals.iter().any(is_given));
+    let added = Vec::from_iter(missing.map(|(option, _)| (*option).to_owned()));
+    let is_unchanged = added.iter().all(|option| option == IN_BAND);
+    let kind = if is_unchanged { CommandKind::Runner } else { CommandKind::RunnerWithAddedOptions };
     let mut all = words.to_vec();
-    all.splice(position..position, missing.map(|(option, _)| (*option).to_owned()));
-    let kind =
-        if all.len() > words.len() { CommandKind::RunnerWithAddedOptions } else { CommandKind::Runner };
+    all.splice(position..position, added);
     (all, kind)
 }

@@ -1,6 +1,7 @@
 //! Reads the results that a test runner prints while it runs.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use rcsim_observe::program_failure::without_colours;
 use rcsim_observe::summary::Said;
@@ -41,15 +42,17 @@ struct Line {
 }
 
 /// The output of the run without faults.
-struct Transcript {
+struct Transcript<'a> {
+    /// From the sending of each request to its end, in ns.
+    requests: &'a [Range<u64>],
     lines: Vec<Line>,
     /// For each write, the bytes up to its end, and its time in ns.
     times: Vec<(usize, u64)>,
 }
 
 /// `None` unless exactly one runner has printed results, and all are passes.
-pub(super) fn read(output: &str, printed: &[Said]) -> Option<(Runner, Vec<Test>)> {
-    let mut all = Transcript { lines: Vec::new(), times: Vec::new() };
+pub(super) fn read(output: &str, printed: &[Said], requests: &[Range<u64>]) -> Option<(Runner, Vec<Test>)> {
+    let mut all = Transcript { requests, lines: Vec::new(), times: Vec::new() };
     for said in printed {
         all.times.push((all.times.last().map_or(0, |it| it.0) + said.text.len(), said.at_ns));
     }
@@ -63,6 +66,9 @@ pub(super) fn read(output: &str, printed: &[Said]) -> Option<(Runner, Vec<Test>)
         (Runner::Vitest, all.javascript(Runner::Vitest)),
         (Runner::Go, all.go()),
         (Runner::Cargo, all.cargo()),
+        (Runner::Jest, all.jest()),
+        (Runner::Mocha, all.mocha()),
+        (Runner::Unittest, all.unittest()),
     ];
     let mut found =
         readings.into_iter().filter_map(|(runner, tests)| Some((runner, tests.filter(|it| !it.is_empty())?)));
@@ -78,7 +84,7 @@ impl Runner {
                     pytest_totals(line)?.iter().any(|(_, what)| PYTEST_TOTALS[..3].contains(what));
                 has_failed.then_some(Mark::Failed)
             }
-            Runner::Node if bare.starts_with("not ok ") && !bare.contains("# TODO") => Some(Mark::Failed),
+            Runner::Node if bare.starts_with("not ok ") && !bare.contains(" # TODO") => Some(Mark::Failed),
             Runner::Node => {
                 Some(Mark::Passed(bare.trim_start_matches("not ").strip_prefix("ok ")?.split_once(" - ")?.1))
             }
@@ -93,11 +99,18 @@ impl Runner {
                 .map(Mark::Passed),
             Runner::Cargo if line.ends_with("FAILED") => Some(Mark::Failed),
             Runner::Cargo => line.strip_prefix("test ")?.strip_suffix(" ... ok").map(Mark::Passed),
+            Runner::Jest if bare.starts_with("FAIL ") => Some(Mark::Failed),
+            Runner::Jest => Some(Mark::Passed(without_duration(bare.strip_prefix("PASS ")?, " s)"))),
+            Runner::Mocha => mocha_mark(line.strip_prefix("  ")?.trim_start()),
+            Runner::Unittest if line.ends_with(" ... FAIL") || line.ends_with(" ... ERROR") => {
+                Some(Mark::Failed)
+            }
+            Runner::Unittest => line.strip_suffix(" ... ok").map(Mark::Passed),
         }
     }
 }
 
-impl Transcript {
+impl Transcript<'_> {
     /// When the byte at this position was printed.
     fn time_of(&self, position: usize) -> u64 {
         self.times[self.times.partition_point(|(end, _)| *end <= position)].1
@@ -156,6 +169,51 @@ impl Transcript {
             .then_some(tests)
     }
 
+    /// The number in the only line that has these words around it.
+    fn total(&self, before: &str, after: &str) -> Option<usize> {
+        let number = |line: &Line| line.text.strip_prefix(before)?.split_once(after)?.0.parse().ok();
+        let mut totals = self.lines.iter().filter_map(number);
+        let total = totals.next();
+        if totals.next().is_none() { total } else { None }
+    }
+
+    /// Whether a request was sent and answered within this time. Results that a worker has held back come all at once.
+    fn has_request_in(&self, time_ns: &Range<u64>) -> bool {
+        self.requests.iter().any(|it| time_ns.start <= it.start && it.start < it.end && it.end <= time_ns.end)
+    }
+
+    fn jest(&self) -> Option<Vec<Test>> {
+        let results = self.results(Runner::Jest)?;
+        let totals = self.lines.iter().find_map(|it| it.text.strip_prefix("Test Suites: "))?;
+        let passed = totals.split(", ").find_map(|part| part.strip_suffix(" passed"))?;
+        (passed.parse() == Ok(results.len())).then(|| one_after_the_other(results))
+    }
+
+    fn mocha(&self) -> Option<Vec<Test>> {
+        let results = self.results(Runner::Mocha)?;
+        // Two results in adjacent lines of a `describe` are from one file, and so from one worker.
+        let is_live = |pair: &[(usize, Test)]| {
+            let [(line, first), (next_line, second)] = pair else { return false };
+            *next_line == line + 1
+                && self.lines[*line].text.starts_with("    ")
+                && self.lines[*next_line].text.starts_with("    ")
+                && self.has_request_in(&(first.printed_ns..second.printed_ns))
+        };
+        let is_complete = self.total("  ", " passing (")? == results.len();
+        (is_complete && results.windows(2).any(is_live)).then(|| one_after_the_other(results))
+    }
+
+    /// It prints a test's name first, and its result later.
+    fn unittest(&self) -> Option<Vec<Test>> {
+        let results = self.results(Runner::Unittest)?;
+        let is_other =
+            |line: &&Line| line.text.contains(" ... skipped") || line.text.ends_with(" ... expected failure");
+        let is_complete =
+            self.total("Ran ", " test")? == results.len() + self.lines.iter().filter(is_other).count();
+        let is_live = results.iter().any(|(_, it)| self.has_request_in(&(it.earliest_ns..it.printed_ns)));
+        (is_complete && is_live).then(|| one_after_the_other(results))
+    }
+
     fn go(&self) -> Option<Vec<Test>> {
         let mut starts = BTreeMap::new();
         for line in self.lines.iter().rev() {
@@ -172,8 +230,14 @@ impl Transcript {
 
     /// These runners print a result a little late, and with its duration. `None` if the durations overlap.
     fn javascript(&self, runner: Runner) -> Option<Vec<Test>> {
-        // Vitest collects results for 100 ms, and rounds their durations.
-        let (lag_ns, rounding_ns) = if runner == Runner::Vitest { (110 * MS, MS) } else { (MS, 0) };
+        // Vitest collects results for 100 ms, since version 5 in two places in turn, and rounds their durations.
+        let is_recent = self.total(" RUN  v", ".").is_some_and(|major| major >= 5);
+        let lag_ns = match runner {
+            Runner::Vitest if is_recent => 210 * MS,
+            Runner::Vitest => 110 * MS,
+            _ => MS,
+        };
+        let rounding_ns = if runner == Runner::Vitest { MS } else { 0 };
         // The times of the last two groups of results, the earliest end of their tests, and the last one's indentation.
         let (mut groups_ns, mut busy_ns, mut last_depth, mut tests) = ([0, 0], 0, 0, Vec::new());
         for (at, mut test) in self.results(runner)? {
@@ -205,16 +269,38 @@ impl Transcript {
     }
 }
 
-/// Whether a runner prints this line as soon as a test has failed. pytest and unittest print its traceback only at the end.
+/// Whether a runner prints this line as soon as a test has failed. pytest, unittest and Mocha print its traceback only at the end.
 pub(crate) fn marks_failed_test(line: &str) -> bool {
     let (line, letters) = pytest_progress(line);
     letters.ends_with('F') && letters.bytes().all(|letter| b".sxXF".contains(&letter))
         || line.contains(".py::") && line.ends_with(" FAILED")
-        || line.ends_with(" ... FAIL")
-        || line.ends_with(" ... ERROR")
-        || [Runner::Node, Runner::Go, Runner::Cargo]
+        || [Runner::Node, Runner::Go, Runner::Cargo, Runner::Mocha, Runner::Unittest]
             .iter()
             .any(|runner| runner.mark(line) == Some(Mark::Failed))
+}
+
+/// The tests of a runner that begins each when it has printed the result of the one before.
+fn one_after_the_other(results: Vec<(usize, Test)>) -> Vec<Test> {
+    let mut previous_ns = 0;
+    let with_beginning = |(_, test): (usize, Test)| Test {
+        earliest_ns: std::mem::replace(&mut previous_ns, test.printed_ns),
+        ..test
+    };
+    results.into_iter().map(with_beginning).collect()
+}
+
+/// Mocha numbers its failed tests.
+fn mocha_mark(text: &str) -> Option<Mark<'_>> {
+    if text.split_once(") ").is_some_and(|(number, _)| number.parse::<u32>().is_ok()) {
+        return Some(Mark::Failed);
+    }
+    Some(Mark::Passed(without_duration(text.strip_prefix(['✔', '✓'])?, "ms)")))
+}
+
+/// Only a slow test has its duration in parentheses, and a fault can make it slow.
+fn without_duration<'a>(text: &'a str, end: &str) -> &'a str {
+    let parts = text.strip_suffix(end).and_then(|it| it.rsplit_once(" ("));
+    parts.filter(|(_, number)| number.parse::<f64>().is_ok()).map_or(text, |(name, _)| name).trim()
 }
 
 /// A line such as `a.py .F [ 50%]` without its percentage, and the part of it after the file's name.

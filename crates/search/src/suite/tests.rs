@@ -2,15 +2,16 @@
 
 use super::*;
 
-/// A `|` separates writes, which are this many ms apart.
+/// A `|` separates writes, which are this many ms apart. There is a request between each two of them.
 fn suite(output: &str, gap_ms: u64) -> Option<Arc<Suite>> {
+    let requests = Vec::from_iter((0..9).map(|at| at * gap_ms * 1_000_000).map(|ns| ns + 1..ns + 2));
     let said = |(text, at): (&str, u64)| Said {
         at_ns: at * gap_ms * 1_000_000,
         is_error: false,
         text: text.to_owned(),
     };
-    Suite::read("tests", CommandKind::Runner, &Vec::from_iter(output.split('|').zip(0..).map(said)))
-        .map(Arc::new)
+    let printed = Vec::from_iter(output.split('|').zip(0..).map(said));
+    Suite::read("tests", CommandKind::Runner, &printed, &requests).map(Arc::new)
 }
 
 /// The number of writes after which a run ends that has its fault in the second of these seconds, and its status.
@@ -44,6 +45,29 @@ fn a_run_passes_with_the_test_of_its_request_but_not_if_that_fails() {
         assert_eq!(end(&calm, &calm.replace(pass, failure)), failed_end, "{calm}");
         assert_eq!(end(&calm, &calm.replace(pass, "|unreadable")), None, "{calm}");
     }
+}
+
+#[test]
+fn a_run_of_jest_ends_with_its_file_and_one_of_mocha_or_unittest_after_the_teardown() {
+    let jest =
+        format!("> jest --runInBand\n{}Test Suites: 1 skipped, 4 passed, 5 total\n", four("|PASS @.js\n"));
+    let mocha = format!("  shop\n{}\n  4 passing (4s)\n", four("|    ✔ @\n"));
+    let unittest = four("@ (m.T.@) ... |ok\n") + "e (m.T.e) ... skipped 'no'\nRan 5 tests in 4.0s\n";
+    for (calm, pass, slow, failure, writes) in [
+        (&jest, "PASS b.js", "PASS b.js (8.1 s)", "FAIL b.js", 3),
+        (&mocha, "✔ b", "✔ b (900ms)", "✔ b\n    1) \"after each\" hook", 4),
+        (&unittest, "b) ... |ok", "b) ... |ok", "b) ... |ok\ntearDownClass (m.T) ... ERROR", 4),
+    ] {
+        assert_eq!(end(calm, &calm.replace(pass, slow)), Some((writes, 0)), "{calm}");
+        assert_eq!(end(calm, &calm.replace(pass, failure)), None, "{calm}");
+        assert_eq!(end(calm, &calm.replace(pass, "|unreadable")), None, "{calm}");
+    }
+}
+
+#[test]
+fn vitest_5_may_print_a_result_later_than_its_predecessors() {
+    let output = |version| format!(" RUN  v{version} /p\n{}", "| ✓ a 0ms\n|| ✓ b 0ms\n| ✓ c 290ms\n");
+    assert_eq!(["4.1.0", "5.1.2"].map(|version| suite(&output(version), 100).is_some()), [false, true]);
 }
 
 #[test]
@@ -87,6 +111,10 @@ fn output_that_leaves_a_doubt_is_no_suite() {
         "2 workers [2 items]\n|.|.\n2 passed in 1.00s\n".to_owned(),
         "t.py |printed\n...\n.|.\n2 passed in 1.00s\n".to_owned(),
         "PASS\n".to_owned(),
+        four("|PASS @.js\n") + "Test Suites: 4 passed, 4 total\n",
+        four("|  @\n    ✔ one\n    ✔ two\n") + "  8 passing (2s)\n",
+        four("|    ✔ @\n") + "  5 passing (2s)\n",
+        four("|@ (m.T.@) ... ok\n") + "Ran 4 tests in 2.0s\n",
     ] {
         assert!(suite(&output, 500).is_none(), "{output}");
     }
@@ -100,6 +128,10 @@ fn a_runner_gets_only_the_options_that_it_lacks() {
         ("npx vitest run", "npx vitest run --reporter=verbose --bail=1"),
         ("node --test", "node --test-reporter=tap --test"),
         ("./queue.test -test.v=true", "./queue.test -test.failfast -test.v=true"),
+        ("npx jest t", "npx jest t --runInBand"),
+        ("jest --maxWorkers=2", "jest --maxWorkers=2"),
+        ("node_modules/.bin/mocha a.js", "node_modules/.bin/mocha a.js"),
+        ("python -m unittest discover -v", "python -m unittest discover -v -f"),
         ("./check.sh pytest", "./check.sh pytest"),
         ("npm run pytest", "npm run pytest"),
     ] {
