@@ -3,6 +3,8 @@
 
 measure-search.py RCSIM              suites of 10 and 100 tests; needs pytest and redis-py
 measure-search.py RCSIM --real-time  the suite of 10 tests, also through real ports
+measure-search.py RCSIM --budget     the suite of 100 tests with a budget of 10 s
+measure-search.py RCSIM --node DIR   suites of 100 tests; DIR is a node_modules with Jest, Mocha and ioredis
 measure-search.py RCSIM COMMAND...   each quoted command with and without branches, whose reports must agree
 """
 
@@ -29,6 +31,18 @@ def test_{0}(redis):
     redis.set("{0}", "1")
     assert redis.get("{0}") == b"1"
 """
+NODE_HEAD = """
+const assert = require("node:assert");
+const redis = new (require("ioredis").Cluster)([{ host: "n1", port: 6379 }]);
+describe("keys", () => {
+  (globalThis.afterAll ?? after)(() => redis.disconnect());
+"""
+NODE_TEST = """
+  it("{0}", async () => {{
+    await redis.set("{0}", "1");
+    assert.equal(await redis.get("{0}"), "1");
+  }});
+"""
 
 
 class Cost(NamedTuple):
@@ -47,7 +61,7 @@ def measure(words: list[str], folder: str = ".") -> Cost:
 
     processor, wall = used(), time.monotonic()
     ended = subprocess.run(words, cwd=folder, capture_output=True, text=True, check=False)
-    if ended.returncode not in (0, 1, 5):
+    if ended.returncode not in (0, 1, 5, 6):
         sys.exit(f"{shlex.join(words)}: exit code {ended.returncode}\n{ended.stderr}")
     return Cost(used() - processor, time.monotonic() - wall, json.loads(ended.stdout))
 
@@ -65,18 +79,27 @@ def compare_branches(search: list[str], commands: list[str]) -> None:
     print(f"in all: {forked_s:.1f} s against {anew_s:.1f} s, {forked_s / anew_s:.2f}")
 
 
+def key_names(count: int) -> list[str]:
+    """Keys have no digits, so that each test has kinds of its own."""
+    return [str(number).translate(str.maketrans("0123456789", "ghijklmnop")) for number in range(count)]
+
+
+def plain_run(rcsim: str, arguments: list[str], folder: str) -> Cost:
+    """Runs a suite once, without faults."""
+    Path(folder, "quiet.json").write_text('{"name": "quiet", "end": "timeline"}')
+    return measure([rcsim, "run", "quiet.json", "--format", "json", *arguments], folder)
+
+
 def write_suite(folder: str, tests: int) -> list[str]:
-    """Returns its arguments. Keys have no digits, so that each test has kinds of its own."""
-    names = (str(number).translate(str.maketrans("0123456789", "ghijklmnop")) for number in range(tests))
-    Path(folder, f"test_{tests}.py").write_text(HEAD + "".join(map(TEST.format, names)))
+    """Returns its arguments."""
+    Path(folder, f"test_{tests}.py").write_text(HEAD + "".join(map(TEST.format, key_names(tests))))
     return ["--port", "17000", "--", sys.executable, "-m", "pytest", f"test_{tests}.py"]
 
 
 def compare_suites(search: list[str], folder: str) -> None:
     """Shows how a search grows with its tests."""
     small, large = (measure([*search, *write_suite(folder, tests)], folder) for tests in (10, 100))
-    Path(folder, "quiet.json").write_text('{"name": "quiet", "end": "timeline"}')
-    plain = measure([search[0], "run", "quiet.json", "--format", "json", *write_suite(folder, 100)], folder)
+    plain = plain_run(search[0], write_suite(folder, 100), folder)
     for tests, cost in ((10, small), (100, large)):
         print(f"{tests} tests: {len(cost.report['runs'])} runs, {cost.processor_s:.1f} s")
     fault_s = large.processor_s / len(large.report["runs"])
@@ -90,6 +113,30 @@ def compare_real_time(search: list[str], folder: str) -> None:
     print(f"wall time: {inside.wall_s:.1f} s against {real.wall_s:.1f} s, {inside.wall_s / real.wall_s:.3f}")
 
 
+def compare_budget(rcsim: str, folder: str) -> None:
+    """Compares wall time, which is what a budget limits."""
+    suite = write_suite(folder, 100)
+    plain = plain_run(rcsim, suite, folder)
+    cost = measure([rcsim, "test", "--jobs", "1", "--budget", "10s", "--format", "json", *suite], folder)
+    print(f"budget: 10 s; a plain run: {plain.wall_s:.1f} s; the search: {cost.wall_s:.1f} s; {cost.report['reason']}")
+
+
+def compare_node_runners(search: list[str], modules: str, folder: str) -> None:
+    """Makes every 23rd run, on ten files with ten tests each."""
+    Path(folder, "node_modules").symlink_to(Path(modules).resolve())
+    Path(folder, "package.json").write_text("{}")
+    Path(folder, "test").mkdir()
+    for file in range(10):
+        tests = "".join(map(NODE_TEST.format, key_names(100)[10 * file : 10 * file + 10]))
+        Path(folder, "test", f"{file}.test.js").write_text(NODE_HEAD + tests + "});")
+    for runner in ("jest", "mocha"):
+        arguments = ["--", f"node_modules/.bin/{runner}"]
+        plain_s = plain_run(search[0], arguments, folder).processor_s
+        cost = measure([*search, "--shard", "1/23", *arguments], folder)
+        fault_s = cost.processor_s / cost.report["runs_made"]
+        print(f"{runner}: a fault: {fault_s:.3f} s; a plain run: {plain_s:.2f} s; {fault_s / plain_s:.2f}", flush=True)
+
+
 def main() -> None:
     """Makes the comparison that the arguments select."""
     if len(sys.argv) < 2:
@@ -98,6 +145,10 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as folder:
         if sys.argv[2:] == ["--real-time"]:
             compare_real_time(search, folder)
+        elif sys.argv[2:] == ["--budget"]:
+            compare_budget(search[0], folder)
+        elif sys.argv[2:3] == ["--node"]:
+            compare_node_runners(search, sys.argv[3], folder)
         elif sys.argv[2:]:
             compare_branches(search, sys.argv[2:])
         else:

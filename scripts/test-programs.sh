@@ -16,13 +16,13 @@ cd "$place"
 python3 -m venv python
 install=(python/bin/pip install --quiet --disable-pip-version-check)
 "${install[@]}" redis==8.2.1 'pytest==9.*'
-npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0
+npm install --no-audit --no-fund --loglevel error --prefix . ioredis@6.2.0 bullmq@6.9.0 jest@30 mocha@11
 patch --quiet --output confirmed-jobs.mjs jobs.mjs confirm.patch
 
 # expect STATUS TEXT SCENARIO PROGRAM...
 expect() {
   local status=0
-  "$RCSIM" run "$3" --seed 1 -- "${@:4}" >report 2>&1 || status=$?
+  "$RCSIM" run "$3" -v --seed 1 -- "${@:4}" >report 2>&1 || status=$?
   if [[ $status != "$1" ]] || ! grep --quiet --fixed-strings "$2" report; then
     cat report
     echo "${*:4}: exit code $status; expected $1 and \"$2\"" >&2
@@ -74,9 +74,17 @@ search() {
 search 1 "credited twice" -- python wallet.py
 search 5 "no certain bug" -- python safe_wallet.py
 search 1 "what follows the test with the fault" -- pytest test_counters.py
-[[ $(grep --count '^wrong result: .* counted twice' report) == 2 ]] || { cat report && exit 1; }
+grep --quiet '^wrong result: .* an order counted twice' report || { cat report && exit 1; }
+grep --quiet '^  also: test_counters.py > test_visits$' report || { cat report && exit 1; }
 search 1 "queued twice" --port 7000 -- node mail.test.mjs
 DEDUPLICATE=1 search 5 "no certain bug" --port 7000 --env DEDUPLICATE -- node mail.test.mjs
+
+mkdir counters
+for name in apples pears plums; do cp counter.spec.cjs "counters/$name.spec.js"; done
+for runner in jest mocha; do
+  search 1 "what follows the test with the fault" --fail-on wrong --shard 2/99 -- "node_modules/.bin/$runner" counters
+  grep --quiet '^  in counters/.*[.]spec[.]js > a counter .* counts once, when the reply is lost' report || { cat report && exit 1; }
+done
 
 if [[ ${1:-} == --measure ]]; then
   "${install[@]}" valkey-glide==2.6.2

@@ -187,6 +187,46 @@ def two_tests():
     sys.exit(not unittest.TextTestRunner().run(unittest.TestLoader().loadTestsFromTestCase(Tests)).wasSuccessful())
 
 
+def queues():
+    """Three tests have one cause, and the last has its own."""
+    import unittest
+
+    def queue(key):
+        assert ask("RPUSH", key, "1") == "1", "queued twice"
+
+    tests = {f"test_{name}": lambda _, name=name: queue("{b}" + name) for name in ("fig", "kiwi", "lime")}
+    tests["test_visits"] = lambda _: counts()
+    suite = unittest.TestLoader().loadTestsFromTestCase(type("Shop", (unittest.TestCase,), tests))
+    sys.exit(not unittest.TextTestRunner().run(suite).wasSuccessful())
+
+
+def races():
+    """Half of all seeds fail it, and a retry turns that around. With `buggy`, a retry always fails the same check."""
+    is_lucky = os.urandom(1)[0] % 2 == 0
+    ask("GET", "b")
+    is_in_order = is_lucky != bool(RETRIES) and not (RETRIES and "buggy" in sys.argv)
+    assert is_in_order, "out of order"
+
+
+def logs_its_token():
+    """After a retry it sends a UDP packet, which is not simulated, so rcsim quotes its output in an error."""
+    print("connecting with", os.environ["TOKEN"], flush=True)
+    ask("INCR", "b")
+    if RETRIES or "at-once" in sys.argv:
+        socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b"retried", ("127.0.0.1", 9))
+
+
+def fails_with_its_token():
+    token = os.environ["TOKEN"]
+    ask("GET", "{b}" + token)
+    assert ask("INCR", "b") == "1", f"refused {token}"
+
+
+def waits_after_a_retry():
+    ask("INCR", "b")
+    time.sleep(600 if RETRIES else 0)
+
+
 def caches():
     ask("SET", "b", "1", "PX", "900")
     assert ask("GET", "b") == "1", "not cached"
@@ -275,4 +315,5 @@ def reads_a_replica():
     assert ask_on(link, "GET b") == "1", "stale"
 
 
-globals()[sys.argv[1]]()
+if __name__ == "__main__":
+    globals()[sys.argv[1]]()

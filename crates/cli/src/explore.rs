@@ -85,9 +85,9 @@ pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<E
     if rcsim_explore::injections::SearchFolder::file_in(&arguments.parts[0]).exists() {
         return crate::test::merge(arguments, terminal);
     }
-    if arguments.expect.is_some() {
+    if arguments.expect.is_some() || arguments.fail_on.is_some() {
         return Err(CommandError::Message(
-            "--expect is for the folders of `rcsim test`; leave it out".to_owned(),
+            "--expect and --fail-on are for the folders of `rcsim test`; leave them out".to_owned(),
         ));
     }
     if arguments.parts.first().is_some_and(|part| part.is_file()) {

@@ -12,6 +12,11 @@ impl Stopwatch {
         Stopwatch(Instant::now())
     }
 
+    /// The time since the start.
+    pub(crate) fn elapsed(self) -> Duration {
+        self.0.elapsed()
+    }
+
     /// Milliseconds since the start.
     pub(crate) fn millis(self) -> f64 {
         self.0.elapsed().as_secs_f64() * 1000.0

@@ -1,23 +1,29 @@
 //! `rcsim test`: runs the user's command without faults, and then with each fault at each kind of request.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `planning` | the run without faults, and why it may rule out a search |
+//! | `simulated`, `real_time` | the two ways to run the command |
+//! | `tracker` | stores each result, and shows the progress |
+//! | `output`, `page` | the report and the files of findings; its page with the replays |
 
 mod output;
 mod page;
+mod planning;
 mod real_time;
 mod simulated;
+mod tracker;
 
 use std::fs::File;
 use std::io::Read;
 use std::path::Path;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use rcsim_explore::injections::{self, SearchFolder, Workers};
-use rcsim_explore::{Control, EarlierResults, VERSION};
+use rcsim_explore::{EarlierResults, VERSION};
 use rcsim_protocol::phrases::counted;
-use rcsim_report::secrets::Secrets;
 use rcsim_scenario::Scenario;
 use rcsim_search::{
-    Abilities, Backend, CommandKind, Ending, Extent, Observed, Results, SavedFinding, Search,
+    Abilities, Accepted, Backend, CommandKind, Extent, Observed, Results, SavedFinding, Schedule, Search,
 };
 use serde_json::{Value, json};
 
@@ -29,52 +35,53 @@ use crate::source::ScenarioSource;
 use crate::stopwatch::Stopwatch;
 use crate::terminal::Terminal;
 use crate::{interrupt, program_inputs, used_files};
-use output::Output;
+use output::{Output, OutputOptions, Searched};
+use planning::Planned;
 use real_time::RealTime;
 use simulated::Simulated;
+use tracker::Tracker;
 
 /// The lines of output that an error quotes.
 const LAST_LINES: usize = 15;
+
+/// Is asked from time to time during a run, which is abandoned if it returns false.
+type GoOn<'a> = &'a dyn Fn() -> bool;
 
 /// A way to run the user's command.
 trait Venue: Sync {
     /// The scenario of the command line, with its seed.
     fn base(&self) -> &Scenario;
-    /// The error says why the run cannot be judged.
-    fn run(&self, scenario: &Scenario) -> Result<Observed, String>;
-    /// The same, but the venue may leave out what the extent allows.
-    fn run_part(&self, scenario: &Scenario, _: Extent) -> Result<Observed, String> {
-        self.run(scenario)
-    }
+    /// The venue may leave out what the extent allows. The error says why the run cannot be judged.
+    fn run(&self, scenario: &Scenario, extent: Extent, go_on: GoOn<'_>) -> Result<Observed, String>;
     fn backend(&self) -> Backend;
-    fn abilities(&self, calm: &Observed) -> Abilities;
+    fn abilities(&self, calm: &Observed, go_on: GoOn<'_>) -> Abilities;
     /// The command that repeats a saved scenario, whose file is `None`.
     fn repeat(&self) -> Vec<Option<String>>;
     fn jobs(&self) -> usize;
+    /// Whether the command is cut off from the other services of a Compose file.
+    fn lacks_services(&self) -> bool {
+        false
+    }
+}
+
+/// What all steps of a search need.
+struct Session<'a> {
+    arguments: &'a TestArguments,
+    venue: &'a dyn Venue,
+    terminal: &'a Terminal,
 }
 
 pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
-    let (mut kind, mut arguments) = (CommandKind::Other, arguments.clone());
-    if ends_runs_early(&arguments) {
-        let program = &mut arguments.program;
-        (program.words, kind) = rcsim_search::with_runner_options(
-            &program.words,
-            &program.variables,
-            is_script(&program.words[0]),
-        );
-    }
-    if arguments.real_time {
-        real_time::switch_off_test_cache(&mut arguments.program.words);
-    }
+    let (arguments, kind) = with_runner_options(arguments);
     let arguments = &arguments;
-    let (folder, binaries) = (folder(arguments)?, OpenBinaries::open(&arguments.servers)?);
+    let folder = folder(arguments)?;
+    let binaries = OpenBinaries::open(&arguments.servers)?;
     let venue: Box<dyn Venue> = match arguments.real_time {
         true => Box::new(RealTime::new(arguments, terminal)?),
         false => Box::new(Simulated::new(arguments, &binaries, terminal)?),
     };
-    let base = venue.base();
-    let saved = SavedFinding::of(base);
-    if saved.is_none() && Search::has_faults(base) {
+    let saved = SavedFinding::of(venue.base());
+    if saved.is_none() && Search::has_faults(venue.base()) {
         return match arguments.real_time {
             true => real_time::replay(&*venue, terminal),
             false => Err(CommandError::Message(
@@ -83,88 +90,138 @@ pub(crate) fn test(arguments: &TestArguments, terminal: &Terminal) -> Result<Exi
             )),
         };
     }
-    let files = (arguments.expect.as_deref(), arguments.write_expected.as_deref(), arguments.html.as_deref());
-    let output = Output::open(arguments.format, files, folder)?;
-    let (spinner, interrupted) = (Spinner::new("running without faults", terminal), interrupt::flag());
-    let planned = plan(&*venue, saved, arguments, kind);
-    if interrupted.load(Ordering::Relaxed) {
+    let session = Session { arguments, venue: &*venue, terminal };
+    let output = Output::open(&OutputOptions::of_test(arguments, folder))?;
+    let spinner = Spinner::new(planning::PROGRESS, terminal);
+    let planned = planning::plan(&session, saved, kind, &spinner);
+    if interrupt::was_pressed() {
         terminal.interrupted("no fault was tried");
         return Ok(Exit::Interrupted);
     }
-    let (search, launcher) = (planned?, program_inputs::launcher());
-    let (mut store, mut results) = (None, Results::new());
+    let planned = planned?;
+    let mut due = planned.search.order();
+    due.retain(|index| arguments.shard.is_none_or(|shard| shard.has(*index)));
+    let mut tracker = Tracker::new(spinner, due.len());
+    let mut results = Results::new();
     if let Some(path) = folder {
-        let head = SearchFolder::head(base, &binaries.records(), search.outline(), &venue.repeat());
-        if arguments.resume.is_some() {
-            move_earlier_results(path, &head, terminal)?;
-        }
-        let opened = SearchFolder::open(path, &head, Some(&*launcher)).map_err(CommandError::Message)?;
-        program_inputs::accept_stored(opened.0.program(), base, path, terminal)?;
-        (store, results) = (Some(opened.0), opened.1);
+        let (store, stored) = session.open_folder(path, &binaries, &planned.search)?;
+        tracker.store_in(store);
+        results = stored;
     }
-    if arguments.real_time && !results.is_empty() {
-        terminal.warning(
-            "could not check whether the program has changed, because --real-time does not see its files",
-        );
-    }
-    let is_due = |index: &usize| arguments.shard.is_none_or(|shard| shard.has(*index));
-    let due = Vec::from_iter((0..search.outline().injection_count()).filter(is_due));
-    results.retain(|index, _| is_due(index));
-    let budget = Some(Duration::from_nanos(arguments.budget.as_nanos()));
-    let (control, mut unsaved) = (Control { jobs: venue.jobs(), budget, interrupted }, None);
-    let (stopwatch, stored) = (Stopwatch::start(), results.len());
-    injections::run(
-        &search,
-        &due,
-        &mut results,
-        Workers { control: &control, run: &|it, extent| venue.run_part(it, extent) },
-        &mut |index, results| {
-            unsaved =
-                unsaved.take().or_else(|| store.as_mut()?.add(index, &results[&index], &*launcher).err());
-            let failed = results.values().filter(|it| it.failure().is_some()).count();
-            spinner.update_or_log(format!(
-                "{} of {}, {failed} failed",
-                results.len(),
-                counted(due.len(), "run")
-            ));
-        },
-    );
-    drop(spinner);
-    let is_search = !search.outline().is_repeat();
-    if is_search && ends_runs_early(arguments) && !search.knows_tests() && results.len() > stored {
-        terminal.note(&format!(
-            "{} took {:.1} s; each went to the command's end, because rcsim cannot end it after a test",
-            counted(results.len() - stored, "run"),
-            stopwatch.millis() / 1000.0
-        ));
-    }
-    let rerun = Some(page::Rerun { arguments, binaries: &binaries });
-    let exit = output.write((search.outline(), &results, due.len()), &venue.repeat(), rerun, terminal)?;
-    if let Some(error) = unsaved {
-        return Err(CommandError::Message(error));
-    }
-    let next = match folder {
-        Some(path) => format!("to continue, repeat the command with --resume {}", path.display()),
-        None => "with --out FOLDER, a search can be resumed".to_owned(),
-    };
-    if interrupted.load(Ordering::Relaxed) {
-        terminal.interrupted(&format!("the report covers the runs that had finished; {next}"));
-        return Ok(Exit::Interrupted);
-    }
-    if results.len() < due.len() {
-        terminal.note(&format!("the --budget of {} is used up; {next}", arguments.budget));
-    }
-    Ok(exit)
+    session.search(&planned, &due, output.accepted(), &mut results, &mut tracker);
+    let stored = tracker.finish();
+    let searched = Searched { outline: planned.search.outline(), results: &results, due: due.len() };
+    let rerun = page::Rerun { arguments, binaries: &binaries };
+    let exit = output.write(&searched, &venue.repeat(), Some(rerun), terminal)?;
+    stored?;
+    Ok(session.conclude(exit, results.len() == due.len(), folder))
 }
 
 /// Merges the folders of the shards, and prints the report.
 pub(crate) fn merge(arguments: &MergeArguments, terminal: &Terminal) -> Result<Exit, CommandError> {
     arguments.parts.iter().chain([&arguments.out]).try_for_each(|folder| protect(folder))?;
-    let files = (arguments.expect.as_deref(), None, arguments.html.as_deref());
-    let output = Output::open(arguments.format, files, Some(&arguments.out))?;
+    let output = Output::open(&OutputOptions::of_merge(arguments))?;
     let (outline, results, repeat) =
         SearchFolder::merge(&arguments.parts, &arguments.out).map_err(CommandError::Message)?;
-    output.write((&outline, &results, outline.injection_count()), &repeat, None, terminal)
+    let searched = Searched { outline: &outline, results: &results, due: outline.injection_count() };
+    output.write(&searched, &repeat, None, terminal)
+}
+
+impl Session<'_> {
+    /// Returns the folder with the results of this shard that it has already.
+    fn open_folder(
+        &self,
+        path: &Path,
+        binaries: &OpenBinaries,
+        search: &Search,
+    ) -> Result<(SearchFolder, Results), CommandError> {
+        let base = self.venue.base();
+        let head = SearchFolder::head(base, &binaries.records(), search.outline(), &self.venue.repeat());
+        if self.arguments.resume.is_some() {
+            move_earlier_results(path, &head, self.terminal)?;
+        }
+        let (folder, mut results) = SearchFolder::open(path, &head, Some(&*program_inputs::launcher()))
+            .map_err(CommandError::Message)?;
+        program_inputs::accept_stored(folder.program(), base, path, self.terminal)?;
+        if self.arguments.real_time && !results.is_empty() {
+            self.terminal.warning(
+                "could not check whether the program has changed, because --real-time does not see its files",
+            );
+        }
+        results.retain(|index, _| self.arguments.shard.is_none_or(|shard| shard.has(*index)));
+        Ok((folder, results))
+    }
+
+    /// Makes and confirms the `due` injections, as far as the budget allows.
+    fn search(
+        &self,
+        planned: &Planned,
+        due: &[usize],
+        accepted: &Accepted,
+        results: &mut Results,
+        tracker: &mut Tracker<'_>,
+    ) {
+        let search = &planned.search;
+        let stopwatch = Stopwatch::start();
+        let earlier = results.len();
+        let venue = self.venue;
+        let workers = Workers {
+            budget: planned.budget,
+            interrupted: interrupt::flag(),
+            run: &|scenario, extent, go_on| venue.run(scenario, extent, go_on),
+        };
+        let schedule = Schedule::new(search, due, results, accepted, planned.budget);
+        injections::run(search, schedule, results, workers, tracker);
+        if let Some(text) = planned.note_on_flaky_tests()
+            && results.values().any(|it| it.failure().is_some())
+        {
+            tracker.note(&text);
+        }
+        let is_search = !search.outline().is_repeat();
+        if is_search && ends_runs_early(self.arguments) && !search.knows_tests() && results.len() > earlier {
+            tracker.note(&format!(
+                "{} took {:.1} s; each went to the command's end, because rcsim cannot end it after a test",
+                counted(results.len() - earlier, "run"),
+                stopwatch.millis() / 1000.0
+            ));
+        }
+    }
+
+    /// Says how an unfinished search can be continued.
+    fn conclude(&self, exit: Exit, is_finished: bool, folder: Option<&Path>) -> Exit {
+        let next = match folder {
+            Some(path) => format!("to continue, repeat the command with --resume {}", path.display()),
+            None => "with --out FOLDER, a search can be resumed".to_owned(),
+        };
+        if interrupt::was_pressed() {
+            self.terminal.interrupted(&format!("the report covers the runs that had finished; {next}"));
+            return Exit::Interrupted;
+        }
+        if !is_finished {
+            self.terminal.note(&format!("the --budget of {} is used up; {next}", self.arguments.budget));
+        }
+        exit
+    }
+}
+
+/// The arguments with the options that rcsim adds to a test runner.
+fn with_runner_options(arguments: &TestArguments) -> (TestArguments, CommandKind) {
+    let mut arguments = arguments.clone();
+    let mut kind = CommandKind::Other;
+    // The version that has begun a search may not have known its runner.
+    if let Some(folder) = &arguments.resume {
+        arguments.whole_runs |= SearchFolder::has_whole_runs_of(folder, &arguments.program.words);
+    }
+    if ends_runs_early(&arguments) {
+        let program = &mut arguments.program;
+        let is_script = is_script(&program.words[0]);
+        (program.words, kind) =
+            rcsim_search::with_runner_options(&program.words, &program.variables, is_script);
+    }
+    if arguments.real_time {
+        real_time::switch_off_test_cache(&mut arguments.program.words);
+    }
+    (arguments, kind)
 }
 
 fn move_earlier_results(folder: &Path, head: &Value, terminal: &Terminal) -> Result<(), CommandError> {
@@ -177,57 +234,6 @@ fn move_earlier_results(folder: &Path, head: &Value, terminal: &Terminal) -> Res
         ));
     }
     Ok(())
-}
-
-fn plan(
-    venue: &dyn Venue,
-    saved: Option<SavedFinding>,
-    arguments: &TestArguments,
-    kind: CommandKind,
-) -> Result<Search, CommandError> {
-    let without_faults = saved.as_ref().map_or(venue.base(), SavedFinding::without_faults);
-    let calm = venue
-        .run_part(without_faults, Extent::Needed(None))
-        .map_err(|error| CommandError::from_lines(&error))?;
-    let with_output = |message: String| {
-        let output = calm.summary.programs.last().map(|run| run.shown()).unwrap_or_default();
-        let output = calm.ending.output().unwrap_or(&output);
-        let mut lines = Vec::from_iter(
-            rcsim_observe::program_failure::without_colours(&Secrets::of(&calm.summary).masked(output))
-                .lines()
-                .map(str::to_owned),
-        );
-        CommandError::Detailed(message, lines.split_off(lines.len().saturating_sub(LAST_LINES)))
-    };
-    let help = match arguments.real_time {
-        true => "it finds the nodes in RCSIM_NODES, or at the ports from --port on",
-        false => {
-            "it finds the nodes as n1:6379, in RCSIM_NODES, or with --port on 127.0.0.1, and gets a variable only with --env"
-        }
-    };
-    if calm.ending != Ending::Passed {
-        let seconds = calm.summary.sim_ns / 1_000_000_000;
-        let (how, advice) = match calm.ending {
-            Ending::Hangs(_) => (
-                format!("still runs after {seconds}s"),
-                format!("if it needs longer, add --set until={}s; ", 10 * seconds),
-            ),
-            _ => ("fails".to_owned(), String::new()),
-        };
-        return Err(with_output(format!(
-            "the command {how} even without faults, so none was tried; {advice}{help}"
-        )));
-    }
-    if let Some(saved) = saved {
-        return Ok(saved.into_search(&calm.summary, venue.backend()));
-    }
-    let mut search = Search::plan(venue.base(), &calm.summary, &venue.abilities(&calm)).ok_or_else(|| {
-        with_output(format!("the command got no request served, so no fault was tried; {help}"))
-    })?;
-    if ends_runs_early(arguments) {
-        search.end_runs_early(&calm.summary, kind);
-    }
-    Ok(search)
 }
 
 fn is_script(path: &str) -> bool {

@@ -1,64 +1,83 @@
-//! Executes the runs of `rcsim test` on several threads, and repeats one run of each finding.
+//! Executes the runs of `rcsim test` on several threads, in the order of their schedule.
 
 mod folder;
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use rcsim_scenario::Scenario;
-use rcsim_search::{Extent, InjectionResult, Observed, Results, Search};
+use rcsim_search::{Budget, Extent, InjectionResult, Job, Observed, Results, Schedule, Search};
 
-use crate::sweep::Control;
 use crate::sweep_timer::SweepTimer;
-use crate::threads;
+use crate::threads::{self, Dispatcher};
 pub use folder::SearchFolder;
 
-/// Runs the scenario of an injection. The error says why it could not be judged.
-pub type RunScenario<'a> = &'a (dyn Fn(&Scenario, Extent) -> Result<Observed, String> + Sync);
+/// Runs a scenario for as long as the last argument returns true. The error says why it could not be judged.
+pub type RunScenario<'a> =
+    &'a (dyn Fn(&Scenario, Extent, &dyn Fn() -> bool) -> Result<Observed, String> + Sync);
 
 /// What the runs of a search are made with.
 #[derive(Clone, Copy)]
 pub struct Workers<'a> {
-    /// The number of threads, the budget, and the flag of an interrupt.
-    pub control: &'a Control<'a>,
+    /// The time, which begins with the call of [`run`], and the number of threads.
+    pub budget: Budget,
+    /// Whether the user has asked to stop.
+    pub interrupted: &'a AtomicBool,
     /// Makes one run.
     pub run: RunScenario<'a>,
 }
 
-/// Makes the `due` injections that `results` lacks. `note` gets the index of each new or confirmed result.
+/// Follows a search.
+pub trait SearchObserver {
+    /// Gets each new or confirmed result.
+    fn note_result(&mut self, index: usize, result: &InjectionResult);
+    /// Is called about ten times a second, also while no run ends.
+    fn show_progress(&mut self, results: &Results, is_confirming: bool);
+}
+
+/// Does the jobs of the schedule, and adds to the results that it was made with.
 pub fn run(
     search: &Search,
-    due: &[usize],
+    schedule: Schedule<'_>,
     results: &mut Results,
     workers: Workers<'_>,
-    note: &mut dyn FnMut(usize, &Results),
+    observer: &mut dyn SearchObserver,
 ) {
-    let Workers { control, run } = workers;
     let timer = SweepTimer::start();
-    let goes_on = || !control.interrupted.load(Ordering::Relaxed);
-    let is_in_budget = || goes_on() && control.budget.is_none_or(|budget| timer.elapsed() < budget);
-    // A run that an interrupt has cut short shows nothing.
-    let unless_interrupted = |result: InjectionResult| goes_on().then_some(result);
-    let missing = Vec::from_iter(due.iter().copied().filter(|index| !results.contains_key(index)));
-    let inject = |index: &usize| unless_interrupted(search.inject(*index, &mut |it, extent| run(it, extent)));
-    let mut add = |at: usize, result| {
-        results.insert(missing[at], result);
-        note(missing[at], results);
+    let goes_on =
+        || !workers.interrupted.load(Ordering::Relaxed) && timer.elapsed() < workers.budget.deadline();
+    let work = |job: Job| {
+        let result = job.run(search, &mut |scenario, extent| match goes_on() {
+            true => (workers.run)(scenario, extent, &goes_on),
+            false => Err("the search has ended".to_owned()),
+        });
+        // A job that was cut short shows nothing.
+        goes_on().then_some((job.index, result))
     };
-    threads::for_each(control.jobs, &missing, &is_in_budget, &inject, &mut add, &mut || {});
-    loop {
-        let unconfirmed =
-            Vec::from_iter(search.unconfirmed(results).into_iter().map(|it| (it, results[&it].clone())));
-        if unconfirmed.is_empty() || !goes_on() {
-            return;
-        }
-        let confirm = |(index, first): &(usize, InjectionResult)| {
-            unless_interrupted(search.confirm(*index, first, &mut |it, extent| run(it, extent)))
-        };
-        let mut replace = |at: usize, result| {
-            let (index, _) = unconfirmed[at];
-            results.insert(index, result);
-            note(index, results);
-        };
-        threads::for_each(control.jobs, &unconfirmed, &goes_on, &confirm, &mut replace, &mut || {});
+    let mut dispatcher = SearchDispatcher { schedule, results, timer, goes_on: &goes_on, observer };
+    threads::dispatch(workers.budget.jobs, &work, &mut dispatcher);
+}
+
+struct SearchDispatcher<'a, 's> {
+    schedule: Schedule<'s>,
+    results: &'a mut Results,
+    timer: SweepTimer,
+    goes_on: &'a dyn Fn() -> bool,
+    observer: &'a mut dyn SearchObserver,
+}
+
+impl Dispatcher<Job, Option<(usize, InjectionResult)>> for SearchDispatcher<'_, '_> {
+    fn next(&mut self) -> Option<Job> {
+        if (self.goes_on)() { self.schedule.next_job(self.results, self.timer.elapsed()) } else { None }
+    }
+
+    fn take(&mut self, finished: Option<(usize, InjectionResult)>) {
+        let Some((index, result)) = finished else { return };
+        self.schedule.finish(index, &result);
+        self.observer.note_result(index, &result);
+        self.results.insert(index, result);
+    }
+
+    fn tick(&mut self) {
+        self.observer.show_progress(self.results, self.schedule.is_confirming(self.results));
     }
 }

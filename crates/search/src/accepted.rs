@@ -1,7 +1,12 @@
 //! The file of accepted findings, which keeps CI green until something new appears.
 
+use std::collections::BTreeSet;
+
 use crate::judge::LONGEST_ID_MESSAGE;
 use crate::{Failure, Finding, Outcome};
+
+const HEAD: &str =
+    "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.\n";
 
 /// Each line is the ID of a finding, or its beginning and a `*`. A line that begins with `#` is a comment.
 #[derive(Clone, Debug, Default)]
@@ -25,11 +30,21 @@ impl Accepted {
         Ok(Accepted(lines))
     }
 
-    /// The text of a file that accepts these findings.
-    pub fn text_for(findings: &[Finding<'_>]) -> String {
-        let head =
-            "# Findings of `rcsim test` that do not fail it. A * at the end of a line stands for any text.\n";
-        findings.iter().flat_map(|it| &it.ids).fold(head.to_owned(), |text, id| text + id + "\n")
+    /// Whether a text is one that [`Accepted::text_for`] has begun.
+    pub fn is_written_by_rcsim(text: &str) -> bool {
+        text.lines().next() == HEAD.lines().next()
+    }
+
+    /// The text of a file that accepts these findings, and keeps its `earlier` text, which may be empty.
+    pub fn text_for(findings: &[Finding<'_>], earlier: &str) -> String {
+        let mut text = format!("{}\n", if earlier.is_empty() { HEAD } else { earlier }.trim_end());
+        let mut known = BTreeSet::from_iter(earlier.lines());
+        for id in findings.iter().flat_map(|it| &it.ids) {
+            if known.insert(id) {
+                text += &format!("{id}\n");
+            }
+        }
+        text
     }
 
     pub(crate) fn covers(&self, failure: &Failure) -> bool {
@@ -41,9 +56,24 @@ impl Accepted {
         let is_used = |line: &str| failures.iter().any(|failure| accepts_failure(line, failure));
         self.0.iter().map(String::as_str).filter(|line| !is_used(line)).collect()
     }
+
+    /// The lines without a `*` that accept failures of several tests, each with those tests.
+    pub(crate) fn ambiguous<'a>(&self, failures: &[&'a Failure]) -> Vec<(&str, BTreeSet<&'a str>)> {
+        let mut ambiguous = Vec::new();
+        for line in self.0.iter().filter(|line| !line.ends_with('*')) {
+            // The other findings are about an error or a key, and are meant to cover all tests.
+            let of_tests = failures.iter().filter(|it| !it.checks.is_empty() && it.id != *line);
+            let accepted = of_tests.filter(|it| accepts_failure(line, it));
+            let tests = BTreeSet::from_iter(accepted.filter_map(|it| it.full_test.as_deref()));
+            if tests.len() > 1 && line.contains(':') {
+                ambiguous.push((line.as_str(), tests));
+            }
+        }
+        ambiguous
+    }
 }
 
-/// A line also accepts a failure under the names that rcsim 0.5 may have given it.
+/// A line also accepts a failure under the names that it may have had before.
 fn accepts_failure(line: &str, failure: &Failure) -> bool {
     // Otherwise `depends on timing*` would come to accept the findings that depend on anything else.
     let is_too_broad = line.starts_with(&Outcome::Depends.title("")) && !line.contains(':');

@@ -14,7 +14,7 @@
 //! | `client_defaults` | the weaknesses that most clients have unless they are configured |
 //! | `losses`, `expiries`, `replicas`, `messages`, `delays` | what Redis does not guarantee |
 //! | `output` | the only part that reads what the program has printed |
-//! | `finding` | the ID and the lines of a finding |
+//! | `finding`, `names` | the lines of a finding; its ID and its cause |
 
 mod attempts;
 mod baseline;
@@ -27,6 +27,7 @@ mod finding;
 mod key_lives;
 mod losses;
 mod messages;
+mod names;
 mod output;
 mod record;
 mod repeats;
@@ -42,8 +43,9 @@ use rcsim_scenario::Scenario;
 use crate::{Ending, InjectionResult, Observed, Search};
 pub(crate) use baseline::Baseline;
 use facts::Facts;
-pub(crate) use finding::LONGEST_ID_MESSAGE;
+pub(crate) use names::{LONGEST_ID_MESSAGE, failed_checks};
 use record::Record;
+pub(crate) use rules::NOTHING_TO_COPE;
 
 /// Makes a control run; `None` if it could not be judged.
 pub(crate) type Control<'a> = &'a mut dyn FnMut(&Scenario) -> Option<Observed>;

@@ -216,13 +216,18 @@ impl<'a> Call<'a> {
 
 impl Kind {
     pub(crate) fn label(&self) -> String {
+        Vec::from_iter([self.command_label()].into_iter().chain(self.key_pattern.clone())).join(" ")
+    }
+
+    /// Its command, script or transaction without the key.
+    pub(crate) fn command_label(&self) -> String {
         let body = match self.name.as_str() {
             "EXEC" => Some(format!("({})", self.body)),
             name if name.starts_with("EVALSHA") => Some(self.body.chars().take(7).collect()),
             "EVAL" | "EVAL_RO" => Some(format!("#{:04x}", digest(self.body.as_bytes()) as u16)),
             _ => self.script().map(str::to_owned),
         };
-        Vec::from_iter([self.name.clone()].into_iter().chain(body).chain(self.key_pattern.clone())).join(" ")
+        Vec::from_iter([self.name.clone()].into_iter().chain(body)).join(" ")
     }
 
     /// The `when` that selects the request with this number. It counts the earlier ones as a run will.

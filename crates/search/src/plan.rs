@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `aim` | whether a fault fits a request |
 //! | `limits` | the faults that this cluster or this way of running rules out, and the list of what is not tried |
+//! | `order` | the order in which the injections are made |
 //! | `outline` | what a report needs to know of the plan |
 //! | `early_ends` | the test after which each run can end |
 //! | `saved` | the search that consists of one saved finding |
@@ -11,6 +12,7 @@
 mod aim;
 mod early_ends;
 mod limits;
+mod order;
 mod outline;
 mod saved;
 
@@ -26,6 +28,7 @@ use rcsim_scenario::{RunEnd, Scenario, Span};
 use serde_json::Value;
 
 use crate::fault::{Dose, Fault, append_entry};
+use crate::flaky::Flakiness;
 use crate::judge::Baseline;
 use crate::kinds::{self, Call, Kind};
 use crate::suite::Suite;
@@ -70,14 +73,22 @@ pub struct Search {
     applications: Vec<Application>,
     /// It is made by the first run that needs it.
     baseline: OnceLock<Baseline>,
-    /// Each with the index of its application.
-    kinds: Vec<(usize, Kind)>,
+    pub(crate) flakiness: Flakiness,
+    kinds: Vec<SentKind>,
     injections: Vec<Vec<AimedFault>>,
     /// The scenario of a saved finding, which stands for the only injection.
     saved: Option<Scenario>,
     outline: Outline,
     /// With the number of its results that each injection needs; `None` stands for the whole command.
     suite: Option<(Arc<Suite>, Vec<Option<usize>>)>,
+}
+
+/// A kind of request of one application.
+#[derive(Clone, Debug)]
+struct SentKind {
+    application: usize,
+    kind: Kind,
+    requests: usize,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -107,7 +118,7 @@ impl Search {
                 for fault in Fault::ALL {
                     singles.extend(surroundings.aim(fault, search.kinds.len(), calls));
                 }
-                search.add_kind(index, kind);
+                search.add_kind(SentKind { application: index, kind: kind.clone(), requests: calls.len() });
             }
         }
         singles.shared_sort_by_key(|it| (it.fault > Fault::Crash, !it.is_first, it.fault, it.kind));
@@ -170,6 +181,7 @@ impl Search {
             backend,
             applications: calm.judgement().applications().to_vec(),
             baseline: OnceLock::new(),
+            flakiness: Flakiness::default(),
             kinds: Vec::new(),
             injections: Vec::new(),
             saved: None,
@@ -178,18 +190,18 @@ impl Search {
         }
     }
 
-    fn add_kind(&mut self, application: usize, kind: &Kind) {
+    fn add_kind(&mut self, sent: SentKind) {
         let label = match self.applications.len() {
-            1 => kind.label(),
-            _ => format!("{}: {}", self.applications[application].name, kind.label()),
+            1 => sent.kind.label(),
+            _ => format!("{}: {}", self.applications[sent.application].name, sent.kind.label()),
         };
         self.outline.kinds.push(label);
-        self.kinds.push((application, kind.clone()));
+        self.kinds.push(sent);
     }
 
     fn trigger(&self, aimed: &AimedFault) -> Value {
-        let (index, kind) = &self.kinds[aimed.kind];
-        let application = &self.applications[*index];
+        let SentKind { application, kind, .. } = &self.kinds[aimed.kind];
+        let application = &self.applications[*application];
         let counts_only_writes = aimed.fault == Fault::WriteLost;
         let mut when = kind.trigger(application, aimed.request, aimed.fault.moment(), counts_only_writes);
         if self.applications.len() > 1 {

@@ -1,19 +1,26 @@
 //! The results of a search, with each finding once.
+//!
+//! | Module | Contents |
+//! |---|---|
+//! | `findings` | joins the failures with one cause |
+//! | `verdict` | the verdict, and which findings count for it |
+//! | `text`, `formats`, `page` | the report for people; JSON and checks; the web page |
 
+pub(crate) mod findings;
 mod formats;
 mod page;
+#[cfg(test)]
+mod tests;
 mod text;
+mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rcsim_observe::Verdict;
-use rcsim_protocol::SharedSort;
-use rcsim_protocol::key_hash::digest;
-use rcsim_protocol::phrases::counted;
-
 use crate::fault::Column;
 use crate::{Accepted, Failure, InjectionResult, Outcome, Outline, Results};
+pub use findings::Finding;
 pub use page::{Caption, Replay};
+pub use verdict::FailOn;
 
 /// The results of a search.
 #[derive(Clone, Debug)]
@@ -23,28 +30,10 @@ pub struct Report<'a> {
     accepted: &'a Accepted,
     /// The number of injections that were to be run.
     due: usize,
+    /// The outcomes that fail the search; with `None`, it also fails if it is unfinished.
+    pub fail_on: Option<FailOn>,
     /// The gravest first.
     pub findings: Vec<Finding<'a>>,
-}
-
-/// The failures with one cause.
-#[derive(Clone, Debug)]
-pub struct Finding<'a> {
-    /// The injection that stands for them: the first that is not known to be unrepeatable, if possible with a message.
-    pub index: usize,
-    /// Its failure.
-    pub failure: &'a Failure,
-    /// Whether the user has accepted it.
-    pub is_accepted: bool,
-    /// A name for the file with its scenario.
-    pub file_name: String,
-    /// The command that repeats it, which the caller fills in.
-    pub command: String,
-    runs: usize,
-    /// How many of its other runs no control run has checked.
-    unchecked_others: usize,
-    /// Those of all its failures.
-    pub ids: BTreeSet<&'a str>,
 }
 
 /// What the injections at one kind with the faults of one column have shown. The least counts.
@@ -61,99 +50,26 @@ enum Cell {
 impl<'a> Report<'a> {
     /// `due` is the number of injections that were to be run, which is smaller for a shard.
     pub fn new(outline: &'a Outline, results: &'a Results, due: usize, accepted: &'a Accepted) -> Report<'a> {
-        let mut failures =
-            Vec::from_iter(results.iter().filter_map(|(index, it)| Some((*index, it.failure()?))));
-        let mut hangs = failures.clone();
-        hangs.retain(|(_, it)| it.outcome == Outcome::NeverRecovers);
-        let group = |&(index, it): &(usize, &'a Failure)| {
-            // A hang has no message, so that of two faults joins that of either alone.
-            let is_part = |other: usize| {
-                outline.injections[other].iter().all(|it| outline.injections[index].contains(it))
-            };
-            let is_same_harm = |other: &Failure| other.outcome == it.outcome && other.rule == it.rule;
-            let first = hangs.iter().find(|(at, other)| is_same_harm(other) && is_part(*at));
-            (&*first.map_or(it, |(_, it)| it).group, accepted.covers(it))
+        let is_accepted = |index: usize| results[&index].failure().is_some_and(|it| accepted.covers(it));
+        let findings = findings::of(outline, results, &is_accepted);
+        Report { outline, results, accepted, due, fail_on: None, findings }
+    }
+
+    /// A sentence for each accepted line that does not tell tests apart.
+    pub fn warnings(&self) -> Vec<String> {
+        let warning = |(line, tests): (&str, BTreeSet<&str>)| {
+            let count = tests.len();
+            let examples = Vec::from_iter(tests.into_iter().take(2)).join("` and `");
+            format!(
+                "the line `{line}` accepts the failures of {count} tests, such as `{examples}`; \
+                 replace it by the ID of each failure that you mean to accept"
+            )
         };
-        failures.shared_sort_by_key(|it| (group(it), it.1.repeats == Some(false), !it.1.has_quote, it.0));
-        let finding = |same: &[(usize, &'a Failure)]| {
-            let (index, failure) = same[0];
-            Finding {
-                index,
-                failure,
-                is_accepted: accepted.covers(failure),
-                file_name: file_name(outline, index, failure),
-                command: String::new(),
-                runs: same.len(),
-                unchecked_others: same[1..].iter().filter(|(_, it)| it.is_unchecked).count(),
-                ids: same.iter().map(|(_, it)| &*it.id).collect(),
-            }
-        };
-        let mut findings =
-            Vec::from_iter(failures.chunk_by(|one, next| group(one) == group(next)).map(finding));
-        findings.shared_sort_by_key(|it| {
-            (it.is_accepted, it.failure.repeats == Some(false), it.failure.outcome, it.index)
-        });
-        make_file_names_unique(&mut findings);
-        Report { outline, results, accepted, due, findings }
+        self.accepted.ambiguous(&self.failures()).into_iter().map(warning).collect()
     }
 
-    /// The injections that need a second run.
-    pub(crate) fn unconfirmed(&self) -> Vec<usize> {
-        self.findings.iter().filter(|it| it.failure.repeats.is_none()).map(|it| it.index).collect()
-    }
-
-    /// The verdict, and the words that give its reason.
-    pub fn verdict(&self) -> (Verdict, String) {
-        let (verdict, reason) = self.verdict_of_finished_runs();
-        match self.due.saturating_sub(self.results.len()) {
-            0 => (verdict, reason),
-            missing => (verdict, format!("{reason}; {missing} of {} runs were not made", self.due)),
-        }
-    }
-
-    fn verdict_of_finished_runs(&self) -> (Verdict, String) {
-        let count = |has: &dyn Fn(&Failure) -> bool| self.new_findings().filter(|it| has(it.failure)).count();
-        let bugs = count(&|it| it.outcome.is_bug() && it.repeats != Some(false));
-        let unrepeatable = count(&|it| it.outcome.is_bug());
-        let reviews = count(&|it| it.outcome == Outcome::Review);
-        let to_review = format!("{} to review", counted(reviews, "finding"));
-        let errors = self.errors().count();
-        if bugs > 0 {
-            let others = if reviews > 0 { format!(", and {reviews} more to review") } else { String::new() };
-            (Verdict::Violated, format!("there is a bug ({}){others}", counted(bugs, "finding")))
-        } else if unrepeatable > 0 {
-            (Verdict::Nondeterministic, format!("{} did not repeat", counted(unrepeatable, "failure")))
-        } else if errors > 0 {
-            (Verdict::Unknown, format!("{} could not be judged", counted(errors, "run")))
-        } else if self.results.len() < self.due {
-            let others = if reviews > 0 { format!(", but {to_review}") } else { String::new() };
-            (Verdict::Unknown, format!("no bug so far{others}"))
-        } else if reviews > 0 {
-            (Verdict::Vacuous, format!("no certain bug, but {to_review}"))
-        } else if self.new_findings().next().is_some() {
-            let reason =
-                "no bug and nothing to review; it fails only where it needs what Redis does not guarantee";
-            (Verdict::Vacuous, reason.to_owned())
-        } else {
-            self.verdict_without_new_findings()
-        }
-    }
-
-    fn verdict_without_new_findings(&self) -> (Verdict, String) {
-        let met = self.results.values().filter(|it| **it != InjectionResult::NotMet).count();
-        let (_, rows) = self.table();
-        let untested = rows.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
-        if met == 0 {
-            (Verdict::Vacuous, "the application met none of the faults".to_owned())
-        } else if untested > 0 {
-            (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
-        } else if !self.findings.is_empty() {
-            (Verdict::Passed, format!("nothing but {}", counted(self.findings.len(), "accepted finding")))
-        } else if self.outline.is_repeat {
-            (Verdict::Passed, "it met the fault, and passed without harm".to_owned())
-        } else {
-            (Verdict::Passed, format!("it passed in all {} in which it met a fault", counted(met, "run")))
-        }
+    fn failures(&self) -> Vec<&'a Failure> {
+        self.results.values().filter_map(InjectionResult::failure).collect()
     }
 
     fn new_findings(&self) -> impl Iterator<Item = &Finding<'a>> {
@@ -199,6 +115,7 @@ impl Cell {
             Cell::Failed(Outcome::Review) => "review",
             Cell::Failed(Outcome::GaveUp) => "gave up",
             Cell::Failed(Outcome::Depends) => "depends",
+            Cell::Failed(Outcome::Flaky) => "flaky",
             Cell::NotJudged => "unsure",
             Cell::NotRun => "to do",
             Cell::Passed => "ok",
@@ -206,29 +123,4 @@ impl Cell {
             Cell::DoesNotFit => "-",
         }
     }
-}
-
-/// Two checks in different places can have the same ID, and so the same name.
-fn make_file_names_unique(findings: &mut [Finding<'_>]) {
-    let mut counts = BTreeMap::new();
-    for finding in findings {
-        let count = counts.entry(finding.file_name.clone()).or_insert(0);
-        *count += 1;
-        if *count > 1 {
-            finding.file_name = format!("{}-{count}.json", finding.file_name.trim_end_matches(".json"));
-        }
-    }
-}
-
-/// The hash keeps apart the findings at one kind, also those of other commands.
-fn file_name(outline: &Outline, index: usize, failure: &Failure) -> String {
-    let (fault, kind) = outline.injections[index][0];
-    let label: String = outline.kinds[kind].to_ascii_lowercase().chars().take(30).collect();
-    let words = label.split(|it: char| !it.is_ascii_alphanumeric()).filter(|word| !word.is_empty());
-    format!(
-        "{}-{}-{:04x}.json",
-        if failure.keeps_writes { "write-kept" } else { fault.word() },
-        Vec::from_iter(words).join("-"),
-        digest(failure.id.as_bytes()) as u16
-    )
 }

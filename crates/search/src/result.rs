@@ -33,16 +33,24 @@ pub enum Outcome {
     GaveUp,
     /// It needs something that Redis does not guarantee.
     Depends,
+    /// It also fails without faults with some seeds, so no fault is blamed.
+    Flaky,
 }
 
 /// A run that has failed, or whose record shows harm.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
-    /// The same for the failures of one finding.
+    /// The same for the failures of one check, or with the same harm.
     pub(crate) group: String,
+    /// The recorded facts that join its group with those of other tests or keys in one finding.
+    pub(crate) cause: Option<String>,
     /// The line that accepts it.
     pub id: String,
-    /// The IDs that rcsim 0.5 may have given it, and that are at least as grave.
+    /// The part of its ID after the outcome.
+    pub(crate) subject: String,
+    /// What has failed in it, in words that are the same for all seeds. It is empty if the finding is not about that.
+    pub(crate) checks: Vec<String>,
+    /// The IDs that it may have had in earlier searches and versions, and that are at least as grave.
     pub(crate) former_ids: Vec<String>,
     /// Its kind.
     pub outcome: Outcome,
@@ -55,6 +63,8 @@ pub struct Failure {
     /// Whether the command has printed the failure that `line` quotes.
     pub(crate) has_quote: bool,
     pub(crate) test: Option<String>,
+    /// That test with its file and its suites. Earlier versions have not stored it.
+    pub(crate) full_test: Option<String>,
     /// The application's own message, or else the harm.
     pub line: String,
     pub(crate) place: Option<String>,
@@ -73,8 +83,10 @@ pub struct Failure {
 }
 
 impl Outcome {
-    pub(crate) const ALL: [Outcome; 5] =
-        [Outcome::WrongResult, Outcome::NeverRecovers, Outcome::Review, Outcome::GaveUp, Outcome::Depends];
+    pub(crate) const ALL: [Outcome; 6] = {
+        use Outcome::*;
+        [WrongResult, NeverRecovers, Review, GaveUp, Depends, Flaky]
+    };
 
     /// Whether it fails the search. The others make it inconclusive.
     pub fn is_bug(self) -> bool {
@@ -89,6 +101,7 @@ impl Outcome {
             Outcome::Review => "review",
             Outcome::GaveUp => "gave-up",
             Outcome::Depends => "depends",
+            Outcome::Flaky => "flaky",
         }
     }
 
@@ -146,6 +159,11 @@ impl InjectionResult {
 }
 
 impl Failure {
+    /// The longest name that is known of its test.
+    pub(crate) fn test_name(&self) -> Option<&str> {
+        self.full_test.as_deref().or(self.test.as_deref())
+    }
+
     fn to_json(&self) -> Value {
         json!({
             "outcome": self.outcome.word(),
@@ -153,6 +171,10 @@ impl Failure {
             "id": self.id,
             "former_ids": self.former_ids,
             "group": self.group,
+            "cause": self.cause,
+            "subject": self.subject,
+            "checks": self.checks,
+            "full_test": self.full_test,
             "occasion": self.occasion,
             "harm": self.harm,
             "has_quote": self.has_quote,
@@ -172,7 +194,11 @@ impl Failure {
         let text = |key: &str| json[key].as_str().map(str::to_owned);
         Some(Failure {
             group: text("group")?,
+            cause: text("cause"),
             id: text("id")?,
+            subject: text("subject").unwrap_or_default(),
+            checks: texts(&json["checks"]).unwrap_or_default(),
+            full_test: text("full_test"),
             former_ids: texts(&json["former_ids"]).unwrap_or_default(),
             outcome,
             rule: text("rule"),

@@ -1,8 +1,9 @@
 //! Asks the caller for the runs that one injection needs: the first, its control runs, and the one that confirms it.
 
+use rcsim_report::secrets::outgoing;
 use rcsim_scenario::Scenario;
 
-use crate::{Accepted, InjectionResult, Observed, Report, Results, Search, Watch};
+use crate::{InjectionResult, Observed, Search, Watch};
 
 /// Runs a scenario. The error says why the run cannot be judged.
 pub type Runner<'a> = &'a mut dyn FnMut(&Scenario, Extent) -> Result<Observed, String>;
@@ -18,7 +19,7 @@ pub enum Extent {
 
 impl Search {
     /// Makes an injection, and judges it.
-    pub fn inject(&self, index: usize, runner: Runner<'_>) -> InjectionResult {
+    pub(crate) fn inject(&self, index: usize, runner: Runner<'_>) -> InjectionResult {
         let (result, run) = self.run_and_judge(index, &Extent::Needed(self.watch(index)), runner);
         match run {
             Some(run) if self.needs_whole_run(index, &run, &result) => {
@@ -28,14 +29,14 @@ impl Search {
         }
     }
 
-    /// The injections that need [`Search::confirm`]. If a failure does not repeat, the next one of its finding follows.
-    pub fn unconfirmed(&self, results: &Results) -> Vec<usize> {
-        Report::new(self.outline(), results, results.len(), &Accepted::default()).unconfirmed()
-    }
-
     /// Repeats a failed injection from the start, and returns its result with the answer whether it has repeated.
-    pub fn confirm(&self, index: usize, first: &InjectionResult, runner: Runner<'_>) -> InjectionResult {
-        let (again, _) = self.run_and_judge(index, &Extent::Whole, runner);
+    pub(crate) fn confirm(
+        &self,
+        index: usize,
+        first: &InjectionResult,
+        runner: Runner<'_>,
+    ) -> InjectionResult {
+        let (again, run) = self.run_and_judge(index, &Extent::Whole, runner);
         let mut result = first.clone();
         // What follows the test with the fault can change the outcome, so both runs must have it.
         if !result.is_like(&again) && self.watch(index).is_some() {
@@ -46,7 +47,8 @@ impl Search {
             }
         }
         result.note_repetition(&again);
-        result
+        let milder = result.failure().and_then(|it| self.without_flaky_failure(index, it, run?, runner));
+        milder.map_or(result, |failure| InjectionResult::Failed(Box::new(failure)))
     }
 
     fn run_and_judge(
@@ -60,7 +62,7 @@ impl Search {
                 let mut control = |scenario: &Scenario| runner(scenario, extent.clone()).ok();
                 (self.judge(&run, &mut control), Some(run))
             }
-            Err(why) => (InjectionResult::Error(why), None),
+            Err(why) => (InjectionResult::Error(outgoing::text(&why).into_owned()), None),
         }
     }
 }

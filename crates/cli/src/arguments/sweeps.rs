@@ -265,6 +265,9 @@ pub(crate) struct MergeArguments {
     /// For `rcsim test`: a file of accepted findings
     #[arg(long, value_name = "FILE")]
     pub(crate) expect: Option<PathBuf>,
+    /// For `rcsim test`: fail only for these findings, and not for missing runs
+    #[arg(long, value_name = "OUTCOMES", value_parser = super::test::fail_on())]
+    pub(crate) fail_on: Option<rcsim_search::FailOn>,
 }
 
 #[derive(Clone, Debug, Args)]

@@ -3,8 +3,10 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use rcsim_explore::Shard;
 use rcsim_scenario::Span;
+use rcsim_search::FailOn;
 
 use super::sweeps::Parallelism;
 use super::{ExploreFormat, ProgramArguments, ScenarioArguments, ServerArguments, span};
@@ -16,13 +18,14 @@ Examples:
   rcsim test compose.yml -- npm test
   rcsim test --write-expected known.txt -- pytest  accept today's findings
   rcsim test --expect known.txt -- pytest          fail only for new ones
+  rcsim test --fail-on wrong -- pytest             fail only for a bug, even if the budget runs out
   rcsim test --real-time --port 7000 -- go test    for what cannot run inside rcsim";
 
 pub(super) const EXIT_CODES: &str = "\
 Exit codes: 0 passed; 1 a bug: a wrong result, or it never recovers; 2 invalid arguments, or the command fails
 without faults or sends no request; 4 a bug did not repeat; 5 no certain bug, but something to review, or it only
-gave up or depends on what Redis does not guarantee;
-6 the budget ran out, or a run could not be judged; 130 after Ctrl-C.";
+gave up, depends on what Redis does not guarantee or is flaky;
+6 the budget ran out without --fail-on, or a run could not be judged; 130 after Ctrl-C.";
 
 #[derive(Clone, Debug, Args)]
 #[command(mut_arg("words", |it| it.required(true)))]
@@ -34,7 +37,7 @@ pub(crate) struct TestArguments {
     pub(crate) common: ScenarioArguments,
     #[command(flatten)]
     pub(crate) servers: ServerArguments,
-    /// Try no further fault after this real time; the most telling ones come first
+    /// The real time for the whole search after the run without faults. Each fault is tried at each command first
     #[arg(long, value_name = "TIME", value_parser = span, default_value = "10min")]
     pub(crate) budget: Span,
     #[command(flatten)]
@@ -49,10 +52,13 @@ pub(crate) struct TestArguments {
     /// Start the command anew for each fault, instead of forking it at the request
     #[arg(long)]
     pub(crate) no_branches: bool,
+    /// Fail only for these findings: bugs, also those for review, or all. An unfinished search can then pass
+    #[arg(long, value_name = "OUTCOMES", value_parser = fail_on())]
+    pub(crate) fail_on: Option<FailOn>,
     /// A file of accepted findings, which do not fail the search
     #[arg(long, value_name = "FILE")]
     pub(crate) expect: Option<PathBuf>,
-    /// Write the findings to a new file, for --expect
+    /// Write the findings to a new file, for --expect; with --resume, add them to that file
     #[arg(long, value_name = "FILE")]
     pub(crate) write_expected: Option<PathBuf>,
     /// Save the runs and the findings' scenarios in this folder [default: only the scenarios, in rcsim-failures]
@@ -72,4 +78,9 @@ pub(crate) struct TestArguments {
     pub(crate) html: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) program: ProgramArguments,
+}
+
+pub(super) fn fail_on() -> impl TypedValueParser<Value = FailOn> {
+    PossibleValuesParser::new(FailOn::ALL.map(FailOn::word))
+        .map(|word| FailOn::ALL.into_iter().find(|it| it.word() == word).expect("it is one of their words"))
 }

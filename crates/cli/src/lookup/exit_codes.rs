@@ -53,15 +53,17 @@ const ALL: [ExitCode; 9] = [
         meaning: "The run did not test what it should: a fault had no effect, an expected event never happened or cannot \
                   be observed, no cluster was formed, or, with --require-judged, an invariant was not judged. The verdict \
                   line names the cause. JSON calls this verdict \"vacuous\".",
-        after_test: "there is no certain bug: the findings are for a person to review, or the program only gave up or \
-                     depends on what Redis does not guarantee. Without a finding, the faults did not reach its requests.",
+        after_test: "there is no certain bug: the findings are for a person to review, or the program only gave up, is \
+                     flaky, or depends on what Redis does not guarantee. Without a finding, the faults did not reach its \
+                     requests.",
     },
     ExitCode {
         number: "6",
         verdict: Some("unknown"),
         meaning: "A budget ran out before there was a verdict, so repeat the command with a larger one. Or a \
                   linearizability check reached its step limit.",
-        after_test: "the --budget ran out before all faults were tried, or a run could not be judged.",
+        after_test: "the --budget ran out before all faults were tried, or a run could not be judged. With \
+                     --fail-on, an unfinished search has this code only if it made no run.",
     },
     ExitCode {
         number: "70",

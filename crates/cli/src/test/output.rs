@@ -3,55 +3,136 @@
 use std::path::{Path, PathBuf};
 
 use rcsim_report::shell;
-use rcsim_search::{Accepted, Outline, Report, Results};
+use rcsim_search::{Accepted, FailOn, Outline, Report, Results};
 
 use super::page::{Page, Rerun};
-use crate::arguments::ExploreFormat;
+use crate::arguments::{ExploreFormat, MergeArguments, TestArguments};
 use crate::destination::Destination;
 use crate::exit::{CommandError, Exit};
 use crate::terminal::{Ansi, Terminal};
-use crate::{checks, source};
+use crate::{checks, interrupt, source};
 
 const DEFAULT_FOLDER: &str = "rcsim-failures";
 
+/// The options that `test` and `merge` have for their output.
+pub(super) struct OutputOptions<'a> {
+    format: ExploreFormat,
+    fail_on: Option<FailOn>,
+    accepted: Option<&'a Path>,
+    to_accept: Option<&'a Path>,
+    page: Option<&'a Path>,
+    folder: Option<&'a Path>,
+    is_resumed: bool,
+}
+
+/// A search that has ended.
+pub(super) struct Searched<'a> {
+    pub(super) outline: &'a Outline,
+    pub(super) results: &'a Results,
+    /// The number of injections that were to be made.
+    pub(super) due: usize,
+}
+
 pub(super) struct Output {
     format: ExploreFormat,
+    fail_on: Option<FailOn>,
     accepted: Accepted,
-    to_accept: Option<Destination>,
+    to_accept: Option<ExpectedFile>,
     page: Option<Destination>,
     failures: PathBuf,
 }
 
+/// The file of `--write-expected`.
+struct ExpectedFile {
+    destination: Destination,
+    /// What an earlier part of a resumed search has written, with any edits since.
+    earlier: String,
+}
+
+impl<'a> OutputOptions<'a> {
+    pub(super) fn of_test(arguments: &'a TestArguments, folder: Option<&'a Path>) -> OutputOptions<'a> {
+        OutputOptions {
+            format: arguments.format,
+            fail_on: arguments.fail_on,
+            accepted: arguments.expect.as_deref(),
+            to_accept: arguments.write_expected.as_deref(),
+            page: arguments.html.as_deref(),
+            folder,
+            is_resumed: arguments.resume.is_some(),
+        }
+    }
+
+    pub(super) fn of_merge(arguments: &'a MergeArguments) -> OutputOptions<'a> {
+        OutputOptions {
+            format: arguments.format,
+            fail_on: arguments.fail_on,
+            accepted: arguments.expect.as_deref(),
+            to_accept: None,
+            page: arguments.html.as_deref(),
+            folder: Some(&arguments.out),
+            is_resumed: false,
+        }
+    }
+}
+
+impl ExpectedFile {
+    fn open(path: &Path, is_resumed: bool) -> Result<ExpectedFile, CommandError> {
+        if is_resumed
+            && path.is_file()
+            && let Ok(earlier) = std::fs::read_to_string(path)
+            && Accepted::is_written_by_rcsim(&earlier)
+        {
+            return Ok(ExpectedFile { destination: Destination::open(path)?, earlier });
+        }
+        Ok(ExpectedFile { destination: Destination::open_new(path)?, earlier: String::new() })
+    }
+
+    fn write(self, report: &Report<'_>) -> Result<(), CommandError> {
+        self.destination.write(&Accepted::text_for(&report.findings, &self.earlier))
+    }
+}
+
 impl Output {
     /// Opens the files of `--expect`, `--write-expected` and `--html`, so that a wrong path is reported before the search.
-    pub(super) fn open(
-        format: ExploreFormat,
-        (accepted, to_accept, page): (Option<&Path>, Option<&Path>, Option<&Path>),
-        folder: Option<&Path>,
-    ) -> Result<Output, CommandError> {
+    pub(super) fn open(options: &OutputOptions<'_>) -> Result<Output, CommandError> {
         let read = |path: &Path| {
             Accepted::parse(rcsim_scenario::without_mark(&source::read(path)?.text)).map_err(|(line, why)| {
                 CommandError::Message(format!("{}, line {line}: {why}", path.display()))
             })
         };
         Ok(Output {
-            format,
-            accepted: accepted.map(read).transpose()?.unwrap_or_default(),
-            to_accept: to_accept.map(Destination::open_new).transpose()?,
-            page: page.map(Destination::open).transpose()?,
-            failures: folder.map_or(DEFAULT_FOLDER.into(), |folder| folder.join("failures")),
+            format: options.format,
+            fail_on: options.fail_on,
+            accepted: options.accepted.map(read).transpose()?.unwrap_or_default(),
+            to_accept: options
+                .to_accept
+                .map(|path| ExpectedFile::open(path, options.is_resumed))
+                .transpose()?,
+            page: options.page.map(Destination::open).transpose()?,
+            failures: options.folder.map_or(DEFAULT_FOLDER.into(), |folder| folder.join("failures")),
         })
+    }
+
+    pub(super) fn accepted(&self) -> &Accepted {
+        &self.accepted
     }
 
     /// The report is printed even if a file cannot be written.
     pub(super) fn write(
         self,
-        (outline, results, due): (&Outline, &Results, usize),
+        searched: &Searched<'_>,
         repeat: &[Option<String>],
         rerun: Option<Rerun<'_>>,
         terminal: &Terminal,
     ) -> Result<Exit, CommandError> {
-        let (mut report, mut written) = (Report::new(outline, results, due, &self.accepted), Ok(()));
+        let Searched { outline, results, due } = *searched;
+        let mut report = Report::new(outline, results, due, &self.accepted);
+        // A job that was cancelled must not leave a green report.
+        if !interrupt::was_pressed() {
+            report.fail_on = self.fail_on;
+        }
+        report.warnings().iter().for_each(|warning| terminal.warning(warning));
+        let mut written = Ok(());
         // The scenario of a repeat is the user's input, and has been saved before.
         for finding in report.findings.iter_mut().filter(|it| !it.is_accepted && !outline.is_repeat()) {
             let path = self.failures.join(&finding.file_name);
@@ -70,7 +151,7 @@ impl Output {
                 terminal.exact(&checks::written(format == ExploreFormat::Junit, &title, &report.checks()))
             }
         }?;
-        self.to_accept.map(|file| file.write(&Accepted::text_for(&report.findings))).transpose()?;
+        self.to_accept.map(|file| file.write(&report)).transpose()?;
         self.page.map(|file| Page { file, title: &title, rerun }.write(&report, terminal)).transpose()?;
         written.map(|()| Exit::Judged(report.verdict().0))
     }

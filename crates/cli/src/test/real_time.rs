@@ -13,9 +13,9 @@ use rcsim_observe::summary::{ProgramEnd, ProgramRun, Said};
 use rcsim_report::escape::in_lines;
 use rcsim_report::verdict_word;
 use rcsim_scenario::Scenario;
-use rcsim_search::{Abilities, Backend, Ending, Observed};
+use rcsim_search::{Abilities, Backend, Ending, Extent, Observed};
 
-use super::{Venue, around_file, default_source};
+use super::{GoOn, Venue, around_file, default_source};
 use crate::arguments::TestArguments;
 use crate::exit::{CommandError, Exit};
 use crate::stopwatch::Stopwatch;
@@ -62,6 +62,7 @@ impl<'a> RealTime<'a> {
             terminal.note(serve::compose_cluster::NOTE);
         }
         program_inputs::protect_words(&arguments.program.words)?;
+        program_inputs::hide_secrets(&scenario, &arguments.program.variables);
         file_limit::raise();
         Ok(RealTime {
             arguments,
@@ -71,7 +72,7 @@ impl<'a> RealTime<'a> {
     }
 
     /// Serves the command until it ends, or has had `limit_ms`.
-    fn serve(&self, gateway: &mut Gateway, limit_ms: u64) -> Result<ProgramRun, String> {
+    fn serve(&self, gateway: &mut Gateway, limit_ms: u64, go_on: GoOn<'_>) -> Result<ProgramRun, String> {
         let words = &self.arguments.program.words;
         let nodes = Vec::from_iter(gateway.node_addresses().iter().map(|(_, address)| address.to_string()));
         let started = ChildProcess::start_with(&words[0], &words[1..], &[("RCSIM_NODES", &nodes.join(","))]);
@@ -82,10 +83,7 @@ impl<'a> RealTime<'a> {
         forward(pipes.errors, true, sender);
         let now_ns = |gateway: &Gateway| gateway.simulation().now().as_nanos();
         let (started_ns, mut output) = (now_ns(gateway), Vec::new());
-        while !child.has_exited()
-            && watch.millis() < limit_ms as f64
-            && !interrupt::flag().load(Ordering::Relaxed)
-        {
+        while !child.has_exited() && watch.millis() < limit_ms as f64 && go_on() {
             gateway.turn_within(TURN).map_err(|error| error.to_string())?;
             output.extend(printed.try_iter().map(|said| Said { at_ns: now_ns(gateway), ..said }));
         }
@@ -109,7 +107,7 @@ impl Venue for RealTime<'_> {
         &self.base
     }
 
-    fn run(&self, scenario: &Scenario) -> Result<Observed, String> {
+    fn run(&self, scenario: &Scenario, _: Extent, go_on: GoOn<'_>) -> Result<Observed, String> {
         let (seed, port) = (scenario.seed.unwrap_or(1), self.arguments.program.port.unwrap_or(0));
         let opened = Gateway::open(scenario, seed, port, Pace::times(1).with_machine_date());
         let mut gateway = opened.map_err(|error| error.to_string())?;
@@ -117,7 +115,7 @@ impl Venue for RealTime<'_> {
             0 => self.arguments.budget.max(scenario.until).as_millis(),
             calm_ms => 2 * calm_ms + scenario.until.as_millis(),
         };
-        let run = self.serve(&mut gateway, limit_ms)?;
+        let run = self.serve(&mut gateway, limit_ms, go_on)?;
         let ending = match run.ended {
             Some(ProgramEnd { status: 0, .. }) => Ending::Passed,
             Some(ProgramEnd { status, .. }) => Ending::of_status(status, run.shown()),
@@ -137,7 +135,7 @@ impl Venue for RealTime<'_> {
         Backend::RealTime
     }
 
-    fn abilities(&self, _: &Observed) -> Abilities {
+    fn abilities(&self, _: &Observed, _: GoOn<'_>) -> Abilities {
         Abilities {
             not_tried: vec!["killing or pausing the command, in real time".to_owned()],
             backend: self.backend(),
@@ -167,8 +165,10 @@ pub(super) fn switch_off_test_cache(words: &mut Vec<String>) {
 /// Runs the command once with the faults of a scenario that is no saved finding.
 pub(super) fn replay(venue: &dyn Venue, terminal: &Terminal) -> Result<Exit, CommandError> {
     terminal.note("the scenario has faults, so the command runs once, with those");
-    let run = venue.run(venue.base()).map_err(CommandError::Message)?;
-    if interrupt::flag().load(Ordering::Relaxed) {
+    let interrupted = interrupt::flag();
+    let go_on = || !interrupted.load(Ordering::Relaxed);
+    let run = venue.run(venue.base(), Extent::Whole, &go_on).map_err(CommandError::Message)?;
+    if !go_on() {
         terminal.interrupted("the command was killed");
         return Ok(Exit::Interrupted);
     }

@@ -1,6 +1,5 @@
 //! Runs the command of `rcsim test` inside the simulation.
 
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 
 use rcsim_driver::Launcher;
@@ -8,12 +7,12 @@ use rcsim_runner::{Options, Servers};
 use rcsim_scenario::{ActionKind, Entry, Scenario, Span};
 use rcsim_search::{Abilities, Backend, Ending, Extent, Observed, Watch};
 
-use super::{Venue, around_file, default_source};
+use super::{GoOn, Venue, around_file, default_source};
 use crate::arguments::{ProgramArguments, TestArguments};
 use crate::exit::CommandError;
 use crate::servers::OpenBinaries;
 use crate::terminal::Terminal;
-use crate::{interrupt, program_inputs, programs};
+use crate::{program_inputs, programs};
 
 /// A command with one of these words runs tests, which need not cope with the data of a run that was killed.
 const TEST_WORDS: [&str; 11] =
@@ -22,6 +21,7 @@ const TEST_WORDS: [&str; 11] =
 pub(super) struct Simulated<'a> {
     arguments: &'a TestArguments,
     base: Scenario,
+    is_from_compose: bool,
     servers: Servers,
     /// `None` with `--no-branches`.
     branches: Option<Arc<dyn Launcher>>,
@@ -41,6 +41,7 @@ impl<'a> Simulated<'a> {
         let (scenario, seed) = programs::scenario(&source, common, program, terminal)?;
         Ok(Simulated {
             arguments,
+            is_from_compose: source.imported.as_ref().is_some_and(|it| it.is_compose),
             servers: binaries.servers_for(&scenario)?.recording_ttls(),
             branches: (!arguments.no_branches).then(|| program_inputs::launcher().with_branches()),
             base: Scenario { seed: Some(seed), ..scenario },
@@ -52,15 +53,15 @@ impl<'a> Simulated<'a> {
         scenario: &Scenario,
         mut launcher: Arc<dyn Launcher>,
         watch: Option<Watch>,
+        go_on: GoOn<'_>,
     ) -> Result<Observed, String> {
         if let Some(watch) = watch.map(Mutex::new) {
             launcher = launcher
                 .with_watcher(Arc::new(move |position, bytes| watch.lock().ok()?.read(position, bytes)));
         }
         let servers = self.servers.clone().with_programs(launcher);
-        let (options, interrupted) = (Options::seeded(scenario.seed.unwrap_or(1)), interrupt::flag());
-        let go_on = || !interrupted.load(Ordering::Relaxed);
-        let ran = rcsim_runner::run_until_programs_pass(scenario, &options, &servers, &go_on);
+        let options = Options::seeded(scenario.seed.unwrap_or(1));
+        let ran = rcsim_runner::run_until_programs_pass(scenario, &options, &servers, go_on);
         let (summary, binaries) = ran.map_err(|error| error.to_string())?;
         if !binaries.crashes.is_empty() || summary.verdict == rcsim_observe::Verdict::Unknown {
             return Err(rcsim::verdict_line(&summary));
@@ -69,7 +70,7 @@ impl<'a> Simulated<'a> {
     }
 
     /// Why the command is not killed; `None` if it can be.
-    fn obstacle_to_killing(&self, calm: &Observed) -> Option<&'static str> {
+    fn obstacle_to_killing(&self, calm: &Observed, go_on: GoOn<'_>) -> Option<&'static str> {
         let names = self.arguments.program.words.iter().filter_map(|word| word.rsplit('/').next());
         if names
             .flat_map(|name| name.split(|it: char| !it.is_alphabetic()))
@@ -81,7 +82,7 @@ impl<'a> Simulated<'a> {
         let first = twice.timeline.iter().find(|entry| is_command(entry))?.clone();
         twice.timeline.push(Entry { id: format!("{}-again", first.id), ..first });
         twice.until = twice.until.saturating_add(Span::from_nanos(calm.summary.sim_ns));
-        match self.run_part(&twice, Extent::Needed(None)).map(|run| run.ending) {
+        match self.run(&twice, Extent::Needed(None), go_on).map(|run| run.ending) {
             Ok(Ending::Passed) => None,
             Ok(_) => Some("killing the program, which cannot run twice on the same data"),
             Err(_) => Some("killing the program, whose second run on the same data could not be judged"),
@@ -94,16 +95,14 @@ impl Venue for Simulated<'_> {
         &self.base
     }
 
-    fn run(&self, scenario: &Scenario) -> Result<Observed, String> {
-        self.run_with(scenario, program_inputs::launcher(), None)
-    }
-
-    fn run_part(&self, scenario: &Scenario, extent: Extent) -> Result<Observed, String> {
-        let Extent::Needed(watch) = extent else { return self.run(scenario) };
-        match self.branches.clone().map(|launcher| self.run_with(scenario, launcher, watch.clone())) {
-            Some(result) if result.is_ok() || *scenario == self.base => result,
+    fn run(&self, scenario: &Scenario, extent: Extent, go_on: GoOn<'_>) -> Result<Observed, String> {
+        let Extent::Needed(watch) = extent else {
+            return self.run_with(scenario, program_inputs::launcher(), None, go_on);
+        };
+        match self.branches.clone().map(|launcher| self.run_with(scenario, launcher, watch.clone(), go_on)) {
+            Some(result) if result.is_ok() || *scenario == self.base || !go_on() => result,
             // A program that does not repeat itself cannot be forked from a record.
-            _ => self.run_with(scenario, program_inputs::launcher(), watch),
+            _ => self.run_with(scenario, program_inputs::launcher(), watch, go_on),
         }
     }
 
@@ -111,8 +110,8 @@ impl Venue for Simulated<'_> {
         if self.arguments.servers.choices.is_empty() { Backend::Model } else { Backend::Binaries }
     }
 
-    fn abilities(&self, calm: &Observed) -> Abilities {
-        let obstacle = self.obstacle_to_killing(calm);
+    fn abilities(&self, calm: &Observed, go_on: GoOn<'_>) -> Abilities {
+        let obstacle = self.obstacle_to_killing(calm, go_on);
         let has_others = calm.summary.judgement().applications().iter().any(|it| it.name != programs::HOST);
         let not_tried =
             obstacle.into_iter().chain(has_others.then_some("killing the scenario's other programs"));
@@ -131,6 +130,10 @@ impl Venue for Simulated<'_> {
 
     fn jobs(&self) -> usize {
         self.arguments.parallel.jobs()
+    }
+
+    fn lacks_services(&self) -> bool {
+        self.is_from_compose
     }
 }
 

@@ -12,6 +12,7 @@
 //! | `asking` | `rcsim explain` and `rcsim diff` |
 //! | `learning`, `learning_at_terminal` | `rcsim learn` |
 //! | `serving`, `real_servers` | `rcsim serve`; with `--bus` |
+//! | `testing`, `testing_suites` | `rcsim test`; its budget, causes, flaky tests and secrets |
 //! | `testing_clients` | `rcsim test-client` |
 //! | `server_binaries`, `server_refusals` | `--server`: with binaries, and the errors that need none |
 //! | `program_reports` | the report of a failed program, and `--requests` |
@@ -107,6 +108,8 @@ mod subcommands;
 mod testing;
 #[cfg(unix)]
 mod testing_clients;
+#[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
+mod testing_suites;
 mod texts;
 mod traces;
 mod unjudged;

@@ -6,9 +6,9 @@ use serde_json::Value;
 
 use crate::binary::{CommandOutput, bash, empty_folder, object};
 
-const SHOP: &str = "./python -S shop.py";
+pub(crate) const SHOP: &str = "./python -S shop.py";
 
-fn workplace(name: &str) -> PathBuf {
+pub(crate) fn workplace(name: &str) -> PathBuf {
     let folder = empty_folder(name);
     std::fs::write(folder.join("shop.py"), include_str!("../../../../tests/data/shop.py")).unwrap();
     std::fs::write(folder.join("lost.json"), include_str!("../../../../tests/data/lost-reply.json")).unwrap();
@@ -17,17 +17,17 @@ fn workplace(name: &str) -> PathBuf {
 }
 
 #[track_caller]
-fn assert_says(ended: &CommandOutput, parts: &[&str]) {
+pub(crate) fn assert_says(ended: &CommandOutput, parts: &[&str]) {
     let text = Vec::from_iter(format!("{} {}", ended.stdout, ended.stderr).split_whitespace()).join(" ");
     parts.iter().for_each(|part| assert!(text.contains(part), "no {part:?} in\n{ended:?}"));
 }
 
-fn search(folder: &Path, options: &str, application: &str, code: i32) -> Value {
+pub(crate) fn search(folder: &Path, options: &str, application: &str, code: i32) -> Value {
     object(&bash(folder, &format!("rcsim test --format json {options} -- {SHOP} {application}"), code))
 }
 
 /// The rule and the ID of each finding, after the fault that stands for it.
-fn findings(report: &Value) -> Vec<String> {
+pub(crate) fn findings(report: &Value) -> Vec<String> {
     let describe = |it: &Value| {
         assert_eq!(it["repeats"], true, "{it}");
         let fault = &report["runs"][it["run"].as_u64().unwrap() as usize]["faults"][0]["fault"];
@@ -72,7 +72,7 @@ fn harm_in_the_record_is_a_finding_even_if_the_program_passes() {
             1,
             "slot-half-moved [not-followed] wrong result: ASK is not followed up for SET",
         ),
-        ("never_recovers", 1, "node-gone [never-ends] never recovers: node dies"),
+        ("never_recovers", 1, "node-gone [never-ends] never recovers: node dies (GET b)"),
         ("gives_up", 5, "node-replaced [gave-up] gave up while a node was down"),
     ];
     assert_first_findings(&workplace("test-harm"), "", &rows);
@@ -164,8 +164,8 @@ fn a_hang_is_found_after_a_restart_and_is_one_finding_with_a_second_fault() {
     assert_eq!(
         found,
         [
-            "reply-lost [never-ends] never recovers: reply lost",
-            "app-killed [never-ends] never recovers: app killed"
+            "reply-lost [never-ends] never recovers: reply lost (SETNX b)",
+            "app-killed [never-ends] never recovers: app killed (SETNX b)"
         ]
     );
 }

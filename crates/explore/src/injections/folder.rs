@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::appending;
 use crate::earlier_results::name_for;
-use crate::folder::{FAILURES, io};
+use crate::folder::{FAILURES, FolderError, io};
 use crate::limited::read_results;
 use crate::lock::Lock;
 use crate::{BinaryRecord, EarlierResults, ProgramRecord, VERSION};
@@ -68,7 +68,7 @@ impl SearchFolder {
         let path = Self::file_in(folder);
         let failed = |error| io("write", &path, &error).to_string();
         fs::create_dir_all(folder).map_err(failed)?;
-        let lock = Lock::take(folder).map_err(|error| error.to_string())?;
+        let lock = lock(folder)?;
         let mut file = appending::open(&path).map_err(failed)?;
         let mut stored = Stored::default();
         if file.metadata().map_err(failed)?.len() == 0 {
@@ -89,7 +89,7 @@ impl SearchFolder {
     /// # Errors
     /// The folder is in use, belongs to another command, or cannot be written.
     pub fn move_earlier_aside(folder: &Path, head: &Value) -> Result<Option<EarlierResults>, String> {
-        let _lock = Lock::take(folder).map_err(|error| error.to_string())?;
+        let _lock = lock(folder)?;
         // A search that was killed before its first line has nothing to keep.
         if fs::metadata(Self::file_in(folder)).is_ok_and(|it| it.len() == 0) {
             return Ok(None);
@@ -117,6 +117,14 @@ impl SearchFolder {
             }
         }
         Ok(Some(EarlierResults { version: version.to_owned(), is_guided: false, path }))
+    }
+
+    /// Whether the folder has a search in which exactly this command has run, and each time to its end.
+    pub fn has_whole_runs_of(folder: &Path, words: &[String]) -> bool {
+        Stored::read(folder).is_ok_and(|stored| {
+            command_in(&stored.head).into_iter().skip(1).eq(words)
+                && Outline::from_json(&stored.head["outline"]).is_some_and(|it| !it.has_early_ends())
+        })
     }
 
     /// The program behind its results.
@@ -212,6 +220,17 @@ impl Stored {
             .find(|(key, _)| self.head[key] != head[key])
             .map_or(Ok(()), |(_, why)| Err(other(folder, why)))
     }
+}
+
+fn lock(folder: &Path) -> Result<Lock, String> {
+    Lock::take(folder).map_err(|error| match error {
+        FolderError::Busy(_) => format!(
+            "another rcsim process is working in {0}: wait until it ends, or stop it; then repeat this command with \
+             --resume {0}",
+            folder.display()
+        ),
+        _ => error.to_string(),
+    })
 }
 
 /// The user's command. In real time it is not in the scenario.

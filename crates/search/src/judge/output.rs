@@ -1,6 +1,6 @@
 //! Reads what the program has printed. No other part of the judge does, and nothing here can make or excuse a bug.
 
-use rcsim_observe::program_failure::{FailureKind, ProgramFailure, without_colours};
+use rcsim_observe::program_failure::{FailureKind, ProgramFailure, TestRunner, without_colours};
 use rcsim_observe::summary::{ProgramRun, Said};
 use rcsim_report::rounded;
 
@@ -85,9 +85,9 @@ impl<'a> Output<'a> {
         })
     }
 
-    /// The last line of a command that has failed without naming a test.
+    /// The last line of a command that has failed.
     pub(super) fn last_line(&self) -> Option<&'a str> {
-        if self.run.ending.is_hang() || self.failures.iter().any(|it| it.test.is_some()) {
+        if self.run.ending.is_hang() {
             return None;
         }
         self.run.ending.output()?.lines().map(str::trim).rfind(|line| !line.is_empty())
@@ -111,14 +111,15 @@ impl<'a> Output<'a> {
 
 /// A test runner may print a failure long after it has occurred, so only its mark for the failed test counts.
 fn time_of_printing_ns(failure: &ProgramFailure, run: &ProgramRun) -> Option<u64> {
+    let is_printed_late = failure.test.is_some() && failure.address.runner != TestRunner::Uncaptured;
     let mut ended_lines = 0;
     let mut line = String::new();
     let shows_it = |said: &&Said| {
         said.text.split_inclusive('\n').any(|part| {
             line.push_str(part);
-            let is_shown = match failure.test {
-                Some(_) => marks_failed_test(without_colours(&line).trim_end()),
-                None => !failure.span.is_empty() && ended_lines >= failure.span.start,
+            let is_shown = match is_printed_late {
+                true => marks_failed_test(without_colours(&line).trim_end()),
+                false => !failure.span.is_empty() && ended_lines >= failure.span.start,
             };
             if part.ends_with('\n') {
                 ended_lines += 1;

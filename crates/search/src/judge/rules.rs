@@ -36,6 +36,9 @@ pub(super) const ON_EXPIRY: &str = "on a key that may expire";
 pub(super) const ON_TIMING: &str = "on timing";
 const ON_REPLICA: &str = "on a replica that may be behind";
 
+/// The name of the last rule.
+pub(crate) const NOTHING_TO_COPE: &str = "nothing-to-cope";
+
 const fn rule(name: &'static str, facts: &'static [Fact], outcome: Outcome, subject: Subject) -> Rule {
     Rule { name, facts, outcome, subject }
 }
@@ -71,7 +74,7 @@ pub(super) const RULES: &[Rule] = &[
     rule("record-incomplete",  &[Failed, RecordIsIncomplete],               Review,        Subject::Failure),
     rule("timing",             &[Failed, DelayMayBeEnough],                 Depends,       Subject::FailureOn(ON_TIMING)),
     rule("after-retry",        &[Failed, WasDisturbed],                     Review,        Subject::Failure),
-    rule("nothing-to-cope",    &[Failed],                                   WrongResult,   Subject::Failure),
+    rule(NOTHING_TO_COPE,      &[Failed],                                   WrongResult,   Subject::Failure),
 ];
 
 /// The first rule whose facts all hold; `None` if the run has passed without harm.

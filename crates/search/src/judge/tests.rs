@@ -56,6 +56,12 @@ fn case_of(rule: &str) -> Case {
     cases::all().into_iter().find(|it| it.rule == rule).unwrap()
 }
 
+/// The result of the first case with this rule, if its program prints this.
+pub(crate) fn failure_in(rule: &str, output: &str) -> InjectionResult {
+    let case = case_of(rule);
+    case.judge(&observed(&[case.fault], case.record, output), &case.control_run(), Backend::Model)
+}
+
 #[test]
 fn each_case_gets_its_rule() {
     let wrong = cases::all().into_iter().filter_map(|case| {

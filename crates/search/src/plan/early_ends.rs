@@ -5,11 +5,21 @@ use std::sync::Arc;
 
 use rcsim_observe::{Application, Summary};
 
-use super::{AimedFault, Search};
+use super::{AimedFault, Outline, Search};
 use crate::fault::Fault;
 use crate::kinds::calls;
 use crate::suite::{CommandKind, Suite, Watch};
 use crate::{InjectionResult, Observed};
+
+/// The end of the item of `not_tried` that a search with early ends has. Stored searches have it too.
+const WHOLE_RUNS: &str = "(--whole-runs tries it)";
+
+impl Outline {
+    /// Whether some of its runs end before their command does.
+    pub fn has_early_ends(&self) -> bool {
+        self.not_tried.iter().any(|item| item.ends_with(WHOLE_RUNS))
+    }
+}
 
 impl Search {
     /// Lets runs end with the last test that uses a key of their request.
@@ -37,7 +47,7 @@ impl Search {
             }
             false => return,
         };
-        self.outline.not_tried.insert(0, format!("what follows {test} (--whole-runs tries it)"));
+        self.outline.not_tried.insert(0, format!("what follows {test} {WHOLE_RUNS}"));
     }
 
     /// Whether [`Search::end_runs_early`] has found the command's tests.

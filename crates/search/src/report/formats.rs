@@ -4,7 +4,9 @@ use rcsim_observe::Verdict;
 use rcsim_report::checks::{Check, FailedCheck};
 use serde_json::{Value, json};
 
-use super::{Finding, Report};
+use super::findings::FailedRun;
+use super::text::Layout;
+use super::{FailOn, Finding, Report};
 use crate::InjectionResult;
 
 impl Report<'_> {
@@ -18,6 +20,8 @@ impl Report<'_> {
                 "accepted": finding.is_accepted, "repeats": failure.repeats, "command": finding.command,
                 "rule": failure.rule, "evidence": failure.evidence, "keeps_writes": failure.keeps_writes,
                 "unchecked_runs": finding.unchecked_others + usize::from(failure.is_unchecked),
+                "full_test": failure.full_test, "ids": finding.ids, "fails": self.counts(finding),
+                "also": Value::from_iter(finding.others.iter().map(other_to_json)),
             })
         };
         let run = |(index, faults): (usize, &Vec<(crate::fault::Fault, usize)>)| {
@@ -40,6 +44,10 @@ impl Report<'_> {
             "verdict": verdict.name(),
             "exit": verdict.exit_code(),
             "reason": reason,
+            "fail_on": self.fail_on.map(FailOn::word),
+            "runs_due": self.due,
+            "runs_made": self.results.len(),
+            "warnings": self.warnings(),
             "requests": self.outline.requests,
             "kinds": self.outline.kinds,
             "findings": Value::from_iter(self.findings.iter().map(finding)),
@@ -51,31 +59,48 @@ impl Report<'_> {
 
     /// One check for each finding, and one for the whole search unless a finding has decided it.
     pub fn checks(&self) -> Vec<Check> {
-        let check = |finding: &Finding<'_>| {
-            let (kind, details) =
-                (finding.failure.outcome.word().to_owned(), self.details(finding, true).join("\n"));
-            let failure =
-                (!finding.is_accepted).then(|| FailedCheck { kind, message: finding.title(), details });
-            let skipped = finding.is_accepted.then(|| "accepted".to_owned());
-            Check { name: finding.failure.id.clone(), failure, skipped, ..Check::default() }
-        };
-        let mut checks = Vec::from_iter(self.findings.iter().map(check));
-        let ((verdict, message), details) =
-            (self.verdict(), [vec![self.head()], self.notes()].concat().join("\n"));
-        if verdict == Verdict::Unknown || self.new_findings().next().is_none() {
-            let output = Some(details.clone());
-            let failure = (verdict != Verdict::Passed).then(|| FailedCheck {
-                kind: verdict.name().to_owned(),
-                message,
-                details,
-            });
-            checks.push(Check {
-                name: "a fault at each kind of request".to_owned(),
-                failure,
-                output,
-                ..Check::default()
-            });
+        let mut checks = Vec::from_iter(self.findings.iter().map(|finding| self.check_of(finding)));
+        if self.verdict().0 == Verdict::Unknown || !self.findings.iter().any(|it| self.counts(it)) {
+            checks.push(self.check_of_search());
         }
         checks
     }
+
+    fn check_of(&self, finding: &Finding<'_>) -> Check {
+        let mut check = Check { name: finding.failure.id.clone(), ..Check::default() };
+        if self.counts(finding) {
+            let kind = finding.failure.outcome.word().to_owned();
+            let details = self.details(finding).join("\n");
+            check.failure = Some(FailedCheck { kind, message: finding.title(), details });
+        } else if finding.is_accepted {
+            check.skipped = Some("accepted".to_owned());
+        } else {
+            check.skipped = Some(format!("left out by --fail-on: {}", finding.title()));
+        }
+        check
+    }
+
+    fn check_of_search(&self) -> Check {
+        let (verdict, message) = self.verdict();
+        let details = [vec![self.head()], self.notes(Layout::FULL), self.warnings()].concat().join("\n");
+        let mut check = Check {
+            name: "a fault at each kind of request".to_owned(),
+            output: Some(format!("{details}\n{}", self.verdict_line())),
+            ..Check::default()
+        };
+        if verdict != Verdict::Passed {
+            check.failure = Some(FailedCheck { kind: verdict.name().to_owned(), message, details });
+        } else if self.results.len() < self.due {
+            check.warning = Some(message);
+        }
+        check
+    }
+}
+
+fn other_to_json(run: &FailedRun<'_>) -> Value {
+    let failure = run.failure;
+    json!({
+        "id": failure.id, "test": failure.test, "full_test": failure.full_test, "message": failure.line,
+        "place": failure.place, "run": run.index,
+    })
 }

@@ -3,6 +3,7 @@
 use rcsim_observe::Verdict;
 use rcsim_report::markup::{document, text};
 
+use super::text::Layout;
 use super::{Cell, Finding, Report};
 
 const STYLE: &str = "th, td, th + td { width: auto; padding: .15rem .6rem; text-align: left; } \
@@ -33,7 +34,10 @@ impl Report<'_> {
     pub fn page(&self, title: &str, style: &str, replays: &[Replay]) -> String {
         assert_eq!(replays.len(), self.findings.len(), "each finding needs an entry");
         let findings = self.findings.iter().zip(replays).map(|(it, replay)| self.finding_section(it, replay));
-        let notes = self.notes().into_iter().map(|note| format!("<p class=\"note\">{}</p>\n", text(&note)));
+        let notes = self
+            .notes(Layout::FULL)
+            .into_iter()
+            .map(|note| format!("<p class=\"note\">{}</p>\n", text(&note)));
         let sections = [
             format!("<h1>{}</h1>\n", text(title)),
             self.verdict_section(),
@@ -48,7 +52,7 @@ impl Report<'_> {
     pub fn caption(&self, finding: &Finding<'_>) -> Caption {
         // The replay has its own list of requests, and the command that repeats it.
         let without_command = Finding { command: String::new(), ..finding.clone() };
-        Caption { title: finding.title(), lines: self.details(&without_command, false) }
+        Caption { title: finding.title(), lines: self.details_in(Layout::FULL, &without_command, false) }
     }
 
     fn verdict_section(&self) -> String {
@@ -70,7 +74,7 @@ impl Report<'_> {
             Replay::Page(url) => format!("<a href=\"{}\">Replay this run</a>", text(url)),
             Replay::Missing(why) => format!("<span class=\"note\">No replay: {}.</span>", text(why)),
         };
-        let details = Vec::from_iter(self.details(finding, true).iter().map(|line| text(line)));
+        let details = Vec::from_iter(self.details(finding).iter().map(|line| text(line)));
         format!(
             "<section><h2 class=\"{class}\">{}</h2><p class=\"replay\">{link}</p><pre>{}</pre></section>\n",
             text(&finding.title()),

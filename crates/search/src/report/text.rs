@@ -1,5 +1,7 @@
 //! The report for people.
 
+use std::collections::BTreeSet;
+
 use rcsim_observe::Verdict;
 use rcsim_protocol::SharedSort;
 use rcsim_protocol::phrases::{counted, counted_with_commas};
@@ -7,55 +9,108 @@ use rcsim_report::escape::in_line;
 use rcsim_report::table::{Align, table};
 use rcsim_report::{Interest, Paint, Style, verdict_word};
 
+use super::findings::FailedRun;
 use super::{Cell, Finding, Report};
-use crate::{InjectionResult, Outcome};
+use crate::{Failure, InjectionResult, Outcome};
 
-/// What is shown without `-v`: the rows of the table, and the findings of each outcome.
-const MOST_ROWS: usize = 12;
-const MOST_BUGS: usize = 5;
-const MOST_OTHERS: usize = 3;
 /// In characters.
 const LONGEST_LABEL: usize = 34;
+/// Without `-v`, a report has the first layout that fits into this many lines, or else the last.
+const MOST_LINES: usize = 60;
+const LAYOUTS: [Layout; 4] = [
+    Layout { rows: 12, bugs: 5, others: 3, with_requests: usize::MAX, items: 3 },
+    Layout { rows: 12, bugs: 5, others: 2, with_requests: 2, items: 3 },
+    Layout { rows: 8, bugs: 4, others: 1, with_requests: 1, items: 3 },
+    Layout { rows: 5, bugs: 2, others: 1, with_requests: 1, items: 2 },
+];
+
+/// How much a report shows.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Layout {
+    /// The rows of the table.
+    rows: usize,
+    /// The findings of each outcome that is a bug, and of each other one.
+    bugs: usize,
+    others: usize,
+    /// The findings that have their requests.
+    with_requests: usize,
+    /// The items of a list, such as the further tests of a finding.
+    items: usize,
+}
+
+impl Layout {
+    pub(super) const FULL: Layout = Layout {
+        rows: usize::MAX,
+        bugs: usize::MAX,
+        others: usize::MAX,
+        with_requests: usize::MAX,
+        items: usize::MAX,
+    };
+}
 
 impl Report<'_> {
     /// The report. Without a level it has only the bugs and the verdict.
     pub fn text(&self, level: Option<Interest>, paint: &dyn Paint) -> String {
-        let is_verbose = level > Some(Interest::Story);
+        if level > Some(Interest::Story) {
+            return self.text_in(Layout::FULL, true, paint);
+        }
+        let mut text = String::new();
+        for layout in LAYOUTS {
+            text = self.text_in(layout, level.is_some(), paint);
+            if text.lines().count() <= MOST_LINES {
+                break;
+            }
+        }
+        text
+    }
+
+    fn text_in(&self, layout: Layout, is_whole: bool, paint: &dyn Paint) -> String {
         let mut parts = Vec::new();
-        if level.is_some() && !self.outline.is_repeat {
-            parts.extend([vec![self.head()], self.table_lines(is_verbose)]);
+        if is_whole && !self.outline.is_repeat {
+            parts.extend([vec![self.head()], self.table_lines(layout)]);
         }
-        let shown = self
-            .findings
-            .iter()
-            .filter(|it| is_verbose || !it.is_accepted && (level.is_some() || it.failure.outcome.is_bug()));
-        for same in Vec::from_iter(shown).chunk_by(|one, next| one.failure.outcome == next.failure.outcome) {
-            let outcome = same[0].failure.outcome;
-            let (most, style) =
-                if outcome.is_bug() { (MOST_BUGS, Style::Bad) } else { (MOST_OTHERS, Style::Doubt) };
-            let (first, rest) = same.split_at(if is_verbose { same.len() } else { most.min(same.len()) });
-            for finding in first {
-                let details = self
-                    .details(finding, is_verbose || self.outline.is_repeat || outcome <= Outcome::Review)
-                    .into_iter();
-                let title = paint.paint(style, &in_line(&finding.title()));
-                parts.push(
-                    [title].into_iter().chain(details.map(|line| format!("  {}", in_line(&line)))).collect(),
-                );
-            }
-            if !rest.is_empty() {
-                parts.push(vec![format!("{}: {} more; -v shows all", outcome.title(""), rest.len())]);
-            }
+        let is_shown = |it: &&Finding<'_>| {
+            let decides = self.counts(it) && (self.fail_on.is_some() || it.failure.outcome.is_bug());
+            layout == Layout::FULL || decides || is_whole && !it.is_accepted
+        };
+        parts.extend(self.paragraphs(&Vec::from_iter(self.findings.iter().filter(is_shown)), layout, paint));
+        let mut end = Vec::new();
+        if is_whole {
+            end.extend(self.notes(layout).iter().map(|it| in_line(it).into_owned()));
         }
-        let mut end = Vec::from_iter(
-            self.notes().iter().filter(|_| level.is_some()).map(|it| in_line(it).into_owned()),
-        );
         end.push(paint.paint(
             if self.verdict().0 == Verdict::Passed { Style::Good } else { Style::Bad },
             &self.verdict_line(),
         ));
         parts.push(end);
         Vec::from_iter(parts.iter().map(|lines| lines.join("\n") + "\n")).join("\n")
+    }
+
+    /// The lines of each finding that the layout has room for, and a last paragraph that counts the others.
+    fn paragraphs(&self, findings: &[&Finding<'_>], layout: Layout, paint: &dyn Paint) -> Vec<Vec<String>> {
+        let mut paragraphs = Vec::new();
+        let mut left_out = Vec::new();
+        for same in findings.chunk_by(|one, next| one.failure.outcome == next.failure.outcome) {
+            let outcome = same[0].failure.outcome;
+            let most = if outcome.is_bug() { layout.bugs } else { layout.others };
+            let style = if outcome.is_bug() { Style::Bad } else { Style::Doubt };
+            let needs_requests =
+                layout == Layout::FULL || self.outline.is_repeat || outcome <= Outcome::Review;
+            for finding in same.iter().take(most) {
+                let has_requests = needs_requests && paragraphs.len() < layout.with_requests;
+                let mut lines = vec![paint.paint(style, &in_line(&finding.title()))];
+                let details = self.details_in(layout, finding, has_requests);
+                lines.extend(details.iter().map(|line| format!("  {}", in_line(line))));
+                paragraphs.push(lines);
+            }
+            if same.len() > most {
+                left_out.push(format!("{}: {} more", outcome.title(""), same.len() - most));
+            }
+        }
+        if !left_out.is_empty() {
+            paragraphs.push(vec![format!("{}; -v shows all", left_out.join("; "))]);
+        }
+        paragraphs
     }
 
     pub(super) fn head(&self) -> String {
@@ -75,21 +130,19 @@ impl Report<'_> {
         format!("verdict: {} (exit code {}): {reason}", verdict_word(verdict), verdict.exit_code())
     }
 
-    pub(super) fn details(&self, finding: &Finding<'_>, has_requests: bool) -> Vec<String> {
+    /// All lines of a finding below its title.
+    pub(super) fn details(&self, finding: &Finding<'_>) -> Vec<String> {
+        self.details_in(Layout::FULL, finding, true)
+    }
+
+    pub(super) fn details_in(
+        &self,
+        layout: Layout,
+        finding: &Finding<'_>,
+        has_requests: bool,
+    ) -> Vec<String> {
         let failure = finding.failure;
-        let others = match (finding.runs - 1, finding.unchecked_others) {
-            (0, _) => String::new(),
-            (others, 0) => format!(" (and in {})", counted(others, "other run")),
-            (others, unchecked) => {
-                format!(" (and in {}, {unchecked} with an unchecked cause)", counted(others, "other run"))
-            }
-        };
-        let test = String::from_iter(failure.test.iter().map(|test| format!("in {test}, ")));
-        let when = match failure.keeps_writes {
-            true => self.outline.describe_keeping_writes(finding.index),
-            false => self.outline.describe(finding.index),
-        };
-        let mut lines = vec![format!("{test}when {when}{others}")];
+        let mut lines = vec![self.circumstances(finding)];
         if has_requests {
             lines.extend(failure.requests.iter().map(|line| format!("  {line}")));
         } else if failure.rule.is_none() && failure.outcome == Outcome::Depends {
@@ -98,22 +151,73 @@ impl Report<'_> {
         }
         lines.extend(failure.evidence.iter().map(|sentence| format!("evidence: {sentence}")));
         if failure.harm.is_some() && failure.has_quote {
-            lines.push(format!("it failed with: {}", finding.quote()));
+            lines.push(format!("it failed with: {}", quote(failure)));
         }
+        lines.extend(self.others(finding, layout));
         lines.extend((!finding.command.is_empty()).then(|| format!("repeat: {}", finding.command)));
         lines
     }
 
-    pub(super) fn notes(&self) -> Vec<String> {
+    /// Its test and its fault.
+    fn circumstances(&self, finding: &Finding<'_>) -> String {
+        let failure = finding.failure;
+        let test = String::from_iter(failure.test_name().map(|test| format!("in {test}, ")));
+        if failure.outcome == Outcome::Flaky {
+            return format!("{test}in {}, for which no fault is blamed", counted(finding.runs, "run"));
+        }
+        let others = match (finding.runs - 1, finding.unchecked_others) {
+            (0, _) => String::new(),
+            (others, 0) => format!(" (and in {})", counted(others, "other run")),
+            (others, unchecked) => {
+                format!(" (and in {}, {unchecked} with an unchecked cause)", counted(others, "other run"))
+            }
+        };
+        let when = match failure.keeps_writes {
+            true => self.outline.describe_keeping_writes(finding.index),
+            false => self.outline.describe(finding.index),
+        };
+        format!("{test}when {when}{others}")
+    }
+
+    /// The further tests or keys that a finding affects: each with its own message and fault, or only their names.
+    fn others(&self, finding: &Finding<'_>, layout: Layout) -> Vec<String> {
+        if layout == Layout::FULL {
+            let line = |run: &FailedRun<'_>| {
+                let test = String::from_iter(run.failure.test_name().map(|test| format!("{test}: ")));
+                format!("also: {test}{}, when {}", subject(run.failure), self.outline.describe(run.index))
+            };
+            return finding.others.iter().map(line).collect();
+        }
+        let mut seen = BTreeSet::from([name(finding.failure)]);
+        let mut names = Vec::new();
+        for run in &finding.others {
+            // A second check of the same test is told by its message.
+            names.push(if seen.insert(name(run.failure)) { name(run.failure) } else { quote(run.failure) });
+        }
+        if names.len() > layout.items {
+            let rest = names.split_off(layout.items);
+            names.push(format!("and {} more, which -v shows", rest.len()));
+        }
+        Vec::from_iter((!names.is_empty()).then(|| format!("also: {}", names.join("; "))))
+    }
+
+    pub(super) fn notes(&self, layout: Layout) -> Vec<String> {
         let mut notes = Vec::new();
         if let Some((index, why)) = self.errors().next() {
             let (runs, when) = (counted(self.errors().count(), "run"), self.outline.describe(index));
             notes.push(format!("not judged: {runs}, such as when {when}: {why}"));
         }
         if self.results.len() == self.outline.injection_count() && !self.outline.is_repeat {
-            let failures = Vec::from_iter(self.results.values().filter_map(InjectionResult::failure));
-            let unused = self.accepted.unused(&failures);
-            notes.extend(unused.iter().map(|line| format!("accepted, but not found: {line}")));
+            let unused = self.accepted.unused(&self.failures());
+            notes.extend(
+                unused.iter().take(layout.items).map(|line| format!("accepted, but not found: {line}")),
+            );
+            if unused.len() > layout.items {
+                notes.push(format!(
+                    "accepted, but not found: {} more; -v shows all",
+                    unused.len() - layout.items
+                ));
+            }
         }
         let unmet = self.results.values().filter(|it| **it == InjectionResult::NotMet).count();
         if unmet > 0 {
@@ -132,12 +236,12 @@ impl Report<'_> {
         notes
     }
 
-    fn table_lines(&self, is_verbose: bool) -> Vec<String> {
+    fn table_lines(&self, layout: Layout) -> Vec<String> {
         let (columns, mut rows) = self.table();
-        let left_out = if is_verbose { 0 } else { rows.len().saturating_sub(MOST_ROWS) };
+        let left_out = rows.len().saturating_sub(layout.rows);
         if left_out > 0 {
             rows.shared_sort_by_key(|(_, cells)| cells.iter().min().copied());
-            rows.truncate(MOST_ROWS);
+            rows.truncate(layout.rows);
         }
         let heading = |line| {
             Vec::from_iter(
@@ -147,7 +251,7 @@ impl Report<'_> {
             )
         };
         let row = |(label, cells): (&str, Vec<Cell>)| {
-            let label = if is_verbose { label.to_owned() } else { without_middle(label) };
+            let label = if layout == Layout::FULL { label.to_owned() } else { without_middle(label) };
             [in_line(&label).into_owned()]
                 .into_iter()
                 .chain(cells.iter().map(|cell| cell.word().to_owned()))
@@ -172,16 +276,25 @@ impl Finding<'_> {
             Some(false) => " (a second run did not repeat it)",
             None => " (not confirmed by a second run)",
         };
-        let subject = failure.harm.clone().unwrap_or_else(|| self.quote());
-        format!("{}{note}: {subject}", failure.outcome.title(&failure.occasion))
+        format!("{}{note}: {}", failure.outcome.title(&failure.occasion), subject(failure))
     }
+}
 
-    /// The application's own message, with its file and line.
-    fn quote(&self) -> String {
-        match &self.failure.place {
-            Some(place) => format!("{} ({})", self.failure.line, place.rsplit('/').next().unwrap_or(place)),
-            None => self.failure.line.clone(),
-        }
+/// The harm, or else the application's own message.
+fn subject(failure: &Failure) -> String {
+    failure.harm.clone().unwrap_or_else(|| quote(failure))
+}
+
+/// The test of a failure, or else its harm.
+fn name(failure: &Failure) -> String {
+    failure.test_name().map_or_else(|| subject(failure), str::to_owned)
+}
+
+/// The application's own message, with its file and line.
+fn quote(failure: &Failure) -> String {
+    match &failure.place {
+        Some(place) => format!("{} ({})", failure.line, place.rsplit('/').next().unwrap_or(place)),
+        None => failure.line.clone(),
     }
 }
 

@@ -5,9 +5,7 @@ use proptest::strategy::ValueTree;
 use rcsim::prelude::{Scenario, Span, Summary, Verdict, When};
 use rcsim::strategies::{self, Case};
 use rcsim_report::{Interest, Plain};
-use rcsim_search::{
-    Abilities, Accepted, Backend, Ending, Observed, Outline, Report, Results, SavedFinding, Search,
-};
+use rcsim_search::{Abilities, Accepted, Backend, Ending, Observed, Outline, Report, SavedFinding, Search};
 
 use super::{Test, repeatability};
 use crate::coverage::{announce_pass, caveats, nothing_served};
@@ -23,8 +21,8 @@ impl Test {
     ///
     /// # Errors
     /// The report, unless all findings are [accepted](Test::accept). Each is a *wrong result*, *never recovers*, is for
-    /// *review*, *gave up* on the error that it got, or *depends* on what Redis does not guarantee. Another error if the
-    /// test fails without faults, gets no request served, or has faults of its own.
+    /// *review*, *gave up* on the error that it got, *depends* on what Redis does not guarantee, or is *flaky*. Another
+    /// error if the test fails without faults, gets no request served, or has faults of its own.
     pub fn search(&self, mut body: impl FnMut(&mut Sim) -> Result + Send) -> Result {
         #[cfg(feature = "binaries")]
         if let Some(servers) = &self.servers {
@@ -68,12 +66,7 @@ impl Test {
         let mut runner =
             |scenario: &Scenario, _| self.observe(scenario, &case, body).map_err(|why| why.to_string());
         let count = search.outline().injection_count();
-        let mut results =
-            Results::from_iter((0..count).map(|index| (index, search.inject(index, &mut runner))));
-        while let Some(index) = search.unconfirmed(&results).pop() {
-            let confirmed = search.confirm(index, &results[&index], &mut runner);
-            results.insert(index, confirmed);
-        }
+        let results = search.run_all(&accepted, &mut runner);
         check_hook()?;
         conclude(Report::new(search.outline(), &results, count, &accepted), search.outline())
     }
@@ -127,7 +120,7 @@ impl Test {
         Ok(Search::plan(&case.scenario, &calm.summary, &abilities).ok_or_else(nothing_served)?)
     }
 
-    /// Runs a scenario of the search with the seed and the length of the test's own case.
+    /// Runs a scenario of the search with the length of the test's own case.
     fn observe(&self, scenario: &Scenario, own: &Case, body: Body<'_>) -> Result<Observed> {
         // Hosts work up to `until`, which a fault postpones by itself. But a valid scenario outlasts each `after`.
         let delays = scenario.timeline.iter().filter_map(|entry| match entry.when {
@@ -137,7 +130,8 @@ impl Test {
             _ => None,
         });
         let until = delays.fold(own.scenario.until, Span::max);
-        let case = Case { scenario: Scenario { until, ..scenario.clone() }, seed: own.seed };
+        let seed = scenario.seed.unwrap_or(own.seed);
+        let case = Case { scenario: Scenario { until, ..scenario.clone() }, seed };
         let trial = self.run_case(case, PanicLog::new(false), body)?;
         let (summary, ending) = match trial.result {
             Ok(summary) => (summary, Ending::Passed),
@@ -165,7 +159,9 @@ fn conclude(mut report: Report<'_>, outline: &Outline) -> Result {
             finding.command = strategies::save_case(&case, name).unwrap_or_else(|why| why);
         }
     }
-    let ((verdict, reason), mut text) = (report.verdict(), report.text(Some(Interest::Detail), &Plain));
+    let (verdict, reason) = report.verdict();
+    let mut text = report.text(Some(Interest::Detail), &Plain);
+    text.extend(report.warnings().iter().map(|warning| format!("warning: {warning}\n")));
     if verdict == Verdict::Passed {
         eprintln!("{text}");
         announce_pass(&format!("{reason}; --nocapture shows the faults of its {runs} runs"));

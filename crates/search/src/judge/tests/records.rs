@@ -25,7 +25,7 @@ use rcsim_scenario::{Plan, Scenario, Span};
 use serde_json::json;
 
 use crate::fault::{Dose, Fault, append_entry};
-use crate::{Ending, Observed};
+use crate::{Abilities, Ending, Observed, Search};
 
 pub(crate) const PASSES: &str = "passed";
 pub(crate) const HANGS: &str = "";
@@ -62,6 +62,12 @@ pub(crate) fn observed(faults: &[Fault], record: &str, output: &str) -> Observed
         output: vec![Said { at_ns: summary.sim_ns, is_error: true, text: output.to_owned() }],
     });
     Observed { scenario, summary, ending, lost_writes }
+}
+
+/// The search of a program that sends these requests.
+pub(crate) fn search_of(record: &str) -> Search {
+    Search::plan(&Scenario::named("x"), &observed(&[], record, PASSES).summary, &Abilities::default())
+        .unwrap()
 }
 
 #[derive(Default)]

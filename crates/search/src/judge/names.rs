@@ -1,0 +1,238 @@
+//! The names of a failure: the ID that accepts it, and the keys that join it with others in one finding.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use rcsim_observe::program_failure::{FailureKind, ProgramFailure, TestRunner};
+use rcsim_protocol::key_hash::digest;
+use rcsim_report::escape::in_line;
+use rcsim_report::secrets::Secrets;
+
+use super::errors::possible_occasions;
+use super::facts::{Evidence, Fact};
+use super::output::Output;
+use super::record::Record;
+use super::rules::{ON_EXPIRY, ON_MESSAGE, ON_TIMING, ON_WRITE, Rule, Subject};
+use crate::{Observed, Outcome, pattern};
+
+/// In characters.
+pub(crate) const LONGEST_ID_MESSAGE: usize = 100;
+const LONGEST_LINE: usize = 200;
+
+/// The fields of [`Failure`](crate::Failure) with the same names.
+pub(super) struct Names {
+    pub(super) id: String,
+    pub(super) subject: String,
+    pub(super) group: String,
+    pub(super) former_ids: Vec<String>,
+}
+
+/// What follows the outcome in each name.
+#[derive(Default)]
+struct Endings {
+    id: String,
+    group: String,
+    /// Those of the IDs from before they named a test's file and a hang's request.
+    short: Vec<String>,
+}
+
+impl Names {
+    /// `title` is the outcome with its occasion.
+    pub(super) fn of(rule: &Rule, title: &str, harm: Option<&str>, record: &Record<'_>) -> Names {
+        let endings = endings(rule, harm, record).unwrap_or_default();
+        let with_title = |ending: &String| match ending.is_empty() {
+            true => as_id(title),
+            false => as_id(&format!("{title}: {ending}")),
+        };
+        let mut former_ids = ids_of_graver_outcomes(rule.outcome, record);
+        former_ids.extend(endings.short.iter().map(with_title));
+        Names {
+            id: with_title(&endings.id),
+            subject: as_id(&endings.id),
+            group: with_title(&endings.group),
+            former_ids,
+        }
+    }
+}
+
+/// What the failures of several tests, or the second writes to several keys, can have in common. It consists of recorded
+/// facts only: the rule, the fault, and the command or script without its key.
+pub(super) fn cause(rule: &Rule, evidence: &[Evidence<'_>], record: &Record<'_>) -> Option<String> {
+    let has_test = record.output.quoted().is_some_and(|it| it.test.is_some());
+    let ran_twice = rule.facts.contains(&Fact::RanTwice);
+    match rule.subject {
+        // The cause is what Redis does not guarantee, whichever command has met it.
+        Subject::FailureOn(_) if has_test => return Some(rule.name.to_owned()),
+        Subject::Failure if has_test => {}
+        Subject::Harm if ran_twice => {}
+        _ => return None,
+    }
+    let call = if ran_twice {
+        let (_, again) = evidence.iter().find_map(|it| it.witness)?;
+        record.attempts.calls.iter().find(|call| std::ptr::eq(call.request, again))?
+    } else {
+        record.hit()?
+    };
+    let fault = record.faults.first()?.column().stored_name();
+    let command = call.kind(&record.secrets)?.command_label();
+    Some(format!("{}: {fault}: {}: {command}", rule.name, call.sender.name))
+}
+
+/// Each failure of a run that has ended, in words that do not depend on its values.
+pub(crate) fn failed_checks(run: &Observed) -> Vec<String> {
+    if run.ending.is_hang() {
+        return Vec::new();
+    }
+    let secrets = Secrets::of(&run.summary);
+    let check = |failure: &ProgramFailure| {
+        // A last line such as "failed" says nothing about what has failed, so all the rest has to be the same too.
+        if failure.test.is_none() && failure.place.is_none() && failure.kind() == FailureKind::Unknown {
+            return format!("{:016x}", digest(run.ending.output().unwrap_or_default().as_bytes()));
+        }
+        let place = failure.place.as_deref().map(in_project).unwrap_or_default();
+        secrets.masked(&format!(
+            "{} ({place})",
+            failure_name(failure, full_test_name(failure, &secrets), &secrets)
+        ))
+    };
+    Output::of(run).failures.iter().map(check).collect()
+}
+
+/// The file, the suites and the name of its test, if it has one.
+pub(super) fn full_test_name(failure: &ProgramFailure, secrets: &Secrets) -> Option<String> {
+    failure.test.as_ref()?;
+    let file = failure.address.file.as_deref().map(in_project);
+    let parts = Vec::from_iter(file.into_iter().chain([failure.address.name.as_str()]));
+    Some(secrets.masked(&parts.join(" > ")))
+}
+
+/// A program's text as a finding has it.
+pub(super) fn shown(text: &str, secrets: &Secrets) -> String {
+    secrets.masked(text).chars().take(LONGEST_LINE).collect()
+}
+
+/// `None` if the outcome and its occasion are the whole ID.
+fn endings(rule: &Rule, harm: Option<&str>, record: &Record<'_>) -> Option<Endings> {
+    if rule.subject == Subject::Error {
+        return None;
+    }
+    // A hang looks the same whatever has caused it, and names no test. So its fault and request tell it from others.
+    if rule.facts.contains(&Fact::Hangs) {
+        let fault = record.faults.first()?.column().stored_name().to_owned();
+        let id = record.hit().map_or(fault.clone(), |hit| format!("{fault} ({})", record.label(hit)));
+        return Some(Endings { id, group: fault.clone(), short: vec![fault] });
+    }
+    if let Some(harm) = harm {
+        return Some(Endings { id: harm.to_owned(), group: harm.to_owned(), short: Vec::new() });
+    }
+    let failure = record.output.quoted()?;
+    let test = full_test_name(failure, &record.secrets);
+    let id = failure_name(failure, test.clone(), &record.secrets);
+    // After an error, whichever check of a test comes next fails, and all those failures have one cause.
+    let is_whole_test = rule.facts.contains(&Fact::RequestFailed) && test.is_some();
+    let place = if is_whole_test { Some("") } else { failure.place.as_deref().map(in_project) };
+    let group = place.map_or_else(|| id.clone(), |place| format!("{}: {place}", test.unwrap_or_default()));
+    Some(Endings { id, group: record.secrets.masked(&group), short: vec![short_name(failure, record)] })
+}
+
+/// rcsim 0.5 called every failed command a wrong result unless it found an excuse, and chose among the excuses by the
+/// program's text. A line that accepted one of those names still has to accept the failure, unless that is graver now.
+fn ids_of_graver_outcomes(outcome: Outcome, record: &Record<'_>) -> Vec<String> {
+    let failures = &record.output.failures;
+    let mut titles = vec![Outcome::WrongResult.title("")];
+    let mut ids = Vec::new();
+    if outcome >= Outcome::GaveUp && failures.len() > 1 {
+        let later = failures[1..].iter().map(|it| short_name(it, record));
+        ids.extend(later.map(|name| as_id(&format!("gave up in one test, and then another failed: {name}"))));
+    }
+    if outcome == Outcome::Depends {
+        titles.extend([ON_WRITE, ON_MESSAGE, ON_EXPIRY, ON_TIMING].map(|words| outcome.title(words)));
+    }
+    if outcome == Outcome::GaveUp || outcome == Outcome::Depends && record.output.suspicion().is_none() {
+        ids.extend(possible_occasions(record).iter().map(|words| Outcome::GaveUp.title(words)));
+    }
+    if let Some(fault) = record.faults.first()
+        && record.run.ending.is_hang()
+    {
+        ids.push(format!("{}: {}", Outcome::NeverRecovers.title(""), fault.column().stored_name()));
+    }
+    let subjects = former_subjects(record);
+    for title in titles {
+        ids.extend(subjects.iter().map(|subject| as_id(&format!("{title}: {subject}"))));
+    }
+    ids
+}
+
+fn former_subjects(record: &Record<'_>) -> BTreeSet<String> {
+    let output = &record.output;
+    let secrets = &record.secrets;
+    let mut failures = Vec::from_iter(output.failures.first().into_iter().chain(output.quoted()).cloned());
+    let mut subjects = BTreeSet::new();
+    subjects.extend(output.quoted().map(|it| failure_name(it, full_test_name(it, secrets), secrets)));
+    if output.failures.iter().all(|it| short_test_name(it, secrets).is_none()) {
+        // Without a test that it could read, it took the last exception, or else the last line.
+        failures.extend(record.run.ending.output().and_then(ProgramFailure::last_exception_in));
+        subjects.extend(output.last_line().map(|line| message_pattern(line, secrets)));
+    }
+    subjects.extend(failures.iter().map(|it| short_name(it, record)));
+    subjects
+}
+
+/// As rcsim 0.5 named a failure.
+fn short_name(failure: &ProgramFailure, record: &Record<'_>) -> String {
+    failure_name(failure, short_test_name(failure, &record.secrets), &record.secrets)
+}
+
+/// It knew fewer runners, named no file and no suite, and ended a name at its first bracket.
+fn short_test_name(failure: &ProgramFailure, secrets: &Secrets) -> Option<String> {
+    if matches!(failure.address.runner, TestRunner::Mocha | TestRunner::Uncaptured) {
+        return None;
+    }
+    shown(failure.test.as_deref()?, secrets).split('[').next().map(str::to_owned)
+}
+
+fn failure_name(failure: &ProgramFailure, test: Option<String>, secrets: &Secrets) -> String {
+    let mut parts = Vec::from_iter(test);
+    parts.push(message_pattern(&failure.line, secrets));
+    // A line number does not survive an edit, so only a failure without a message has it.
+    if failure.exception() == Some(&failure.line) {
+        parts.extend(failure.place.as_ref().and_then(|it| it.rsplit('/').next()).map(str::to_owned));
+    }
+    parts.join(": ")
+}
+
+fn message_pattern(message: &str, secrets: &Secrets) -> String {
+    pattern::of_message(&shown(message, secrets)).chars().take(LONGEST_ID_MESSAGE).collect()
+}
+
+/// A path that is the same in every checkout: relative to the working directory, or else only the file's name.
+fn in_project(path: &str) -> &str {
+    // Node.js writes a slash before a drive letter.
+    let bare = path.trim_start_matches('/');
+    if bare == path && !Path::new(path).is_absolute() {
+        return path.trim_start_matches("./");
+    }
+    let folder = std::env::current_dir().unwrap_or_default().to_string_lossy().replace('\\', "/");
+    let prefix = format!("{}/", folder.trim_matches('/'));
+    let below = bare.strip_prefix(prefix.trim_start_matches('/'));
+    below.or_else(|| path.rsplit('/').next()).unwrap_or(path)
+}
+
+/// An ID is one line, and must not end in the `*` that stands for any text.
+fn as_id(text: &str) -> String {
+    in_line(&Vec::from_iter(text.trim_end_matches('*').split_whitespace()).join(" ")).into_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_does_not_depend_on_the_checkout() {
+        let own = format!("{}/t/a.js:3", std::env::current_dir().unwrap().display()).replace('\\', "/");
+        assert_eq!(
+            [&own, "./t/a.js:3", "/elsewhere/t/a.js:3"].map(in_project),
+            ["t/a.js:3", "t/a.js:3", "a.js:3"]
+        );
+    }
+}

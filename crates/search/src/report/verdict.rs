@@ -1,0 +1,152 @@
+//! The verdict of a search, and the findings that count for it.
+
+use std::collections::BTreeSet;
+
+use rcsim_observe::Verdict;
+use rcsim_protocol::phrases::counted;
+
+use super::{Cell, Finding, Report};
+use crate::{Failure, InjectionResult, Outcome};
+
+/// The outcomes that fail a search, as `--fail-on` chooses them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailOn {
+    /// The two that are bugs.
+    Wrong,
+    /// Those, and findings for review.
+    Review,
+    /// Every finding.
+    Any,
+}
+
+impl FailOn {
+    /// The strictest last.
+    pub const ALL: [FailOn; 3] = [FailOn::Wrong, FailOn::Review, FailOn::Any];
+
+    /// Its word on the command line and in JSON.
+    pub const fn word(self) -> &'static str {
+        match self {
+            FailOn::Wrong => "wrong",
+            FailOn::Review => "review",
+            FailOn::Any => "any",
+        }
+    }
+
+    fn includes(self, outcome: Outcome) -> bool {
+        match self {
+            FailOn::Wrong => outcome.is_bug(),
+            FailOn::Review => outcome <= Outcome::Review,
+            FailOn::Any => true,
+        }
+    }
+}
+
+impl Report<'_> {
+    /// The verdict, and the words that give its reason.
+    pub fn verdict(&self) -> (Verdict, String) {
+        let (verdict, reason) = match self.fail_on {
+            Some(fail_on) => self.chosen_verdict(fail_on),
+            None => self.verdict_of_finished_runs(),
+        };
+        match self.due.saturating_sub(self.results.len()) {
+            0 => (verdict, reason),
+            _ if self.fail_on.is_some() => (verdict, format!("{reason}; {}", self.extent())),
+            missing => (verdict, format!("{reason}; {missing} of {} runs were not made", self.due)),
+        }
+    }
+
+    /// Whether a finding keeps the search from passing.
+    pub(super) fn counts(&self, finding: &Finding<'_>) -> bool {
+        !finding.is_accepted && self.fail_on.is_none_or(|it| it.includes(finding.failure.outcome))
+    }
+
+    fn chosen_verdict(&self, fail_on: FailOn) -> (Verdict, String) {
+        let option = format!("--fail-on {}", fail_on.word());
+        let counting = self.findings.iter().filter(|it| self.counts(it)).count();
+        // A run that a flaky test has ended may not have reached the checks of its fault.
+        let is_evidence = |result: &InjectionResult| {
+            *result == InjectionResult::Passed
+                || result.failure().is_some_and(|it| it.outcome != Outcome::Flaky)
+        };
+        if self.new_findings().any(|it| it.failure.outcome.is_bug()) {
+            self.verdict_of_finished_runs()
+        } else if counting > 0 {
+            (Verdict::Vacuous, format!("no certain bug, but {} for {option}", counted(counting, "finding")))
+        } else if self.errors().next().is_some() {
+            self.verdict_of_finished_runs()
+        } else if self.results.is_empty() && self.due > 0 {
+            (Verdict::Unknown, "no fault was tried".to_owned())
+        } else if !self.results.values().any(is_evidence) {
+            (Verdict::Vacuous, "no run shows how the application copes with a fault".to_owned())
+        } else {
+            let others = match self.findings.len() {
+                0 => String::new(),
+                count => format!(", only {}", counted(count, "lesser or accepted one")),
+            };
+            (Verdict::Passed, format!("no finding for {option}{others}"))
+        }
+    }
+
+    /// How much an unfinished search has tried.
+    fn extent(&self) -> String {
+        let injections = &self.outline.injections;
+        let made = Vec::from_iter(self.results.keys().flat_map(|index| &injections[*index]));
+        format!(
+            "it made only {} of {}, with {} of {} at {} of {} of request",
+            self.results.len(),
+            counted(self.due, "run"),
+            BTreeSet::from_iter(made.iter().map(|(fault, _)| fault)).len(),
+            counted(BTreeSet::from_iter(injections.iter().flatten().map(|(fault, _)| fault)).len(), "fault"),
+            BTreeSet::from_iter(made.iter().map(|(_, kind)| kind)).len(),
+            counted(self.outline.kinds.len(), "kind"),
+        )
+    }
+
+    fn verdict_of_finished_runs(&self) -> (Verdict, String) {
+        let count = |has: &dyn Fn(&Failure) -> bool| self.new_findings().filter(|it| has(it.failure)).count();
+        let bugs = count(&|it| it.outcome.is_bug() && it.repeats != Some(false));
+        let unrepeatable = count(&|it| it.outcome.is_bug());
+        let reviews = count(&|it| it.outcome == Outcome::Review);
+        let flaky = count(&|it| it.outcome == Outcome::Flaky);
+        let to_review = format!("{} to review", counted(reviews, "finding"));
+        let errors = self.errors().count();
+        if bugs > 0 {
+            let others = if reviews > 0 { format!(", and {reviews} more to review") } else { String::new() };
+            (Verdict::Violated, format!("there is a bug ({}){others}", counted(bugs, "finding")))
+        } else if unrepeatable > 0 {
+            (Verdict::Nondeterministic, format!("{} did not repeat", counted(unrepeatable, "failure")))
+        } else if errors > 0 {
+            (Verdict::Unknown, format!("{} could not be judged", counted(errors, "run")))
+        } else if self.results.len() < self.due {
+            let others = if reviews > 0 { format!(", but {to_review}") } else { String::new() };
+            (Verdict::Unknown, format!("no bug so far{others}"))
+        } else if reviews > 0 {
+            (Verdict::Vacuous, format!("no certain bug, but {to_review}"))
+        } else if flaky > 0 {
+            (Verdict::Vacuous, format!("no bug and nothing to review, but {}", counted(flaky, "flaky check")))
+        } else if self.new_findings().next().is_some() {
+            let reason =
+                "no bug and nothing to review; it fails only where it needs what Redis does not guarantee";
+            (Verdict::Vacuous, reason.to_owned())
+        } else {
+            self.verdict_without_new_findings()
+        }
+    }
+
+    fn verdict_without_new_findings(&self) -> (Verdict, String) {
+        let met = self.results.values().filter(|it| **it != InjectionResult::NotMet).count();
+        let (_, rows) = self.table();
+        let untested = rows.iter().filter(|(_, cells)| cells.iter().min() == Some(&Cell::NotMet)).count();
+        if met == 0 {
+            (Verdict::Vacuous, "the application met none of the faults".to_owned())
+        } else if untested > 0 {
+            (Verdict::Vacuous, format!("no fault reached {} of request", counted(untested, "kind")))
+        } else if !self.findings.is_empty() {
+            (Verdict::Passed, format!("nothing but {}", counted(self.findings.len(), "accepted finding")))
+        } else if self.outline.is_repeat {
+            (Verdict::Passed, "it met the fault, and passed without harm".to_owned())
+        } else {
+            (Verdict::Passed, format!("it passed in all {} in which it met a fault", counted(met, "run")))
+        }
+    }
+}
