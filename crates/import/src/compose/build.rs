@@ -249,8 +249,7 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
     let shared: Vec<(String, String)> =
         first.iter().filter(|pair| others.iter().all(|other| other.contains(pair))).cloned().collect();
     let (machines, forwards) = (project.machine_addresses(), project.called_forwards());
-    let ports = project.file.services.iter().flat_map(|service| &service.ports);
-    let published = project.published_at(&machines, ports.map(|port| port.published).collect());
+    let published = project.published_at(&machines, project.ports_towards_nodes());
     let version =
         |node: &ContainerServer| project.containers[node.container].start.version.unwrap_or_default();
     let common = version(&nodes[0]);
@@ -296,7 +295,7 @@ fn cluster(project: &Project<'_>, programs: &[Planned]) -> Cluster {
 /// The ports of the machine's `localhost` that lead to the client port of a node.
 fn local_ports(project: &Project<'_>) -> Vec<(String, PublishedPort)> {
     let port_of = |node: &ContainerServer| node.configured.settings.port;
-    let listed = project.file.services.iter().flat_map(|service| &service.ports).map(|port| port.published);
+    let listed = project.ports_towards_nodes().into_iter();
     // A node in the machine's network needs no `ports`.
     let ports = listed.chain(project.nodes.iter().map(port_of)).collect();
     let open = project.published_at(&BTreeSet::from([Ipv4Addr::LOCALHOST.into()]), ports);

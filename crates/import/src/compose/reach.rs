@@ -68,6 +68,16 @@ impl Project<'_> {
         Some((self.containers.iter().find(shares)?.namespace, target))
     }
 
+    /// The published ports that may lead to a node. A range can have 65,535 others, and following one means a search.
+    pub(super) fn ports_towards_nodes(&self) -> Vec<u16> {
+        let settings = self.nodes.iter().map(|node| &node.configured.settings);
+        let of_nodes: BTreeSet<u16> = settings.flat_map(|it| [it.port, it.bus_port()]).gather();
+        let listed = self.file.services.iter().flat_map(|service| &service.ports);
+        let candidates =
+            listed.filter(|it| of_nodes.contains(&it.target) || of_nodes.contains(&it.published));
+        candidates.map(|it| it.published).collect()
+    }
+
     /// Where these ports lead at each address of the machine: a namespace, and a port there.
     pub(super) fn published_at(
         &self,
