@@ -58,6 +58,6 @@ fn views_that_have_not_converged_are_reported_with_the_node_and_both_beliefs() {
     let run = run(r#""timeline": [
         { "at": "1s", "command": { "node": "n3", "argv": ["CLUSTER", "DELSLOTS", "0"] } },
         { "at": "1001ms", "check": [{ "state": "converged" }] }]"#);
-    let expected = "about n1: n1 has it as the master of 0-5460, but n3 has it as the master of 1-5460";
+    let expected = "about n1: n1 has it as the master of 0-5460, while n3 has it as the master of 1-5460";
     assert!(run.findings[0].text.ends_with(expected), "{:?}", run.findings);
 }
