@@ -142,7 +142,7 @@ test("a takeover after the kill plans no shutdown, and a failover in lower case 
 test("a changed run keeps its goals, and does not meet them by refusing every write", async () => {
   const scenario = { ...ISOLATED, expect: [{ "lost-acknowledged-writes": { "at-most": 50 } }] };
   /** @type {[object, RegExp][]} */
-  const changes = [[{ timeout: 2500 }, /^✗.*not met: at most 50/], [{ settings: { "min-replicas-to-write": "9" } }, /^✗.*not met: the cluster accepts writes/]];
+  const changes = [[{ timeout: 2500 }, /^✗.*but the scenario allows 50/], [{ settings: { "min-replicas-to-write": "9" } }, /^✗.*not met: the cluster accepts writes/]];
   for (const [change, verdict] of changes) {
     const { page } = await open({ scenario, ...change });
     assert.match(await page.locator("#verdict").innerText(), verdict);
