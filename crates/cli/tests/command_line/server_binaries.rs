@@ -137,7 +137,10 @@ fn binary_on_one_node_answers_redis_cli_and_a_wrong_node_is_refused() {
     };
     assert!(info("n1").stdout.contains("gcc_version") && !info("n2").stdout.contains("gcc_version"));
     assert!(
-        place.run("rcsim run reply.json --server n1=SERVER").stdout.contains("; the model on 1 of 2 nodes\n")
+        place
+            .run("rcsim run reply.json -v --server n1=SERVER")
+            .stdout
+            .contains("; the model on 1 of 2 nodes\n")
     );
     for (options, expected) in [
         ("--server n9=SERVER", "n9 is neither a node of the scenario (n1, n2) nor a version"),
